@@ -65,8 +65,8 @@ class RawGuest {
     return result.failure.code === "denied" ? result.failure.why : result.failure.code;
   }
 
-  follow(prefix: string, isOneKey = true, id = ++serial) {
-    const window = { id, after: undefined, reverse: false, limit: undefined, until: undefined };
+  follow(prefix: string, isOneKey = true, id = ++serial, limit?: number) {
+    const window = { id, after: undefined, reverse: false, limit, until: undefined };
     this.send({ kind: "follow-request", request: id, prefix, isOneKey, window, after: "", since: undefined });
     return this.received("follow-page").at(-1);
   }
@@ -128,6 +128,22 @@ describe("what a guest claims", () => {
     expect(setOf(bench.get(a, "shared/k")).siblings[0]!.at).toBe(bench.now);
   });
 
+  test("under last-write-wins, a write beats a version from a clock that is ahead of its member's", () => {
+    const { bench, a, guest } = classroom();
+    const [key, policy, at] = ["shared/k" as Key, "last-write-wins" as const, bench.now + 3_000];
+    const write = { value: text("ahead"), context: [], operation: hex(1, 32) as OperationId, at, w: 3, policy };
+    bench.deliver(a, { kind: "client-put", request: 1e6, key, write, prefer: undefined, timeoutMs: undefined });
+    expect(guest.put(key, { at: at + 1, policy })).toBe("put");
+    expect(values(bench.get(a, key, 3))).toEqual(["guest"]);
+  });
+
+  test("long clocks count towards the size of a page", () => {
+    const { bench, a, guest } = classroom();
+    for (const n of [1, 2])
+      bench.put(a, `shared/${n}`, "x", { outcome: "put", clock: invented(3_000) } as ClientResult);
+    expect(guest.follow("shared/", false)?.records).toHaveLength(1);
+  });
+
   test("a person with 4,096 entries in a clock cannot add another, but other persons can", () => {
     const { bench, a, b, guest } = classroom();
     const clock: Clock = invented(4_095).map((dot) => ({ ...dot, actor: (guest.node + dot.actor.slice(32)) as Actor }));
@@ -182,6 +198,18 @@ describe("limits", () => {
       guest.send({ kind: "follow-end", id });
       bench.run(600);
     }
+  });
+
+  test("a person whose windows hold too much memory loses them, and other guests keep theirs", () => {
+    const { bench, a, b, guest } = classroom({ read: ["/"] }, { cachedBytesMax: 2_000 });
+    const other = new RawGuest(bench, b, { person: "b".repeat(20) });
+    bench.put(a, "k/1", "x".repeat(1_000));
+    other.follow("k/", false);
+    for (let id = 1; id <= 8; id++) guest.follow("k/", false, id, 100 + id);
+    bench.run(600);
+    bench.put(a, "k/2", "later");
+    expect([guest, other].map((each) => each.received("follow-news").length)).toEqual([0, 1]);
+    expect(guest.follow("k/1")?.isFull).toBe(true);
   });
 
   test("follows and links beyond the role's limits are refused until one ends", () => {

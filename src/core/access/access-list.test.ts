@@ -34,10 +34,11 @@ test("a later definition of a role wins, whether its member has missed changes o
 test("a full list drops long-expired grants, which stay refused even by a clock that is behind", () => {
   const grants = Array.from({ length: REVOCATIONS_MAX }, (_, n) => hex(n, 12) + hex(DAY_MS / 1_000, 8));
   const full = changed({ ...EMPTY_LIST, grants }, { kind: "set-role", name: "pupil", role: {} });
-  const change = { kind: "revoke-person", person: hex(1) } as const;
+  expect(changed(full, { kind: "revoke-person", person: hex(1) }).persons).toEqual([hex(1)]);
+  const change = { kind: "revoke-grant", grant: hex(1e9), keepGuests: false } as const;
   expect(withChange(full, change, 30 * DAY_MS)).toBe("full");
   const pruned = mergeLists(full, changed(full, change, 31 * DAY_MS));
-  expect(pruned).toMatchObject({ grants: [], persons: [hex(1)] });
+  expect(pruned).toMatchObject({ grants: [hex(1e9)] });
   const pass = { person: hex(2), role: "pupil", scopes: [], grant: grants[0]!, personalGrant: undefined };
   expect(admission(pruned, pass, 0)).toBe("expired");
 });

@@ -3,7 +3,7 @@
  * idempotent: the newer definition of a role wins, and revocations are never undone. All arrays are sorted, so equal
  * lists have equal JSON.
  *
- * Limits: a member adds nothing beyond ROLES_MAX roles and REVOCATIONS_MAX revocations. A merge may exceed both.
+ * Limits: ROLES_MAX roles, and REVOCATIONS_MAX revocations of each kind. A merge may exceed both.
  */
 
 import type { Millis } from "../protocol/identifiers.ts";
@@ -86,8 +86,9 @@ export function withChange(before: AccessList, change: AccessChange, wall: Milli
   if (!ID.test(id)) return "invalid";
   const field = change.kind === "revoke-person" ? "persons" : change.keepGuests ? "closedGrants" : "grants";
   if (before[field].includes(id)) return before;
-  const kept = revocationsIn(before) < REVOCATIONS_MAX ? before : withoutExpired(before, wall);
-  return revocationsIn(kept) < REVOCATIONS_MAX ? mergeLists(kept, { ...EMPTY_LIST, [field]: [id] }) : "full";
+  // Each kind has its own limit, so that a link can still be revoked after it has produced too many persons to revoke.
+  const kept = before[field].length < REVOCATIONS_MAX ? before : withoutExpired(before, wall);
+  return kept[field].length < REVOCATIONS_MAX ? mergeLists(kept, { ...EMPTY_LIST, [field]: [id] }) : "full";
 }
 
 /** The role under which the list admits this guest at wall-clock time `wall`, or the reason to refuse the guest. */
@@ -112,10 +113,6 @@ function isNewer(a: RoleEntry, b: RoleEntry): boolean {
 
 function union(a: readonly string[], b: readonly string[]): string[] {
   return [...new Set([...a, ...b])].sort();
-}
-
-function revocationsIn({ persons, grants, closedGrants }: AccessList): number {
-  return persons.length + grants.length + closedGrants.length;
 }
 
 function withoutExpired(access: AccessList, wall: Millis): AccessList {

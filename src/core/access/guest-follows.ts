@@ -3,6 +3,7 @@
  * when the guest stops following, leaves or loses the right.
  *
  * Limits: the role's `follows` per link; half of `followedMax` for all guests, which leaves room for the members.
+ * The windows of all guests may hold MEMORY_FACTOR × `cachedBytesMax`.
  */
 
 import { emptyPage } from "../follow/empty-page.ts";
@@ -13,14 +14,20 @@ import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { FollowRenew, FollowRequest, FollowedWindow } from "../protocol/message.ts";
 import type { Guest } from "./guest-sessions.ts";
+import { type Person, personIn } from "./person.ts";
 import type { Rights } from "./rights.ts";
+
+const MEMORY_FACTOR = 4;
+
+type Usage = ReturnType<FollowRelay["usageOf"]>;
 
 interface Lease {
   readonly asked: FollowedWindow;
   endsAt: Millis;
+  usage?: Usage;
 }
 
-type Relay = Pick<FollowRelay, "onMessage" | "release">;
+type Relay = Pick<FollowRelay, "onMessage" | "release" | "usageOf">;
 
 export class GuestFollows {
   readonly #env: Environment;
@@ -28,6 +35,8 @@ export class GuestFollows {
   readonly #denied: (node: NodeId, asked: FollowRequest) => void;
   /** By guest, and then by the id of the window. */
   readonly #leases = new Map<NodeId, Map<number, Lease>>();
+  /** Persons whose windows used too much memory, with the time until which they get no new lease. */
+  readonly #barred = new Map<Person, Millis>();
   #count = 0;
 
   constructor(env: Environment, relay: Relay, denied: (node: NodeId, asked: FollowRequest) => void) {
@@ -37,7 +46,7 @@ export class GuestFollows {
   }
 
   get memory(): unknown {
-    return this.#leases;
+    return [this.#leases, this.#barred];
   }
 
   onRequest({ node, rights }: Guest, asked: FollowRequest): void {
@@ -51,7 +60,8 @@ export class GuestFollows {
       // The guest may have reused the id for other keys, and must not get two leases for the price of one.
       this.onEnd(node, id);
       const leases = this.#leases.get(node) ?? new Map<number, Lease>();
-      if (leases.size >= rights.limits.follows || this.#count >= this.#env.config.followedMax / 2) {
+      const isFull = this.#count >= this.#env.config.followedMax / 2 || this.#barred.has(rights.terms.person);
+      if (leases.size >= rights.limits.follows || isFull) {
         this.#env.send(node, { ...emptyPage(asked, "refused"), isFull: true }, "foreground");
         return;
       }
@@ -59,6 +69,7 @@ export class GuestFollows {
       this.#count++;
     }
     this.#relay.onMessage(node, asked);
+    this.#leases.get(node)!.get(id)!.usage = this.#relay.usageOf(asked);
   }
 
   /**
@@ -90,6 +101,33 @@ export class GuestFollows {
   onTick(): void {
     for (const [node, leases] of this.#leases)
       for (const [id, { endsAt }] of leases) if (endsAt <= this.#env.now) this.onEnd(node, id);
+    for (const [person, until] of this.#barred) if (until <= this.#env.now) this.#barred.delete(person);
+    this.#limitMemory();
+  }
+
+  /**
+   * Windows that differ only in their bounds each hold a copy of the same records, and a window's size is unknown until
+   * it has been read. So the size is checked afterwards, and the persons who use the most lose their leases.
+   */
+  #limitMemory(): void {
+    const { config, now } = this.#env;
+    const isOver = () => this.#bytesOf([...this.#leases.keys()]) > MEMORY_FACTOR * config.cachedBytesMax;
+    if (!isOver()) return;
+    const nodes = [...this.#leases.keys()];
+    const users = [...new Set(nodes.map((node) => personIn(node)!))].map((person) => {
+      const own = nodes.filter((node) => personIn(node) === person);
+      return { person, own, bytes: this.#bytesOf(own) };
+    });
+    for (const { person, own } of users.sort((a, b) => b.bytes - a.bytes)) {
+      this.#barred.set(person, now + LEASE_MS);
+      for (const node of own) this.onRights(node, undefined);
+      if (!isOver()) return;
+    }
+  }
+
+  #bytesOf(nodes: readonly NodeId[]): number {
+    const windows = new Set(nodes.flatMap((node) => [...this.#leases.get(node)!.values()].map(({ usage }) => usage)));
+    return [...windows].reduce((sum, usage) => sum + (usage?.bytes ?? 0), 0);
   }
 
   /** Returns false unless the guest has a lease with this id on exactly these keys. */

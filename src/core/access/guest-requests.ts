@@ -3,7 +3,7 @@
  *
  *   queued     guests have only a few requests in flight, so that they cannot crowd out the members' own
  *   reading    puts only: the key is read from the first replica that replies, to verify the context (`claims.ts`)
- *   rereading  that replica lacked a dot of the context, so all reachable replicas are read
+ *   rereading  that replica may lack a version that the guest has read, so all reachable replicas are read
  *   serving    the request itself is in flight
  *
  * The guest's rights are checked again at every stage, and before a value is sent.
@@ -15,6 +15,7 @@ import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ClientResult, CoordinateGet, CoordinatePut, CoordinateReply, Denial } from "../protocol/message.ts";
 import { type Clock, clocksEqual, joinClocks } from "../replica/dvvset.ts";
+import { CLOCKS_DIFFER_MS } from "../replica/write-clock.ts";
 import { denialOf, overfillsClock, verifiedContext } from "./claims.ts";
 import type { Guest, GuestSessions } from "./guest-sessions.ts";
 import type { Person } from "./person.ts";
@@ -40,6 +41,8 @@ interface Request {
   stage: "queued" | "reading" | "rereading" | "serving";
   /** The key's clock, as far as the reads have shown it. */
   found: Clock;
+  /** The latest plausible timestamp among the versions that were read. */
+  newestAt: Millis;
 }
 
 export interface GuestRequestActions {
@@ -80,7 +83,7 @@ export class GuestRequests {
     const { now, config } = this.#env;
     const deadline = now + Math.min(asked.ttlMs, config.requestTimeoutMs);
     const epoch = this.#env.epochOf(from);
-    const request: Request = { from, person, epoch, asked, deadline, stage: "queued", found: [] };
+    const request: Request = { from, person, epoch, asked, deadline, stage: "queued", found: [], newestAt: 0 };
     if (!this.#isAllowed(request)) return;
     const queue = this.#queues.get(person) ?? [];
     const ownBytes = queue.reduce((sum, each) => sum + bytesOf(each), 0);
@@ -139,16 +142,21 @@ export class GuestRequests {
     // Without a quorum the put goes ahead with what is known, because the store must stay writable.
     if (result.outcome === "failed" && result.failure.code !== "quorum") return this.#answer(request, result);
     if (result.outcome === "got") request.found = joinClocks(request.found, result.set.clock);
+    const wall = Math.floor(this.#node.wall());
+    for (const { at } of result.outcome === "got" ? result.set.siblings : [])
+      if (at < wall + CLOCKS_DIFFER_MS) request.newestAt = Math.max(request.newestAt, at);
     const asked = request.asked as CoordinatePut;
     const { write } = asked;
     const context = verifiedContext(write, request.found);
-    if (request.stage === "reading" && !clocksEqual(context, write.context)) {
+    // The newest timestamp wins under last-write-wins, so a write from the future would beat later writes of others.
+    // It must still beat the versions that the guest has read, even if their writer's clock is ahead of this one.
+    const at = Math.min(write.at, Math.max(wall, request.newestAt + 1));
+    const mayLose = write.policy === "last-write-wins" && at < write.at;
+    if (request.stage === "reading" && (mayLose || !clocksEqual(context, write.context))) {
       const replicas = this.#promptReplicasOf(asked.key);
       if (replicas > 1) return this.#read(request, "rereading", replicas);
     }
     if (overfillsClock(write, request.found)) return this.#deny(request, "clock-entries");
-    // The newest timestamp wins under last-write-wins, so a write from the future would beat later writes of others.
-    const at = Math.min(write.at, Math.floor(this.#node.wall()));
     this.#serve(request, { ...asked, write: { ...write, context, at } });
   }
 

@@ -21,8 +21,10 @@ import { partitionsOf } from "./follow-sources.ts";
 import { type Followed, LEASE_MS, RENEWED_MAX, type WantedKeys, isBeyond, nameOf } from "./followed.ts";
 import type { Follower } from "./follower.ts";
 import { leaseName, windowOf } from "./leases.ts";
+import { recordBytes } from "../replica/record-size.ts";
 
 const RELAYED_FACTOR = 4;
+const RECORD_OVERHEAD_BYTES = 400;
 const WAITING_MAX = 256;
 const RECORDS_PER_PAGE_MAX = 1_024;
 
@@ -31,6 +33,8 @@ interface Relayed {
   /** Until the first reply, no updates are sent, because the pages will contain everything. */
   hasAnswered: boolean;
   wasForGuest?: true;
+  /** The approximate size of `records` in memory. */
+  bytes: number;
   readonly request: RequestId;
   /** Identifies this set of records. It changes if the window is followed again, so that clients refetch everything. */
   readonly log: string;
@@ -114,17 +118,23 @@ export class FollowRelay {
     if (relayed === undefined) return false;
     const { wanted } = relayed;
     if (state.until !== relayed.state.until)
-      for (const key of relayed.records.keys()) if (isBeyond(wanted, key, state.until)) relayed.records.delete(key);
+      for (const key of relayed.records.keys()) if (isBeyond(wanted, key, state.until)) dropRecord(relayed, key);
     relayed.state = state;
     const clients = new Set(relayed.hasAnswered ? [...relayed.leases.values()].map(({ node }) => node) : []);
     for (const { key, set } of records) {
-      relayed.records.delete(key);
+      dropRecord(relayed, key);
+      relayed.bytes += RECORD_OVERHEAD_BYTES + recordBytes(set);
       relayed.records.set(key, { set, position: (relayed.position = ++this.#position) });
       for (const node of clients) this.#node.tell(node, { kind: "follow-news", prefix: wanted.prefix, key, set });
     }
     this.#answer(relayed);
     this.#follower.more(request);
     return true;
+  }
+
+  /** The current size of a window. All leases on the window get the same object. */
+  usageOf(asked: FollowedWindow): { readonly bytes: number } | undefined {
+    return this.#relayed.get(nameOf(windowOf(asked)));
   }
 
   /** Ends a guest's lease early, and drops its waiting requests. */
@@ -165,6 +175,7 @@ export class FollowRelay {
     const relayed: Relayed = {
       wanted,
       hasAnswered: false,
+      bytes: 0,
       request: -this.#env.nextRequest(),
       log: this.#env.random.hex(8),
       records: new Map(),
@@ -211,7 +222,7 @@ export class FollowRelay {
         break;
       }
       found.push({ key, set: record.set });
-      for (const { value } of record.set.siblings) bytes += value?.length ?? 0;
+      bytes += recordBytes(record.set);
       last = record.position;
     }
     // A protocol 3 client checks all partitions, even when it follows a single key.
@@ -229,4 +240,10 @@ export class FollowRelay {
       upTo: hasMore && asked.since !== undefined ? last : this.#position,
     };
   }
+}
+
+function dropRecord(relayed: Relayed, key: Key): void {
+  const known = relayed.records.get(key);
+  if (known !== undefined) relayed.bytes -= RECORD_OVERHEAD_BYTES + recordBytes(known.set);
+  relayed.records.delete(key);
 }

@@ -37,6 +37,7 @@ import { partitionsOf } from "./follow-sources.ts";
 import { type KeyWindow, RENEWED_MAX, contains } from "./followed.ts";
 import { Leases, windowOf } from "./leases.ts";
 import { WindowIndex } from "./window-index.ts";
+import { recordBytes } from "../replica/record-size.ts";
 
 const PAGES_MAX = 256;
 const LEASES_FACTOR = 16;
@@ -241,7 +242,7 @@ export class FollowServer {
     for (const [i, { key, position }] of page.unread.slice(0, page.reading).entries()) {
       const set = page.read.get(key);
       if (set !== undefined) records.push({ key, set });
-      for (const { value } of set?.siblings ?? []) page.bytes += value?.length ?? 0;
+      page.bytes += set === undefined ? 0 : recordBytes(set);
       const isFull = records.length >= KEYS_PER_PAGE_MAX || page.bytes >= transferPageBytesMax;
       if (!isFull || i === page.unread.length - 1) continue;
       page.next = position === undefined ? key : "";

@@ -21,6 +21,7 @@ import type { Digest, MerkleForest, Observation } from "./merkle-forest.ts";
 import type { FetchReply, FetchRequest, LeafRequest, TreeRequest } from "../protocol/message.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
 import type { Replica } from "../replica/replica.ts";
+import { recordBytes } from "../replica/record-size.ts";
 
 const SCANS_MAX = 64;
 const FETCHES_MAX = 64;
@@ -193,7 +194,7 @@ export class TreeExchangeServer {
     for (const key of keys) {
       const set = found.get(key);
       if (set !== undefined) {
-        const size = set.siblings.reduce((sum, sibling) => sum + (sibling.value?.length ?? 0), 64);
+        const size = 64 + recordBytes(set);
         if (records.length > 0 && bytes + size > this.#env.config.transferPageBytesMax) break;
         bytes += size;
         records.push({ key, set });

@@ -8,6 +8,8 @@ import type { Effect, NodeMeta, Note, StoredRecord } from "../protocol/effect.ts
 import type { NodeEvent } from "../protocol/event.ts";
 import type { Key, NodeId, OperationId, RequestId } from "../protocol/identifiers.ts";
 import type { ClientResult } from "../protocol/message.ts";
+import { keyOfRecord } from "../ring/address.ts";
+import { keysIn } from "../ring/key-range.ts";
 import { DynamoNode } from "../dynamo-node.ts";
 
 type Bodies<Union> = Union extends unknown ? Omit<Union, "at"> : never;
@@ -222,8 +224,11 @@ export class Bench {
         if (!this.forgetful.has(node) || effect.writes.every(({ store }) => store !== "meta"))
           this.#later(node, { kind: "stored", ticket: effect.ticket });
         break;
-      case "list-keys":
-        throw new Error("These tests follow no keys.");
+      case "list-keys": {
+        const keys = keysIn(effect.range, [...disk.records.keys()].map(keyOfRecord));
+        this.#later(node, { kind: "keys-listed", ticket: effect.ticket, keys });
+        break;
+      }
       case "load-leaves":
         this.#later(node, { kind: "leaves-loaded", ticket: effect.ticket, leaves: [] });
         break;

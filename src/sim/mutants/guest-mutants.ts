@@ -198,7 +198,7 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "The timestamp is not capped.",
       caughtBy: ["guest-claims"],
       guestSeed: 1,
-      find: "Math.min(write.at, Math.floor(this.#node.wall()))",
+      find: "Math.min(write.at, Math.max(wall, request.newestAt + 1))",
       replace: "write.at",
     },
     "guest-counts-its-hops": {

@@ -152,7 +152,7 @@ async function apply(host: StoreHost, change: AccessChange): Promise<AccessChang
       throw new AccessError(
         change.kind === "set-role"
           ? `The cluster already has ${ROLES_MAX} roles. ${NOTHING} Let similar roles share a definition with {scope}.`
-          : `The cluster already has ${REVOCATIONS_MAX} revocations. ${NOTHING} ` +
+          : `The cluster already has ${REVOCATIONS_MAX} revocations of this kind. ${NOTHING} ` +
               "Remove the role's rights with `setRole`, or end all grants with a new secret.",
         { reason: "limit" },
       );
