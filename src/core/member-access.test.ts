@@ -192,8 +192,8 @@ describe("limits", () => {
   });
 
   test("windows that a guest has closed do not use up the leases of the holders", () => {
-    const { bench, guest } = classroom({ read: ["/"] }, { followedMax: 4 });
-    for (let id = 1; id <= 8; id++) {
+    const { bench, guest } = classroom({ read: ["/"] }, { followedMax: 2 });
+    for (let id = 1; id <= 40; id++) {
       expect(guest.follow(`k/${id}`, true, id)).toMatchObject({ request: id, outcome: "page" });
       guest.send({ kind: "follow-end", id });
       bench.run(600);

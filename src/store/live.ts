@@ -18,8 +18,7 @@ export function reportAside(error: unknown): void {
 
 /** Logs an error that other people can cause. `reportAside` would let them end a Node process. */
 export function warnAside(subject: string, error: unknown): void {
-  // oxlint-disable-next-line no-console -- Without this, a page that ignores `error` would be empty for no visible
-  // reason.
+  // oxlint-disable-next-line no-console -- Without this, a page that ignores `error` is silently empty.
   console.warn(`Tabring: ${JSON.stringify(subject)} is not shown. ${String(error)}`);
 }
 

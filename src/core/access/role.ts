@@ -54,7 +54,7 @@ export const ROLE_NAME = /^[\w.-]{1,32}$/;
 const PATTERNS_MAX = 64;
 const PATTERN_LENGTH_MAX = 256;
 const ROLE_LENGTH_MAX = 16_384;
-const LIMITS_MAX: RoleLimits = {
+const LIMITS_MAX: Readonly<Record<keyof RoleLimits, number>> = {
   valueBytes: VALUE_BYTES_MAX,
   requestsPerSecond: 10_000,
   bytesPerSecond: 64 * 1_048_576,
