@@ -287,8 +287,8 @@ function remoteCertificateHash(connection: RTCPeerConnection): Uint8Array | unde
 /** The SHA-256 fingerprint in a description, if there is exactly one. */
 export function fingerprintOf(sdp: string | undefined): Uint8Array | undefined {
   const found = new Set(
-    [...(sdp ?? "").matchAll(/^a=fingerprint:sha-256 ([0-9A-Fa-f:]{95})\s*$/gm)].map(([, digits]) =>
-      (digits ?? "").replaceAll(":", "").toLowerCase(),
+    [...(sdp ?? "").matchAll(/^a=fingerprint:sha-256 ([0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){31})\s*$/gm)].map(
+      ([, digits]) => (digits ?? "").replaceAll(":", "").toLowerCase(),
     ),
   );
   const [only] = found;
