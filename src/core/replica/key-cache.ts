@@ -14,7 +14,6 @@ import type { StoredRecord } from "../protocol/effect.ts";
 import type { Key, NodeId, Position, Ticket } from "../protocol/identifiers.ts";
 import type { Digest } from "../repair/merkle-forest.ts";
 import { UNKNOWN_DIGEST } from "./leaf-sums.ts";
-import { recordBytes } from "./record-size.ts";
 
 /** Where a write goes: into the record, or into the hint for a node. */
 export type Place = "record" | NodeId;
@@ -48,7 +47,9 @@ export interface KeyState<Work> {
 
 /** The approximate size of a record in memory. */
 export function bytesOf(record: StoredRecord | undefined): number {
-  return record === undefined ? 0 : 200 + recordBytes(record.set);
+  return record === undefined
+    ? 0
+    : record.set.siblings.reduce((sum, sibling) => sum + (sibling.value?.length ?? 0), 200);
 }
 
 export class KeyCache<Work> {

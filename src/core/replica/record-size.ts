@@ -1,4 +1,4 @@
-/** Estimates the size of a record, for the limits of pages and caches. */
+/** Estimates the size of a record, for the limits of pages and relayed windows. */
 
 import type { DvvSet } from "./dvvset.ts";
 
