@@ -68,6 +68,17 @@ test("a page's own field named grant is not an invite, and stays in a link with 
   expect(parseInvite(link)).toEqual({ ...place, secret, shared: true });
 });
 
+test("a page's own field named seal is not a sealing key, and stays in a link with a secret", () => {
+  for (const invite of [
+    { ...place, secret },
+    { ...place, secret, seal },
+  ]) {
+    const link = inviteLink(invite, `${page}#seal=wax`);
+    expect(link.hash).toContain("seal=wax&");
+    expect(parseInvite(link)).toEqual({ ...invite, shared: true });
+  }
+});
+
 test("a server's invite needs the secret, and loses the sealing key", () => {
   expect(INVITE.own({ ...place, grant }, {})).toBeUndefined();
   expect(INVITE.own({ ...place, secret, seal }, {})).toEqual({ ...place, secret });

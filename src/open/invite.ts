@@ -18,6 +18,8 @@ import { isLoopback, isServerAddress } from "../wire/signaling-news.ts";
 const CLUSTER = /^[A-Za-z0-9_-]{1,64}$/;
 const SECRET = /^[A-Za-z0-9_-]{43}$/;
 const FIELDS = ["cluster", "seeds", SAME_BROWSER, "found", "secret", "light", "seal", "grant"];
+/** In a link with a secret, such a field belongs to the page, because it is too short to be a grant or a key. */
+const PAGE_FIELD = /^(grant|seal)=.{0,40}$/;
 /** The name of a secret, key or grant in a URL, however it is escaped, with the start of its value. */
 const CREDENTIAL = /(secret|seal|grant)(=|%(25)*3D)[\w%=-]{43}/i;
 
@@ -95,12 +97,13 @@ export function parseInvite(link: string | URL): Invite | undefined {
   const { page, fields } = found;
   const named = [...fields.getAll("seeds"), ...(fields.has(SAME_BROWSER) ? [SAME_BROWSER] : [])];
   const seeds = named.length > 0 ? named : [serverOf(page)];
+  const reserved = [...fields].filter(([name, value]) => fields.has("grant") || !PAGE_FIELD.test(`${name}=${value}`));
   const invite: Invite = {
     cluster: fields.get("cluster") ?? "",
     secret: fields.get("secret") ?? "",
     seeds,
     shared: true,
-    ...Object.fromEntries([...fields].filter(([name]) => name === "grant" || name === "seal")),
+    ...Object.fromEntries(reserved.filter(([name]) => name === "grant" || name === "seal")),
   };
   const fault = faultOf(invite);
   if (fault !== undefined) throw new DamagedInviteError(fault);
@@ -146,10 +149,8 @@ export function inviteLink(invite: Invite | GuestInvite, page: string | URL): UR
   return url;
 }
 
-/** Next to a secret, a page may keep a short `grant` field of its own. */
 function pageFields(query: string, isGuest: boolean): string[] {
-  const isOwn = (field: string) =>
-    !FIELDS.includes(field.split("=")[0]!) || (!isGuest && /^grant=.{0,40}$/.test(field));
+  const isOwn = (field: string) => !FIELDS.includes(field.split("=")[0]!) || (!isGuest && PAGE_FIELD.test(field));
   return query.split("&").filter((field) => field !== "" && isOwn(field));
 }
 
