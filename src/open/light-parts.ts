@@ -19,10 +19,20 @@ const NO_DISK: Storage = {
 };
 
 export async function lightParts(
-  options: Pick<OpenStoreOptions, "cluster" | "seeds" | "quorum">,
+  options: Pick<OpenStoreOptions, "cluster" | "seeds" | "quorum" | "merges">,
 ): Promise<Omit<StoreParts, "node" | "transport">> {
-  const { cluster, seeds, quorum: expects } = options;
+  const { cluster, seeds, quorum: expects, merges } = options;
   // The tabs of one browser discover each other through Web Locks.
   if (seeds.includes(SAME_BROWSER)) await assertLocks();
-  return { cluster, storage: NO_DISK, clock: pageClock, random, zone: "light", expects, inTurnOfTabs, light: true };
+  return {
+    cluster,
+    storage: NO_DISK,
+    clock: pageClock,
+    random,
+    zone: "light",
+    expects,
+    merges,
+    inTurnOfTabs,
+    light: true,
+  };
 }

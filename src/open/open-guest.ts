@@ -63,7 +63,6 @@ async function opening(options: GuestStoreOptions, guest: Guest): Promise<Openin
     ...(await lightParts(options)),
     node: link.self,
     guest,
-    merges: options.merges,
     invite: { cluster, secret: "", seeds, ...(grant && { grant }), ...(seal && { seal }) },
     device: cache ? new DeviceDatabase(cluster, guest.person) : undefined,
     transport: new LateTransport({ ...link, cluster, seeds: [...seeds], iceServers, random, clock: pageClock }),

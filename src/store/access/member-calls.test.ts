@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
+import { Refusals } from "../membership/refusals.ts";
 import { PUPIL, classroom, refusedAs } from "./testing/classroom.ts";
 
 test("a role reaches the other members, survives a restart, and reports the members that are cut off", async () => {
@@ -20,6 +21,30 @@ test("changing the argument of setRole or the result of roles does not change th
   await setting;
   ((await teacher.roles())[0]!.role.read as string[]).push("/");
   expect(await teacher.roles()).toEqual([{ name: "pupil", role: { read: ["a/"] } }]);
+});
+
+test("options in an extra argument are rejected instead of ignored", async () => {
+  const { teacher } = await classroom();
+  const { grant, setRole } = teacher as Record<"grant" | "setRole", (...given: never[]) => Promise<unknown>>;
+  const calls = [
+    [grant, [{ role: "pupil", expiresMs: 60_000 }, { user: "ada" }]],
+    [setRole, ["pupil", {}, { limits: { links: 1 } }]],
+  ] as const;
+  for (const [call, given] of calls)
+    await expect(Reflect.apply(call, teacher, given)).rejects.toThrow("extra argument");
+});
+
+test("a member whose stored access list is corrupt reports it, and copies the list from another member", async () => {
+  const cluster = await MemoryCluster.of(2);
+  onTestFinished(() => cluster.close());
+  await cluster.clock.during(cluster.stores[0]!.setRole("pupil", PUPIL));
+  await cluster.clock.during(cluster.stores[1]!.close());
+  cluster.disks.get(2)!.stores.meta.get("access")!.fill(7, 10, 14);
+  const errors = vi.spyOn(Refusals.prototype, "note");
+  onTestFinished(() => errors.mockRestore());
+  const store = await cluster.open(2);
+  expect(errors.mock.calls.map(([error]) => error.message).join()).toContain("roles and revocations is corrupt");
+  expect(await cluster.clock.during(store.roles())).toEqual([{ name: "pupil", role: PUPIL }]);
 });
 
 test("no grant is issued for an unknown role or a revoked user", async () => {
@@ -50,7 +75,7 @@ test("invalid arguments are rejected with a message that names them", async () =
     ["`person`", () => teacher.revoke({ person: teacher.status.node })],
     ["`grant`", () => teacher.revoke({ grant: grant.slice(0, -1) })],
     ["`keepGuests`", () => teacher.revoke({ grant, keepGuests: true })],
-    ["two arguments", () => (teacher.revoke as (...all: object[]) => unknown)({ grant: id }, { keepGuests: true })],
+    ["extra argument", () => (teacher.revoke as (...all: object[]) => unknown)({ grant: id }, { keepGuests: true })],
     ["action", () => teacher.can("edit" as never, "a")],
     ["personOf", () => teacher.personOf(undefined as never)],
   ];

@@ -59,7 +59,14 @@ const REVOKE: Kinds<{ person?: string; user?: string; grant?: string; keepGuests
 /** `issueGrant` caches its derived keys by the identity of the secret's bytes. */
 const issuers = new WeakMap<StoreHost, GrantIssuer>();
 
-export function setRole(host: StoreHost, name: unknown, role: unknown): Promise<AccessChangeReport> {
+/** Ignoring `user`, `limits` or `keepGuests` in the wrong place would give or take more access than was intended. */
+function rejectExtra(call: string, extra: unknown): void {
+  if (extra !== undefined)
+    throw new InvalidArgumentError(`${call} got an extra argument. ${NOTHING} Pass all its options in one object.`);
+}
+
+export function setRole(host: StoreHost, name: unknown, role: unknown, extra: unknown): Promise<AccessChangeReport> {
+  rejectExtra("setRole", extra);
   const fault = roleFault(name, role);
   if (fault !== undefined) throw new InvalidArgumentError(`The role cannot be set: ${fault}. ${NOTHING}`);
   return apply(host, { kind: "set-role", name: name as string, role: role as Role });
@@ -70,7 +77,8 @@ export async function roles(host: StoreHost, options: unknown): Promise<NamedRol
   return (await currentList(host)).roles.map(({ name, role }) => ({ name, role: plainCopy(role) }));
 }
 
-export async function grant(host: StoreHost, given: unknown): Promise<Grant> {
+export async function grant(host: StoreHost, given: unknown, extra: unknown): Promise<Grant> {
+  rejectExtra("grant", extra);
   const { role, expiresMs, user, scope: scopes = [] } = grantOptions(given);
   const list = await currentList(host);
   const { cluster, invite, secretBytes, random } = host.parts();
@@ -111,10 +119,8 @@ function assertGrantable(list: AccessList, role: string, person: string | undefi
     );
 }
 
-export function revoke(host: StoreHost, given: unknown, options: unknown): Promise<AccessChangeReport> {
-  // A revocation is permanent, so `keepGuests` in the wrong place must not be ignored.
-  if (options !== undefined)
-    throw new InvalidArgumentError(`revoke takes one object, but got two arguments. ${NOTHING}`);
+export function revoke(host: StoreHost, given: unknown, extra: unknown): Promise<AccessChangeReport> {
+  rejectExtra("revoke", extra);
   const { keepGuests = false, ...whom } = parseOptions("revoke", given, REVOKE, NOTHING, "refused");
   if (Object.keys(whom).length !== 1)
     throw new InvalidArgumentError(`revoke needs exactly one of \`person\`, \`user\` and \`grant\`. ${NOTHING}`);

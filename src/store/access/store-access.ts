@@ -69,8 +69,8 @@ export function accessCalls(host: StoreHost): Pick<Store, MemberCall | "guests" 
     async (...given: unknown[]) => {
       assertMember(call);
       host.assertOpen();
-      const [first, second] = plainCopy(given);
-      return (await loadMemberCalls())[call](host, first, second) as never;
+      const [first, second, third] = plainCopy(given);
+      return (await loadMemberCalls())[call](host, first, second, third) as never;
     };
   return {
     setRole: lazy("setRole"),
