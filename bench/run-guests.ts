@@ -55,7 +55,7 @@ async function withGuests<T>({ store }: TabringServer, invite: GuestInvite, meas
     const [times] = (await Promise.race([once(crowd, "message"), exited])) as unknown[];
     if (!Array.isArray(times)) throw new Error("The guests' process failed.");
     const [half, all] = [times[guests >> 1], times.at(-1)].map((ms: number) => (ms / 1_000).toFixed(1));
-    console.log(`${guests} guests joined and read a key in ${all} s (median ${half} s; the aim is 250 in 10 s).`);
+    console.log(`${guests} guests joined and read a key in ${all} s (median ${half} s).`);
     const result = await measure();
     console.log(`${store.guests().length} guests were linked to the server at the end of the measurement.`);
     return result;

@@ -28,6 +28,11 @@
   void listKnown();
   void serverAnswers().then((answers) => (hasServer = answers));
 
+  function mayTeach({ cluster, grant }: Invite): boolean {
+    const isPupil = seats.some((seat) => seat.invite.cluster === cluster);
+    return grant === undefined && (!isPupil || classes.length > 0);
+  }
+
   async function listKnown(): Promise<void> {
     [classes, seats] = await Promise.all([taughtClasses(), knownSeats()]);
     const invites = [...(await rememberedInvites()), ...seats.map(({ invite }) => invite)];
@@ -220,7 +225,7 @@
               <span class="small soft">Data is kept here, but the link is needed to open it.</span>
             {:else}
               <button onclick={() => open(invite)} aria-label="Open {cluster}">Open</button>
-              {#if invite.grant === undefined && (!seats.some((seat) => seat.invite.cluster === cluster) || classes.length > 0)}<button
+              {#if mayTeach(invite)}<button
                   onclick={() => open({ ...invite, class: "teacher" })}
                   aria-label="Teach with {cluster}"
                 >

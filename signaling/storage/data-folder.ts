@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { STORE_NAMES } from "../../src/driver/memory-storage.ts";
-import { META_KEY } from "../../src/driver/node-disk.ts";
+import { ACCESS_KEY, META_KEY } from "../../src/driver/node-disk.ts";
 import type { Storage, StorageWrite } from "../../src/driver/ports.ts";
 import { FileStorage } from "./file-storage.ts";
 import { SALVAGE_ADVICE } from "./log-opening.ts";
 import type { Replay } from "./log-replay.ts";
 import type { WriteCheck } from "./log-salvage.ts";
-import { ACCESS_KEY, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
+import { checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
 import { IDENTITY_FILE, LOG_FILE, causeOf } from "./private-files.ts";
 import {
   IDENTITY_KEY,

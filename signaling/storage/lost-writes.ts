@@ -17,14 +17,13 @@ import { positionOf, recordAddress } from "../../src/core/ring/address.ts";
 import { DISK_PREFIX } from "../../src/core/tables/table-disk.ts";
 import { LeafJournal } from "../../src/driver/leaf-journal.ts";
 import { type MemoryDisk, MemoryStorage } from "../../src/driver/memory-storage.ts";
-import { META_KEY } from "../../src/driver/node-disk.ts";
+import { ACCESS_KEY, META_KEY } from "../../src/driver/node-disk.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
 import { decodeMeta, decodeRecord, encodeMeta } from "../../src/wire/record.ts";
 import { decodeTableRow, encodeTableRow } from "../../src/wire/table-row.ts";
 import { SECRETS_KEY } from "../node/secret-change.ts";
 import type { WriteCheck } from "./log-salvage.ts";
 
-export const ACCESS_KEY = "access";
 const TABLE_STATE_KEY = `${DISK_PREFIX}state`;
 const TABLE_KEY = /^table\/\d+\/[a-z-]+(\/\d+)?$/;
 

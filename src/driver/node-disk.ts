@@ -21,7 +21,7 @@ import { asError } from "./request-errors.ts";
 /** The key of the node's own state in the store `meta`. */
 export const META_KEY = "node";
 /** The key of the access list in the store `meta`. Older builds leave it alone. */
-const ACCESS_KEY = "access";
+export const ACCESS_KEY = "access";
 
 const TABLE_PAGE_BYTES = 8 * 1_048_576;
 
