@@ -35,8 +35,8 @@
   {#if withSecret > 0}
     <details class="card heed small" data-testid="teach-old-links">
       <summary>{count(withSecret, "pupil")} joined by an older link. Why does that matter?</summary>
-      That link contains the secret. Whoever has it can read and change everything, and cannot be removed. To keep answers
-      private, start a new class, or restart the server once with <code>--new-secret</code>.
+      <p>That link contains the secret. Whoever has it can read and change everything, and cannot be removed.</p>
+      <p>For private answers, start a new class, or restart the server once with <code>--new-secret</code>.</p>
     </details>
   {/if}
   <label>
