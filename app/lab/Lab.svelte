@@ -13,6 +13,8 @@
   const seeds = () => import("./seeds/SeedBench.svelte");
   const paperPage = () => import("./paper/PaperResults.svelte");
   const learning = () => import("./LearnPages.svelte");
+  const homework = () => import("./homework/HomeworkPages.svelte");
+  const room = () => import("../class/room/RoomPage.svelte");
   const failed = "A part of the lab could not be loaded.";
 </script>
 
@@ -25,12 +27,16 @@
 {:else if place.page === "tabs" && place.cluster === undefined}
   <Loaded code={chooser()} props={{}} {failed} />
 {:else if place.page === "tabs" && place.cluster !== undefined}
-  <Loaded code={tabs()} props={{ cluster: place.cluster }} {failed} />
+  <Loaded code={tabs()} props={{ cluster: place.cluster, key: place.key }} {failed} />
 {:else if place.page === "seed"}
   {@const waiting = "Simulating up to the moment that you chose…"}
   <Loaded code={seeds()} props={{ place }} {waiting} {failed} />
 {:else if place.page === "paper"}
   <Loaded code={paperPage()} props={{}} waiting="Opening the paper’s results…" {failed} />
+{:else if place.page === "homework"}
+  <Loaded code={homework()} props={{ rest: place.rest }} waiting="Opening the homework…" {failed} />
+{:else if place.page === "room"}
+  <Loaded code={room()} props={{}} waiting="Opening the ring…" {failed} />
 {:else if place.page === "lessons" || place.page === "lesson" || place.page === "assignment"}
   <Loaded code={learning()} props={{ place }} waiting="Opening the lessons…" {failed} />
 {/if}

@@ -1,6 +1,7 @@
 /**
  * The lab's routes ("places") and their URL fragments: the tour, the free lab (with or without a run), the real tabs of
- * a cluster (or the cluster chooser), the lesson list, a lesson, an assignment, a seed, and the paper's results.
+ * a cluster (or the cluster chooser), the lesson list, a lesson, an assignment, an exercise, the replay of its
+ * counterexample, the homework pages, the class's shared ring, a seed, and the paper's results.
  */
 
 import { type SeedPlace, linkOfSeed, seedOfLink } from "../../src/sim/seed-link.ts";
@@ -8,11 +9,21 @@ import { type SeedPlace, linkOfSeed, seedOfLink } from "../../src/sim/seed-link.
 export type LabPlace =
   | { readonly page: "tour" }
   | { readonly page: "free"; readonly run: string | undefined }
-  | { readonly page: "tabs"; readonly cluster: string | undefined }
+  | {
+      readonly page: "tabs";
+      readonly cluster: string | undefined;
+      /** The key that is selected at first. */
+      readonly key?: string;
+    }
   | { readonly page: "lessons" }
   | { readonly page: "paper" }
   | ({ readonly page: "seed" } & SeedPlace)
   | { readonly page: "lesson"; readonly id: string }
+  | { readonly page: "exercise"; readonly id: string; readonly seed: number }
+  | { readonly page: "replay"; readonly text: string }
+  /** `rest` is the remainder of the fragment, which the homework pages parse. */
+  | { readonly page: "homework"; readonly rest: string }
+  | { readonly page: "room" }
   | {
       readonly page: "assignment";
       readonly id: string;
@@ -22,6 +33,7 @@ export type LabPlace =
     };
 
 const SEED_MAX = 9_999;
+const HOMEWORK = "#/lab/homework";
 
 /** `fragment` starts with #. Undefined if it is not a place in the lab. */
 export function labPlaceIn(fragment: string): LabPlace | undefined {
@@ -34,16 +46,21 @@ export function labPlaceIn(fragment: string): LabPlace | undefined {
   if (path === "/lessons") return { page: "lessons" };
   if (path === "/tabs") return { page: "tabs", cluster: undefined };
   const [, cluster] = /^\/tabs\/([A-Za-z0-9_-]{1,64})$/.exec(path) ?? [];
-  if (cluster !== undefined) return { page: "tabs", cluster };
+  const fields = new URLSearchParams(query ?? "");
+  const key = fields.get("key");
+  if (cluster !== undefined) return { page: "tabs", cluster, ...(key && { key }) };
+  if (path === "/room") return { page: "room" };
+  if (path === "/replay") return { page: "replay", text: fields.get("of") ?? "" };
+  if (/^\/homework(\/|$)/.test(path)) return { page: "homework", rest: fragment.slice(HOMEWORK.length) };
   if (path === "/paper") return { page: "paper" };
   const seeded = seedOfLink(fragment);
   if (seeded !== undefined) return { page: "seed", ...seeded };
-  const [, assignment] = /^\/assignment\/([a-z-]+)$/.exec(path) ?? [];
-  if (assignment !== undefined) {
-    const fields = new URLSearchParams(query ?? "");
+  const [, kind, task] = /^\/(assignment|exercise)\/([a-z-]+)$/.exec(path) ?? [];
+  if (task !== undefined) {
     const seed = Number(fields.get("seed") ?? 1);
     if (!Number.isInteger(seed) || seed < 0 || seed > SEED_MAX) return undefined;
-    return { page: "assignment", id: assignment, seed, answers: fields.has("answers") };
+    if (kind === "exercise") return { page: "exercise", id: task, seed };
+    return { page: "assignment", id: task, seed, answers: fields.has("answers") };
   }
   const [, id] = /^\/lesson\/([a-z-]+)$/.exec(path) ?? [];
   return id === undefined ? undefined : { page: "lesson", id };
@@ -65,7 +82,14 @@ export function fragmentBig(fragment: string, big: boolean): string {
 export function fragmentOfPlace(place: LabPlace): string {
   if (place.page === "tour") return "#/lab";
   if (place.page === "lessons") return "#/lab/lessons";
-  if (place.page === "tabs") return place.cluster === undefined ? "#/lab/tabs" : `#/lab/tabs/${place.cluster}`;
+  if (place.page === "tabs") {
+    if (place.cluster === undefined) return "#/lab/tabs";
+    return `#/lab/tabs/${place.cluster}${place.key === undefined ? "" : `?key=${encodeURIComponent(place.key)}`}`;
+  }
+  if (place.page === "room") return "#/lab/room";
+  if (place.page === "replay") return `#/lab/replay?of=${place.text}`;
+  if (place.page === "homework") return `${HOMEWORK}${place.rest}`;
+  if (place.page === "exercise") return `#/lab/exercise/${place.id}?seed=${place.seed}`;
   if (place.page === "paper") return "#/lab/paper";
   if (place.page === "seed") return linkOfSeed(place);
   if (place.page === "lesson") return `#/lab/lesson/${place.id}`;

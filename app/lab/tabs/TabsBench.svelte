@@ -6,7 +6,7 @@
   import TabsStatus from "./TabsStatus.svelte";
   import { TabsVisit } from "./tabs-visit.ts";
 
-  let { cluster }: { cluster: string } = $props();
+  let { cluster }: { cluster: string; key?: string | undefined } = $props();
 
   // Another cluster gets a new bench.
   const tabs = untrack(() => new TabsVisit(cluster));

@@ -1,0 +1,2 @@
+<!-- The class's shared ring. -->
+<main></main>

@@ -1,0 +1,16 @@
+/** The ids and titles of the exercises, the easier ones first. Lists import this file, which loads no checker. */
+
+export const EXERCISE_TITLES = {
+  "compare-clocks": "Compare two vector clocks",
+  "preference-list": "Build a preference list",
+  "merge-carts": "Merge carts so that nothing is lost",
+  "merge-removals": "Merge carts so that nothing removed returns",
+  counter: "A counter that survives partitions",
+  "choose-quorum": "Choose N, R and W within a budget",
+} as const;
+
+export type ExerciseId = keyof typeof EXERCISE_TITLES;
+
+export function isExerciseId(id: string): id is ExerciseId {
+  return Object.hasOwn(EXERCISE_TITLES, id);
+}
