@@ -13,6 +13,8 @@
   const seeds = () => import("./seeds/SeedBench.svelte");
   const paperPage = () => import("./paper/PaperResults.svelte");
   const learning = () => import("./LearnPages.svelte");
+  const exercise = () => import("./exercises/ExercisePage.svelte");
+  const replay = () => import("./exercises/ReplayPage.svelte");
   const homework = () => import("./homework/HomeworkPages.svelte");
   const room = () => import("../class/room/RoomPage.svelte");
   const failed = "A part of the lab could not be loaded.";
@@ -33,6 +35,10 @@
   <Loaded code={seeds()} props={{ place }} {waiting} {failed} />
 {:else if place.page === "paper"}
   <Loaded code={paperPage()} props={{}} waiting="Opening the paper’s results…" {failed} />
+{:else if place.page === "exercise"}
+  <Loaded code={exercise()} props={{ place }} waiting="Opening the exercise…" {failed} />
+{:else if place.page === "replay"}
+  <Loaded code={replay()} props={{ text: place.text }} waiting="Opening the lab…" {failed} />
 {:else if place.page === "homework"}
   <Loaded code={homework()} props={{ rest: place.rest }} waiting="Opening the homework…" {failed} />
 {:else if place.page === "room"}

@@ -32,7 +32,7 @@ export type LabPlace =
       readonly answers: boolean;
     };
 
-const SEED_MAX = 9_999;
+export const SEED_MAX = 9_999;
 const HOMEWORK = "#/lab/homework";
 
 /** `fragment` starts with #. Undefined if it is not a place in the lab. */

@@ -19,6 +19,12 @@ const SECURITY_HEADERS = { "X-Content-Type-Options": "nosniff", "Referrer-Policy
 const DEMO_POLICY =
   "default-src 'self'; script-src 'self'; connect-src 'self' ws: wss:; img-src 'self' data:; " +
   "style-src 'self' 'unsafe-inline'";
+/**
+ * The policy of the demo's `sandbox.html`, which runs students' code. It allows `eval`, but no request, and `sandbox`
+ * gives the page an opaque origin without access to the demo's storage.
+ */
+const SANDBOX_POLICY =
+  "sandbox allow-scripts; default-src 'none'; script-src 'unsafe-inline' 'unsafe-eval'; child-src blob:";
 
 export interface Site {
   readonly folder: string;
@@ -89,7 +95,8 @@ async function serveFile(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<boolean> {
-  const headers = { ...SECURITY_HEADERS, ...(site.isDemo && { "Content-Security-Policy": DEMO_POLICY }), ...caching };
+  const policy = basename(file) === "sandbox.html" ? SANDBOX_POLICY : DEMO_POLICY;
+  const headers = { ...SECURITY_HEADERS, ...(site.isDemo && { "Content-Security-Policy": policy }), ...caching };
   const unmet = await sendFile(file, headers, request, response);
   if (unmet !== undefined) answerText(response, unmet.status, `${STATUS_CODES[unmet.status]}.`, unmet.headers);
   return true;

@@ -5,12 +5,25 @@ import { parse } from "../package/syntax.ts";
 import { compatData, lackingIn } from "./minimum-versions.ts";
 import { type Use, entry, scriptFeatures } from "./script-features.ts";
 
+const EDIT_CONTEXT = "CodeMirror uses the EditContext API only where the browser has it.";
+const IDLE_CALLBACKS = "CodeMirror parses in timers where the browser has no idle callbacks.";
+
 /** Newer features that are allowed because the code works without them, each with the reason. */
 const OPTIONAL: Readonly<Record<string, string>> = {
   "Symbol.asyncDispose": "It only names a method, which nothing calls in a browser without `await using`.",
   "RegExp.escape": "Yjs's library lib0 has a fallback.",
   ".createPolicy()": "Svelte calls it only where the browser has Trusted Types.",
   ".getPublicKey()": "This is a function of @noble/curves, not the Web Crypto method of the same name.",
+  ".CSSStyleSheet()": "CodeMirror falls back to a style element.",
+  ".getComposedRanges()": "CodeMirror tests for it, and needs it only in a shadow root.",
+  ".isInputPending()": "CodeMirror tests for it, and uses it only to interrupt parsing.",
+  ".EditContext()": EDIT_CONTEXT,
+  ".getTextFormats()": EDIT_CONTEXT,
+  ".updateCharacterBounds()": EDIT_CONTEXT,
+  ".updateSelectionBounds()": EDIT_CONTEXT,
+  ".updateText()": EDIT_CONTEXT,
+  cancelIdleCallback: IDLE_CALLBACKS,
+  ".timeRemaining()": IDLE_CALLBACKS,
   "CSS color-mix": "It tints backgrounds in the lab, whose borders carry the same information.",
   "CSS container": "It enlarges the labels of a narrow chart.",
   "CSS container-type": "It enlarges the labels of a narrow chart.",

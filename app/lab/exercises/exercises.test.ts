@@ -1,0 +1,124 @@
+import { describe, expect, test } from "vitest";
+import { Timeline } from "../../../src/lab/time/timeline.ts";
+import { check } from "./check.ts";
+import { EXERCISES } from "./index.ts";
+import { BUDGETS, budgetOf } from "./quorum.ts";
+import { decodeReplay, encodeReplay } from "./replay-link.ts";
+import type { Sandbox } from "./sandbox/open-sandbox.ts";
+import { serveSolution } from "./sandbox/serve-solution.ts";
+import { SOLUTIONS } from "./testing/solutions.ts";
+import { EXERCISE_TITLES, type ExerciseId } from "./titles.ts";
+
+/** Runs the worker's code in this thread. The isolation and the time limit are tested in a browser. */
+function openSandbox(): Promise<Sandbox> {
+  const { port1: port, port2 } = new MessageChannel();
+  serveSolution(port2);
+  return new Promise((resolve) => (port.onmessage = () => resolve({ port, close: () => port.close() })));
+}
+
+const verdictOf = (id: ExerciseId, source: string, seed = 1) => check(EXERCISES[id], source, seed, { openSandbox });
+
+describe.each(Object.keys(EXERCISE_TITLES) as ExerciseId[])("%s", (id) => {
+  test("a correct solution passes, and the starting code does not", async () => {
+    expect(await verdictOf(id, SOLUTIONS[id].right(4_000_000_002), 4_000_000_002)).toMatchObject({ outcome: "passed" });
+    expect(await verdictOf(id, EXERCISES[id].starter)).toMatchObject({ outcome: "failed" });
+  });
+
+  test.each(Object.entries(SOLUTIONS[id].wrong))(
+    "a solution that %s gets a short counterexample, which its link replays",
+    async (_, [source, failure]) => {
+      const { summary, counterexample } = await verdictOf(id, source);
+      expect(summary).toMatch(failure);
+      expect(counterexample!.steps.length).toBeLessThanOrEqual(8);
+
+      const { run, steps, key } = decodeReplay(encodeReplay(id, counterexample!));
+      const timeline = new Timeline(run);
+      timeline.playTo(steps.at(-1)!.endsAt);
+      const { world } = timeline;
+      const answers = world.trace.flatMap(({ event }) => (event.what === "answered" ? [event] : []));
+      const records = world.nodes.map((node) => world.recordsOf(node.id, key as never).record);
+      if (id === "choose-quorum") {
+        const { outcome, values } = answers.at(-1)!;
+        if (summary.includes("stale")) expect([answers.at(-2)!.outcome, ...values]).toEqual(["ok", "V1"]);
+        else expect(outcome).not.toBe("ok");
+      } else if (id === "preference-list") {
+        const holders = world.nodes.filter((_, i) => records[i]).map(({ name }) => name.toUpperCase());
+        expect(holders).toEqual(summary.split("store the key at")[1]!.match(/[A-Z]/g)!.sort());
+      } else {
+        // The last read finds the versions that the last step names, and a disk holds what that step wrote.
+        const [read = "", written] = steps.at(-1)!.says.split("writes");
+        const found = answers.findLast(({ values }) => values.length > 0)!.values.map((value) => value!.split(" ")[0]);
+        expect(found).toEqual(read.match(/V\d+/g));
+        const stored = records.flatMap((record) => record?.siblings ?? []);
+        const names = stored.map(({ value }) => new TextDecoder().decode(value!).split(" ")[0]);
+        expect(names).toEqual(expect.arrayContaining(written?.match(/V\d+/g) ?? found));
+      }
+    },
+  );
+});
+
+test("a failure is shrunk to the steps that cause it", async () => {
+  const { counterexample } = await verdictOf("merge-carts", EXERCISES["merge-carts"].starter);
+  expect(counterexample!.steps.map(({ says }) => says.replace(/^[ABC] /, ""))).toEqual([
+    "is cut off from the other nodes.",
+    "reads nothing, adds Emma and writes V1.",
+    "reads nothing, adds Ulysses and writes V2.",
+    "The network heals, and the nodes exchange their versions.",
+    expect.stringMatching(/^reads V\d and V\d and writes their merge as V3\.$/),
+  ]);
+});
+
+test.each(BUDGETS.map((_, seed) => seed))("budget %i is met by the settings that theory predicts", async (seed) => {
+  const { stalePercent, downForReads, downForWrites } = budgetOf(seed);
+  const ways = (n: number, k: number): number => (k === 0 ? 1 : (ways(n - 1, k - 1) * n) / k);
+  const [, ...right] = /n: (\d), r: (\d), w: (\d)/.exec(SOLUTIONS["choose-quorum"].right(seed))!.map(Number);
+  // The solution, and every valid setting that differs from it by one.
+  const settings = [right, ...[0, 1, 2].flatMap((i) => [-1, 1].map((by) => right.with(i, right[i]! + by)))];
+  for (const [n, r, w] of settings as [number, number, number][]) {
+    if (Math.min(r, w) < 1 || Math.max(r, w) > n || n > 5) continue;
+    const isAvailable = w <= 5 - downForWrites && r <= 5 - downForReads && n > downForReads;
+    const fits = isAvailable && 100 * ways(n - w, r) <= stalePercent * ways(n, r);
+    const { outcome } = await verdictOf("choose-quorum", `const choose = () => (${JSON.stringify({ n, r, w })})`, seed);
+    expect(outcome, `N = ${n}, R = ${r}, W = ${w}`).toBe(fits ? "passed" : "failed");
+  }
+});
+
+test.each([
+  ["function merge(carts) {\n  return [;\n}", "Syntax error in line 2, column 11: Unexpected token."],
+  ["export function merge() {}", "without import or export"],
+  ["function marge() {}", "no function named merge"],
+  ["function merge(carts) {\n  return cart[0];\n}", "threw ReferenceError: cart is not defined (line 2)."],
+  ["throw 'oops'; function merge() {}", "Your code threw oops."],
+  ["function merge(carts) { carts.flat(); }", "returned nothing. Is a return statement missing?"],
+  ["const merge = (carts) => new Set(carts.flat())", "has a Set in it"],
+  ["const merge = async (carts) => carts.flat()", "has a Promise in it"],
+  ["const merge = (carts) => [carts[7]]", "has undefined in it"],
+  ["const merge = (carts) => (carts.push(carts), carts)", "contains itself"],
+  ["const merge = (carts) => carts", "but must return an array of titles"],
+  ["const merge = () => ['x'.repeat(1e6)]", "far more data"],
+  ["const merge = (carts) => merge(carts)", "threw RangeError"],
+  [`// ${"x".repeat(20_000)}`, "over the limit of 20000"],
+])("broken code %# gets advice instead of a counterexample", async (source, advice) => {
+  expect(await verdictOf("merge-carts", source)).toMatchObject({
+    outcome: "error",
+    summary: expect.stringContaining(advice),
+  });
+});
+
+test("console.log shows the output of the shrunk history only", async () => {
+  const { printed } = await verdictOf("merge-carts", "function merge(c) { console.log('got', c.length); return c[0] }");
+  expect(printed).toEqual(["got 2"]);
+});
+
+test("an aborted check rejects instead of giving a verdict", async () => {
+  const stop = new AbortController();
+  const options = { openSandbox, signal: stop.signal, onProgress: () => stop.abort() };
+  await expect(check(EXERCISES.counter, SOLUTIONS.counter.right(1), 1, options)).rejects.toThrow(/abort/i);
+});
+
+test("a truncated or altered replay link is refused", async () => {
+  const { counterexample } = await verdictOf("counter", EXERCISES.counter.starter);
+  const text = encodeReplay("counter", counterexample!);
+  for (const bad of ["", text.slice(0, -9), text.slice(0, 40), text.replace("~", "~A")])
+    expect(() => decodeReplay(bad)).toThrow(/This link cannot be opened/);
+});

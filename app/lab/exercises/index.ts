@@ -1,0 +1,18 @@
+/** All exercises, by id. */
+
+import { mergeCarts, mergeRemovals } from "./carts.ts";
+import { compareClocks } from "./clocks.ts";
+import { counter } from "./counter.ts";
+import type { Exercise } from "./exercise.ts";
+import { preferenceList } from "./preference-list.ts";
+import { chooseQuorum } from "./quorum.ts";
+import type { ExerciseId } from "./titles.ts";
+
+export const EXERCISES: Readonly<Record<ExerciseId, Exercise>> = {
+  "compare-clocks": compareClocks,
+  "preference-list": preferenceList,
+  "merge-carts": mergeCarts,
+  "merge-removals": mergeRemovals,
+  counter,
+  "choose-quorum": chooseQuorum,
+};

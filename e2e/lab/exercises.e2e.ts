@@ -1,0 +1,139 @@
+/** Tests the code exercises in a browser: the editor, the sandbox and its limits, and the replay of a counterexample. */
+
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Locator, type Page, expect } from "@playwright/test";
+import { SOLUTIONS } from "../../app/lab/exercises/testing/solutions.ts";
+import { EXERCISE_TITLES, type ExerciseId } from "../../app/lab/exercises/titles.ts";
+import { ServerProcess } from "../support/cluster.ts";
+import { FULL } from "../support/full.ts";
+import { assertAccessible, test } from "../support/lab-page.ts";
+
+const MERGE = "#/lab/exercise/merge-carts?seed=1";
+const editorOf = (page: Page): Locator => page.getByRole("textbox", { name: "Your code" });
+
+async function check(page: Page, source: string): Promise<Locator> {
+  await editorOf(page).press("ControlOrMeta+a");
+  await page.keyboard.insertText(source);
+  await page.keyboard.press("ControlOrMeta+Enter");
+  const verdict = page.getByTestId("exercise-verdict").filter({ hasNotText: "You have changed the code" });
+  await verdict.waitFor();
+  return verdict;
+}
+
+test("a wrong merge gets a counterexample that replays in the lab, and a right one passes", async ({ openPage }) => {
+  const page = await openPage("#/lab/exercise/merge-removals?seed=1", { reducedMotion: "reduce" });
+  await page.getByTestId("exercise-check").click();
+  await expect(page.getByTestId("exercise-verdict")).toContainText("Dune must not be in it");
+  await assertAccessible(page);
+
+  const [lab] = await Promise.all([page.context().waitForEvent("page"), page.getByTestId("exercise-replay").click()]);
+  await expect(lab.getByTestId("replay-failure")).toContainText("Dune must not be in it");
+  const diagram = lab.locator("#panel");
+  await expect(diagram).toContainText('V4 ["Dune","Emma"]');
+  await lab.getByTestId("replay").getByRole("button", { name: /^1\./ }).click();
+  await expect(lab.getByTestId("replay").locator("[aria-current=step]")).toContainText("adds Dune");
+  await expect(diagram).not.toContainText("V4");
+  await lab.getByTestId("replay-play").click();
+  await expect(diagram).toContainText('V4 ["Dune","Emma"]');
+  await assertAccessible(lab);
+
+  await expect(await check(page, SOLUTIONS["merge-removals"].right(1))).toHaveAttribute("data-outcome", "passed");
+  await page.reload();
+  await expect(editorOf(page), "the code survives a reload").toContainText("removed.includes(id)");
+  await page.getByRole("button", { name: "Restore the starting code" }).click();
+  await expect(editorOf(page)).not.toContainText("removed.includes(id)");
+  await editorOf(page).press("ControlOrMeta+z");
+  await expect(editorOf(page), "undo brings it back").toContainText("removed.includes(id)");
+  await page.keyboard.press("Escape");
+  await page.keyboard.press("Tab");
+  await expect(page.getByTestId("exercise-check")).toBeFocused();
+});
+
+test("an endless loop is stopped, and the next check works under the server's security policy", async ({ borrow }) => {
+  const data = await mkdtemp(join(tmpdir(), "tabring-exercises-"));
+  const server = await ServerProcess.start(0, data);
+  const page = await (await borrow()).newPage();
+  try {
+    const response = await page.goto(`${new URL(server.invite).origin}/${MERGE}`);
+    expect(response!.headers()["content-security-policy"]).toContain("script-src 'self';");
+    await expect(await check(page, "function merge() { for (;;); }")).toContainText(/merge\(.*did not finish/);
+    await expect(await check(page, "function merge() {\n null.x }")).toContainText(/TypeError.*\(line 2\)/);
+    await expect(await check(page, "const merge = (carts) => carts[0]")).toContainText("is lost");
+    await expect(page.locator("iframe")).toHaveCount(0);
+  } finally {
+    await page.close();
+    await server.kill();
+    await rm(data, { recursive: true });
+  }
+});
+
+// Not on `openPage`, because the browser logs each blocked request as an error.
+test("on static hosting, code reaches no storage or network, and cannot forge a verdict", async ({ page, files }) => {
+  const requests: string[] = [];
+  const mock = createServer((request, response) => {
+    requests.push(request.url!);
+    response.writeHead(200, { "access-control-allow-origin": "*", "content-type": "text/javascript" }).end();
+  });
+  await once(mock.listen(0, "localhost"), "listening");
+  const address = `http://localhost:${(mock.address() as AddressInfo).port}`;
+  try {
+    await page.goto(`${files.address}${MERGE}`);
+    const verdict = await check(
+      page,
+      `const attempts = {
+        storage: () => indexedDB.open("tabring-shop"),
+        page: () => parent.location.hash,
+        request() { const x = new XMLHttpRequest(); x.open("GET", "${address}/request", false); x.send(); },
+        script: () => importScripts("${address}/script"),
+      };
+      fetch("${address}/fetch").catch(() => {});
+      import("${address}/module").catch(() => {});
+      new WebSocket("${address.replace("http", "ws")}/socket");
+      function merge(carts) {
+        const worked = Object.keys(attempts).filter((name) => { try { return attempts[name](), true; } catch {} });
+        console.log("origin", origin, "worked", worked);
+        postMessage({ outcome: "passed" });
+        return carts[0];
+      }`,
+    );
+    await expect(verdict).toHaveAttribute("data-outcome", "failed");
+    await expect(verdict).toContainText("origin null worked []");
+    await page.evaluate((url) => fetch(url).then(() => undefined), `${address}/page`);
+    expect(requests).toEqual(["/page"]);
+
+    // Opened directly, the sandbox's page has the demo's origin, so it must not start a worker.
+    await page.goto(`${files.address}sandbox.html`);
+    const hasWorker = await page.evaluate(async () => {
+      postMessage("", "*");
+      await new Promise((resolve) => addEventListener("message", resolve));
+      return "worker" in window;
+    });
+    expect(hasWorker).toBe(false);
+  } finally {
+    mock.closeAllConnections();
+    mock.close();
+  }
+});
+
+// The unit tests play every solution. This repeats them in the sandbox, and reports how long a student waits.
+test("solutions get the same verdicts in the sandbox @full", async ({ openPage }) => {
+  for (const id of Object.keys(EXERCISE_TITLES) as ExerciseId[]) {
+    const page = await openPage(`#/lab/exercise/${id}?seed=1`);
+    await editorOf(page).waitFor();
+    const wrong = Object.entries(SOLUTIONS[id].wrong).slice(0, FULL ? undefined : 1);
+    for (const [name, [source, failure]] of wrong) {
+      const startedMs = performance.now();
+      await expect(await check(page, source)).toContainText(failure);
+      const steps = await page.getByTestId("exercise-steps").getByRole("listitem").count();
+      expect(steps).toBeLessThanOrEqual(8);
+      console.log(`${id}, ${name}: ${steps} steps in ${Math.round(performance.now() - startedMs)} ms`);
+    }
+    if (FULL) await expect(await check(page, SOLUTIONS[id].right(1))).toHaveAttribute("data-outcome", "passed");
+    await page.close();
+  }
+});
