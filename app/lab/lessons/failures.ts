@@ -40,7 +40,7 @@ function putTimes(world: LabWorld): readonly Millis[] {
 
 const quorums: Lesson = {
   id: "quorums",
-  title: "A write that failed",
+  title: "Writing while cut off",
   idea:
     "A key has N copies. A write waits for W of them and a read for R. If R + W > N, a read finds the last write. " +
     "But a failed write is not undone.",
@@ -92,6 +92,7 @@ const quorums: Lesson = {
         "later. After a failed write, read the key or write it again.",
     }),
   ],
+  discuss: "Your payment timed out. Have you paid?",
   simplified:
     "With more nodes on its side, a would have found stand-ins for the missing owners (a sloppy quorum), and the " +
     "write would have succeeded.",
@@ -101,7 +102,7 @@ const quorums: Lesson = {
 
 const hints: Lesson = {
   id: "hinted-handoff",
-  title: "Another node keeps it for you",
+  title: "An owner is down",
   idea:
     "An owner is a node that should keep a key. When one is away, a stand-in keeps the write as a hint, and delivers " +
     "it when the owner is back.",
@@ -162,6 +163,7 @@ const hints: Lesson = {
         "write is on its disk, so one of the two always has it.",
     }),
   ],
+  discuss: "A neighbour accepts your parcel. What must be written on it? What if the neighbour is away, too?",
   simplified:
     "Here a hint waits for seconds. In practice it may wait for hours, and its keeper may crash meanwhile, so the " +
     "hint is kept on disk.",
@@ -215,6 +217,7 @@ const repair: Lesson = {
         "does not count as an answer, but the other copies do. Then d gets the record again.",
     }),
   ],
+  discuss: "Who repairs a key that nobody reads?",
   simplified:
     "Here one bit of one record is wrong. After the loss of a whole disk, the repair takes longer: it compares trees " +
     "with each neighbour.",
@@ -284,6 +287,7 @@ const gossip: Lesson = {
         "second; here fresh news is passed on sooner.",
     }),
   ],
+  discuss: "Act it out: in each round, everyone who knows tells one person at random. How many rounds does this room need?",
   simplified:
     "Here nodes gossip about the whole list. With many thousands of members they would have to send it in pieces.",
   section: "4.8.1 Ring membership",
@@ -331,6 +335,7 @@ const gray: Lesson = {
         "does not wait until it does: when a reply takes longer than usual, it asks the next node along the ring.",
     }),
   ],
+  discuss: "How long should a coordinator wait before it asks another node? What does asking too early cost?",
   simplified:
     "Here d answers no request at all. In practice such a node answers some of them late, and the same rule helps.",
   section: "4.6; and what the paper leaves out",
@@ -377,6 +382,7 @@ const amnesia: Lesson = {
         "counters would start again.",
     }),
   ],
+  discuss: "What could go wrong if a node were restored from last week’s backup under its old identity?",
   simplified: "The old c is still in the list of members: somebody has to remove it.",
   section: "4.9; and what the paper leaves out",
   file: "src/browser/identity.ts",
@@ -405,7 +411,7 @@ function twentyPuts(prefix: string, w: number, everyMs: Millis, says: string): r
 
 const durability: Lesson = {
   id: "durability",
-  title: "The slowest of three",
+  title: "One slow disk",
   idea: "A higher W is safer but slower: a write waits for the slowest of the W copies that confirm it.",
   options: strict,
   before: [{ do: "disk-slow", node: "c", factor: 400 }, wait(500)],
@@ -435,6 +441,7 @@ const durability: Lesson = {
         "99.9th percentile: the time that all but one of a thousand requests meet.",
     }),
   ],
+  discuss: "For which data would you accept slower writes in return for W = 3?",
   simplified: "Twenty writes are too few for a measurement; npm run paper:durability makes thousands.",
   section: "6.1 Balancing performance and durability",
   file: "src/core/requests/put-coordinator.ts",

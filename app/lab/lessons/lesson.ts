@@ -68,6 +68,8 @@ export interface Lesson extends Pick<Drawing, "note" | "valueWords" | "without">
   /** The panel of the lab that shows the idea best. */
   readonly panel: string;
   readonly rounds: readonly Round[];
+  /** An open question for a class, to be asked after the last round. */
+  readonly discuss?: string;
   readonly simplified: string;
   /** The relevant section of the Dynamo paper (2007), unless the text names another source. */
   readonly section: string;

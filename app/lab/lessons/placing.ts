@@ -88,6 +88,7 @@ const partitioning: Lesson = {
         "all other partitions stay where they are.",
     }),
   ],
+  discuss: "The modulo rule needs no ring and no tokens. When would it be good enough?",
   simplified:
     "Here all keys count the same. In a real shop, one popular key may get more requests than a thousand others.",
   section: "4.2 Partitioning algorithm",
@@ -101,7 +102,7 @@ function sixWith(placement: 1 | 2 | 3): Lesson["options"] {
 
 const placements: Lesson = {
   id: "placements",
-  title: "Three ways to share out the tokens",
+  title: "Three ways to divide the ring",
   idea:
     "A token gives a node a part of the ring. Random tokens leave some nodes with much more than others; equal " +
     "shares of equal parts do not (figure 8).",
@@ -136,6 +137,7 @@ const placements: Lesson = {
         "of tokens. That is the most even way, and nodes have the least to remember.",
     }),
   ],
+  discuss: "Equal shares of the ring do not guarantee equal load. What could still overload one node?",
   simplified:
     "This counts partitions, not requests, with six nodes and one seed. The command npm run paper:balance repeats " +
     "the paper’s figure with many nodes.",
@@ -195,6 +197,7 @@ const zones: Lesson = {
       why: "One copy was in the zone without power. The other two are enough for R = 2.",
     }),
   ],
+  discuss: "What else can make several nodes fail at the same time?",
   simplified:
     "Here a zone is only a word in a node’s settings. Nothing checks that the nodes are really in different places.",
   section: "4.6 Handling failures: hinted handoff, last paragraph",
@@ -236,6 +239,7 @@ const leaving: Lesson = {
         "Then it clears its disk.",
     }),
   ],
+  discuss: "Why is removing a crashed node riskier than letting a running node leave?",
   simplified: "Here it takes some seconds. With much data it takes as long as the copying.",
   section: "4.9 Adding and removing storage nodes",
   file: "src/core/membership/departure.ts",

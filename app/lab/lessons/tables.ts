@@ -115,6 +115,7 @@ const lastTicket: Lesson = {
         "merged, and tables for what must happen only once.",
     }),
   ],
+  discuss: "Why can the two sides never both have a majority?",
   simplified:
     "Here the side with most votes also has the leader; otherwise it would first elect one. Bob’s node still " +
     "counts on its vote, because it has not heard that the other side gave it away.",
@@ -208,6 +209,7 @@ const sleepingLeader: Lesson = {
         "Each read chooses which of the two it gives up.",
     }),
   ],
+  discuss: "Why must the new leader wait? What would a longer lease change?",
   simplified:
     "Here the clock goes on while the node is frozen. In a sleeping laptop one clock may stand still, so a node uses " +
     "two, and the lease ends by the one that went farther.",

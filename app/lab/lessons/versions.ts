@@ -74,6 +74,7 @@ const clocks: Lesson = {
         "those versions. Here the context covers both.",
     }),
   ],
+  discuss: "Why does the store keep both versions, not the later one? Can two writes an hour apart be concurrent?",
   simplified:
     "The clocks name nodes and their starts, not the people who write. A writer who loses the context writes " +
     "blindly, and the new version stays beside the old ones, as a sibling.",
@@ -111,6 +112,7 @@ const dots: Lesson = {
         "seen. Ben had seen nothing.",
     }),
   ],
+  discuss: "Why not give every client its own counter in the vector clock?",
   simplified:
     "The paper does not say this. Riak, a database modelled on Dynamo, lost writes this way and then came to " +
     "dotted version vectors.",
@@ -144,7 +146,7 @@ function cartsFigure(world: LabWorld, merged?: Quantities): Figure {
 
 const cart: Lesson = {
   id: "cart",
-  title: "The book that came back",
+  title: "One cart, two devices",
   idea:
     "The store keeps both carts, and the shop must merge them. How it merges decides what is lost " +
     "and what comes back.",
@@ -229,6 +231,7 @@ const cart: Lesson = {
         "but it keeps the number of copies as one field, so there it can differ.",
     }),
   ],
+  discuss: "Which is worse for a shop: a book that comes back, or one that vanishes? Would you build a bank account this way?",
   simplified:
     "These are real carts of the shop. Each value has the cart in three forms, so that every way can " +
     "merge the same conflict.",
@@ -238,7 +241,7 @@ const cart: Lesson = {
 
 const lastWrite: Lesson = {
   id: "last-write-wins",
-  title: "The last write by a wrong clock",
+  title: "A clock that runs fast",
   idea:
     "“Last write wins” really means that the highest timestamp wins. So a wrong clock can decide, and nobody " +
     "learns what was lost.",
@@ -271,6 +274,7 @@ const lastWrite: Lesson = {
         "is off by default here.",
     }),
   ],
+  discuss: "Which merge rule, R and W would you choose for a cart, a profile picture and a concert seat?",
   simplified:
     "If two people write at the same time, an error of some milliseconds is enough. If a clock is wrong by more than " +
     "ten seconds, the nodes notice: then the write that arrives later wins, with a warning.",
