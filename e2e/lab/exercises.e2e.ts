@@ -59,7 +59,7 @@ test("an endless loop is stopped, and the next check works under the server's se
   const server = await ServerProcess.start(0, data);
   const page = await (await borrow()).newPage();
   try {
-    const response = await page.goto(`${new URL(server.invite).origin}/${MERGE}`);
+    const response = await page.goto(`${server.address}${MERGE}`);
     expect(response!.headers()["content-security-policy"]).toContain("script-src 'self';");
     await expect(await check(page, "function merge() { for (;;); }")).toContainText(/merge\(.*did not finish/);
     await expect(await check(page, "function merge() {\n null.x }")).toContainText(/TypeError.*\(line 2\)/);

@@ -8,7 +8,10 @@ import { ROOT } from "./paths.ts";
 const docs = (...names: string[]): string[] => names.map((name) => `docs/${name}.md`);
 
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  Learn: ["README.md", ...docs("tutorial", "concurrent-writes", "shop", "lab", "teaching", "comparison")],
+  Learn: [
+    "README.md",
+    ...docs("tutorial", "concurrent-writes", "shop", "lab", "exercises", "teaching", "homework", "comparison"),
+  ],
   Build: docs("api", "applications", "tables", "channels", "offline", "access", "sealed", "frameworks"),
   Operate: [...docs("operations", "upgrades", "large-rings", "performance"), "SECURITY.md"],
   Reference: [...docs("guarantees", "errors", "reference"), "CHANGELOG.md"],

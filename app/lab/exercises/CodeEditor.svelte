@@ -24,7 +24,8 @@
     "&": { border: "1px solid var(--line)", borderRadius: "var(--round)", background: "var(--card)" },
     "&.cm-focused": { outline: "3px solid var(--act)", outlineOffset: "2px" },
     ".cm-scroller": { fontFamily: 'ui-monospace, "SF Mono", "DejaVu Sans Mono", monospace', borderRadius: "inherit" },
-    ".cm-content": { minHeight: "11rem", padding: "0.5rem 0", caretColor: "var(--ink)" },
+    ".cm-content, .cm-gutter": { minHeight: "11rem" },
+    ".cm-content": { padding: "0.5rem 0", caretColor: "var(--ink)" },
     ".cm-gutters": { border: "none", background: "var(--paper)", color: "var(--soft)" },
   });
 

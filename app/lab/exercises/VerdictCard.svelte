@@ -23,7 +23,12 @@
   {#if counterexample !== undefined}
     <p><strong>✗ A counterexample in {count(counterexample.steps.length, "step")}</strong></p>
     <ol data-testid="exercise-steps">
-      {#each counterexample.steps as { says }, i (i)}<li>{says}</li>{/each}
+      {#each counterexample.steps as { says, wrote }, i (i)}
+        <li>
+          {says}
+          {#if wrote !== undefined}<code class="soft">{wrote}</code>{/if}
+        </li>
+      {/each}
     </ol>
     <p><strong>{summary}</strong></p>
     <p>

@@ -8,8 +8,13 @@ import type { Solution } from "./sandbox/solution.ts";
 export interface Counterexample {
   readonly run: Run;
   readonly key: string;
-  /** `endsAt` is the time in the run at which the step is complete. */
-  readonly steps: readonly { readonly says: string; readonly endsAt: number }[];
+  readonly steps: readonly {
+    readonly says: string;
+    /** The time in the run at which the step is complete. */
+    readonly endsAt: number;
+    /** The value that the step stored, as JSON. */
+    readonly wrote?: string | undefined;
+  }[];
   readonly failure: string;
 }
 

@@ -100,7 +100,7 @@ async function play<What>(
         deeds.push(`writes ${found.length > 1 && did === undefined ? "their merge as " : ""}${name}`);
       }
       recording.wait(SPREAD_MS);
-      recording.note(`${node} ${listed(deeds.filter((deed) => deed !== undefined))}.`);
+      recording.note(`${node} ${listed(deeds.filter((deed) => deed !== undefined))}.`, JSON.stringify(value));
       if (failure !== undefined) return recording.failed(failure);
     }
   }

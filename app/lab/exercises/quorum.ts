@@ -134,9 +134,9 @@ export const chooseQuorum: Exercise = {
       "A shop keeps its prices on five nodes. Each key has N copies, a write waits for W acknowledgements, and a read " +
         "waits for R replies. Other nodes stand in for owners that are down. Let `choose()` return settings that " +
         "meet this budget:",
-      `Writes must succeed with any ${count(downForWrites, "node")} down.`,
-      `Reads must return an earlier write with any ${count(downForReads, "node")} down.`,
-      "With all nodes up, a write may be acknowledged while only W copies have it. A read then hears from any R of " +
+      `1. Writes must succeed with any ${count(downForWrites, "node")} down.`,
+      `2. Reads must return an earlier write with any ${count(downForReads, "node")} down.`,
+      "3. With all nodes up, a write may be acknowledged while only W copies have it. A read then hears from any R of " +
         `the N copies. ${stalePercent === 0 ? "None" : `At most ${stalePercent}%`} of these read quorums may miss the write.`,
     ];
   },

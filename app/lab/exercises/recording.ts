@@ -74,8 +74,8 @@ export class Recording {
   }
 
   /** Ends a step of the history. */
-  note(says: string): void {
-    this.#steps.push({ says, endsAt: this.timeline.now });
+  note(says: string, wrote?: string): void {
+    this.#steps.push({ says, endsAt: this.timeline.now, wrote });
   }
 
   failed(failure: string): Counterexample {

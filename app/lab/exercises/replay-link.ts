@@ -18,8 +18,10 @@ const notesSchema = v.object({
   failure: v.string(),
 });
 
-export function encodeReplay(id: ExerciseId, { run, ...notes }: Counterexample): string {
-  const json = new TextEncoder().encode(JSON.stringify({ id, ...notes }));
+export function encodeReplay(id: ExerciseId, { run, key, steps, failure }: Counterexample): string {
+  // The run already contains the values.
+  const notes = { id, key, steps: steps.map(({ says, endsAt }) => ({ says, endsAt })), failure };
+  const json = new TextEncoder().encode(JSON.stringify(notes));
   return `${encodeRun({ run, position: 0 })}~${toBase64UrlEncoded(json)}`;
 }
 
