@@ -44,7 +44,9 @@
     seat.invite,
     stop.signal,
   ).then(
-    (opened) => (store = opened),
+    (opened) => {
+      if (!stop.signal.aborted) desk.store = store = opened;
+    },
     (error: unknown) => (trouble = errorWords(error)),
   );
   const timer = setInterval(() => me.tick(), CALL_MS);
@@ -68,7 +70,7 @@
   }
 
   function rename(name: string): void {
-    me.rename(name);
+    me.rename(name, "");
     showsMore = false;
   }
 

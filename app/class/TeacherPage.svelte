@@ -16,6 +16,7 @@
   import AllAnswers from "./AllAnswers.svelte";
   import { ClassAccess } from "./class-access.svelte.ts";
   import { CALL_MS } from "./roll-call.ts";
+  import RoomBoard from "./room/RoomBoard.svelte";
   import Roster from "./Roster.svelte";
   import TaskBoard from "./TaskBoard.svelte";
   import TaskChooser from "./TaskChooser.svelte";
@@ -95,12 +96,11 @@
 
   /** Without a task the class goes to the shop. */
   async function set(on: Task | undefined): Promise<void> {
-    const isSaved = await room?.set({ on, frozen: false });
+    const isSaved = await room?.give(on);
     if (isSaved === true && on !== undefined && !own.had.includes(on.place)) keep({ had: [...own.had, on.place] });
   }
 
   function startOver(): void {
-    room?.recount();
     keep({ had: [], unlisted: room?.pupils.map(({ id }) => id) ?? [] });
     void set(undefined);
   }
@@ -124,6 +124,11 @@
     <a class="brand alone" href="#/" target="_blank" rel="noopener">Tabring</a>
   </header>
   <NewerVersion store={cluster.store} />
+
+  {#if room?.now.on?.place === "#/lab/room" && cluster.store !== undefined}
+    {@const students = pupils.map(({ id, person, name }) => ({ id, person, name, here: room!.present.includes(id) }))}
+    <RoomBoard store={cluster.store} group={room.groups[0].id} {students} />
+  {/if}
 
   <div class="wall">
     <section class="snug join" aria-label="Joining">

@@ -2,12 +2,15 @@
  * The records that a class keeps in the store.
  * - `class/now`: the current task, and whether the teacher has paused the class. Among concurrent states, the highest
  *   sequence number wins.
+ * - `class/hold`: which results of the current task the teacher holds back. It is a key of its own because earlier
+ *   releases reject unknown fields in `class/now`.
+ * - `groups/ID`: the name, date and students of one group (`groups.ts`).
  * - `answers/PERSON`: the names and answers (`pupil.ts`) of the pupils who use one browser. Usually that is one pupil.
  * - `class/removed`: the persons that the teacher has removed.
  * - `pupils/ID`: one pupil who has joined by an older link, which contains the secret.
  * - `class/answers`: a single list of all answers, written by pages from the first release. Current code only reads it.
  *
- * A pupil can read `class/now`, and write only its own record (`shared/roles.ts`). Members do not check what a record
+ * A pupil can read `class/now` and `class/hold`, and write only its own record (`shared/roles.ts`). Members do not check what a record
  * contains, so it is validated here.
  */
 
@@ -17,13 +20,22 @@ import { fragmentOfPlace, labPlaceIn } from "../lab/place.ts";
 import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { pairwise, type Reconcile } from "../../src/reconcile/strategy.ts";
 import { jsonOf } from "../state/records.ts";
-import { NAME_LENGTH_MAX, type Pupil, PUPILS_PER_BROWSER_MAX, TASKS_MAX, mergePupil, nameIn } from "./pupil.ts";
+import { type Group, groupCodec, mergeGroup } from "./groups.ts";
+import {
+  NAME_LENGTH_MAX,
+  type Pupil,
+  PUPILS_PER_BROWSER_MAX,
+  TASKS_MAX,
+  mergePupil,
+  nameIn,
+  visibleText,
+} from "./pupil.ts";
 
 const ANSWERS_MAX = 400;
 
 const number = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
-export const nowSchema = v.strictObject({
+const storedNowSchema = v.strictObject({
   /** A sequence number, higher than that of the state that this one replaces. */
   n: number,
   frozen: v.boolean(),
@@ -40,6 +52,36 @@ export const nowSchema = v.strictObject({
   ),
 });
 
+/** Earlier releases reject a state with a place that they do not know, so such a place travels inside one that they do. */
+const WRAPPED = { place: "#/lab/lessons?task=", title: "Reload this page for: " };
+
+/** The state in the form in which it is stored and sent. */
+export function storedNow(now: ClassNow): ClassNow {
+  const { on } = now;
+  if (on === undefined || !/^#\/lab\/(room|exercise)/.test(on.place)) return now;
+  return { ...now, on: { place: WRAPPED.place + on.place.slice(1), title: WRAPPED.title + on.title } };
+}
+
+/** The inverse of `storedNow`. */
+export const nowSchema = v.pipe(
+  storedNowSchema,
+  v.transform((now) => {
+    if (now.on?.place.startsWith(WRAPPED.place) !== true) return now;
+    const place = `#${now.on.place.slice(WRAPPED.place.length)}`;
+    return labPlaceIn(place) ? { ...now, on: { place, title: now.on.title.replace(WRAPPED.title, "") } } : now;
+  }),
+);
+
+export const holdSchema = v.object({
+  /** A sequence number, as in the class state. */
+  n: number,
+  /** Whether students wait for the teacher before they see a result. The setting carries over to the next task. */
+  isOn: v.boolean(),
+  /** The task, and how many of its rounds the teacher has revealed. */
+  place: v.string(),
+  revealed: number,
+});
+
 const answerSchema = v.strictObject({
   pupil: v.pipe(v.string(), v.check(isShopperName)),
   assignment: v.pipe(v.string(), v.regex(/^[a-z-]{1,40}$/)),
@@ -50,20 +92,27 @@ const answerSchema = v.strictObject({
 });
 
 export type ClassNow = v.InferOutput<typeof nowSchema>;
+export type Hold = v.InferOutput<typeof holdSchema>;
 export type Answer = v.InferOutput<typeof answerSchema>;
 
 export const NOTHING_ON: ClassNow = { n: 0, frozen: false };
 
-export const nowCodec = jsonOf("class", nowSchema);
+export const NOTHING_HELD: Hold = { n: 0, isOn: false, place: "", revealed: 0 };
+
+const nowJson = jsonOf("class", nowSchema);
+export const nowCodec: Codec<ClassNow> = { ...nowJson, encode: (now) => nowJson.encode(storedNow(now)) };
+const holdCodec = jsonOf("setting", holdSchema);
 const answersSchema = v.pipe(v.array(answerSchema), v.maxLength(ANSWERS_MAX), v.readonly());
 export const answersCodec = jsonOf("list of answers", answersSchema);
 
 const text = (lengthMax: number) => v.pipe(v.string(), v.maxLength(lengthMax));
+const choices = v.pipe(v.array(text(100)), v.maxLength(40));
 const pupilAnswerSchema = v.object({
   task: text(200),
-  answer: v.pipe(v.array(text(100)), v.maxLength(40)),
+  answer: choices,
   tries: number,
   stamp: number,
+  first: v.optional(v.pipe(v.array(v.object({ answer: v.optional(choices), stamp: number })), v.maxLength(40))),
 });
 const pupilSchema = v.object({
   id: text(40),
@@ -72,6 +121,7 @@ const pupilSchema = v.object({
     v.transform((name) => nameIn(name) ?? "No name"),
   ),
   stamp: number,
+  number: v.optional(v.pipe(text(NAME_LENGTH_MAX), v.transform(visibleText))),
   answers: v.pipe(v.array(pupilAnswerSchema), v.maxLength(TASKS_MAX)),
 });
 const pupilCodec = jsonOf<Pupil>("pupil", pupilSchema);
@@ -105,6 +155,7 @@ function later<Each extends { readonly n: number }>(a: Each, b: Each): Each {
 }
 
 export const latestNow: Reconcile<ClassNow> = pairwise(later);
+export const latestHold: Reconcile<Hold> = pairwise(later);
 
 function keyOf({ pupil, assignment, seed }: Answer): string {
   return `${pupil} ${assignment} ${seed}`;
@@ -127,6 +178,8 @@ export function pupilsInList(answers: readonly Answer[]): Pupil[] {
 
 export interface ClassBuckets {
   readonly now: Bucket<ClassNow>;
+  readonly hold: Bucket<Hold>;
+  readonly groups: Bucket<Group>;
   readonly persons: Bucket<readonly Pupil[]>;
   readonly removed: Bucket<string[]>;
   readonly pupils: Bucket<Pupil>;
@@ -137,6 +190,8 @@ export interface ClassBuckets {
 export function classBuckets(store: Store): ClassBuckets {
   return {
     now: store.bucket("class", { codec: nowCodec, reconcile: latestNow, offline: "keep" }),
+    hold: store.bucket("class", { codec: holdCodec, reconcile: latestHold, offline: "keep" }),
+    groups: store.bucket("groups", { codec: groupCodec, reconcile: mergeGroup, offline: "keep" }),
     persons: store.bucket("answers", { codec: personCodec, reconcile: mergePupils, offline: "keep" }),
     removed: store.bucket("class", { codec: removedCodec, reconcile: (lists) => lists.flat(), offline: "keep" }),
     pupils: store.bucket("pupils", { codec: pupilCodec, reconcile: mergePupil, offline: "keep" }),

@@ -7,7 +7,16 @@
 
 import type { GuestStatus, Store } from "../../src/api.ts";
 import { pause } from "../state/waiting.ts";
-import { type ClassBuckets, type ClassNow, classBuckets, latestNow, mergePupils } from "./class-record.ts";
+import {
+  type ClassBuckets,
+  type ClassNow,
+  type Hold,
+  classBuckets,
+  latestHold,
+  latestNow,
+  mergePupils,
+} from "./class-record.ts";
+import type { GroupLabel } from "./groups.ts";
 import { type Pupil, type PupilAnswer, answered, mergePupil, nextStamp, stampsOf } from "./pupil.ts";
 import { type RollMessage, SILENT_CALLS_MAX, joinRollCall } from "./roll-call.ts";
 
@@ -20,6 +29,10 @@ export type Delivery = "waiting" | "stored" | "arrived";
 export interface PupilWork {
   readonly pupil: Pupil;
   readonly confirmed: readonly number[];
+  /** Saved so that a reload does not reveal a result that is held back. */
+  readonly hold?: Hold | undefined;
+  /** The student's group, from the teacher's last receipt. */
+  readonly group?: GroupLabel | undefined;
 }
 
 export class PupilState {
@@ -30,6 +43,7 @@ export class PupilState {
   #stored: readonly number[] = $state.raw([]);
   #nameInList: string | undefined = $state();
   #silentCalls = $state(0);
+  #taught: GroupLabel | undefined = $state.raw();
 
   /** The current state of the class; undefined until it has been received. */
   now: ClassNow | undefined = $state.raw();
@@ -37,8 +51,8 @@ export class PupilState {
   /** The members' decision about this pupil's link. Undefined for an older link, which contains the secret. */
   guest: GuestStatus | undefined = $state.raw();
 
-  constructor({ pupil, confirmed }: PupilWork, keep: (work: PupilWork) => void) {
-    this.#work = $state.raw({ pupil, confirmed });
+  constructor({ pupil, confirmed, hold, group }: PupilWork, keep: (work: PupilWork) => void) {
+    this.#work = $state.raw({ pupil, confirmed, hold, group });
     this.#keep = keep;
   }
 
@@ -49,6 +63,18 @@ export class PupilState {
   /** The pupil's name as it appears in the teacher's list. */
   get name(): string {
     return this.#nameInList ?? this.pupil.name;
+  }
+
+  /** The group that is being taught, unless it is this student's own. */
+  get otherGroup(): GroupLabel | undefined {
+    const { group } = this.#work;
+    return group !== undefined && group.id !== this.#taught?.id ? this.#taught : undefined;
+  }
+
+  /** Undefined once the class has moved on to another task. */
+  get hold(): Hold | undefined {
+    const { hold } = this.#work;
+    return this.now === undefined || this.now.on?.place === hold?.place ? hold : undefined;
   }
 
   get isTeacherAway(): boolean {
@@ -73,12 +99,13 @@ export class PupilState {
   }
 
   answer(task: string, answer: readonly string[]): void {
-    this.take(answered(this.pupil, task, answer));
+    // The record of a group does not change while another group is being taught.
+    if (this.otherGroup === undefined) this.take(answered(this.pupil, task, answer));
   }
 
-  rename(name: string): void {
+  rename(name: string, number: string): void {
     this.#nameInList = undefined;
-    this.take({ ...this.pupil, name, stamp: nextStamp(this.pupil) });
+    this.take({ ...this.pupil, name, number, stamp: nextStamp(this.pupil) });
   }
 
   /** Merges in another version of this pupil's record, and sends the record if it changed. */
@@ -112,21 +139,26 @@ export class PupilState {
     const onMessage = (message: RollMessage, from: string): void => {
       if (message.kind === "call") {
         this.#silentCalls = 0;
+        this.#taught = message.group;
+        this.#seeHold(message.hold);
         this.#see(message.now);
         const isConfirmed = this.#isAllIn(this.#work.confirmed);
-        say({ kind: "here", id, wantsReceipt: !isConfirmed || this.#nameInList === undefined }, from);
+        const wantsReceipt = !isConfirmed || this.#nameInList === undefined;
+        say({ kind: "here", id, wantsReceipt }, from);
         // Write again, because the only node that stored the record may have left.
         if (!isConfirmed) void send();
       } else if (message.kind === "receipt" && message.id === id) {
-        this.#change({ confirmed: message.stamps });
+        this.#change({ confirmed: message.stamps, group: message.group });
         if (message.stamps[0] === this.pupil.stamp) this.#nameInList = message.name;
       }
     };
     const say = joinRollCall(store, onMessage, signal);
     const unfollow = buckets.now.live("now").subscribe((seen) => this.#see(seen));
+    const unfollowHold = buckets.hold.live("hold").subscribe((seen) => this.#seeHold(seen));
     this.#senders = [...this.#senders, send];
     signal.addEventListener("abort", () => {
       unfollow();
+      unfollowHold();
       this.#senders = this.#senders.filter((each) => each !== send);
     });
     void send().then(() => say({ kind: "here", id, wantsReceipt: true }));
@@ -159,6 +191,10 @@ export class PupilState {
     this.#work = next;
     this.#keep(next);
     return true;
+  }
+
+  #seeHold(seen: Hold | undefined): void {
+    if (seen !== undefined) this.#change({ hold: latestHold([this.#work.hold ?? seen, seen]) });
   }
 
   /** Updates the class state, ignoring stale copies. */

@@ -9,14 +9,23 @@ export const TASKS_MAX = 500;
 /** How many pupils of one class can share a browser, such as that of a school's tablet. */
 export const PUPILS_PER_BROWSER_MAX = 20;
 
+/** What a student answered in one round. A lesson has one or more rounds, and every other task has one. */
+export interface Vote {
+  /** Undefined if a page of an earlier release has overwritten it. */
+  readonly answer?: readonly string[] | undefined;
+  readonly stamp: number;
+}
+
 export interface PupilAnswer {
   /** The address of the lesson or assignment in the lab. */
   readonly task: string;
-  /** The choices in an assignment, or the predictions in a lesson. */
+  /** The last answer: the choices in an assignment, or the prediction for each round of a lesson. */
   readonly answer: readonly string[];
   /** The number of different answers given to this task, including this one. */
   readonly tries: number;
   readonly stamp: number;
+  /** The first answer in each round. Earlier releases did not store it, so read it with `firstVotes`. */
+  readonly first?: readonly Vote[] | undefined;
 }
 
 export interface Pupil {
@@ -25,17 +34,24 @@ export interface Pupil {
   readonly name: string;
   /** When the name was last changed. */
   readonly stamp: number;
+  /** The student number, if the student has given one. It changes together with the name. */
+  readonly number?: string | undefined;
   /** The oldest first. */
   readonly answers: readonly PupilAnswer[];
 }
 
-/** The name without invisible characters and extra spaces; undefined if it is too long or has no letter or digit. */
-export function nameIn(typed: string): string | undefined {
-  const name = typed
+/** Removes invisible characters and extra spaces. */
+export function visibleText(typed: string): string {
+  return typed
     .normalize()
     .replace(/[\p{Cc}\s]+/gu, " ")
     .replace(/(?!\u200c|\u200d)\p{Cf}/gu, "")
     .trim();
+}
+
+/** The name as it is stored; undefined if it is too long or has no letter or digit. */
+export function nameIn(typed: string): string | undefined {
+  const name = visibleText(typed);
   return /[\p{L}\p{N}]/u.test(name) && name.length <= NAME_LENGTH_MAX ? name : undefined;
 }
 
@@ -52,19 +68,50 @@ function inOrder(a: { readonly stamp: number }, b: { readonly stamp: number }): 
   return a.stamp - b.stamp || (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1);
 }
 
+const isLesson = (task: string): boolean => task.startsWith("#/lab/lesson/");
+
+/** The last answer in each round. */
+export function lastVotes({ task, answer }: Pick<PupilAnswer, "task" | "answer">): (readonly string[])[] {
+  return isLesson(task) ? answer.map((prediction) => [prediction]) : [answer];
+}
+
+export function firstVotes(given: PupilAnswer): readonly Vote[] {
+  const { first, tries, stamp } = given;
+  const last = lastVotes(given);
+  return first ?? last.map((answer) => (tries > last.length ? { stamp } : { answer, stamp }));
+}
+
+/** Keeps the latest answer, and the earliest vote of each round. */
+function mergeAnswer(earlier: PupilAnswer, later: PupilAnswer): PupilAnswer {
+  if (earlier.first === undefined && later.first === undefined) return later;
+  const [a, b] = [firstVotes(earlier), firstVotes(later)];
+  const first = (a.length > b.length ? a : b).map((vote, i) => [a[i] ?? vote, b[i] ?? vote].sort(inOrder)[0]!);
+  return { ...later, first };
+}
+
 /** Merges one or more versions of one pupil. */
 export function mergePupil(versions: readonly Pupil[]): Pupil {
   const named = versions.map(({ id, name, stamp }) => ({ id, name, stamp })).sort(inOrder);
-  const all = versions.flatMap(({ answers }) => answers).sort(inOrder);
-  const latest = new Map(all.map((answer) => [answer.task, answer]));
-  return { ...named.at(-1)!, answers: [...latest.values()].sort(inOrder).slice(-TASKS_MAX) };
+  // Pages of earlier releases drop the number when they rewrite a record.
+  const numbered = versions.flatMap(({ number, stamp }) => (number === undefined ? [] : { number, stamp }));
+  const number = numbered.sort(inOrder).at(-1)?.number;
+  const byTask = new Map<string, PupilAnswer>();
+  for (const answer of versions.flatMap(({ answers }) => answers).sort(inOrder))
+    byTask.set(answer.task, mergeAnswer(byTask.get(answer.task) ?? answer, answer));
+  const answers = [...byTask.values()].sort(inOrder).slice(-TASKS_MAX);
+  return { ...named.at(-1)!, ...(number !== undefined && { number }), answers };
 }
 
 /** Records an answer. Repeating the same answer, for example with a double tap, changes nothing. */
-export function answered(pupil: Pupil, task: string, answer: readonly string[]): Pupil {
+export function answered(pupil: Pupil, task: string, given: readonly string[]): Pupil {
   const before = pupil.answers.find((each) => each.task === task);
+  // Going back in a lesson erases no prediction: neither that of a later round, nor one that is skipped this time.
+  const known = isLesson(task) ? (before?.answer ?? []) : [];
+  const answer = [...given.map((each, i) => each || (known[i] ?? "")), ...known.slice(given.length)];
   if (before?.answer.join() === answer.join()) return pupil;
-  const next = { task, answer: [...answer], tries: (before?.tries ?? 0) + 1, stamp: nextStamp(pupil) };
+  const stamp = nextStamp(pupil);
+  const first = lastVotes({ task, answer }).map((vote) => ({ answer: vote, stamp }));
+  const next = { task, answer, tries: (before?.tries ?? 0) + 1, stamp, first };
   return mergePupil([pupil, { ...pupil, answers: [next] }]);
 }
 

@@ -12,7 +12,7 @@ import * as v from "valibot";
 import type { Store } from "../../src/api.ts";
 import { TabringError } from "../../src/base/errors.ts";
 import { IGNORE_REFUSAL, TO_PUPILS, TO_TEACHER } from "../shared/roles.ts";
-import { nowSchema } from "./class-record.ts";
+import { holdSchema, nowSchema } from "./class-record.ts";
 
 export const CALL_MS = 3_000;
 /** A page counts as absent after missing this many calls. */
@@ -20,10 +20,21 @@ export const SILENT_CALLS_MAX = 4;
 
 const WITH_SECRET = "class";
 
+const groupSchema = v.optional(v.object({ id: v.string(), name: v.string() }));
+
+/** Pages of earlier releases neither send nor read `hold` and `group`. */
 const messageSchema = v.variant("kind", [
-  v.object({ kind: v.literal("call"), now: nowSchema }),
+  // `group` is the group that is being taught.
+  v.object({ kind: v.literal("call"), now: nowSchema, hold: v.optional(holdSchema), group: groupSchema }),
   v.object({ kind: v.literal("here"), id: v.pipe(v.string(), v.maxLength(40)), wantsReceipt: v.boolean() }),
-  v.object({ kind: v.literal("receipt"), id: v.string(), name: v.string(), stamps: v.array(v.number()) }),
+  // `group` is the group that the student belongs to.
+  v.object({
+    kind: v.literal("receipt"),
+    id: v.string(),
+    name: v.string(),
+    stamps: v.array(v.number()),
+    group: groupSchema,
+  }),
 ]);
 
 export type RollMessage = v.InferOutput<typeof messageSchema>;
@@ -52,7 +63,8 @@ export function leadRollCall(store: Store, onMessage: OnMessage, signal: AbortSi
 function listen(store: Store, name: string, onMessage: OnMessage, signal: AbortSignal): void {
   const channel = store.channel<unknown>(name);
   channel.on((message, from) => {
-    if (v.is(messageSchema, message)) onMessage(message, from);
+    const { success, output } = v.safeParse(messageSchema, message);
+    if (success) onMessage(output, from);
   }, IGNORE_REFUSAL);
   signal.addEventListener("abort", () => channel.close());
 }

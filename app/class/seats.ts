@@ -42,14 +42,6 @@ export function sitDown(known: Seat, invite: Invite): Seat {
   return seat;
 }
 
-export function tabSeat(): Seat | undefined {
-  try {
-    return (JSON.parse(sessionStorage.getItem(SEATS) ?? "null") as Seat | null) ?? undefined;
-  } catch {
-    return undefined; // storage is blocked
-  }
-}
-
 export function keepTabSeat(seat: Seat | undefined): void {
   try {
     sessionStorage.setItem(SEATS, JSON.stringify(seat ?? null));

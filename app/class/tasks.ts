@@ -2,6 +2,7 @@
 
 import { type Assignment, answerTo, answerWords, isRight } from "../lab/assignments/assignment.ts";
 import { assignmentNamed, assignments } from "../lab/assignments/index.ts";
+import { EXERCISE_TITLES, isExerciseId } from "../lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../lab/lessons/index.ts";
 import type { Lesson } from "../lab/lessons/lesson.ts";
 import { fragmentOfPlace, labPlaceIn } from "../lab/place.ts";
@@ -25,8 +26,12 @@ export const PLANS: Readonly<Record<number, readonly string[]>> = {
   ],
 };
 
+const ROOM = { id: "room", title: "The room is the ring" };
+
 /** `seed` is the number of an assignment. */
 export function taskNamed(id: string, seed = 1): Task | undefined {
+  if (id === ROOM.id) return { place: fragmentOfPlace({ page: "room" }), title: ROOM.title };
+  if (isExerciseId(id)) return { place: fragmentOfPlace({ page: "exercise", id, seed }), title: EXERCISE_TITLES[id] };
   const [lesson, assignment] = [lessonNamed(id), assignmentNamed(id)];
   if (lesson !== undefined) return { place: fragmentOfPlace({ page: "lesson", id }), title: lesson.title };
   if (assignment === undefined) return undefined;
@@ -34,7 +39,7 @@ export function taskNamed(id: string, seed = 1): Task | undefined {
   return { place, title: seed === 1 ? assignment.title : `${assignment.title} (number ${seed})` };
 }
 
-export const TASK_GROUPS = { Lessons: lessons, Assignments: assignments } as const;
+export const TASK_GROUPS = { "The whole class": [ROOM], Lessons: lessons, Assignments: assignments } as const;
 
 export interface Question {
   readonly words: string;
@@ -65,6 +70,7 @@ function newMarking(task: string): Marking {
   const place = labPlaceIn(task);
   const lesson = place?.page === "lesson" ? lessonNamed(place.id) : undefined;
   if (lesson !== undefined) return lessonMarking(lesson);
+  if (place?.page === "room") return { title: ROOM.title, questions: [] };
   if (place?.page === "assignment") {
     const assignment = assignmentNamed(place.id);
     if (assignment !== undefined) return assignmentMarking(assignment, place.seed);

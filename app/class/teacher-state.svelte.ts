@@ -1,15 +1,21 @@
 /** The teacher's side of a class: the current task, the pupils and their stored answers, and who is present. */
 
 import type { Store } from "../../src/api.ts";
+import { generateLetters } from "../shared/invite.ts";
 import {
   type ClassBuckets,
   type ClassNow,
+  type Hold,
+  NOTHING_HELD,
   NOTHING_ON,
   classBuckets,
+  latestHold,
   latestNow,
   mergePupils,
   pupilsInList,
+  storedNow,
 } from "./class-record.ts";
+import { type Group, firstGroup, mergeGroup } from "./groups.ts";
 import { type Pupil, mergePupil, stampsOf, toldApart } from "./pupil.ts";
 import { type RollMessage, SILENT_CALLS_MAX, type Say, leadRollCall } from "./roll-call.ts";
 
@@ -21,6 +27,8 @@ export interface ListedPupil extends Pupil {
   /** Undefined if the pupil has joined with the secret. */
   readonly person?: string;
   readonly isRemoved?: boolean;
+  /** The id of the student's group. */
+  readonly group?: string;
 }
 
 interface PupilPage {
@@ -43,13 +51,18 @@ export class TeacherState {
   readonly #removed = new Set<string>();
   /** By node. */
   readonly #pages = new Map<string, PupilPage>();
+  readonly #groups = new Map<string, Group>();
+  #hasGroups = false;
   #calls = 0;
 
   now: ClassNow = $state.raw(NOTHING_ON);
   /** True if two teacher pages changed `now` concurrently. */
   conflict = $state(false);
-  /** Sorted by name, with duplicate names numbered. */
-  pupils: readonly ListedPupil[] = $state.raw([]);
+  hold: Hold = $state.raw(NOTHING_HELD);
+  /** The group that is being taught comes first, then the others, most recently taught first. */
+  groups: readonly [Group, ...Group[]] = $state.raw([firstGroup([])]);
+  /** The students of all groups, sorted by name. Duplicate names are numbered within a group. */
+  everyone: readonly ListedPupil[] = $state.raw([]);
   /** The ids of the pupils whose pages answer. */
   present: readonly string[] = $state.raw([]);
   list: "loading" | "live" | "offline" = $state("loading");
@@ -59,11 +72,13 @@ export class TeacherState {
   constructor(store: Store, signal: AbortSignal) {
     this.#buckets = classBuckets(store);
     this.#say = leadRollCall(store, (message, from) => this.#onMessage(message, from, store.personOf(from)), signal);
-    const { now, persons, removed, pupils, list } = this.#buckets;
-    const [guests, others] = [persons.live(), pupils.live()];
+    const { now, hold, persons, removed, pupils, list } = this.#buckets;
+    const [guests, others, groups] = [persons.live(), pupils.live(), this.#buckets.groups.live()];
     const onList = (): void => {
-      const states = [guests.state, others.state];
+      const states = [guests.state, others.state, groups.state];
       this.list = states.includes("loading") ? "loading" : states.includes("offline") ? "offline" : "live";
+      this.#hasGroups = groups.state !== "loading";
+      for (const { value } of groups.current) this.#takeGroup(value);
       for (const { key, value } of guests.current)
         this.#persons.set(key, mergePupils([this.#persons.get(key) ?? [], value]));
       this.#take(others.current.map(({ value }) => value));
@@ -73,6 +88,7 @@ export class TeacherState {
         this.conflict = entry?.conflict === true;
         if (entry !== undefined) this.now = latestNow([this.now, entry.value]);
       }),
+      hold.live("hold").subscribe((seen = NOTHING_HELD) => (this.hold = latestHold([this.hold, seen]))),
       list.live("answers").subscribe((answers) => this.#take(pupilsInList(answers ?? []))),
       removed.live("removed").subscribe((all = []) => {
         for (const person of all) this.#removed.add(person);
@@ -80,8 +96,18 @@ export class TeacherState {
       }),
       guests.subscribe(onList),
       others.subscribe(onList),
+      groups.subscribe(onList),
     ];
     for (const stop of stops) signal.addEventListener("abort", stop);
+  }
+
+  /** The students of the group that is being taught. */
+  get pupils(): readonly ListedPupil[] {
+    return this.studentsOf(this.groups[0]);
+  }
+
+  studentsOf({ id }: Group): readonly ListedPupil[] {
+    return this.everyone.filter(({ group }) => group === id);
   }
 
   /**
@@ -94,32 +120,85 @@ export class TeacherState {
       if (this.#calls - lastCall > SILENT_CALLS_MAX) this.#pages.delete(node);
     const ids = [...this.#pages.values()].map(({ id }) => id);
     if (!this.present.every((id) => ids.includes(id))) this.present = this.present.filter((id) => ids.includes(id));
-    this.#say({ kind: "call", now: this.now });
+    this.#sendCall();
   }
 
-  /** Restarts attendance: every pupil counts as absent until their page replies again. */
-  recount(): void {
-    this.#pages.clear();
-    this.call();
+  /** Gives the class a task, with none of its results revealed. Without a task, the class goes to the shop. */
+  async give(on: ClassNow["on"]): Promise<boolean> {
+    return (await this.setHold({ place: on?.place ?? "", revealed: 0 })) && this.set({ on, frozen: false });
+  }
+
+  setHold(change: Partial<Omit<Hold, "n">>): Promise<boolean> {
+    const next = (known = NOTHING_HELD): Hold => {
+      const before = latestHold([this.hold, known]);
+      return { ...before, ...change, n: Math.max(before.n + 1, Date.now()) };
+    };
+    return this.#save(async () => {
+      const { value } = await this.#buckets.hold.update("hold", next);
+      this.hold = latestHold([this.hold, value]);
+    });
+  }
+
+  /** Starts a new group. By default, everyone who is listed now stays in the present one. */
+  startGroup(name: string, staying = this.pupils): Promise<boolean> {
+    const id = generateLetters(10);
+    return this.teachGroup({ id, name, namedAtMs: 0, startedAtMs: Date.now(), taughtAtMs: 0, students: [] }, staying);
+  }
+
+  /** Switches to a group, which students who join from now on belong to. */
+  teachGroup(group: Group, staying = this.pupils): Promise<boolean> {
+    const [present] = this.groups;
+    return this.#save(async () => {
+      await this.#saveGroup({ ...present, students: staying.map(({ id }) => id) });
+      await this.#saveGroup({ ...group, taughtAtMs: Math.max(present.taughtAtMs + 1, Date.now()) });
+    });
+  }
+
+  renameGroup(group: Group, name: string): Promise<boolean> {
+    return this.#save(() => this.#saveGroup({ ...group, name, namedAtMs: Math.max(group.namedAtMs + 1, Date.now()) }));
   }
 
   /** Saves the teacher's change, which replaces every version read. False if no node has stored it. */
-  async set(change: Partial<Omit<ClassNow, "n">>): Promise<boolean> {
+  set(change: Partial<Omit<ClassNow, "n">>): Promise<boolean> {
     const next = (known: ClassNow | undefined): ClassNow => {
       const before = latestNow([this.now, known ?? NOTHING_ON]);
       const { on, frozen } = { ...before, ...change };
       // Using the time orders this state after any that pupils have seen, even if its replicas are unreachable.
       return { n: Math.max(before.n + 1, Date.now()), frozen, ...(on !== undefined && { on }) };
     };
-    try {
+    return this.#save(async () => {
       const { value } = await this.#buckets.now.update("now", next);
       this.now = latestNow([this.now, value]);
-      this.failed = false;
-    } catch {
-      this.failed = true;
-    }
-    this.#say({ kind: "call", now: this.now });
+    });
+  }
+
+  async #save(write: () => Promise<void>): Promise<boolean> {
+    this.failed = await write().then(
+      () => false,
+      () => true,
+    );
+    this.#sendCall();
     return !this.failed;
+  }
+
+  async #saveGroup(group: Group): Promise<void> {
+    const { value } = await this.#buckets.groups.update(group.id, (known = group) => mergeGroup([known, group]));
+    this.#takeGroup(value);
+    this.#take([]);
+  }
+
+  #takeGroup(group: Group): void {
+    this.#groups.set(group.id, mergeGroup([this.#groups.get(group.id) ?? group, group]));
+  }
+
+  #sendCall(): void {
+    const [{ id, name }] = this.groups;
+    this.#say({
+      kind: "call",
+      now: storedNow(this.now),
+      hold: this.hold,
+      ...(this.#hasGroups && { group: { id, name } }),
+    });
   }
 
   #onMessage(message: RollMessage, node: string, person: string | undefined): void {
@@ -149,15 +228,29 @@ export class TeacherState {
         const name = isRemoved ? `${pupil.name} (removed)` : pupil.name;
         guests.push({ ...pupil, id: `${person}/${own.id}`, name, person, isRemoved });
       }
-    this.pupils = toldApart<ListedPupil>([...others.values(), ...guests]);
+    const all: ListedPupil[] = [...others.values(), ...guests];
+    const [taught = firstGroup(all), ...earlier] = [...this.#groups.values()].sort(
+      (a, b) => b.taughtAtMs - a.taughtAtMs || (a.id < b.id ? -1 : 1),
+    );
+    this.groups = [taught, ...earlier];
+    const groupOf = new Map(this.groups.flatMap(({ id, students }) => students.map((student) => [student, id])));
+    const grouped = all.map((pupil) => ({ ...pupil, group: groupOf.get(pupil.id) ?? taught.id }));
+    this.everyone = this.groups.flatMap(({ id }) => toldApart(grouped.filter(({ group }) => group === id)));
     for (const [node, page] of this.#pages) this.#confirm(node, page);
   }
 
   /** Sends a receipt. If the store has lost a pupil's record, the empty receipt makes the pupil write it again. */
   #confirm(node: string, page: PupilPage): void {
     if (this.list === "loading" || page.receipts >= RECEIPTS_MAX) return;
-    const pupil = this.pupils.find(({ id }) => id === page.id) ?? this.#read.get(page.id);
-    const receipt = { id: page.ownId, name: pupil?.name ?? "", stamps: pupil === undefined ? [] : stampsOf(pupil) };
+    const listed = this.everyone.find(({ id }) => id === page.id);
+    const pupil = listed ?? this.#read.get(page.id);
+    const { id, name } = this.groups.find((group) => group.id === listed?.group) ?? this.groups[0];
+    const receipt = {
+      id: page.ownId,
+      name: pupil?.name ?? "",
+      stamps: pupil === undefined ? [] : stampsOf(pupil),
+      group: { id, name },
+    };
     const text = JSON.stringify(receipt);
     if (text === page.receipt) return;
     this.#say({ kind: "receipt", ...receipt }, node);

@@ -1,6 +1,7 @@
 /** The demo's guest roles. Members enforce them, so a modified page can do no more than this file allows. */
 
 import type { Role } from "../../src/api.ts";
+import { ROOM_ACCESS } from "../class/room/room-access.ts";
 
 export const PUPIL = "pupil";
 export const CART_VIEWER = "cart-viewer";
@@ -18,9 +19,12 @@ const SHOP_CHANNELS = ["rare-books", "hint-news", "shop-build"];
 export function pupilRole(isStopped: boolean): Role {
   const shop = ["carts/{self}", `carts/${CLASS_CARTS}*`, "sessions/{self}", "sales/"];
   return {
-    read: ["class/now", "answers/{self}", "catalogue/"],
-    write: isStopped ? shop : ["answers/{self}", ...shop],
-    channels: { listen: [TO_PUPILS, ...SHOP_CHANNELS], send: [TO_TEACHER, ...SHOP_CHANNELS] },
+    read: ["class/now", "class/hold", "answers/{self}", "catalogue/", ...ROOM_ACCESS.read],
+    write: [...(isStopped ? [] : ["answers/{self}"]), ...shop, ...ROOM_ACCESS.write],
+    channels: {
+      listen: [TO_PUPILS, ...SHOP_CHANNELS, ...ROOM_ACCESS.listen],
+      send: [TO_TEACHER, ...SHOP_CHANNELS, ...ROOM_ACCESS.send],
+    },
     tables: { write: ["rare-books/alice"] },
     // One record has the answers of everyone who shares a device, and each scan of the QR code opens another tab.
     limits: { valueBytes: 262_144, links: 16 },
