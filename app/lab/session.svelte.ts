@@ -113,8 +113,9 @@ export class LabSession {
     this.#Calls = WithCalls;
     if ("run" in of) {
       this.#run = new Timeline(of.run, WithCalls);
-      // Links do not include the selected key, and calls are shown per key, so take the key from the run's calls.
-      this.key = of.run.acts.map(({ act }) => act).findLast((act) => act.do === "call")?.key ?? this.key;
+      // Links do not include the selected key, so take it from the run's last request or call.
+      const acts = of.run.acts.map(({ act }) => act);
+      this.key = acts.findLast((act) => isRequest(act) || act.do === "call")?.key ?? this.key;
       this.#run.seek(of.position);
     } else if ("seedTime" in of) {
       this.seeded = of;

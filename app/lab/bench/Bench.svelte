@@ -8,6 +8,7 @@
   import { Calls } from "../../../src/lab/tables/calls.ts";
   import { LabError } from "../../../src/lab/worlds/world.ts";
   import Frame from "./Frame.svelte";
+  import type { Drawing } from "./node-tags.ts";
   import Narration from "./Narration.svelte";
   import PanelTabs from "../panels/PanelTabs.svelte";
   import TimeBar from "./TimeBar.svelte";
@@ -36,13 +37,19 @@
     tabs?: TabsVisit | undefined;
     /** Shows this seed of the simulator instead. */
     seeded?: SeedVisit | undefined;
-    exercise?: { readonly assignment: Assignment; readonly seed: number; readonly posed: Posed } | undefined;
+    exercise?: { readonly assignment: Assignment; readonly seed: number; readonly posed: Posed & Drawing } | undefined;
+    /** The panel that is open at first, unless the lesson or the assignment names one. */
+    firstPanel?: Panel | undefined;
+    /** The key that is selected at first. */
+    firstKey?: string | undefined;
+    /** The title of a page that shows neither a lesson nor an assignment. */
+    heading?: string | undefined;
     /** The card of the lesson or the assignment. */
     card?: Snippet<[session: LabSession, big: boolean]> | undefined;
     /** Notes about this world, above the ring. */
     status?: Snippet<[session: LabSession]> | undefined;
   }
-  let { readRun, lesson, predicted = [], tabs, seeded, exercise, card, status }: Props = $props();
+  let { readRun, lesson, predicted = [], tabs, seeded, exercise, firstPanel, firstKey, heading, card, status }: Props = $props();
 
   // svelte-ignore state_referenced_locally
   const isRun = tabs === undefined && seeded === undefined;
@@ -67,7 +74,7 @@
   // svelte-ignore state_referenced_locally
   const posed = exercise?.posed;
   // svelte-ignore state_referenced_locally
-  const shownFirst = lesson?.panel ?? posed?.panel;
+  const shownFirst = lesson?.panel ?? posed?.panel ?? firstPanel;
   let broken = $state("");
   let panel = $state<Panel>(PANELS.find(([name]) => name === shownFirst)?.[0] ?? "key");
   const loaded = $derived(PANELS.find(([name]) => name === panel)![2]());
@@ -82,9 +89,13 @@
   let asList = $state(false);
 
   const session = opened();
+  // svelte-ignore state_referenced_locally
+  session.key = firstKey ?? session.key;
+  // The card may replace this, for example to show the owners once the question is answered.
+  session.drawing = { without: posed?.without };
 
   const { scene, seenBy } = $derived(session);
-  const title = $derived(lesson?.title ?? exercise?.assignment.title);
+  const title = $derived(lesson?.title ?? exercise?.assignment.title ?? heading);
   const hasSheet = $derived(card === undefined || !isPhone || sheet !== "low");
 
   function opened(): LabSession {

@@ -257,6 +257,14 @@
     </path>
   {/each}
 
+  {#each lists.length === 0 ? [] : (drawing.marks?.(scene.world) ?? []) as marked (marked)}
+    <path
+      d={sector(marked / lists.length, (marked + 1) / lists.length, TOKENS_INNER - 4, TOKENS_OUTER + 4)}
+      class="marked"
+      data-marked={marked}
+    />
+  {/each}
+
   {#if partition !== undefined}
     {@const pin = pointAt((partition + 0.5) / lists.length, TOKENS_INNER - 4)}
     {@const head = pointAt((partition + 0.5) / lists.length, TOKENS_OUTER + 14)}
@@ -408,6 +416,12 @@
   .arc {
     stroke: var(--card);
     stroke-width: 2;
+  }
+  .marked {
+    fill: none;
+    stroke: var(--ink);
+    stroke-width: 6;
+    stroke-linejoin: round;
   }
   .walk {
     stroke: var(--soft);

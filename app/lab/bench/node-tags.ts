@@ -11,11 +11,13 @@ export interface Tag {
 
 /** What a lesson or the tour changes in the drawing. */
 export interface Drawing {
-  /** Without "ring", only nodes are drawn; without "owners", no numbers and lines. */
+  /** Without "ring", only nodes are drawn; without "owners", nothing names the owners of the key. */
   readonly without?: "ring" | "owners" | undefined;
   /** Names a new element, with a line to it. `at` is the name of a node; without it, the line goes to the key. */
   readonly pointer?: { readonly words: string; readonly at?: string } | undefined;
   readonly note?: ((node: LabNode, world: LabWorld) => string | undefined) | undefined;
+  /** The partitions to highlight on the ring. */
+  readonly marks?: ((world: LabWorld) => readonly number[]) | undefined;
   readonly valueWords?: ((value: string) => string) | undefined;
 }
 

@@ -77,6 +77,10 @@
 
 {#if list === undefined}
   <p class="soft">No running node sees a ring.</p>
+{:else if session.drawing.without === "owners"}
+  <p class="soft" data-testid="lab-owners-hidden">
+    The preference list of <code>{session.key}</code> is hidden until you have answered.
+  </p>
 {:else}
   <Table label="The walk of the key" columns={["Place", "Node", "Versions on its disk"]} data-testid="lab-walk">
     {#snippet caption()}

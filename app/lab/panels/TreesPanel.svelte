@@ -57,7 +57,7 @@
   /** Two of the owners, as the first running node sees them. */
   const owners = $derived.by(() => {
     const seer = choices.find(({ state }) => state === "running");
-    const list = seer === undefined ? undefined : scene.world.listsAt(seer.id)[partition];
+    const list = seer === undefined || session.drawing.without ? undefined : scene.world.listsAt(seer.id)[partition];
     const named = (list?.owners ?? []).flatMap((id) => choices.find((node) => node.id === id) ?? []);
     return [...named, ...choices.filter((node) => !named.includes(node))];
   });

@@ -6,7 +6,7 @@
   import TabsStatus from "./TabsStatus.svelte";
   import { TabsVisit } from "./tabs-visit.ts";
 
-  let { cluster }: { cluster: string; key?: string | undefined } = $props();
+  let { cluster, key }: { cluster: string; key?: string | undefined } = $props();
 
   // Another cluster gets a new bench.
   const tabs = untrack(() => new TabsVisit(cluster));
@@ -14,6 +14,6 @@
 </script>
 
 <!-- The recording names each tab once, so the shop's names must be known first. -->
-{#await markTabsOf(cluster) then}<Bench {tabs}>
+{#await markTabsOf(cluster) then}<Bench {tabs} firstKey={key}>
     {#snippet status(session)}<TabsStatus {session} {tabs} />{/snippet}
   </Bench>{/await}
