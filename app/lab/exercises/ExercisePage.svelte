@@ -36,7 +36,7 @@
         {id}
         {seed}
         source={all.find(([name]) => name === id)?.[1]}
-        onSource={(source) => void drafts.keep(id, source)}
+        onSource={(source: string) => void drafts.keep(id, source)}
         onVerdict={({ outcome }) => desk.handIn(fragmentOfPlace(place), outcome === "passed" ? ["done"] : [])}
       />
     {/await}

@@ -99,10 +99,9 @@ test.each([
   ["const merge = (carts) => merge(carts)", "threw RangeError"],
   [`// ${"x".repeat(20_000)}`, "over the limit of 20000"],
 ])("broken code %# gets advice instead of a counterexample", async (source, advice) => {
-  expect(await verdictOf("merge-carts", source)).toMatchObject({
-    outcome: "error",
-    summary: expect.stringContaining(advice),
-  });
+  const { outcome, summary } = await verdictOf("merge-carts", source);
+  expect(outcome).toBe("error");
+  expect(summary).toContain(advice);
 });
 
 test("console.log shows the output of the shrunk history only", async () => {

@@ -34,7 +34,7 @@ export function serveSolution(port: MessagePort): void {
     if (printed.length >= LINES_MAX) return;
     const spread = (_: string, value: unknown): unknown =>
       value instanceof Set || value instanceof Map ? [...value] : value;
-    const words = values.map((value) => (typeof value === "object" ? JSON.stringify(value, spread) : String(value)));
+    const words = values.map((value) => (value instanceof Object ? JSON.stringify(value, spread) : String(value)));
     printed.push(words.join(" ").slice(0, LINE_LENGTH_MAX));
   }
 
