@@ -1,7 +1,7 @@
 <!-- Lessons and assignments: the list, one of them in the bench, or a teacher's table of answers. -->
 <script lang="ts">
   import Bench from "./bench/Bench.svelte";
-  import AnswersTable from "./assignments/AnswersTable.svelte";
+  import TeacherAnswers from "./assignments/TeacherAnswers.svelte";
   import { assignmentNamed } from "./assignments/index.ts";
   import AssignmentCard from "./assignments/AssignmentCard.svelte";
   import { lessonNamed } from "./lessons/index.ts";
@@ -18,7 +18,7 @@
 
 {#if place.page === "assignment" && assignment !== undefined}
   {#if place.answers}
-    <AnswersTable {assignment} />
+    <TeacherAnswers {assignment} seed={place.seed} />
   {:else}
     {@const exercise = { assignment, seed: place.seed, posed: assignment.pose(place.seed) }}
     <Bench {exercise}>

@@ -1,6 +1,6 @@
 <!--
-  For the teacher: an assignment's questions and answers at many seeds, each computed here by simulation. The
-  page is not protected; anybody can open it.
+  For the teacher: an assignment's questions and answers at many seeds, each computed here by simulation. It is
+  shown only through `TeacherAnswers.svelte`.
 -->
 <script lang="ts">
   import { onDestroy } from "svelte";
@@ -25,16 +25,15 @@
   next();
 </script>
 
-<svelte:head><title>Answers: {assignment.title} · Tabring Lab</title></svelte:head>
-
 <main class="stack article">
   <header class="stack">
     <p class="brand"><a href="#/lab/lessons">Tabring Lab</a></p>
     <h1>Answers: {assignment.title}</h1>
     <p class="soft">
-      For the teacher. This page is not protected: whoever knows the address can open it. Each answer was computed just
-      now by simulating its cluster.
+      The answers for practice and class, each computed by simulating its cluster. Homework uses other numbers, which
+      this table never shows.
     </p>
+    {#if assignment.discuss !== undefined}<p><strong>For discussion:</strong> {assignment.discuss}</p>{/if}
   </header>
   <Table
     label="Answers"

@@ -1,42 +1,67 @@
-<!-- An assignment beside the ring: the question, the answer, and whether the simulated cluster agrees. -->
+<!--
+  An assignment beside the ring: the task, and the verdict with a hint or an explanation. While the teacher holds the
+  result back, an answer is handed in as a vote and nothing is revealed.
+-->
 <script lang="ts">
   import { tick, untrack } from "svelte";
   import { DELIVERY_WORDS, desk } from "../../class/desk.svelte.ts";
   import { fragmentOfPlace } from "../place.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { type Assignment, type Posed, answerTo, answerWords, isRight } from "./assignment.ts";
+  import { judgeRun } from "./mark-run.ts";
+  import TaskInput from "./TaskInput.svelte";
 
   type Props = { session: LabSession; posed: Posed; assignment: Assignment; seed: number };
   let { session, posed, assignment, seed }: Props = $props();
 
+  /** The highest number that a practice address accepts. Homework uses the seeds above it. */
+  const SEED_MAX = 9_999;
+
   const { task } = untrack(() => posed);
-  const place = untrack(() => fragmentOfPlace({ page: "assignment", id: assignment.id, seed, answers: false }));
+  const placeOf = (seed: number): string =>
+    fragmentOfPlace({ page: "assignment", id: assignment.id, seed, answers: false });
+  const place = untrack(() => placeOf(seed));
   const delivery = $derived(desk.pupil?.deliveryOf(place));
-  /** The answer that the pupil has submitted, including before a reload. */
+  /** The answer that the student has submitted, including before a reload. */
   const handedIn = $derived(desk.pupil?.answerTo(place)?.answer);
+  const isHeld = $derived(desk.holds(place, 0));
 
   let chosen = $state.raw<readonly string[]>([]);
-  /** The last submitted answer and the correct answer. */
-  let given = $state.raw<{ readonly answer: readonly string[]; readonly right: readonly string[] }>();
-  let outcome: HTMLElement | undefined = $state();
+  /** The last answer submitted on this page. A hands-on task is judged at that moment, which yields its hint. */
+  let given = $state.raw<{ readonly answer: readonly string[]; readonly hint?: string | undefined }>();
+  let feedback: HTMLElement | undefined = $state();
   let shown = $state(false);
 
-  const isDone = $derived((void session.scene.number, task.by === "doing" && task.isDone(session.scene.world)));
-  const verdict = $derived(given === undefined ? undefined : isRight(given.answer, given.right));
+  /** Computed on first use, because it simulates a cluster. */
+  const right = $derived(task.by === "doing" ? ["done"] : answerTo(posed));
+  const verdict = $derived(given === undefined || isHeld ? undefined : isRight(given.answer, right));
 
-  function choose(id: string, several: boolean): void {
-    chosen = !several ? [id] : chosen.includes(id) ? chosen.filter((each) => each !== id) : [...chosen, id];
-  }
+  // A vote that was cast before a reload still gets its verdict when the teacher releases the result.
+  $effect(() => {
+    if (!isHeld || handedIn === undefined || given !== undefined) return;
+    given = { answer: handedIn };
+    if (task.by === "choosing") chosen = handedIn;
+  });
+  // On a phone, the result would otherwise appear below the fold.
+  $effect(() => {
+    void verdict;
+    if (given !== undefined) void tick().then(() => feedback?.scrollIntoView({ block: "nearest" }));
+  });
+
   function check(event: SubmitEvent): void {
     event.preventDefault();
-    const answer = task.by === "doing" ? (isDone ? ["done"] : []) : [...chosen].sort();
-    desk.handIn(place, answer);
-    given = { answer, right: task.by === "doing" ? ["done"] : (given?.right ?? answerTo(posed)) };
-    // On a phone, the result would otherwise appear below the fold.
-    void tick().then(() => outcome?.scrollIntoView({ block: "nearest" }));
+    if (task.by === "choosing") given = { answer: chosen };
+    else {
+      const { done, hint } = judgeRun(posed, session.link!, () => session.time.world);
+      given = { answer: done ? ["done"] : [], hint };
+    }
+    desk.handIn(place, given.answer);
   }
   function see(): void {
     shown = true;
+    // The question is about the posed cluster, so undo the student's experiments first.
+    session.begin(posed.options);
+    session.prepare({ ...posed, rounds: [] }, 0);
     session.show(task.moves);
   }
 </script>
@@ -48,71 +73,80 @@
   data-assignment={assignment.id}
   data-seed={seed}
 >
-  <p class="small soft">
-    Assignment, number {seed} · <a href={fragmentOfPlace({ page: "lessons" })}>all assignments</a>
-  </p>
-  <h2 id="assignment-title">{assignment.title}</h2>
-  <form class="stack" onsubmit={check}>
-    {#if task.by === "choosing"}
-      <fieldset>
-        <legend>{posed.question}</legend>
-        <div class="choices snug">
-          {#each task.choices as { id, words } (id)}
-            <label class="check">
-              <input
-                type={task.several ? "checkbox" : "radio"}
-                name="answer"
-                value={id}
-                checked={chosen.includes(id)}
-                data-choice={id}
-                onchange={() => choose(id, task.several)}
-              />
-              <span>{words}</span>
-            </label>
-          {/each}
-        </div>
-      </fieldset>
-      {#if task.several}<p class="small soft">Choose all that are right, and no others.</p>{/if}
-    {:else}
-      <p><strong>{posed.question}</strong></p>
-      <p class="small soft" data-testid="assignment-now">Now: {task.describeState(session.scene.world)}</p>
-    {/if}
-    <div class="row next">
-      <button class="primary" data-testid="assignment-check" disabled={task.by === "choosing" && chosen.length === 0}>
-        {task.by === "choosing" ? "Check my answer" : "Check my work"}
-      </button>
-    </div>
+  <div class="heading">
+    <h2 id="assignment-title">{assignment.title}</h2>
+    <p class="small soft">Number {seed} · <a href={placeOf((seed % SEED_MAX) + 1)}>Next number</a></p>
+  </div>
+  <form id="assignment-form" class="snug" onsubmit={check}>
+    <TaskInput {session} {posed} bind:chosen revealed={verdict === true} />
   </form>
-  {#if delivery !== undefined && handedIn !== undefined}
-    <p class="card" class:heed={delivery !== "arrived"} data-testid="assignment-kept" data-delivery={delivery}>
-      {DELIVERY_WORDS[delivery]}
-      {#if task.by === "choosing"}<span class="soft">You answered: {answerWords(posed, handedIn)}.</span>{/if}
-    </p>
-  {/if}
-  {#if given !== undefined}
-    <div class="outcome stack" role="status" data-testid="assignment-outcome" data-right={verdict} bind:this={outcome}>
-      <p>
-        <strong>{verdict === true ? "✓ Right: the simulated cluster agrees." : "✗ Not right."}</strong>
-        {verdict === true ? posed.why : "Look at the panels and try again."}
+  <div class="feedback snug" class:unseen={given === undefined && handedIn === undefined} bind:this={feedback}>
+    {#if delivery !== undefined && handedIn !== undefined}
+      <p class="card" class:heed={delivery !== "arrived"} data-testid="assignment-kept" data-delivery={delivery}>
+        {DELIVERY_WORDS[delivery]}
+        {#if task.by === "choosing"}<span class="soft">You answered: {answerWords(posed, handedIn)}.</span>{/if}
       </p>
-    </div>
-    {#if verdict === true && task.by === "choosing" && task.moves.length > 0}
-      <div class="row">
-        {#if !shown}<button data-testid="assignment-see" onclick={see}>See it happen</button>
-        {:else if session.performing}<button onclick={() => session.finish()}>Skip to the end</button>
-        {:else}<p class="small soft">
-            This is what happened: {answerWords(posed, given.right)}. The panels and the time bar show how.
-          </p>{/if}
-      </div>
     {/if}
-  {/if}
-  <p class="small">
-    <a href={fragmentOfPlace({ page: "assignment", id: assignment.id, seed: seed + 1, answers: false })}>Next number</a>
-  </p>
+    <div role="status">
+      {#if given !== undefined && isHeld}
+        <p class="outcome" data-testid="assignment-held">
+          <strong>Your vote is in.</strong> You can change it until your teacher shows the result.
+        </p>
+      {:else if given !== undefined}
+        <p class="outcome" data-testid="assignment-outcome" data-right={verdict}>
+          {#if verdict}<strong>✓ {task.by === "doing" ? "Done." : "Right."}</strong> {posed.why}
+          {:else if task.by === "doing"}<strong>✗ Not yet.</strong> {given.hint}
+          {:else}<strong>✗ Not right.</strong> {task.hint(given.answer, right)}{/if}
+        </p>
+      {/if}
+    </div>
+    {#if verdict && assignment.discuss !== undefined}
+      <p class="small soft">To think about: {assignment.discuss}</p>
+    {/if}
+  </div>
+  <div class="row next">
+    <button
+      form="assignment-form"
+      class:primary={!verdict}
+      data-testid="assignment-check"
+      disabled={task.by === "choosing" && chosen.length === 0}
+    >
+      {isHeld
+        ? given === undefined
+          ? "Vote"
+          : "Change my vote"
+        : `Check my ${task.by === "doing" ? "work" : "answer"}`}
+    </button>
+    {#if verdict && task.by === "choosing" && task.moves.length > 0}
+      <button
+        class="primary"
+        data-testid="assignment-see"
+        onclick={() => (session.performing ? session.finish() : see())}
+      >
+        {session.performing ? "Skip to the end" : shown ? "See it again" : "See it happen"}
+      </button>
+    {/if}
+  </div>
 </section>
 
 <style>
-  .choices {
-    grid-template-columns: repeat(auto-fill, minmax(min(100%, 9rem), 1fr));
+  .heading {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0 var(--gap);
+    align-items: baseline;
+    justify-content: space-between;
+  }
+  /* Keeps the verdict clear of the buttons, which stick to the bottom of the card. */
+  .feedback {
+    scroll-margin-bottom: calc(var(--touch) + var(--gap-l));
+  }
+  .outcome[data-right="false"] {
+    border-color: var(--heed);
+  }
+  @media (max-width: 40rem) {
+    .feedback {
+      font-size: 0.875rem;
+    }
   }
 </style>

@@ -5,18 +5,22 @@
  * question have been played.
  */
 
+import type { LabAction } from "../../../src/lab/worlds/actions.ts";
 import type { LabOptions } from "../../../src/lab/worlds/options.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
+import { type DoneAct, Timeline } from "../../../src/lab/time/timeline.ts";
 import { md5Hex } from "../../state/hash.ts";
+import type { Drawing } from "../bench/node-tags.ts";
 import type { Move } from "../lessons/lesson.ts";
 
-export interface Posed {
+/** `without` and `valueWords` hide the parts of the drawing that would give the answer away. */
+export interface Posed extends Pick<Drawing, "without" | "valueWords"> {
   readonly options: LabOptions;
-  /** Moves made before the pupil starts. */
+  /** Moves made before the student starts. */
   readonly before: readonly Move[];
+  /** The key that the question is about. It is pinned on the ring. */
   readonly key: string;
-  /** The panel of the lab that helps to find the answer. */
+  /** The panel that is open at first. It must not show the answer. */
   readonly panel: string;
   readonly question: string;
   readonly task: Choosing | Doing;
@@ -32,22 +36,38 @@ export interface Choosing {
   /** The events described in the question, with enough time for them to take effect. */
   readonly moves: readonly Move[];
   read(world: LabWorld): readonly string[];
+  /** Advice for a student who chose wrongly. It addresses the mistake without naming the right choices. */
+  hint(chosen: readonly string[], right: readonly string[]): string;
 }
 
-/** A hands-on task: the pupil must bring the cluster into a target state. */
+/** A hands-on task: the student must bring the cluster into a target state. */
 export interface Doing {
   readonly by: "doing";
-  isDone(world: LabWorld): boolean;
-  /** Describes the current state. */
-  describeState(world: LabWorld): string;
+  /** Returns the reason if this task forbids the action. `mark-run.ts` has the rules that all tasks share. */
+  forbids?(act: LabAction): string | undefined;
+  /** `acts` are all actions that led to this world, including the setup. */
+  judge(world: LabWorld, acts: readonly DoneAct[]): Progress;
   /** One solution for the teacher, as moves; `words` describes it. */
   readonly moves: readonly Move[];
   readonly words: string;
 }
 
+export interface Progress {
+  readonly done: boolean;
+  /** What the student has achieved so far. */
+  readonly summary: string;
+  /** What to try next, if the task is not done. */
+  readonly hint?: string;
+  /** The number of faults that the student has caused, in a task that counts them. */
+  readonly faults?: number;
+}
+
 export interface Assignment {
   readonly id: string;
   readonly title: string;
+  /** A question for the class to discuss afterwards. */
+  readonly discuss?: string;
+  /** `seed` is any unsigned 32-bit integer. */
   pose(seed: number): Posed;
 }
 
@@ -76,20 +96,24 @@ export class Draws {
   }
 }
 
-export function played(options: LabOptions, moves: readonly Move[]): LabWorld {
+export function timelineOf(options: LabOptions, moves: readonly Move[]): Timeline {
   const timeline = new Timeline({ options, acts: [] });
   for (const move of moves) {
     if (move.do === "wait") timeline.playTo(timeline.now + move.forMs);
     else timeline.act(move);
   }
-  return timeline.world;
+  return timeline;
+}
+
+export function played(options: LabOptions, moves: readonly Move[]): LabWorld {
+  return timelineOf(options, moves).world;
 }
 
 /** The ids of the right choices, sorted. For a `Doing`, it is `["done"]` if the stored solution works, else empty. */
 export function answerTo({ options, before, task }: Posed): readonly string[] {
-  const world = played(options, [...before, ...task.moves]);
+  const { world, run } = timelineOf(options, [...before, ...task.moves]);
   if (task.by === "choosing") return [...task.read(world)].sort();
-  return task.isDone(world) ? ["done"] : [];
+  return task.judge(world, run.acts).done ? ["done"] : [];
 }
 
 export function answerWords({ task }: Posed, answer: readonly string[]): string {

@@ -1,5 +1,5 @@
 /**
- * Checks each assignment at many seeds: the simulation has an answer, a pupil can give it, and it differs
+ * Checks each assignment at many seeds: the simulation has an answer, a student can give it, and it differs
  * between seeds.
  */
 
@@ -22,13 +22,13 @@ describe.each(assignments)("$id", (assignment) => {
     return { seed, posed, answer: answerTo(posed) };
   });
 
-  test("has an answer at each seed that a pupil can give", () => {
+  test("has an answer at each seed that a student can give", () => {
     for (const { seed, posed, answer } of all) {
       expect(answer.length, `seed ${seed}`).toBeGreaterThan(0);
       for (const move of [...posed.before, ...posed.task.moves])
         if (move.do !== "wait") expect(validateAction(move)).toBeUndefined();
       if (posed.task.by === "doing") {
-        expect(posed.task.isDone(played(posed.options, posed.before))).toBe(false);
+        expect(answerTo({ ...posed, task: { ...posed.task, moves: [] } })).toEqual([]);
         continue;
       }
       const ids = posed.task.choices.map(({ id }) => id);

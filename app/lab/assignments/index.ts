@@ -1,48 +1,22 @@
-/** All assignments, the easier ones first. */
+/**
+ * All assignments, the easier ones first.
+ *
+ * Stored answers refer to an id and a seed, so the order of the draws and the ids of the choices must never change.
+ */
 
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
-import {
-  type Move,
-  answers,
-  holdersOf,
-  lastFound,
-  nodesNamed,
-  optionsWith,
-  wait,
-  get,
-  put,
-  node,
-} from "../lessons/lesson.ts";
-import { type Assignment, type Posed, Draws, played } from "./assignment.ts";
+import { count, listed } from "../../shared/words.ts";
+import { type Move, answers, holdersOf, lastFound, wait, get, put, node } from "../lessons/lesson.ts";
+import { nodeLabel } from "../node-label.ts";
+import type { Assignment, Choosing } from "./assignment.ts";
+import { loseWrite } from "./lose-write.ts";
+import { labels, seeded, walkOf } from "./seeded.ts";
+import { staleRead } from "./stale-read.ts";
+import { threeSiblings } from "./three-siblings.ts";
 
-const SHOPPERS = ["ada", "ben", "chidi", "dora", "emil", "fatma", "goran", "hana", "ines", "jonas"] as const;
-
-type Drawn = Pick<Posed, "options" | "key"> & { readonly draws: Draws; readonly names: readonly string[] };
-type Question = Omit<Posed, "options" | "before" | "key"> & Partial<Posed>;
-
-/** Generates a cluster and a key from the seed. By default the lab shows that key and there are no setup moves. */
-function assignment(id: string, title: string, ask: (drawn: Drawn) => Question): Assignment {
-  const pose = (seed: number): Posed => {
-    const draws = new Draws(id, seed);
-    const count = 5 + draws.below(3);
-    const options = optionsWith({ seed: draws.below(1_000_000), nodes: nodesNamed(count) });
-    const names = options.nodes.map(({ name }) => name);
-    const key = `carts/${draws.one(SHOPPERS)}`;
-    return { options, key, before: [], ...ask({ draws, options, names, key }) };
-  };
-  return { id, title, pose };
-}
-
-function asChoices(names: readonly string[]): readonly { readonly id: string; readonly words: string }[] {
-  return names.map((name) => ({ id: name, words: name }));
-}
-
-/** The names of the key's owners and fallbacks in a running cluster, in preference list order. */
-function walkOf(world: LabWorld, key: string): { readonly owners: string[]; readonly fallbacks: string[] } {
-  const list = world.preferenceListAt(world.nodes[0]!.id, key as Key);
-  const nameOf = (id: string): string => world.nodes.find((node) => node.id === id)?.name ?? id;
-  return { owners: (list?.owners ?? []).map(nameOf), fallbacks: (list?.fallbacks ?? []).map(nameOf) };
+function asChoices(names: readonly string[]): Choosing["choices"] {
+  return names.map((name) => ({ id: name, words: nodeLabel(name) }));
 }
 
 /** The names of the nodes that keep a hint for this node. */
@@ -53,173 +27,230 @@ function hintKeepers(world: LabWorld, key: string, forName: string): string[] {
     .map(({ name }) => name);
 }
 
-const owners = assignment("owners", "Whose key is it?", ({ names, key }) => ({
-  // Not the key in the question, which the pupil has to look up or find by counting along the ring.
-  key: "carts/nobody",
-  panel: "key",
-  question: `Which nodes own ${key}?`,
-  task: {
-    by: "choosing",
-    choices: asChoices(names),
-    several: true,
-    moves: [],
-    read: (world) => walkOf(world, key).owners,
-  },
-  why:
-    "The hash of a key, a number computed from its name, leads to a token on the ring. From there the walk goes " +
-    "clockwise until it has found N different nodes: the owners. Type the key into the Key panel to see it.",
-}));
-
-const hintKeeper = assignment("hint-keeper", "Who keeps the hint?", ({ draws, options, names, key }) => {
-  const walk = walkOf(played(options, []), key);
-  const away = draws.one(walk.owners);
-  const caller = draws.one(names.filter((name) => name !== away));
-  return {
-    panel: "key",
-    question:
-      `Node ${away} crashes. Fifteen seconds later, when all nodes have noticed, somebody writes ${key} at ` +
-      `${caller}. Which node keeps the hint for ${away}, the write that it misses?`,
+const owners = seeded(
+  { id: "owners", title: "Whose key is it?", discuss: "Why does nobody need a list of all keys?" },
+  ({ options, names, key }) => ({
+    without: "owners",
+    panel: "request",
+    question: `The pin on the ring marks the key ${key}. With N = 3, which nodes own it?`,
     task: {
       by: "choosing",
-      choices: [...asChoices(names), { id: "none", words: "none: the write fails" }],
-      several: false,
-      moves: [{ do: "crash", node: away }, wait(15_000), put(caller, key, "one book", "none"), wait(3_000)],
-      read: (world) => {
-        const keepers = hintKeepers(world, key, away);
-        return keepers.length === 0 ? ["none"] : keepers;
-      },
-    },
-    why:
-      "The first node after the owners in the walk replaces the one that is away. It keeps the write with a note for " +
-      "whom it is. It does not matter which node received the request.",
-  };
-});
-
-const lacking = assignment("lacking-owner", "Which owner lacks it?", ({ draws, options, names, key }) => {
-  const walk = walkOf(played(options, []), key);
-  const away = draws.one(walk.owners);
-  const caller = draws.one(names.filter((name) => name !== away));
-  const backFor = draws.one([0, 500, 20_000]);
-  return {
-    before: [
-      put(caller, key, "first", "none"),
-      wait(2_000),
-      { do: "crash", node: away },
-      wait(12_000),
-      put(caller, key, "last", "own"),
-      wait(2_000),
-      ...(backFor === 0 ? [] : [{ do: "restart", node: away } as const, wait(backFor)]),
-    ],
-    key: "carts/nobody",
-    panel: "trace",
-    question:
-      `${key} was written, then ${away} crashed, and ${key} was written again` +
-      `${backFor === 0 ? "" : `; ${away} came back ${backFor / 1_000} seconds ago`}. Which owners ` +
-      "lack the last write now?",
-    task: {
-      by: "choosing",
-      choices: [...asChoices(walk.owners), { id: "none", words: "none of them" }],
+      choices: asChoices(names),
       several: true,
       moves: [],
-      read: (world) => {
-        const lack = walk.owners.filter((name) => !valuesAt(world, node(world, name).id, key).includes("last"));
-        return lack.length === 0 ? ["none"] : lack;
+      read: (world) => walkOf(world, key).owners,
+      hint: (chosen, right) => {
+        if (chosen.length !== right.length)
+          return `You chose ${count(chosen.length, "node")}, but a key has N = 3 owners. Start at the pin and follow the outer ring clockwise.`;
+        return chosen.includes(walkOf(options, key).owners[0]!)
+          ? "You have the first owner. Continue clockwise along the arcs of the outer ring, not along the circles inside it, and skip any node that you already have."
+          : "Start with the arc under the pin: the node with the same colour and pattern is the first owner.";
       },
     },
     why:
-      "Another node keeps the missed write as a hint. It delivers the hint when it notices that the owner is back, " +
-      "which takes a moment.",
-  };
-});
+      "The key's hash selects a partition of the ring. Walking clockwise from there, the first N different nodes are " +
+      "its owners. The ring now numbers them.",
+  }),
+);
 
-const versions = assignment("versions-found", "How many versions?", ({ draws, names, key }) => {
-  const [reader] = draws.some(names, 1);
-  const before: Move[] = [];
-  const told: string[] = [];
-  const writes = 2 + draws.below(3);
-  for (let i = 0; i < writes; i++) {
-    const node = draws.one(names);
-    const value = `V${i + 1}`;
-    const reads = i > 0 && draws.below(2) === 0;
-    if (reads) before.push(get(node, key), wait(1_000));
-    before.push({ do: "put", node, key, value, context: reads ? "seen" : "none" }, wait(1_000));
-    told.push(`${node} ${reads ? "reads, then writes" : "writes without reading first"} ${value}`);
-  }
-  return {
-    panel: "versions",
-    question:
-      `One after the other: ${told.join("; ")}. How many versions of ${key} does a read at ` + `${reader!} then find?`,
-    task: {
-      by: "choosing",
-      choices: Array.from({ length: writes }, (_, i) => ({ id: String(i + 1), words: String(i + 1) })),
-      several: false,
-      moves: [...before, get(reader!, key), wait(1_000)],
-      read: (world) => [String(lastFound(world, key).length)],
-    },
-    why:
-      "A write replaces only the versions that its writer had read. All others stay beside it, however " +
-      "late the write comes.",
-  };
-});
-
-const quorum = assignment("acknowledged", "Is it acknowledged?", ({ draws, names, key }) => {
-  const size = 1 + draws.below(3);
-  const side = draws.some(names, size);
-  const caller = side[0]!;
-  const w = 1 + draws.below(3);
-  return {
-    panel: "request",
-    question:
-      `The network is cut: ${[...side].sort().join(", ")} on one side, all others on the other. When both sides have ` +
-      `noticed, somebody writes ${key} at ${caller} and waits for ${w} of N = 3 answers. What happens?`,
-    task: {
-      by: "choosing",
-      choices: [
-        { id: "ok", words: "It is acknowledged" },
-        { id: "failed", words: "It fails: too few nodes answer" },
-      ],
-      several: false,
-      moves: [
-        { do: "cut", side, other: names.filter((name) => !side.includes(name)) },
-        wait(15_000),
-        put(caller, key, "one book", "none", { w }),
-        wait(20_000),
-      ],
-      read: (world) => [answers(world, key).at(-1)?.event.outcome === "ok" ? "ok" : "failed"],
-    },
-    why:
-      "A sloppy quorum counts the first reachable nodes of the walk, owners or not. So the write succeeds if this " +
-      "side has enough nodes, whichever they are.",
-  };
-});
-
-const makeVersions = assignment("make-versions", "Make versions stand side by side", ({ draws, names, key }) => {
-  const wanted = 2 + draws.below(3);
-  return {
-    before: [put(names[0]!, key, "the first", "none"), wait(1_000)],
-    panel: "key",
-    question:
-      `There is one version of ${key}. Make every disk that has the key hold exactly ${wanted} ` +
-      "versions, side by side.",
-    task: {
-      by: "doing",
-      isDone: (world) => {
-        const holders = holdersOf(world, key);
-        return holders.length > 0 && holders.every(({ id }) => valuesAt(world, id, key).length === wanted);
+const hintKeeper = seeded(
+  { id: "hint-keeper", title: "Who keeps the hint?", discuss: "Does it matter which node received the request?" },
+  ({ draws, options, names, key }) => {
+    const walk = walkOf(options, key);
+    const away = draws.one(walk.owners);
+    const caller = draws.one(names.filter((name) => name !== away));
+    return {
+      without: "owners",
+      panel: "request",
+      question:
+        `Node ${nodeLabel(away)} crashes. Once the others have noticed, a client at ${nodeLabel(caller)} writes ` +
+        `${key}, the pinned key (N = 3). Which node keeps the write as a hint for ${nodeLabel(away)}?`,
+      task: {
+        by: "choosing",
+        choices: [...asChoices(names), { id: "none", words: "None: the write fails" }],
+        several: false,
+        moves: [{ do: "crash", node: away }, wait(15_000), put(caller, key, "one book", "none"), wait(3_000)],
+        read: (world) => {
+          const keepers = hintKeepers(world, key, away);
+          return keepers.length === 0 ? ["none"] : keepers;
+        },
+        hint: ([chosen = ""]) => {
+          const name = nodeLabel(chosen);
+          if (chosen === "none") return "The write needs only W = 2 replies, and two owners are still running.";
+          if (chosen === away) return `${name} is down, so it cannot store anything. Another node stands in for it.`;
+          if (walk.owners.includes(chosen))
+            return `${name} is an owner and stores its own copy. The hint is a third copy, on a node that is not an owner.`;
+          const reason = chosen === caller ? `Receiving the request does not make ${name} the fallback. ` : "";
+          return `${reason}Follow the outer ring clockwise from the pin. Which new node comes first after the three owners?`;
+        },
       },
-      describeState: (world) => {
-        const counts = holdersOf(world, key).map(({ id, name }) => `${name} has ${valuesAt(world, id, key).length}`);
-        return `${counts.join(", ")} of ${wanted}.`;
-      },
-      moves: Array.from({ length: wanted - 1 }, (_, i): Move[] => [
-        put(names[i + 1]!, key, `number ${i + 2}`, "none"),
+      why:
+        "The first node after the owners on the clockwise walk stands in for the one that is down. It stores the " +
+        "write together with the name of that owner. It does not matter which node received the request.",
+    };
+  },
+);
+
+const lacking = seeded(
+  { id: "lacking-owner", title: "Which owner lacks it?", discuss: "What could a read with R = 1 return right now?" },
+  ({ draws, options, names, key }) => {
+    const walk = walkOf(options, key);
+    const away = draws.one(walk.owners);
+    const caller = draws.one(names.filter((name) => name !== away));
+    const backFor = draws.one([0, 500, 20_000]);
+    const back = `${nodeLabel(away)} restarted ${backFor === 500 ? "half a second" : "20 seconds"} ago. `;
+    return {
+      before: [
+        put(caller, key, "first", "none"),
         wait(2_000),
-      ]).flat(),
-      words: `${wanted - 1} blind ${wanted === 2 ? "write" : "writes"}, with time for each to arrive everywhere`,
-    },
-    why: "A write whose writer has read nothing replaces nothing.",
-  };
-});
+        { do: "crash", node: away },
+        wait(12_000),
+        put(caller, key, "last", "own"),
+        wait(2_000),
+        ...(backFor === 0 ? [] : [{ do: "restart", node: away } as const, wait(backFor)]),
+      ],
+      without: "owners",
+      valueWords: () => "a copy",
+      panel: "trace",
+      question:
+        `A client wrote ${key}, the pinned key. Then ${nodeLabel(away)} crashed, and the client wrote the key again. ` +
+        `${backFor === 0 ? "" : back}Which owners do not have the second write now?`,
+      task: {
+        by: "choosing",
+        choices: [...asChoices(walk.owners.toSorted()), { id: "none", words: "None of them" }],
+        several: true,
+        moves: [],
+        read: (world) => {
+          const lack = walk.owners.filter((name) => !valuesAt(world, node(world, name).id, key).includes("last"));
+          return lack.length === 0 ? ["none"] : lack;
+        },
+        hint: (chosen) => {
+          if (chosen.includes("none") && chosen.length > 1) return "Choose either some owners or “None of them”.";
+          const running = chosen.filter((name) => name !== away && name !== "none");
+          return running.length > 0
+            ? `${labels(running)} never stopped, and a write is sent to every reachable owner, not only to W of them.`
+            : `Another node stored the second write as a hint for ${nodeLabel(away)}, and deletes the hint once it is delivered. Is the hint still on the ring?`;
+        },
+      },
+      why:
+        "A fallback node keeps the missed write as a hint. It delivers the hint when it notices that the owner is " +
+        "back, which takes a moment.",
+    };
+  },
+);
+
+const versions = seeded(
+  { id: "versions-found", title: "How many versions?", discuss: "What does reading before writing change?" },
+  ({ draws, names, key }) => {
+    const [reader] = draws.some(names, 1);
+    const moves: Move[] = [];
+    const told: string[] = [];
+    const writes = 2 + draws.below(3);
+    for (let i = 0; i < writes; i++) {
+      const node = draws.one(names);
+      const value = `V${i + 1}`;
+      const reads = i > 0 && draws.below(2) === 0;
+      if (reads) moves.push(get(node, key), wait(1_000));
+      moves.push(put(node, key, value, reads ? "seen" : "none"), wait(1_000));
+      told.push(`${nodeLabel(node)} ${reads ? `reads and then writes ${value}` : `writes ${value} without reading`}.`);
+    }
+    return {
+      panel: "versions",
+      question:
+        `These requests for ${key} happen one after another. ${told.join(" ")} ` +
+        `How many versions does a read at ${nodeLabel(reader!)} return now?`,
+      task: {
+        by: "choosing",
+        choices: Array.from({ length: writes }, (_, i) => ({ id: String(i + 1), words: String(i + 1) })),
+        several: false,
+        moves: [...moves, get(reader!, key), wait(1_000)],
+        read: (world) => [String(lastFound(world, key).length)],
+        hint: ([chosen], [right]) =>
+          Number(chosen) < Number(right)
+            ? "There are more. A write without a read replaces nothing, even if it comes later or from the same node."
+            : "There are fewer. A write that follows a read replaces every version that the read returned.",
+      },
+      why:
+        "A write replaces only the versions that its writer has read. All other versions remain as siblings, however " +
+        "much later the write comes.",
+    };
+  },
+);
+
+const quorum = seeded(
+  { id: "acknowledged", title: "Is it acknowledged?", discuss: "Can both sides of a split network accept a write?" },
+  ({ draws, names, key }) => {
+    const size = 1 + draws.below(3);
+    const side = draws.some(names, size);
+    const caller = side[0]!;
+    const w = 1 + draws.below(3);
+    return {
+      panel: "request",
+      question:
+        `A network fault cuts ${labels(side.toSorted())} off from the other nodes. Once both sides have noticed, a ` +
+        `client at ${nodeLabel(caller)} writes ${key} with N = 3 and W = ${w}. What happens to the write?`,
+      task: {
+        by: "choosing",
+        choices: [
+          { id: "ok", words: "It is acknowledged" },
+          { id: "failed", words: "It fails: too few nodes reply" },
+        ],
+        several: false,
+        moves: [
+          { do: "cut", side, other: names.filter((name) => !side.includes(name)) },
+          wait(15_000),
+          put(caller, key, "one book", "none", { w }),
+          wait(20_000),
+        ],
+        read: (world) => [answers(world, key).at(-1)?.event.outcome === "ok" ? "ok" : "failed"],
+        hint: ([chosen]) =>
+          chosen === "ok"
+            ? `Count the nodes that ${nodeLabel(caller)} can reach, including itself. Each of them can confirm the write only once.`
+            : `The replies need not come from owners: any node that ${nodeLabel(caller)} can reach may stand in, including itself.`,
+      },
+      why:
+        "A sloppy quorum counts the first reachable nodes of the clockwise walk, whether or not they are owners. The " +
+        "write succeeds if the client's side has at least W nodes.",
+    };
+  },
+);
+
+const makeVersions = seeded(
+  { id: "make-versions", title: "Make versions stand side by side", discuss: "How do you get back to one version?" },
+  ({ draws, names, key }) => {
+    const wanted = 2 + draws.below(3);
+    return {
+      before: [put(names[0]!, key, "the first", "none"), wait(1_000)],
+      panel: "key",
+      question: `The key ${key} has one version. Make every node that stores the key hold exactly ${wanted} versions.`,
+      task: {
+        by: "doing",
+        judge: (world) => {
+          const held = holdersOf(world, key).map(({ id, name }) => ({ name, size: valuesAt(world, id, key).length }));
+          const sizes = held.map(({ size }) => size);
+          const states = held.map(({ name, size }) => `${nodeLabel(name)} has ${count(size, "version")}`);
+          const most = Math.max(...sizes);
+          return {
+            done: sizes.length > 0 && sizes.every((size) => size === wanted),
+            summary: `${listed(states) || "No node stores the key"}.`,
+            hint:
+              most > wanted
+                ? "There are too many versions. A read followed by a write at the same node replaces them all with one."
+                : most === wanted
+                  ? "Some nodes have not received every version yet. Reconnect them if necessary, and let time pass."
+                  : "A write replaces only what its writer has seen. Write at a node that has not read or written the key.",
+          };
+        },
+        moves: Array.from({ length: wanted - 1 }, (_, i): Move[] => [
+          put(names[i + 1]!, key, `number ${i + 2}`, "none"),
+          wait(2_000),
+        ]).flat(),
+        words: `${count(wanted - 1, "blind write")}, with time for each to reach every owner`,
+      },
+      why: "A write replaces only the versions that its writer has read, so a blind write always adds a sibling.",
+    };
+  },
+);
 
 function valuesAt(world: LabWorld, id: LabWorld["nodes"][number]["id"], key: string): readonly string[] {
   const decoder = new TextDecoder();
@@ -227,7 +258,18 @@ function valuesAt(world: LabWorld, id: LabWorld["nodes"][number]["id"], key: str
   return (record?.siblings ?? []).flatMap(({ value }) => (value === null ? [] : [decoder.decode(value)]));
 }
 
-export const assignments: readonly Assignment[] = [owners, quorum, hintKeeper, lacking, versions, makeVersions];
+/** The tasks in which the student attacks a guarantee of the cluster. */
+export const breakItTasks: readonly Assignment[] = [staleRead, loseWrite, threeSiblings];
+
+export const assignments: readonly Assignment[] = [
+  owners,
+  quorum,
+  hintKeeper,
+  lacking,
+  versions,
+  makeVersions,
+  ...breakItTasks,
+];
 
 export function assignmentNamed(id: string): Assignment | undefined {
   return assignments.find((assignment) => assignment.id === id);
