@@ -117,7 +117,7 @@ const lacking = seeded(
         `${backFor === 0 ? "" : back}Which owners do not have the second write now?`,
       task: {
         by: "choosing",
-        choices: [...asChoices(walk.owners.toSorted()), { id: "none", words: "None of them" }],
+        choices: [...asChoices([...walk.owners].sort()), { id: "none", words: "None of them" }],
         several: true,
         moves: [],
         read: (world) => {
@@ -187,7 +187,7 @@ const quorum = seeded(
     return {
       panel: "request",
       question:
-        `A network fault cuts ${labels(side.toSorted())} off from the other nodes. Once both sides have noticed, a ` +
+        `A network fault cuts ${labels([...side].sort())} off from the other nodes. Once both sides have noticed, a ` +
         `client at ${nodeLabel(caller)} writes ${key} with N = 3 and W = ${w}. What happens to the write?`,
       task: {
         by: "choosing",

@@ -51,7 +51,7 @@ export const staleRead = seeded(
 /** The latest write that was acknowledged before the read began, and that the result neither contains nor replaces. */
 function missedBy(read: Read, writes: readonly Write[], w: number): Write | undefined {
   const reflected: Write[] = [];
-  for (const write of writes.toReversed()) {
+  for (const write of [...writes].reverse()) {
     if (write.began > read.ended) continue;
     if (read.values.includes(write.value) || reflected.some((later) => replaces(later, write))) reflected.push(write);
     else if (write.succeeded && write.quorum >= w && write.ended < read.began) return write;
