@@ -24,6 +24,7 @@ import type { TabsVisit } from "./tabs/tabs-visit.ts";
 import type { WireFilter } from "./panels/wire-log.ts";
 import { familyOf } from "./bench/message-families.ts";
 import type { Drawing } from "./bench/node-tags.ts";
+import { nodeLabel, withNodeLabels } from "./node-label.ts";
 import { AUTOMATIC, Playback } from "./playback.ts";
 
 export const SCENES_PER_SECOND = 5;
@@ -125,7 +126,7 @@ export class LabSession {
       this.speed = 1;
       of.listen(
         () => this.#onReports(),
-        (refusal) => (this.refusal = refusal),
+        (refusal) => (this.refusal = withNodeLabels(refusal, this.scene.nodes)),
       );
     }
     this.refresh();
@@ -176,6 +177,9 @@ export class LabSession {
   }
 
   readonly nameOf = (id: NodeId): string => this.scene.nodes.find((node) => node.id === id)?.name ?? id.slice(0, 6);
+
+  /** The name of a node as it is shown. */
+  readonly labelOf = (id: NodeId): string => nodeLabel(this.nameOf(id));
 
   /** The colour of a node, for `NodeMark`. A real tab has the same one as in the shop. */
   markOf(id: string): number {
@@ -285,7 +289,7 @@ export class LabSession {
       this.refusal = "";
     } catch (error) {
       if (!(error instanceof LabError)) throw error;
-      this.refusal = error.message;
+      this.refusal = withNodeLabels(error.message, this.scene.nodes);
     }
     return this.refusal === "";
   }

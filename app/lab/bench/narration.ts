@@ -2,6 +2,7 @@
 
 import { LOAD_LABEL, type LabWorld, type TraceRecord } from "../../../src/lab/worlds/world.ts";
 import { count, listed } from "../../shared/words.ts";
+import { nodeLabel, withNodeLabels } from "../node-label.ts";
 import { answerWords, callWords } from "../tables/call-words.ts";
 import { shortValue } from "./node-tags.ts";
 
@@ -24,7 +25,9 @@ const PLAIN: readonly (readonly [label: RegExp, words: string])[] = [
   [/^loss (.+)/, "The network loses $1 of all messages"],
   [/^hide (\w+),.*/, "$1 is in the background"],
   [/^unhide (\w+)$/, "$1 is in the foreground"],
-  [/^the /, "The "],
+  [/^drop message \d+/, "A message is dropped"],
+  [/^delay message \d+/, "A message is delayed"],
+  [/^duplicate message \d+/, "A message is duplicated"],
 ];
 
 const OF_REQUESTS = new Set<TraceRecord["event"]["what"]>(["asked", "answered", "called", "call-answered"]);
@@ -36,29 +39,34 @@ export function latestEvent({ trace }: LabWorld, key: string): TraceRecord | und
   );
 }
 
+/** Describes an action or a fault, given its label in the trace. */
+export function worldWords(label: string, nodes: LabWorld["nodes"]): string {
+  const named = withNodeLabels(label, nodes);
+  const text = named.startsWith("cut ") ? `cut ${named.slice(4).replaceAll(/\b \b/g, ", ")}` : named;
+  const plain = PLAIN.find(([terse]) => terse.test(text));
+  const words = plain === undefined ? text : text.replace(...plain);
+  return `${words.charAt(0).toUpperCase()}${words.slice(1)}.`;
+}
+
 export function eventWords(world: LabWorld, record: TraceRecord, valueWords = shortValue): string {
   const { event, label, request } = record;
-  const nameOf = (node: string | undefined): string => world.nodes.find(({ id }) => id === node)?.name ?? "?";
+  const nameOf = (node: string | undefined): string => nodeLabel(world.nodes.find(({ id }) => id === node)?.name ?? "?");
   const quoted = (value: string | undefined): string => {
     const words = value === undefined ? "deleted" : valueWords(value);
     return words === shortValue("") ? words : `“${words}”`;
   };
   const name = nameOf(record.node);
   if (event.what === "called") return `${name} asks the ${event.act.store} to ${callWords(event.act)}.`;
-  if (event.what === "call-answered") return `The ${event.act.store} tells ${name}: ${answerWords(event.act, event)}`;
+  if (event.what === "call-answered") return `The ${event.act.store} replies to ${name}. ${answerWords(event.act, event)}`;
   if (event.what === "asked") {
     const value = event.write?.value;
     const does =
       event.operation === "get" ? "reads" : value === undefined ? "deletes the key" : `writes ${quoted(value)}`;
     return `${name} ${does}, and is waiting for answers.`;
   }
-  if (event.what !== "answered") {
-    const text = label.startsWith("cut ") ? `cut ${label.slice(4).replaceAll(/\b \b/g, ", ")}` : label;
-    const plain = PLAIN.find(([terse]) => terse.test(label));
-    return `${plain === undefined ? label : text.replace(...plain)}.`;
-  }
+  if (event.what !== "answered") return worldWords(label, world.nodes);
   if (event.outcome !== "ok")
-    return `The request at ${name} failed${event.outcome === "quorum" ? ": too few answered" : ""} (${event.outcome}).`;
+    return `The request at ${name} failed${event.outcome === "quorum" ? ": too few nodes answered" : ""} (${event.outcome}).`;
   const by = listed(event.report?.answered.map(nameOf) ?? []) || "enough nodes";
   const asked = world.trace.findLast((each) => each.request === request && each.event.what === "asked")?.event;
   if (asked?.what === "asked" && asked.operation === "put") return `The write at ${name} is saved: ${by} confirmed it.`;

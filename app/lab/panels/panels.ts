@@ -29,6 +29,7 @@ export const ALL_PANELS = [
   ["placements", "Placements", (): Promise<PanelModule> => import("./PlacementsPanel.svelte")],
   ["carts", "Carts", (): Promise<PanelModule> => import("./CartsPanel.svelte")],
   ["tables", "Side by side", (): Promise<PanelModule> => import("./SideBySidePanel.svelte")],
+  ["space-time", "Space-time", (): Promise<PanelModule> => import("../diagram/SpaceTime.svelte")],
 ] as const;
 
 export type Panel = (typeof ALL_PANELS)[number][0];
@@ -37,7 +38,7 @@ export const OF_RUNS: ReadonlySet<Panel> = new Set<Panel>(["quorum", "placements
 
 /** The top-level groups in which the panels are listed. */
 export const PLACES: readonly (readonly [word: string, panels: readonly Panel[]])[] = [
-  ["Data", ["key", "request", "versions", "carts", "tables"]],
+  ["Data", ["key", "request", "versions", "space-time", "carts", "tables"]],
   ["Faults", ["node", "world", "messages"]],
   ["Repair", ["hints", "trees", "beliefs"]],
   ["Tuning", ["plan", "placements", "quorum"]],
@@ -45,21 +46,22 @@ export const PLACES: readonly (readonly [word: string, panels: readonly Panel[]]
 ];
 
 export const PURPOSES: Readonly<Record<Panel, string>> = {
-  key: "Write and read a value by its name (key), and see which tabs have a copy.",
-  request: "Which tabs a read or a write was waiting for, and for how long.",
+  key: "Write and read a value by its name (key), and see which nodes have a copy.",
+  request: "Which nodes a read or a write was waiting for, and for how long.",
   versions: "Which write replaced which, and which ones stay side by side (siblings).",
+  "space-time": "Every read, write and message of the key, in order (a Lamport diagram).",
   carts: "Two versions of a cart, and five ways to merge them (reconciliation).",
   tables: "What a bucket and a table each give up when the network is cut.",
-  node: "Break or mend the chosen tab (node).",
-  world: "Break the network, start with other tabs, or share a link to this moment.",
+  node: "Break or repair the chosen node.",
+  world: "Break the network, start with other nodes, or share a link to this moment.",
   messages: "Find a single message, and drop, delay or repeat it.",
-  hints: "Writes that are waiting for a tab that is away (hinted handoff).",
-  trees: "How two tabs find the copies that differ (Merkle trees).",
-  beliefs: "What each tab has heard about the others (gossip).",
-  plan: "Which copies would move if a tab joined or left.",
-  placements: "Three ways to share the ring among the tabs (partitioning).",
+  hints: "Writes that are waiting for a node that is away (hinted handoff).",
+  trees: "How two nodes find the copies that differ (Merkle trees).",
+  beliefs: "What each node has heard about the others (gossip).",
+  plan: "Which copies would move if a node joined or left.",
+  placements: "Three ways to divide the ring among the nodes (partitioning).",
   quorum: "How many copies to keep, and how many answers to wait for (N, R and W).",
   trace: "The log of everything that happened.",
   bytes: "A copy or a message, byte by byte.",
-  figures: "How long requests take, and how busy each tab is.",
+  figures: "How long requests take, and how busy each node is.",
 };

@@ -42,6 +42,10 @@ export const OF_PANEL: Readonly<Record<Panel, string>> = {
     "You see the writes that are still in the trace, and those on the disks; what was overwritten long ago " +
     "has no box. The letters and numbers are short names: a real actor is the id of its node followed by 16 " +
     "random hexadecimal digits.",
+  "space-time":
+    "The order of events is exact, but distances are not to scale, and no node sees this whole picture. Versions " +
+    "are numbered for this diagram only. Pings, gossip, the comparison of Merkle trees and the messages of tables " +
+    "are not drawn.",
   node:
     "A crash loses only what was not on the disk yet. A computer that loses power may also lose what was " +
     "written but not flushed; there is no button for that. A frozen node gets its whole backlog at once when " +
@@ -55,7 +59,7 @@ export const OF_PANEL: Readonly<Record<Panel, string>> = {
     "still in the trace. For each key and target there is one hint, however many writes it has.",
   beliefs:
     "This shows the beliefs of all nodes at one moment, which no node in the cluster could do. Two rings with " +
-    "the same letter have the same checksum; if two differ, the table does not show how.",
+    "the same number have the same checksum; if two differ, the table does not show how.",
   plan:
     "Keys and bytes are those on the disks at this moment. Writes continue while data moves, so in the end " +
     "there are a few more. The partitions are exact, or the plan is refused because the ring has changed.",
@@ -88,5 +92,5 @@ export const OF_PANEL: Readonly<Record<Panel, string>> = {
   tables:
     "There is one table, with one value for each key. A write to the bucket reads first, so that it replaces " +
     "what it saw. Only this page can tell that an answer is old, because it sees both halves; a caller cannot. " +
-    "Each seat is shown as it sees itself, with the end of its log.",
+    "Each voter is shown as it sees itself, with the end of its log.",
 };

@@ -53,8 +53,9 @@ export class Tracer {
     this.threads.answered(request);
     const label = `${by}= ${result === undefined ? `no answer: ${why}` : formatResult(result, this.#names)}`;
     const outcome = result === undefined ? "none" : result.outcome === "failed" ? result.failure.code : "ok";
-    const values = result?.outcome === "got" ? result.set.siblings.map(({ value }) => textOf(value)) : [];
-    const event = { what: "answered", outcome, values, report: result?.report } as const;
+    const found = result?.outcome === "got" ? result.set.siblings : [];
+    const [values, operations] = [found.map(({ value }) => textOf(value)), found.map(({ operation }) => operation)];
+    const event = { what: "answered", outcome, values, operations, report: result?.report } as const;
     this.#recorder.record(node, { label, key, request, event });
   }
 

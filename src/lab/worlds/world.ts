@@ -260,6 +260,8 @@ export type TraceEvent =
       readonly outcome: string;
       /** The values that a get found; `undefined` for a tombstone. */
       readonly values: readonly (string | undefined)[];
+      /** The write behind each of the values, which tells equal values apart. */
+      readonly operations: readonly OperationId[];
       readonly report: RequestReport | undefined;
     }
   | /** A record or hint changed on the node's disk. `set` is undefined if it was deleted. */ {
