@@ -6,10 +6,31 @@
 import { describe, expect, test } from "vitest";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { validateAction } from "../../../src/lab/worlds/actions.ts";
+import { labPlaceIn } from "../place.ts";
 import { answerTo, answerWords, Draws, isRight, played } from "./assignment.ts";
 import { assignmentNamed, assignments } from "./index.ts";
 
 const SEEDS = Array.from({ length: 8 }, (_, i) => i);
+
+/** The answers at SEEDS in released versions, to which stored answers refer. */
+const RELEASED: Readonly<Record<string, string>> = {
+  owners: "bef acd bcd bcd acd bcd acd bdg",
+  acknowledged: "ok failed failed ok failed ok ok ok",
+  "hint-keeper": "a b e e a e b e",
+  "lacking-owner": "d none none a none none d e",
+  "versions-found": "1 2 1 2 1 1 1 3",
+};
+
+test("make-versions asks for the same number of versions as in released versions", () => {
+  const wanted = SEEDS.map((seed) => /exactly (\d)/.exec(assignmentNamed("make-versions")!.pose(seed).question)![1]);
+  expect(wanted.join(" ")).toBe("4 3 2 4 3 4 2 4");
+});
+
+test("no practice address accepts the seeds above 9999, which homework uses", () => {
+  expect(labPlaceIn("#/lab/assignment/owners?seed=9999&answers")).toMatchObject({ seed: 9_999 });
+  expect(labPlaceIn("#/lab/assignment/owners?seed=10000")).toBeUndefined();
+  expect(labPlaceIn("#/lab/assignment/owners?seed=10000&answers")).toBeUndefined();
+});
 
 test("there are at least four assignments, and each is found by its id", () => {
   expect(assignments.length).toBeGreaterThanOrEqual(4);
@@ -38,6 +59,11 @@ describe.each(assignments)("$id", (assignment) => {
       expect(answerWords(posed, answer)).not.toBe("");
     }
   });
+
+  if (assignment.id in RELEASED)
+    test("has the same answers as in released versions", () => {
+      expect(all.map(({ answer }) => answer.join("")).join(" ")).toBe(RELEASED[assignment.id]);
+    });
 
   test("has the same answer for the same seed, and different answers between seeds", () => {
     expect(answerTo(assignment.pose(3))).toEqual(all[3]!.answer);
