@@ -1,4 +1,7 @@
-<!-- A lesson beside the ring: its idea, then for each round: predict, watch with stops at events, compare. -->
+<!--
+  A lesson beside the ring: an introduction, then for each round a prediction, the moves and the outcome, and finally
+  the takeaway. While a teacher holds back a round's result, the card only collects the student's vote.
+-->
 <script lang="ts">
   import { tick, untrack } from "svelte";
   import { desk } from "../../class/desk.svelte.ts";
@@ -6,96 +9,126 @@
   import { type LabPlace, fragmentBig, fragmentOfPlace } from "../place.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { lessons } from "./index.ts";
-  import type { Lesson, Observation } from "./lesson.ts";
+  import { type Lesson, type Observation, pictureOf } from "./lesson.ts";
   import LessonFigure from "./LessonFigure.svelte";
-  import { forgetLesson, keepRounds } from "./progress.ts";
+  import { type Predictions, keepPredictions, keepRounds, keptPredictions, withPrediction } from "./progress.ts";
+  import Verdict from "./Verdict.svelte";
 
   type Props = { session: LabSession; lesson: Lesson; predicted: readonly string[]; big: boolean };
   let { session, lesson, predicted, big }: Props = $props();
 
-  /** The predictions of the finished rounds. */
-  let done = $state.raw(untrack(() => predicted));
-  let step = $state<"intro" | "predict" | "do" | "compare">(untrack(() => done.length) === 0 ? "intro" : "predict");
-  let choice = $state<string | undefined>();
+  /** The index of the current round, which is also the number of finished rounds. */
+  let index = $state(untrack(() => predicted.length));
+  let step = $state<"intro" | "predict" | "do" | "compare">(untrack(() => index) === 0 ? "intro" : "predict");
+  let predictions = $state.raw<Predictions>({ first: [], last: [] });
+  /** The choice that will be played when the teacher releases the result. */
+  let vote = $state<string>();
   let observed = $state.raw<Observation | undefined>();
-  /** True while progress is being saved, so that a second press does not skip a round. */
-  let saving = false;
+  /** True while progress is being loaded or saved, so that a second press does not skip a round. */
+  let busy = false;
   let card: HTMLElement | null;
+  const loaded = keptPredictions(untrack(() => lesson.id)).then((kept) => (predictions = kept));
 
-  const round = $derived(lesson.rounds[done.length]);
+  const place = $derived(fragmentOfPlace({ page: "lesson", id: lesson.id }));
+  const round = $derived(lesson.rounds[index]);
   const number = $derived(lessons.indexOf(lesson) + 1);
   const following = $derived(lessons[number]);
-  const isRight = $derived(observed?.answer === choice);
   const asks = $derived(step === "predict" && round !== undefined);
+  const hasPlayed = $derived(step === "do" || step === "compare");
+  const isHeld = $derived(asks && desk.holds(place, index));
+  const figure = $derived(
+    step === "intro" ? undefined : ((step === "compare" && observed?.figure) || round?.figure?.(session.scene.world)),
+  );
   const words = $derived.by(() => {
     if (round === undefined) return following === undefined ? "All lessons" : "Next lesson";
     return step === "intro" ? "Start" : asks ? "Just show me" : "Continue";
   });
 
   $effect(() => {
-    const hasRun = done.length > 0 || step === "do" || step === "compare";
-    session.drawing = {
-      without: round && lesson.without,
-      valueWords: lesson.valueWords,
-      note: hasRun ? lesson.note : undefined,
-    };
-    card!.scrollTop = 0;
+    ({ key: session.key, drawing: session.drawing } = pictureOf(lesson, index, round !== undefined && !hasPlayed));
   });
   $effect(() => {
     if (step !== "do" || session.performing || round === undefined) return;
     observed = round.observe(session.scene.world);
     step = "compare";
   });
+  // A student who is already past a round that the teacher holds back returns to its question.
+  $effect(() => {
+    const held = lesson.rounds.findIndex((_, i) => desk.holds(place, i));
+    if (held >= 0 && held < index + Number(hasPlayed)) untrack(() => backTo(held));
+  });
+  // A vote survives a reload, and is played as soon as the teacher releases the result.
+  $effect(() => {
+    const handedIn = desk.pupil?.pupil.answers.find(({ task }) => task === place)?.answer[index];
+    if (isHeld && vote === undefined && handedIn) untrack(() => void predict(handedIn));
+    else if (asks && !isHeld && vote !== undefined) untrack(play);
+  });
 
-  function run(prediction: string | undefined): void {
-    // The question is about the lesson's own run, so undo the learner's experiments first.
-    if (session.touched) backTo(done.length);
-    choice = prediction;
-    desk.handIn(fragmentOfPlace({ page: "lesson", id: lesson.id }), [...done, prediction ?? ""]);
+  async function predict(choice: string): Promise<void> {
+    if (busy) return;
+    busy = true;
+    await loaded;
+    // The prediction is saved before the result is shown, so that a reload cannot replace it.
+    const all = withPrediction(predictions, index, choice);
+    await keepPredictions(lesson.id, all);
+    busy = false;
+    predictions = all;
+    if (card === null) return;
+    desk.handIn(place, all.last.slice(0, index + 1));
+    vote = choice;
+  }
+  function play(): void {
+    // The question is about the lesson's own run, so undo the student's experiments first.
+    if (session.touched) backTo(index);
+    vote = undefined;
     step = "do";
     session.pause();
     session.show(round?.moves ?? []);
-    document.getElementById("lab-next")?.focus();
+    void tick().then(() => document.getElementById("lab-next")?.focus());
   }
   async function next(): Promise<void> {
-    if (saving) return;
+    if (busy) return;
     if (round === undefined) return go(following ? { page: "lesson", id: following.id } : { page: "lessons" });
-    if (asks) return run(undefined);
+    if (asks) return predict("");
     if (step === "compare") {
-      // The round is saved before it is shown as done.
-      const all = [...done, choice ?? ""];
-      saving = true;
-      await keepRounds(lesson.id, all);
-      saving = false;
-      done = all;
+      await saveFinished(index + 1);
+      index++;
     }
     step = "predict";
     await focusText();
   }
+  async function saveFinished(rounds: number): Promise<void> {
+    busy = true;
+    await keepRounds(lesson.id, predictions.first.slice(0, rounds));
+    busy = false;
+  }
   async function focusText(): Promise<void> {
     await tick();
-    // The learner may have left the page while the round was being saved.
+    // The student may have left the page while the round was being saved.
     (card?.querySelector("legend") ?? card?.querySelector("h2"))?.focus();
+    card?.scrollTo(0, 0);
   }
   function back(): void {
-    if (saving) return;
+    if (busy) return;
     if (step === "intro") go({ page: "lessons" });
-    else if (step !== "predict") backTo(done.length);
-    else if (done.length > 0) backTo(done.length - 1);
+    else if (step !== "predict") backTo(index);
+    else if (index > 0) backTo(index - 1);
     else step = "intro";
   }
-  /** Returns to the prediction step of a round by replaying a new simulation up to that point. */
-  function backTo(index: number): void {
-    done = done.slice(0, index);
+  /** Returns to the question of a round by replaying a new simulation up to that point. */
+  function backTo(earlier: number): void {
+    index = earlier;
     step = "predict";
+    vote = undefined;
     session.begin(lesson.options);
     session.prepare(lesson, index);
+    session.key = pictureOf(lesson, index, true).key;
   }
-  function go(place: LabPlace): void {
-    location.hash = fragmentBig(fragmentOfPlace(place), big);
+  function go(to: LabPlace): void {
+    location.hash = fragmentBig(fragmentOfPlace(to), big);
   }
   async function again(): Promise<void> {
-    await forgetLesson(lesson.id);
+    await saveFinished(0);
     backTo(0);
     await focusText();
   }
@@ -107,36 +140,35 @@
   data-testid="lesson"
   data-lesson={lesson.id}
   data-step={round === undefined ? "over" : step}
+  data-held={isHeld}
   bind:this={card}
 >
   <div class="tight" class:known={step !== "intro" && round !== undefined}>
     <p class="small soft">
-      Lesson {number} of {lessons.length}{#if round !== undefined && lesson.rounds.length > 1}, part {done.length + 1} of
+      Lesson {number} of {lessons.length}{#if round !== undefined && lesson.rounds.length > 1}, question {index + 1} of
         {lesson.rounds.length}{/if}
     </p>
     <h2 id="lesson-title" tabindex="-1">{lesson.title}</h2>
     {#if step === "intro" || (asks && !big)}<p>{lesson.idea}</p>{/if}
   </div>
 
+  {#if figure !== undefined}<LessonFigure {figure} />{/if}
+
   <div class="snug" class:unseen={asks || step === "intro"} aria-live="polite">
     {#if round === undefined}
-      <p><strong>Lesson done.</strong> Press a node to experiment, or go on.</p>
-      <p class="small soft">Simplified here: {lesson.simplified}</p>
-      <p class="small soft breaks">In the paper: section {lesson.section}. In the code: <code>{lesson.file}</code>.</p>
+      <p class="takeaway" data-testid="lesson-takeaway">{lesson.takeaway}</p>
+      {#if lesson.discuss !== undefined}<p><strong>Think about it:</strong> {lesson.discuss}</p>{/if}
+      <details class="small">
+        <summary>Simplifications and sources</summary>
+        <p class="soft">{lesson.simplified}</p>
+        <p class="soft breaks">In the paper: section {lesson.section}. In the code: <code>{lesson.file}</code>.</p>
+      </details>
       <p><button class="plain" onclick={again}>Repeat this lesson</button></p>
     {:else if step === "do"}
       <p class:soft={session.stoppedAt !== undefined}>{round.action}</p>
       {#if session.stoppedAt !== undefined}<p data-testid="lesson-stop"><strong>{session.stoppedAt}</strong></p>{/if}
     {:else if step === "compare" && observed !== undefined}
-      {#if observed.figure !== undefined}<LessonFigure figure={observed.figure} />{/if}
-      <div class="snug" data-testid="lesson-outcome" data-answer={observed.answer} data-right={isRight}>
-        <p>
-          <strong>{isRight ? "✓ You were right" : "The answer"}: “{round.choices[observed.answer]}”.</strong>
-          {#if choice !== undefined && !isRight}You expected “{round.choices[choice]}”.{/if}
-          {observed.seen}
-        </p>
-        <p>{round.why}</p>
-      </div>
+      <Verdict {round} {observed} first={predictions.first[index] ?? ""} last={predictions.last[index] ?? ""} />
     {/if}
   </div>
 
@@ -144,41 +176,72 @@
     {#if asks && round !== undefined}
       <fieldset class="tight">
         <legend tabindex="-1">{round.question}</legend>
-        {#each Object.entries(round.choices) as [id, answer] (id)}
-          <button class="primary" data-choice={id} onclick={() => run(id)}>{answer}</button>
-        {/each}
+        <div class="choices" class:short={Object.values(round.choices).every(({ length }) => length <= 10)}>
+          {#each Object.entries(round.choices) as [id, answer] (id)}
+            <button
+              class:primary={!isHeld || vote === undefined || vote === id}
+              aria-pressed={isHeld ? vote === id : undefined}
+              data-choice={id}
+              onclick={() => predict(id)}
+            >
+              {answer}
+            </button>
+          {/each}
+        </div>
       </fieldset>
     {/if}
-    <NextRow {session} {big} {words} quiet={asks} {back} next={() => void next()} />
+    {#if isHeld}
+      <p class="soft" role="status" data-testid="lesson-held">
+        {vote === undefined
+          ? "Vote now. Your teacher will show the result later."
+          : "✓ Your vote is in. You can change it until your teacher shows the result."}
+      </p>
+    {:else}
+      <NextRow {session} {big} {words} quiet={asks} {back} next={() => void next()} />
+    {/if}
   </div>
 </section>
 
 <style>
-  fieldset button {
+  .choices {
+    display: grid;
+    gap: 0.25rem;
+  }
+  .choices button {
     padding: 0.25rem 0.75rem;
     font-weight: 400;
     text-align: left;
   }
+  .short {
+    grid-template-columns: 1fr 1fr;
+  }
+  .takeaway {
+    padding-left: 0.75rem;
+    border-left: 3px solid var(--act);
+    font-weight: 600;
+  }
   :is(h2, legend):focus {
     outline: none;
   }
-  /* A small phone, or a phone in landscape orientation. */
+  /* A small phone, a phone in landscape orientation, or a zoomed window. */
   @media (max-height: 36rem) {
     section {
       font-size: 0.875em;
       line-height: 1.25;
     }
   }
-  @media (max-width: 40rem) {
+  @media (max-width: 40rem), (max-height: 30rem) {
     .known {
       display: none;
     }
-    /* Never clip a question or its choices; shrink the ring instead. */
-    section[data-step="predict"] {
+  }
+  @media (max-width: 40rem) and (min-height: 30rem) {
+    /* Never clip a question, a figure or an explanation; shrink the ring instead. */
+    section {
       flex: none;
       max-height: 80%;
     }
-    :global(main:has([data-step="predict"]) #stage) {
+    :global(main:has([data-testid="lesson"]) #stage) {
       flex-shrink: 1;
     }
   }

@@ -1,7 +1,8 @@
-<!-- All lessons, with the learner's progress in each. -->
+<!-- All lessons with the student's progress in each, followed by the other kinds of task. -->
 <script lang="ts">
   import { fragmentOfPlace } from "../place.ts";
-  import { assignments } from "../assignments/index.ts";
+  import { assignments, breakItTasks } from "../assignments/index.ts";
+  import { EXERCISE_TITLES } from "../exercises/titles.ts";
   import { lessons } from "./index.ts";
   import type { Progress } from "./progress.ts";
 
@@ -14,6 +15,42 @@
   }
   const upNext = $derived(lessons.find(({ id, rounds }) => stateOf(id, rounds.length) !== "done"));
   const WORDS = { new: "", begun: "started", done: "✓ done" } as const;
+
+  const linkTo = ({ id, title }: { id: string; title: string }) => ({
+    title,
+    href: fragmentOfPlace({ page: "assignment", id, seed: 1, answers: false }),
+  });
+  const GROUPS = [
+    {
+      id: "assignments",
+      title: "Assignments",
+      about: "Answer a question about a simulated cluster. Each number gives a different cluster.",
+      links: assignments.filter(({ id }) => !breakItTasks.some((task) => task.id === id)).map(linkTo),
+    },
+    {
+      id: "break-it",
+      title: "Break it",
+      about: "Cut the network and crash nodes until the store does something that it should not.",
+      links: breakItTasks.map(linkTo),
+    },
+    {
+      id: "exercises",
+      title: "Code exercises",
+      about: "Write a function in your browser. The simulator tests it, and replays any failure for you.",
+      links: Object.entries(EXERCISE_TITLES).map(([id, title]) => ({
+        title,
+        href: fragmentOfPlace({ page: "exercise", id, seed: 1 }),
+      })),
+    },
+  ];
+  const HOMEWORK = fragmentOfPlace({ page: "homework", rest: "" });
+
+  /** The URL fragment holds the route, so a link to a section cannot use it. */
+  function jumpTo(id: string): void {
+    const heading = document.getElementById(`${id}-title`)!;
+    heading.focus();
+    heading.scrollIntoView();
+  }
 </script>
 
 <svelte:head><title>Lessons · Tabring Lab</title></svelte:head>
@@ -21,23 +58,23 @@
 <main class="stack article">
   <header class="stack">
     <p class="brand"><a href="#/">Tabring</a></p>
-    <h1>Dynamo in seventeen lessons</h1>
+    <h1>Learn how Dynamo works</h1>
     <p class="lead">
-      Dynamo is Amazon’s design for a database that keeps copies of its data on many computers, its nodes. Each lesson
-      has one idea and takes about a minute: say what you expect, watch what the nodes do, and compare. New here? Take <a
-        href="#/lab"
-      >
-        the tour
-      </a>
-      first. Or go to <a href="#/lab/free">the free lab</a> and break what you like.
+      Dynamo is Amazon’s design for a database that keeps copies of its data on many computers, called nodes. In each
+      lesson you predict what the nodes will do, and then watch them do it.
     </p>
-    {#if upNext !== undefined}
-      <p>
+    <p>
+      New here? Take <a href="#/lab">the tour</a> first, or experiment in <a href="#/lab/free">the free lab</a>.
+    </p>
+    <nav class="row" aria-label="On this page">
+      {#if upNext !== undefined}
         <a class="button" href={fragmentOfPlace({ page: "lesson", id: upNext.id })}>
           Start lesson {lessons.indexOf(upNext) + 1}
         </a>
-      </p>
-    {/if}
+      {/if}
+      {#each GROUPS as { id, title } (id)}<button class="plain" onclick={() => jumpTo(id)}>{title}</button>{/each}
+      <button class="plain" onclick={() => jumpTo("homework")}>Homework</button>
+    </nav>
   </header>
   {#if missing !== undefined}
     <p class="card heed" role="alert">
@@ -58,18 +95,21 @@
       </li>
     {/each}
   </ol>
-  <section class="stack" aria-labelledby="assignments-title">
-    <h2 id="assignments-title">Assignments</h2>
-    <p class="soft">
-      Each assignment asks about a simulated cluster, and the simulation checks your answer. Another number gives
-      another cluster.
-    </p>
-    <ul class="list" data-testid="assignments">
-      {#each assignments as { id, title } (id)}
-        {@const href = fragmentOfPlace({ page: "assignment", id, seed: 1, answers: false })}
-        <li><a class="card" {href}><span class="serif lead">{title}</span></a></li>
-      {/each}
-    </ul>
+  {#each GROUPS as { id, title, about, links } (id)}
+    <section class="stack" aria-labelledby="{id}-title">
+      <h2 id="{id}-title" tabindex="-1">{title}</h2>
+      <p class="soft">{about}</p>
+      <ul class="list" data-testid={id}>
+        {#each links as link (link.href)}
+          <li><a class="card" href={link.href}><span class="serif lead">{link.title}</span></a></li>
+        {/each}
+      </ul>
+    </section>
+  {/each}
+  <section class="stack" aria-labelledby="homework-title">
+    <h2 id="homework-title" tabindex="-1">Homework</h2>
+    <p class="soft">Teachers can combine tasks into one link, and mark what their students hand in.</p>
+    <p><a class="button plain" href={HOMEWORK}>Set or mark homework</a></p>
   </section>
 </main>
 
@@ -95,6 +135,9 @@
   }
   li a:hover {
     border-color: var(--act);
+  }
+  h2:focus {
+    outline: none;
   }
   .number {
     grid-row: span 3;

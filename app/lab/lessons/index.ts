@@ -3,6 +3,7 @@
 import { lessons as failures } from "./failures.ts";
 import type { Lesson } from "./lesson.ts";
 import { lessons as placing } from "./placing.ts";
+import { lessons as quorums } from "./quorums.ts";
 import { lessons as tables } from "./tables.ts";
 import { lessons as versions } from "./versions.ts";
 
@@ -11,6 +12,7 @@ const ORDER = [
   "placements",
   "zones",
   "quorums",
+  "stale-read",
   "vector-clocks",
   "dots",
   "cart",
@@ -26,7 +28,7 @@ const ORDER = [
   "sleeping-leader",
 ];
 
-const all = [...placing, ...versions, ...failures, ...tables];
+const all = [...placing, ...quorums, ...versions, ...failures, ...tables];
 
 export const lessons: readonly Lesson[] = ORDER.map((id) => all.find((lesson) => lesson.id === id)!);
 

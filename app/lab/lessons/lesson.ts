@@ -1,5 +1,5 @@
 /**
- * A lesson has one idea and one or more rounds. In each round the learner predicts, the moves are played with
+ * A lesson has one idea and one or more rounds. In each round the student predicts, the moves are played with
  * real nodes, and the outcome is compared with the prediction.
  *
  * No outcome is written down beforehand: `observe` reads it from the world and its trace, and names the
@@ -10,8 +10,10 @@ import type { Key, Millis } from "../../../src/core/protocol/identifiers.ts";
 import type { LabAction, PutContext } from "../../../src/lab/worlds/actions.ts";
 import { defaultLabOptions, type LabOptions } from "../../../src/lab/worlds/options.ts";
 import type { Flight, LabNode, LabWorld, TraceRecord } from "../../../src/lab/worlds/world.ts";
-import type { Quantities } from "../../../src/reconcile/quantities.ts";
+import { listed } from "../../shared/words.ts";
 import type { Drawing } from "../bench/node-tags.ts";
+import { nodeLabel } from "../node-label.ts";
+import type { Figure } from "./figure.ts";
 
 export type Move = LabAction | Wait;
 
@@ -24,28 +26,30 @@ export interface Wait {
   readonly hopMs?: number;
 }
 
-/** An event at which time pauses until the learner continues. */
+/** An event at which time pauses until the student continues. */
 export interface Stop {
   readonly says: string;
   /** When to pause; by default, at the end of the wait. If the condition is never true, there is no pause. */
   readonly when?: (world: LabWorld) => boolean;
 }
 
-/** A picture of an outcome that the ring cannot show. */
-export type Figure =
-  | { readonly of: "carts"; readonly carts: readonly { label: string; items: Quantities; others: Quantities[] }[] }
-  | { readonly of: "rings"; readonly rings: readonly { label: string; marks: number[]; busiest: number }[] }
-  | { readonly of: "waits"; readonly ms: readonly Millis[] };
-
 export interface Observation<Choice extends string = string> {
   /** The choice that was right. */
   readonly answer: Choice;
   /** What happened, including the measured numbers. */
   readonly seen: string;
+  /** Replaces the round's own figure. */
   readonly figure?: Figure;
 }
 
 export interface Round<Choice extends string = string> {
+  /** Replaces the lesson's key and its notes in this round. */
+  readonly key?: string;
+  readonly note?: Drawing["note"];
+  /** Hides the key's owners until the student has predicted, because they would give the answer away. */
+  readonly hidesOwners?: boolean;
+  /** Shown with the question, and kept up to date while the moves play. */
+  readonly figure?: (world: LabWorld) => Figure;
   readonly question: string;
   readonly choices: Readonly<Record<Choice, string>>;
   /** Describes the moves of the round. */
@@ -56,13 +60,15 @@ export interface Round<Choice extends string = string> {
   readonly why: string;
 }
 
-/** A lesson's per-node `note` appears only after the first prediction, because it may reveal the answer. */
-export interface Lesson extends Pick<Drawing, "note" | "valueWords" | "without"> {
+export interface Lesson extends Pick<Drawing, "marks" | "note" | "valueWords" | "without"> {
   readonly id: string;
+  /** The title and the idea are shown before the questions, so they set the scene and must not state an outcome. */
   readonly title: string;
   readonly idea: string;
+  /** What the lesson has shown. It appears after the last round. */
+  readonly takeaway: string;
   readonly options: LabOptions;
-  /** Moves made before the learner starts. */
+  /** Moves made before the student starts. */
   readonly before: readonly Move[];
   readonly key: string;
   /** The panel of the lab that shows the idea best. */
@@ -80,6 +86,14 @@ export interface Lesson extends Pick<Drawing, "note" | "valueWords" | "without">
 /** Makes the compiler check that `observe` names one of the choices. */
 export function round<Choice extends string>(one: Round<Choice>): Round {
   return one;
+}
+
+/** The key that the ring pins in a round, and how the ring is drawn. After the last round, `index` is their count. */
+export function pictureOf(lesson: Lesson, index: number, isAsking: boolean): { key: string; drawing: Drawing } {
+  const { key = lesson.key, note = lesson.note, hidesOwners } = lesson.rounds[index] ?? lesson.rounds.at(-1)!;
+  const { marks, valueWords } = lesson;
+  const without = isAsking && hidesOwners === true ? "owners" : lesson.without;
+  return { key, drawing: { without, note, valueWords, marks } };
 }
 
 export function optionsWith(
@@ -137,8 +151,23 @@ export function lastFound(world: LabWorld, key: string): readonly string[] {
 export function byRead<const Choice extends string>(key: string, answerOf: (found: readonly string[]) => Choice) {
   return (world: LabWorld): Observation<Choice> => {
     const found = lastFound(world, key);
-    return { answer: answerOf(found), seen: `The read found ${found.join(" and ") || "nothing"}.` };
+    return { answer: answerOf(found), seen: `The read returned ${quoted(found)}.` };
   };
+}
+
+/** For example: “old” and “new”. */
+export function quoted(values: readonly string[]): string {
+  return listed(values.map((value) => `“${value}”`)) || "nothing";
+}
+
+/** For example: A, C and D. */
+export function labelsOf(nodes: readonly LabNode[]): string {
+  return listed(nodes.map(({ name }) => nodeLabel(name)));
+}
+
+/** The nodes whose replies counted for a request. */
+export function repliersTo(answer: Answered | undefined, world: LabWorld): readonly LabNode[] {
+  return world.nodes.filter(({ id }) => answer?.event.report?.answered.includes(id));
 }
 
 export function node(world: LabWorld, name: string): LabNode {

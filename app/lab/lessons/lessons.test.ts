@@ -16,6 +16,7 @@ const RIGHT: Readonly<Record<string, readonly string[]>> = {
   placements: ["three"],
   zones: ["three", "yes"],
   quorums: ["failed", "after"],
+  "stale-read": ["stale", "error"],
   "vector-clocks": ["both", "one"],
   dots: ["both"],
   cart: ["both", "ulysses", "yes", "wanted"],

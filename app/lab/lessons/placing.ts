@@ -5,6 +5,9 @@ import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
 import {
   type Lesson,
   holdersOf,
+  labelsOf,
+  quoted,
+  repliersTo,
   lastFound,
   answers,
   node,
@@ -20,6 +23,7 @@ import {
 } from "./lesson.ts";
 
 const KEY = "carts/ada";
+const percent = (share: number): string => `${Math.round(share * 100)}%`;
 
 /** The first owner of each partition, as a node index, and the node that is first owner most often. */
 function ringOf(world: LabWorld): { marks: number[]; busiest: number } {
@@ -35,62 +39,82 @@ function unevenness(world: LabWorld): number {
   return (marks.filter((mark) => mark === busiest).length * world.nodes.length) / marks.length;
 }
 
-/** The number of partitions that the node replicates, in node a's view of the ring. */
-function partsOf({ id }: LabNode, world: LabWorld): number {
-  return world.listsAt(node(world, "a").id).filter(({ owners }) => owners.includes(id)).length;
+const PARTITIONS = 64;
+const fiveOwners = optionsWith({ nodes: nodesNamed(5), parameters: { partitions: PARTITIONS, n: 1, r: 1, w: 1 } });
+
+/** The owner of each partition, in node A's view of the ring. */
+function ownersIn(world: LabWorld) {
+  return world.listsAt(node(world, "a").id).map(({ owners }) => owners[0]);
+}
+const partitionsOf = ({ id }: LabNode, world: LabWorld): number => ownersIn(world).filter((each) => each === id).length;
+
+let ownersAtStart: ReturnType<typeof ownersIn> | undefined;
+
+/** For each partition, whether its owner has changed since the lesson began. */
+function movedIn(world: LabWorld): readonly boolean[] {
+  const before = (ownersAtStart ??= ownersIn(new SimulatedWorld(fiveOwners)));
+  return ownersIn(world).map((owner, partition) => owner !== before[partition]);
 }
 
 const partitioning: Lesson = {
   id: "partitioning",
   title: "One more node",
   idea:
-    "The key and the list of nodes decide which nodes keep the key (consistent hashing). A new node takes its " +
-    "share from all others.",
-  options: optionsWith({ nodes: nodesNamed(5), parameters: { partitions: 64 } }),
+    "Each key is hashed to a position on a ring. The ring is divided into partitions, and each partition is drawn " +
+    "in the colour of the node that owns it.",
+  takeaway:
+    "With consistent hashing, a new node takes over only its own share of the keys. All other keys stay where they " +
+    "are.",
+  options: fiveOwners,
   before: [],
   key: KEY,
   panel: "plan",
   without: "owners",
-  note: (each, world) => `${partsOf(each, world)} parts`,
+  note: (each, world) => `owns ${partitionsOf(each, world)}`,
+  marks: (world) => movedIn(world).flatMap((hasMoved, partition) => (hasMoved ? [partition] : [])),
   rounds: [
     round({
-      question: "Five nodes keep three copies of everything. A sixth joins. How many of all copies have to move?",
+      question:
+        "Five nodes own the 64 partitions of this ring. A sixth node joins. How many of the keys move to another " +
+        "node?",
       choices: {
-        all: "Nearly all: almost every key belongs to another node now",
-        share: "About a sixth: the share of the new node",
-        none: "None: it begins empty and takes only new keys",
+        all: "Most of them",
+        share: "About one in six",
+        none: "None: the new node only gets new keys",
       },
-      action: "f joins. The labels count the parts of the ring of which each node keeps a copy.",
+      action: "Node F joins. The labels count the partitions that each node owns.",
       moves: [
         { do: "join", name: "f", capacity: 1, zone: "new", via: "a", light: false },
-        pauseAfter(0, "Here is f. It has no part of the ring yet."),
+        pauseAfter(0, "F has arrived, but owns no partition yet."),
         watch(10_000, {
           when: (world) =>
-            partsOf(node(world, "f"), world) > 0 && halfway(({ kind }) => kind === "transfer-page")(world),
-          says: "f has claimed its parts, and the others send it copies of them.",
+            partitionsOf(node(world, "f"), world) > 0 && halfway(({ kind }) => kind === "transfer-page")(world),
+          says: "F has claimed the marked partitions. Their previous owners are sending it the data.",
         }),
       ],
       observe: (world) => {
-        const first = new SimulatedWorld(partitioning.options);
-        const before = first.listsAt(first.idOf("a"));
-        const moved = world
-          .listsAt(node(world, "a").id)
-          .flatMap(({ owners }, i) => owners.filter((owner) => !before[i]?.owners.includes(owner))).length;
-        const share = moved / (64 * 3);
+        const moved = movedIn(world);
+        const total = moved.filter(Boolean).length;
+        const share = total / PARTITIONS;
+        const rows = [
+          { label: "Consistent hashing", moved },
+          { label: "Modulo 5, then modulo 6", moved: moved.map((_, partition) => partition % 5 !== partition % 6) },
+        ];
         return {
           answer: share > 0.5 ? "all" : share < 0.02 ? "none" : "share",
-          seen: `${moved} of ${64 * 3} copies have moved: ${Math.round(share * 100)}%; a sixth is 17%.`,
+          seen: `The ${total} marked partitions moved, which is ${percent(share)} of the ring.`,
+          figure: { of: "moves", rows },
         };
       },
       why:
-        "Think of all keys as spread over a ring, which is cut into equal parts, the partitions. Each partition " +
-        "belongs to the node that has its token. A new node takes some tokens from every other node, and the keys of " +
-        "all other partitions stay where they are.",
+        "F takes a few partitions from each node, and the others keep their owners. If the owner were the hash " +
+        "modulo the number of nodes, going from five to six would move about five keys in six.",
     }),
   ],
   discuss: "The modulo rule needs no ring and no tokens. When would it be good enough?",
   simplified:
-    "Here all keys count the same. In a real shop, one popular key may get more requests than a thousand others.",
+    "Each key has only one copy here, so that the colours show all of the data. With three copies, about a sixth of " +
+    "the copies move.",
   section: "4.2 Partitioning algorithm",
   file: "src/core/ring/token-claims.ts",
 };
@@ -104,43 +128,47 @@ const placements: Lesson = {
   id: "placements",
   title: "Three ways to divide the ring",
   idea:
-    "A token gives a node a part of the ring. Random tokens leave some nodes with much more than others; equal " +
-    "shares of equal parts do not (figure 8).",
+    "A node claims its share of the ring with tokens. The Dynamo paper compares three strategies for placing them.",
+  takeaway:
+    "Random tokens leave some nodes with more than their share. Equal partitions, dealt out evenly, balance the " +
+    "ring best.",
   options: sixWith(1),
   before: [],
   key: KEY,
   panel: "world",
+  without: "owners",
   rounds: [
     round({
-      question: "Six nodes share the ring. In which way does the busiest node have the least to do?",
+      question:
+        "Six nodes share a ring, drawn here with strategy 1. Which strategy gives the busiest node the smallest " +
+        "share?",
       choices: {
-        one: "1: random places (tokens), uneven parts",
-        two: "2: random places, equal parts",
-        three: "3: the same number of equal parts each",
+        one: "1: random tokens cut the ring into ranges",
+        two: "2: random tokens claim equal partitions",
+        three: "3: equal partitions are dealt out in turn",
       },
-      action: "We build the same cluster three times, once with each placement, and count.",
+      action: "We build the same cluster once with each strategy, and compare the shares.",
       moves: [],
       observe: (world) => {
         const worlds = [world, new SimulatedWorld(sixWith(2)), new SimulatedWorld(sixWith(3))];
         const shares = worlds.map(unevenness);
-        const rings = worlds.map((each, i) => ({ label: `${i + 1}: ${shares[i]!.toFixed(2)} times`, ...ringOf(each) }));
-        const told = shares.map((share, i) => `${share.toFixed(2)} times its share with placement ${i + 1}`);
+        const rings = worlds.map((each, i) => ({ label: `Strategy ${i + 1}: ${percent(shares[i]!)}`, ...ringOf(each) }));
         const least = shares.indexOf(Math.min(...shares));
         return {
           answer: (["one", "two", "three"] as const)[least]!,
-          seen: `The busiest node has ${told.join(", ")}.`,
+          seen: `With strategy ${least + 1}, the busiest node has ${percent(shares[least]!)} of a fair share.`,
           figure: { of: "rings", rings },
         };
       },
       why:
-        "Random shares are uneven. Amazon began with random tokens and ended with equal partitions and equal numbers " +
-        "of tokens. That is the most even way, and nodes have the least to remember.",
+        "The gaps between random tokens vary, so the shares vary too. Amazon began with strategy 1 and ended with " +
+        "strategy 3, which is the most even and needs the least metadata.",
     }),
   ],
   discuss: "Equal shares of the ring do not guarantee equal load. What could still overload one node?",
   simplified:
-    "This counts partitions, not requests, with six nodes and one seed. The command npm run paper:balance repeats " +
-    "the paper’s figure with many nodes.",
+    "This compares shares of the ring, not requests, for six nodes and one seed. The command npm run paper:balance " +
+    "repeats the paper’s figure 8 with many nodes.",
   section: "6.2 Ensuring uniform load distribution",
   file: "src/core/ring/placement.ts",
 };
@@ -148,39 +176,40 @@ const placements: Lesson = {
 const zones: Lesson = {
   id: "zones",
   title: "A whole zone loses power",
-  idea:
-    "A zone is a group of nodes that may fail together, such as one building. The copies of a key are kept in " +
-    "different zones, so that no single power cut takes all.",
+  idea: "A zone is a group of nodes that can fail together, such as the computers in one building.",
+  takeaway:
+    "The copies of a key are placed in different zones, so the failure of one zone takes out only one of them.",
   options: optionsWith({ nodes: nodesNamed(6, (place) => `z${(place % 3) + 1}`) }),
-  before: [put("a", KEY, "two books", "none"), wait(500)],
+  before: [],
   key: KEY,
-  panel: "key",
-  note: ({ zone }) => `zone ${zone}`,
+  panel: "request",
+  note: ({ zone }) => `zone ${zone.slice(1)}`,
   rounds: [
     round({
-      question: "Six nodes in three zones, three copies. How many different zones keep this key?",
+      question:
+        "Six nodes stand in three zones. A client writes a key, which gets three copies. In how many zones do they " +
+        "end up?",
+      hidesOwners: true,
       choices: { one: "One", two: "Two", three: "Three" },
-      action: "We look at the zones.",
-      moves: [],
+      action: "A client writes the key at A.",
+      moves: [put("a", KEY, "two books", "none"), wait(500)],
       observe: (world) => {
         const zonesWith = [...new Set(holdersOf(world, KEY).map(({ zone }) => zone))].sort();
         return {
           answer: (["one", "two", "three"] as const)[zonesWith.length - 1] ?? "one",
-          seen: `Its copies are at ${holdersOf(world, KEY)
-            .map(({ name, zone }) => `${name} in ${zone}`)
-            .join(", ")}.`,
+          seen: `The copies are on ${labelsOf(holdersOf(world, KEY))}.`,
         };
       },
-      why: "The walk around the ring chooses N nodes for a key. It prefers nodes in zones that it has not met yet.",
+      why: "The walk around the ring that picks a key’s owners prefers nodes in zones that have no copy yet.",
     }),
     round({
-      question: "Both nodes of zone z1 lose power at once. Does a read that waits for two answers (R = 2) still work?",
-      choices: { yes: "Yes", no: "No: too few nodes answer" },
-      action: "We switch a and d off, and read at b.",
+      question: "Both nodes in zone 1 lose power. Does a read that waits for two replies (R = 2) still succeed?",
+      choices: { yes: "Yes", no: "No" },
+      action: "We switch off A and D, and a client reads at B.",
       moves: [
         { do: "crash", node: "a" },
         { do: "crash", node: "d" },
-        pauseAfter(500, "Zone z1 is dark. Now b asks for the key."),
+        pauseAfter(500, "Zone 1 is down. Now B asks for the key."),
         get("b", KEY),
         wait(3_000),
       ],
@@ -189,17 +218,15 @@ const zones: Lesson = {
         const last = answers(world, KEY).at(-1);
         return {
           answer: last?.event.outcome === "ok" && found.length > 0 ? "yes" : "no",
-          seen:
-            `The read ended with ${last?.event.outcome ?? "no answer"} and found ${found.join(", ") || "nothing"}; ` +
-            `${last?.event.report?.answered.length ?? 0} nodes answered.`,
+          seen: `The read returned ${quoted(found)}, with replies from ${labelsOf(repliersTo(last, world))}.`,
         };
       },
-      why: "One copy was in the zone without power. The other two are enough for R = 2.",
+      why: "Only one copy was in zone 1. The other two are enough for R = 2.",
     }),
   ],
   discuss: "What else can make several nodes fail at the same time?",
   simplified:
-    "Here a zone is only a word in a node’s settings. Nothing checks that the nodes are really in different places.",
+    "A zone is only a label in a node’s settings. Nothing checks that the nodes really are in different places.",
   section: "4.6 Handling failures: hinted handoff, last paragraph",
   file: "src/core/ring/ring.ts",
 };
@@ -207,7 +234,9 @@ const zones: Lesson = {
 const leaving: Lesson = {
   id: "leaving",
   title: "A node leaves for good",
-  idea: "Leaving is not crashing: the node first hands its data to others, and only then goes.",
+  idea: "Computers are replaced from time to time. An operator can tell a running node to leave the cluster.",
+  takeaway:
+    "Leaving is not crashing: a node hands over its data before it goes, so no key is ever short of a copy.",
   options: optionsWith({ nodes: nodesNamed(5) }),
   before: [put("a", KEY, "two books", "none"), wait(500)],
   key: KEY,
@@ -215,32 +244,32 @@ const leaving: Lesson = {
   rounds: [
     round({
       question:
-        "c keeps a copy of the key (it is an owner), and leaves. How many copies of the key are " +
-        "there when it has gone?",
-      choices: { two: "Two, until somebody repairs it", three: "Three, as before", four: "Four" },
-      action: "We tell the first owner to leave, and wait until it has gone.",
+        "C is one of the three owners of this key, and is told to leave. How many copies exist at the moment when C " +
+        "has gone?",
+      choices: { two: "Two, until a repair makes a third", three: "Three", four: "Four" },
+      action: "We tell C to leave, and wait until it has gone.",
       moves: [
         { do: "leave", node: "c" },
         watch(60_000, {
           when: (world) => holdersOf(world, KEY).length > 3,
-          says: "Another node has fetched a copy. c is still there, so there are four for a moment.",
+          says: "B has fetched a copy. C is still here, so for a moment there are four.",
         }),
       ],
       observe: (world) => {
         const holders = holdersOf(world, KEY);
-        const state = node(world, "c").state;
+        const hasLeft = node(world, "c").state === "gone";
         return {
           answer: holders.length <= 2 ? "two" : holders.length === 3 ? "three" : "four",
-          seen: `c is ${state}; the key is on the disks of ${holders.map(({ name }) => name).join(", ")}.`,
+          seen: `C ${hasLeft ? "has gone" : "is still here"}, and the key is on ${labelsOf(holders)}.`,
         };
       },
       why:
-        "The leaving node still serves its partitions until the new owners have copied them and said so. " +
-        "Then it clears its disk.",
+        "A leaving node keeps serving its partitions until the new owners confirm that they have copied them. Only " +
+        "then does it clear its disk.",
     }),
   ],
   discuss: "Why is removing a crashed node riskier than letting a running node leave?",
-  simplified: "Here it takes some seconds. With much data it takes as long as the copying.",
+  simplified: "The handover takes seconds here. With a lot of data, it takes as long as the copying.",
   section: "4.9 Adding and removing storage nodes",
   file: "src/core/membership/departure.ts",
 };

@@ -1,9 +1,18 @@
-/** The learner's progress in each lesson: the predictions from finished rounds, saved in this browser. */
+/**
+ * A student's progress and predictions in each lesson, saved in this browser. A prediction is the id of a choice, or an
+ * empty string if the student asked to see the result without predicting.
+ */
 
 import { KeptMap } from "../../shared/kept-map.ts";
 
-/** By lesson id. */
+/** By lesson id: the first prediction of each finished round. Its length is where the lesson resumes. */
 export type Progress = Readonly<Record<string, readonly string[]>>;
+
+/** One entry per round that has been predicted, including a round that is not finished yet. */
+export interface Predictions {
+  readonly first: readonly string[];
+  readonly last: readonly string[];
+}
 
 const kept = new KeptMap<readonly string[]>("tabring-lab", "lessons");
 
@@ -11,11 +20,25 @@ export async function keptProgress(): Promise<Progress> {
   return Object.fromEntries(await kept.all());
 }
 
-/** `choices` are the predictions, round by round. */
-export function keepRounds(lesson: string, choices: readonly string[]): Promise<void> {
-  return kept.keep(lesson, choices);
+export function keepRounds(lesson: string, first: readonly string[]): Promise<void> {
+  return kept.keep(lesson, first);
 }
 
-export function forgetLesson(lesson: string): Promise<void> {
-  return kept.forget(lesson);
+/** Earlier releases saved only the finished rounds, whose predictions then count as both first and last. */
+export async function keptPredictions(lesson: string): Promise<Predictions> {
+  const progress = await keptProgress();
+  const finished = progress[lesson] ?? [];
+  const read = (name: string) => progress[`${lesson}/${name}`] ?? [];
+  const padded = (saved: readonly string[]) => [...saved, ...finished.slice(saved.length)];
+  return { first: padded(read("first")), last: padded(read("last")) };
+}
+
+export async function keepPredictions(lesson: string, { first, last }: Predictions): Promise<void> {
+  await Promise.all([kept.keep(`${lesson}/first`, first), kept.keep(`${lesson}/last`, last)]);
+}
+
+/** Records a prediction for a round. It never replaces the first one, which was made without knowing the result. */
+export function withPrediction({ first, last }: Predictions, round: number, choice: string): Predictions {
+  const set = (all: readonly string[], value: string) => [...all.slice(0, round), value, ...all.slice(round + 1)];
+  return { first: set(first, first[round] ?? choice), last: set(last, choice) };
 }

@@ -8,6 +8,7 @@ import { versionsIn } from "../../../src/lab/views/version-graph.ts";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { Playback } from "../playback.ts";
 import { lessonNamed } from "./index.ts";
+import { leaseLeftMs } from "./lease.ts";
 import type { Move } from "./lesson.ts";
 
 function begin(id: string) {
@@ -46,23 +47,40 @@ function begin(id: string) {
   };
 }
 
-test("the last ticket: Bob's side has one vote and is refused while the ticket is free; the bucket keeps both", () => {
+test("the last ticket: the voters never change, and Bob is refused while the table's ticket is unsold", () => {
   const { lesson, time, play, seatsAt, votesAt, leaders, last, rounds } = begin("last-ticket");
-  play(rounds[0]!, () => expect(last().answer?.outcome).toBe("written"));
-  const bobAt = last().act.node;
-  expect(last()).toMatchObject({ verdict: "old", answer: { outcome: "written", values: [] } });
-  const [leader] = leaders();
-  // Bob's node still has the voter set from when the partition began.
-  expect([seatsAt(bobAt), seatsAt(leader!)]).toEqual(["a b c", "a b d"]);
+  const assertVoters = () => expect([leaders(), seatsAt("a")]).toEqual([["a"], "a b c"]);
+  assertVoters();
+  play(rounds[0]!, assertVoters);
   play(rounds[1]!, () => {
-    expect(last().answer).toMatchObject({ why: "no-majority", mayTakeEffect: false });
-    expect(votesAt(bobAt)).toBe(1);
+    expect(last().answer).toMatchObject({ outcome: "refused", why: "no-majority", mayTakeEffect: false });
+    expect(votesAt(last().act.node)).toBe(0);
+    assertVoters();
   });
-  expect(leaders()).toEqual([leader]);
-  play(rounds[2]!, () => {
-    expect(versionsIn(time.world, lesson.key as Key).versions.filter(({ isSibling }) => isSibling)).toHaveLength(2);
-  });
+  play(rounds[2]!, assertVoters);
   expect(last().answer?.values).toEqual(["Ada"]);
+  const inBucket = versionsIn(time.world, lesson.rounds[0]!.key as Key).versions.filter(({ isSibling }) => isSibling);
+  expect(inBucket.map(({ value }) => value)).toEqual(["Ada", "Bob"]);
+});
+
+test("the lease countdown agrees with every running leader's own report, in steps of 10 ms", () => {
+  const { time, rounds, play } = begin("sleeping-leader");
+  const states = new Set<string>();
+  const compare = (forMs: number): void => {
+    for (const end = time.now + forMs; time.now < end; time.playTo(time.now + 10))
+      for (const node of time.world.nodes) {
+        const view = time.world.viewOf(node.id)?.tables;
+        if (node.state !== "running" || view?.role !== "leading") continue;
+        // A node updates its report only when it handles an event, so the report of an idle node may be too old.
+        const hasLease = leaseLeftMs(node, time.world)! > 0;
+        if (hasLease) expect(view.hasLease, `${node.name} at ${time.now}`).toBe(true);
+        states.add(`${node.name} ${hasLease}`);
+      }
+  };
+  compare(2_000);
+  play(rounds[0]!.filter((move) => move.do !== "wait"));
+  compare(9_000);
+  expect([...states].sort()).toEqual(["a false", "a true", "b false", "b true"]);
 });
 
 test("the leader fell asleep: it had the lease, two nodes believe that they lead, and it wakes without a lease", () => {
@@ -70,7 +88,7 @@ test("the leader fell asleep: it had the lease, two nodes believe that they lead
   const sleeper = last().act.node;
   expect(leaders()).toEqual([sleeper]);
   expect(viewAt(sleeper)?.hasLease).toBe(true);
-  play(rounds[0]!, (stop) => expect(leaders()).toHaveLength(stop + 1));
+  play(rounds[0]!, (stop) => expect(leaders()).toHaveLength(stop < 3 ? 1 : 2));
   expect(viewAt(sleeper)?.role).toBe("leading");
   play(rounds[1]!, () => expect(viewAt(sleeper)?.hasLease).toBe(false));
   expect(last().answer?.why).toBe("no-majority");
@@ -79,12 +97,15 @@ test("the leader fell asleep: it had the lease, two nodes believe that they lead
 });
 
 test("the lease lasts two seconds: a leader that nobody hears answers alone before its end, and not after it", () => {
-  const { play, last } = begin("sleeping-leader");
+  const { time, play, last } = begin("sleeping-leader");
+  const leftMs = () => leaseLeftMs(time.world.nodes[0]!, time.world);
   const read = last().act;
   // A partition would close the leader's links and make it step down before its lease expires.
   play([{ do: "latency", nodes: [read.node], byMs: 60_000 }]);
   // The lease was renewed by the last read's round, which began half a second ago.
+  expect(leftMs()).toBeCloseTo(1_500, -2);
   play([{ do: "wait", forMs: 1_400 }, read, { do: "wait", forMs: 200 }]);
+  expect(leftMs()).toBe(0);
   expect(last().answer?.report?.proof).toBe("lease");
   play([read, { do: "wait", forMs: 9_000 }]);
   expect(last().verdict).toBe("refuses");

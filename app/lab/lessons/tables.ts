@@ -3,8 +3,10 @@
 import { type JudgedCall, callsIn } from "../../../src/lab/views/call-verdicts.ts";
 import type { CallAction } from "../../../src/lab/worlds/actions.ts";
 import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
-import { answerWords } from "../tables/call-words.ts";
-import { type Lesson, type Move, halfway, nodesNamed, optionsWith, pauseAfter, round, wait, watch } from "./lesson.ts";
+import { nodeLabel } from "../node-label.ts";
+import { logsFigure } from "./figure.ts";
+import { leaseLeftMs, leaseWords } from "./lease.ts";
+import { type Lesson, type Move, halfway, node, nodesNamed, optionsWith, pauseAfter, quoted, round, wait, watch } from "./lesson.ts";
 
 const five = optionsWith({ nodes: nodesNamed(5) });
 
@@ -16,109 +18,126 @@ function lastAt(world: LabWorld, name: string, key: string): JudgedCall | undefi
   return callsIn(world.trace, key).findLast(({ act }) => act.node === name);
 }
 
-function told(judged: JudgedCall | undefined): string {
-  return judged?.answer === undefined ? "No answer." : answerWords(judged.act, judged.answer);
-}
-
-/** Labels a node with the table's last answer there. The ring itself shows only the copies of the bucket. */
-const tableAnswerAt =
-  (key: string) =>
-  ({ name }: LabNode, world: LabWorld): string | undefined => {
-    const { act, answer } = lastAt(world, name, key) ?? {};
-    if (act?.store !== "table" || answer === undefined) return undefined;
-    if (answer.outcome === "refused") return "refused";
-    return `table: ${answer.outcome === "written" ? act.value : (answer.values[0] ?? "empty")}`;
-  };
-
 const roleOf = (world: LabWorld, { id }: LabNode) => world.viewOf(id)?.tables?.role;
 
-const TICKET = "tickets/medea";
-const [ADA_AT, BOB_AT] = ["b", "c"];
-const buy = (at: string, store: CallAction["store"], name: string): Move =>
-  call(at, store, "write-if-absent", TICKET, name);
+/** The table's ticket has its own key, so that the bucket's copies and hints are not drawn in the table's rounds. */
+const TICKETS = { bucket: "tickets/medea", table: "tickets/antigone" };
+const BUYER_AT = { Ada: "b", Bob: "d" };
+type Buyer = keyof typeof BUYER_AT;
+type Store = CallAction["store"];
 
-function buyers(world: LabWorld) {
-  const [ada, bob] = [lastAt(world, ADA_AT, TICKET), lastAt(world, BOB_AT, TICKET)];
-  const [adaHas, bobHas] = [ada, bob].map((each) => each?.answer?.outcome === "written");
-  const answer = adaHas ? (bobHas ? "both" : "ada") : bobHas ? "bob" : "nobody";
-  return { answer, seen: `To Ada: ${told(ada)} To Bob: ${told(bob)}` } as const;
+const buy = (buyer: Buyer, store: Store): Move => call(BUYER_AT[buyer], store, "write-if-absent", TICKETS[store], buyer);
+const outcomeFor = (buyer: Buyer, store: Store, world: LabWorld) =>
+  lastAt(world, BUYER_AT[buyer], TICKETS[store])?.answer?.outcome;
+
+const OUTCOMES = {
+  written: { note: "bought", sentence: "was sold the ticket" },
+  taken: { note: "too late", sentence: "was told that the ticket is sold" },
+  refused: { note: "refused", sentence: "was refused" },
+};
+
+function told(buyer: Buyer, store: Store, world: LabWorld): string {
+  const outcome = outcomeFor(buyer, store, world);
+  return `${buyer} ${outcome === undefined || outcome === "read" ? "got no answer" : OUTCOMES[outcome].sentence}.`;
 }
+
+/** Labels a node with the buyer who uses it, and with the last answer that the buyer got. */
+const buyerNote =
+  (store: Store) =>
+  ({ name }: LabNode, world: LabWorld): string | undefined => {
+    const buyer = (["Ada", "Bob"] as const).find((each) => BUYER_AT[each] === name);
+    if (buyer === undefined) return undefined;
+    const outcome = outcomeFor(buyer, store, world);
+    return outcome === undefined || outcome === "read" ? `${buyer} is here` : `${buyer}: ${OUTCOMES[outcome].note}`;
+  };
+
+const buyers = (store: Store) => (world: LabWorld) => {
+  const [adaHas, bobHas] = (["Ada", "Bob"] as const).map((buyer) => outcomeFor(buyer, store, world) === "written");
+  const answer = adaHas ? (bobHas ? "both" : "ada") : bobHas ? "bob" : "nobody";
+  return { answer, seen: `${told("Ada", store, world)} ${told("Bob", store, world)}` } as const;
+};
 const BUYERS = { ada: "Only Ada", bob: "Only Bob", both: "Both", nobody: "Nobody" };
 
 const lastTicket: Lesson = {
   id: "last-ticket",
   title: "The last ticket",
   idea:
-    "Two carts can be merged, but two buyers of one ticket cannot. So far all data was in buckets. In a table, " +
-    "a few nodes have a vote, and a write needs more than half of the votes.",
+    "So far, all data was in buckets. Tabring also has tables, in which a few nodes are voters and a write needs a " +
+    "majority of them. Ada and Bob both want the last ticket for a play.",
+  takeaway:
+    "A bucket stays available on both sides of a cut, and can sell one ticket twice. A table sells it once, but " +
+    "refuses requests on the side without a majority.",
   options: five,
   before: [
     call("a", "table", "read", "tickets/macbeth"),
     wait(10_000),
-    { do: "cut", side: ["c", "e"], other: ["a", "b", "d"] },
+    // No voter is cut off, because the leader would replace it at once, and the voters would change under the question.
+    { do: "cut", side: ["d", "e"], other: ["a", "b", "c"] },
     wait(10_000),
   ],
-  key: TICKET,
+  key: TICKETS.table,
   panel: "tables",
   without: "owners",
-  note: tableAnswerAt(TICKET),
+  note: buyerNote("table"),
   rounds: [
     round({
+      key: TICKETS.bucket,
+      note: buyerNote("bucket"),
       question:
-        `The network is cut. Ada buys the ticket at ${ADA_AT}, then Bob at ${BOB_AT}. ` + "Who gets it from a bucket?",
+        "The network is cut, and the ticket is in a bucket. Ada tries to buy it at B, and then Bob at D. " +
+        "Who gets it?",
       choices: BUYERS,
-      action: "Each reads whether the ticket is free, and if so writes a name.",
+      action: "Each buyer checks that the ticket is unsold, and then writes their name.",
       moves: [
-        buy(ADA_AT, "bucket", "Ada"),
-        pauseAfter(1_000, "Ada’s name is written on her side of the cut. Now Bob asks."),
-        buy(BOB_AT, "bucket", "Bob"),
+        buy("Ada", "bucket"),
+        pauseAfter(1_000, "Ada’s name is stored on her side of the cut. Now Bob tries."),
+        buy("Bob", "bucket"),
         wait(2_000),
       ],
-      observe: buyers,
+      observe: buyers("bucket"),
       why:
-        "A bucket answers on both sides, so Bob’s side found the ticket free. Both names are kept as versions, but " +
-        "no merge can seat two people on one chair.",
+        "A bucket accepts requests on both sides, so both found the ticket unsold. The two names are kept as " +
+        "siblings, but no merge can put two people in one seat.",
     }),
     round({
       question:
-        "Now the ticket is in a table. The cut left two of its three votes with Ada. Bob asks first. Who gets it?",
+        "Another last ticket is in a table, whose voters are A, B and C. Bob tries first at D, and then Ada at B. " +
+        "Who gets it?",
       choices: BUYERS,
-      action: "Each asks the table to write a name, if there is none yet.",
+      action: "Each buyer asks the table to write their name, unless the ticket is sold.",
       moves: [
-        buy(BOB_AT, "table", "Bob"),
-        pauseAfter(9_000, "Bob’s side has one vote, and could not reach a second. Now Ada asks."),
-        buy(ADA_AT, "table", "Ada"),
+        buy("Bob", "table"),
+        pauseAfter(9_000, "D could not reach a majority of the voters, so Bob was refused. Now Ada tries."),
+        buy("Ada", "table"),
         wait(2_000),
       ],
-      observe: buyers,
+      observe: buyers("table"),
       why:
-        "Only one side of a cut can have more than half of the votes, so only one can sell. (It has even given " +
-        "c’s vote to d.) The price: Bob was refused while the ticket was still free.",
+        "Wherever the network is cut, at most one side has a majority of the voters, so at most one side can sell. " +
+        "The price is that Bob was refused while the ticket was still unsold.",
     }),
     round({
-      question: "The network heals, and Bob asks the table again. What does he hear?",
-      choices: { written: "The ticket is his, too", taken: "Ada has it", refused: "He is refused again" },
-      action: "We heal the cut, and Bob tries again.",
+      question: "The network heals, and Bob asks the table again. What is he told?",
+      choices: { written: "The ticket is his", taken: "The ticket is already sold", refused: "He is refused again" },
+      action: "We heal the network, and Bob tries again.",
       moves: [
         { do: "heal" },
-        pauseAfter(10_000, "The network is whole. The bucket now has both names side by side."),
-        buy(BOB_AT, "table", "Bob"),
+        pauseAfter(10_000, "The network has healed, so D can reach the leader again."),
+        buy("Bob", "table"),
         wait(2_000),
       ],
       observe: (world) => {
-        const bob = lastAt(world, BOB_AT, TICKET);
-        const outcome = bob?.answer?.outcome;
-        return { answer: outcome === "written" || outcome === "taken" ? outcome : "refused", seen: told(bob) };
+        const outcome = outcomeFor("Bob", "table", world);
+        const answer = outcome === "written" || outcome === "taken" ? outcome : "refused";
+        return { answer, seen: told("Bob", "table", world) };
       },
       why:
-        "A table has one history, the log of its leader, so there is nothing to merge. Use buckets for what can be " +
-        "merged, and tables for what must happen only once.",
+        "A table has a single history, its leader’s log, so there is nothing to merge. Use buckets for data that " +
+        "can be merged, and tables for what must happen only once.",
     }),
   ],
   discuss: "Why can the two sides never both have a majority?",
-  simplified:
-    "Here the side with most votes also has the leader; otherwise it would first elect one. Bob’s node still " +
-    "counts on its vote, because it has not heard that the other side gave it away.",
+  simplified: "The leader is on the majority’s side here. Otherwise, that side would first have to elect a new one.",
   section: "3 Architecture, of the DynamoDB paper (2022)",
   file: "src/core/tables/group.ts",
 };
@@ -131,16 +150,21 @@ const othersAre = (role: string) => (world: LabWorld) =>
 function sleepersRead(world: LabWorld) {
   const read = lastAt(world, SLEEPER, PRICE);
   const answer = read?.verdict === "old" ? "old" : read?.verdict === "answers" ? "fresh" : "refuses";
-  return { answer, seen: told(read) } as const;
+  const values = read?.answer?.values.filter((value) => value !== undefined) ?? [];
+  return { answer, seen: answer === "refuses" ? "A refused the read." : `A returned ${quoted(values)}.` } as const;
 }
-const READS = { old: "€10, the old price", fresh: "€20, the new price", refuses: "It refuses" };
+const voterLogs = (world: LabWorld) => logsFigure(world, ["a", "b", "c"]);
+const READS = { old: "€10, the old price", fresh: "€20, the new price", refuses: "An error" };
 
 const sleepingLeader: Lesson = {
   id: "sleeping-leader",
   title: "The leader fell asleep",
   idea:
-    "One node leads a table. For two seconds after most votes have confirmed it, it may answer reads alone: this is " +
-    "its lease.",
+    "A table’s voters elect a leader for a numbered term. Each time a majority confirms the leader, it gets a " +
+    "two-second lease, during which it may answer reads alone.",
+  takeaway:
+    "Two nodes can both believe that they lead, but at most one holds the lease. A strong read is refused rather " +
+    "than stale; an eventual read is answered, but may be stale.",
   options: five,
   before: [
     call(SLEEPER, "table", "write", PRICE, "€10"),
@@ -151,68 +175,76 @@ const sleepingLeader: Lesson = {
   key: PRICE,
   panel: "tables",
   without: "owners",
-  note: tableAnswerAt(PRICE),
+  note: leaseWords,
   rounds: [
     round({
       question:
-        `The leader, ${SLEEPER}, is a laptop whose lid is closed. Somebody raises a price at ${WRITER}. ` +
-        "When is it written?",
-      choices: { once: "At once", seconds: "After some seconds", never: "Only when the leader wakes" },
-      action: `${SLEEPER} is frozen and loses its network. We write €20 at ${WRITER}.`,
+        "The leader, A, is a laptop whose lid is about to close. A client at B then raises a price from €10 to €20. " +
+        "When is that write confirmed?",
+      choices: { once: "At once", seconds: "After a few seconds", never: "Only when A wakes up" },
+      figure: voterLogs,
+      action: "A freezes and loses its network. A client writes €20 at B.",
       moves: [
         { do: "freeze", node: SLEEPER, forMs: 3_600_000 },
         { do: "cut", side: [SLEEPER], other: ["a", "b", "c", "d", "e"].filter((name) => name !== SLEEPER) },
         call(WRITER, "table", "write", PRICE, "€20"),
+        pauseAfter(500, "A is frozen, and its lease is running out. B gets no reply from it."),
         watch(
-          9_000,
-          { when: halfway(({ topic }) => topic === "vote"), says: "The leader is silent, so a seat asks for votes." },
-          { when: othersAre("leading"), says: "There is a new leader. The old one has heard nothing of it." },
+          8_500,
+          {
+            when: (world) => leaseLeftMs(node(world, SLEEPER), world) === 0,
+            says: "A’s lease has expired, although A cannot know that yet.",
+          },
+          { when: halfway(({ topic }) => topic === "vote"), says: "The leader has been silent for too long, so a voter asks for votes." },
+          { when: othersAre("leading"), says: "A new term has begun, with a new leader. A has heard nothing about it." },
         ),
       ],
       observe: (world) => {
         const write = lastAt(world, WRITER, PRICE);
-        if (write?.answer?.outcome !== "written") return { answer: "never", seen: told(write) };
+        if (write?.answer?.outcome !== "written") return { answer: "never", seen: "The write was not confirmed." };
         const { tookMs = 0, answer } = write;
         const leader = world.nodes.find(({ id }) => id === answer.report?.by)?.name ?? "?";
-        const seen = `It was written after ${(tookMs / 1_000).toFixed(1)} s, by the new leader, ${leader}.`;
+        const seen = `The new leader, ${nodeLabel(leader)}, confirmed it after ${(tookMs / 1_000).toFixed(1)} seconds.`;
         return { answer: tookMs < 1_000 ? "once" : "seconds", seen };
       },
       why:
-        "The other two votes are enough to elect a new leader. But first they must notice the silence, and the new " +
-        "leader answers only when the old lease is surely over.",
+        "B and C are a majority, so they can elect a leader. But they must first notice the silence, and wait until " +
+        "A’s lease has certainly expired. B then makes D a voter in A’s place.",
     }),
     round({
       question:
-        `${SLEEPER} wakes up without a network, and still believes that it leads. ` +
-        "Somebody reads the price there. What is the answer?",
+        "A wakes up without a network, and still believes that it is the leader. A client reads the price there. " +
+        "What does it get?",
       choices: READS,
-      action: `${SLEEPER} runs again, and is asked at once.`,
+      figure: voterLogs,
+      action: "A wakes up, and the read arrives at once.",
       moves: [
         call(SLEEPER, "table", "read", PRICE),
         { do: "thaw", node: SLEEPER },
-        pauseAfter(100, `${SLEEPER} finds that its lease is over, and that it reaches no other vote.`),
+        pauseAfter(100, "A finds that its lease has expired, and that it cannot reach another voter."),
         wait(8_900),
       ],
       observe: sleepersRead,
       why:
-        "A lease ends by the clock, so nobody has to tell the old leader. Without it, a read needs most votes. The " +
-        "table refuses rather than answer with something old.",
+        "A lease expires by the clock, so nobody has to tell the old leader. Without a lease, A needs a majority to " +
+        "confirm a read, and it cannot reach one.",
     }),
     round({
-      question: `The reader at ${SLEEPER} asks again, and now accepts any copy (an eventual read). The answer?`,
+      question: "The client at A asks again, and this time accepts any copy (an eventual read). What does it get?",
       choices: READS,
-      action: `We read any copy at ${SLEEPER}.`,
+      figure: voterLogs,
+      action: "The client makes an eventual read at A.",
       moves: [call(SLEEPER, "table", "read-any", PRICE), wait(9_000)],
       observe: sleepersRead,
       why:
-        "An eventual read needs no votes, so it works during a cut, like a bucket. It may be old, like a bucket’s. " +
-        "Each read chooses which of the two it gives up.",
+        "An eventual read needs no majority, so it works during a cut. But A’s log lacks the entries of the new " +
+        "term, so the price is stale.",
     }),
   ],
   discuss: "Why must the new leader wait? What would a longer lease change?",
   simplified:
-    "Here the clock goes on while the node is frozen. In a sleeping laptop one clock may stand still, so a node uses " +
-    "two, and the lease ends by the one that went farther.",
+    "An idle leader lets its lease expire, and renews it with the next request. The clock keeps running here while " +
+    "A is frozen. In a sleeping laptop one clock may stop, so a node watches two.",
   section: "3 Architecture, of the DynamoDB paper (2022)",
   file: "src/core/tables/group.ts",
 };

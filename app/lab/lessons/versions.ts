@@ -2,12 +2,13 @@
 
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import { NO_QUANTITIES, type Quantities } from "../../../src/reconcile/quantities.ts";
+import { listed } from "../../shared/words.ts";
 import { shortValue } from "../bench/node-tags.ts";
 import { PHONE_HAS, rolesAmong, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
-import { observedOf, plainCart, quantitiesWords, unionOf } from "../carts/cart-text.ts";
+import { observedOf, plainCart, quantitiesWords, titleOf, unionOf } from "../carts/cart-text.ts";
 import { latestOf, writesOf } from "../carts/shoppers.ts";
+import { cartsFigure, clocksFigure, dotsFigure } from "./figure.ts";
 import {
-  type Figure,
   type Lesson,
   lastFound,
   nodesNamed,
@@ -28,57 +29,62 @@ const clocks: Lesson = {
   id: "vector-clocks",
   title: "Who had seen what",
   idea:
-    "Each version records which versions its writer had seen. This tells which ones it replaces, and which ones stay " +
-    "beside it (figure 3).",
+    "Every version of a value carries a vector clock, with one counter for each node that has handled a write. " +
+    "[A:2] stands for the first two writes at node A.",
+  takeaway:
+    "A version replaces exactly the versions that its writer had seen. Concurrent versions are kept as siblings " +
+    "until a client merges them.",
   options: five,
-  before: [put("a", KEY, "D1", "none"), wait(500), get("a", KEY), wait(500), put("a", KEY, "D2", "seen"), wait(500)],
+  before: [put("a", KEY, "V1", "none"), wait(500), get("a", KEY), wait(500), put("a", KEY, "V2", "seen"), wait(500)],
   key: KEY,
   panel: "versions",
   rounds: [
     round({
       question:
-        "Two people read D2. One writes D3 at c, the other D4 at d, and neither sees what the other writes. What " +
-        "does the next read find?",
-      choices: { last: "The one that was written last", both: "Both, D3 and D4", d2: "D2: neither was accepted" },
-      action: "Both read, both write, then somebody reads.",
+        "Two clients read V2. Then one writes V3 at C, and the other writes V4 at D. What does the next read " +
+        "return?",
+      choices: { last: "Whichever was written last", both: "Both V3 and V4", d2: "V2: both writes are rejected" },
+      figure: (world) => clocksFigure(world, KEY),
+      action: "Both clients read, both write, and then a third client reads at A.",
       moves: [
         get("c", KEY),
         get("d", KEY),
         wait(500),
-        put("c", KEY, "D3", "seen"),
-        put("d", KEY, "D4", "seen"),
-        pauseAfter(15, "The copies differ: c has D3 and d has D4. Each sends its version to the others."),
+        put("c", KEY, "V3", "seen"),
+        put("d", KEY, "V4", "seen"),
+        pauseAfter(15, "The copies differ: C has V3 and D has V4. Each sends its version to the other owners."),
         wait(985),
         get("a", KEY),
         wait(500),
       ],
-      observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "D2" ? "d2" : "last")),
+      observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "V2" ? "d2" : "last")),
       why:
-        "Neither writer had seen the other’s version, so neither replaces the other. The store keeps both and " +
-        "returns both, because only the shop knows how to merge them.",
+        "Each clock has an entry that the other lacks, so the versions are concurrent. The store keeps both as " +
+        "siblings, because only the application knows how to merge them.",
     }),
     round({
-      question: "The reader, who has seen both, writes D5. What is there now?",
-      choices: { three: "D3, D4 and D5", one: "D5 alone", two: "D5 and one of the others" },
-      action: "The same reader writes, and reads again.",
+      question: "A client has read both V3 and V4, and now writes V5 at A. Which versions remain?",
+      choices: { three: "V3, V4 and V5", one: "Only V5", two: "V5 and one of the others" },
+      figure: (world) => clocksFigure(world, KEY),
+      action: "The client writes V5 at A. Then another client reads at B.",
       moves: [
-        put("a", KEY, "D5", "seen"),
-        pauseAfter(15, "a has merged the two into D5. The other copies still have both."),
+        put("a", KEY, "V5", "seen"),
+        pauseAfter(15, "A has replaced both versions with V5. The other owners have not heard yet."),
         wait(985),
         get("b", KEY),
         wait(500),
       ],
       observe: byRead(KEY, (found) => (["one", "two", "three"] as const)[found.length - 1] ?? "one"),
       why:
-        "A read also returns a context: a note of what it saw. The next write hands it back, and replaces exactly " +
-        "those versions. Here the context covers both.",
+        "A read also returns a context: the clocks of what it found. The next write passes that context back, so " +
+        "the clock of V5 covers both V3 and V4.",
     }),
   ],
   discuss: "Why does the store keep both versions, not the later one? Can two writes an hour apart be concurrent?",
   simplified:
-    "The clocks name nodes and their starts, not the people who write. A writer who loses the context writes " +
-    "blindly, and the new version stays beside the old ones, as a sibling.",
-  section: "4.4 Data versioning, figure 3",
+    "The clocks count writes per node, not per client. A client that loses its context writes blindly, and its " +
+    "version becomes a sibling of the existing ones.",
+  section: "4.4 Data versioning, figure 3, where the versions are called D1 to D5",
   file: "src/core/replica/dvvset.ts",
 };
 
@@ -86,37 +92,42 @@ const dots: Lesson = {
   id: "dots",
   title: "Two blind writes at one node",
   idea:
-    "A blind write comes from somebody who has read nothing. One counter for each node cannot tell two of them " +
-    "apart: each version needs its own number, a dot.",
+    "A blind write comes from a client that has not read the key first. What happens when one node handles two of " +
+    "them?",
+  takeaway: "One counter per node cannot tell two blind writes apart. With a dot for each write, both are kept.",
   options: five,
   before: [],
   key: KEY,
   panel: "versions",
   rounds: [
     round({
-      question: "Two people who have read nothing write at the same node, one after the other. What is kept?",
-      choices: { second: "The second: its counter is higher, so it replaces the first", both: "Both" },
-      action: "Two blind writes at c, then a read.",
+      question:
+        "Ada writes “Dune” at C. Then Ben writes “Emma” to the same key, also at C. Neither has read the key. What " +
+        "is kept?",
+      choices: { second: "Only “Emma”, the later write", both: "Both “Dune” and “Emma”" },
+      action: "Ada and Ben write at C, and then a client reads at A.",
       moves: [
-        put("c", KEY, "of Ada", "none"),
-        pauseAfter(500, "Ada’s write has three copies. Now Ben writes, without reading it."),
-        put("c", KEY, "of Ben", "none"),
+        put("c", KEY, "Dune", "none"),
+        pauseAfter(500, "Ada’s write has three copies. Now Ben writes without having read it."),
+        put("c", KEY, "Emma", "none"),
         wait(500),
         get("a", KEY),
         wait(500),
       ],
-      observe: byRead(KEY, (found) => (found.length === 2 ? "both" : "second")),
+      observe: (world) => ({
+        ...byRead(KEY, (found) => (found.length === 2 ? "both" : "second"))(world),
+        figure: dotsFigure(world, KEY),
+      }),
       why:
-        "With the paper’s clocks, Ben’s version [c:2] would replace Ada’s [c:1]. A confirmed write would be lost, " +
-        "though nobody had seen it. A dot says which write a version is, and the clock says what its writer had " +
-        "seen. Ben had seen nothing.",
+        "With the paper’s clocks, Ben’s [C:2] would replace Ada’s [C:1], although he never saw her write. Tabring " +
+        "stores the write’s own number, its dot, apart from what the writer had seen.",
     }),
   ],
   discuss: "Why not give every client its own counter in the vector clock?",
   simplified:
-    "The paper does not say this. Riak, a database modelled on Dynamo, lost writes this way and then came to " +
-    "dotted version vectors.",
-  section: "4.4 Data versioning; and where it is wrong",
+    "The paper does not cover this case. Dotted version vectors came later, and are used by Riak, a database " +
+    "modelled on Dynamo.",
+  section: "4.4 Data versioning",
   file: "src/core/replica/dvvset.ts",
 };
 
@@ -130,26 +141,18 @@ function cartsFound(world: LabWorld): string {
 
 const itemsOf = (text: string): Quantities => plainCart(text)?.items ?? NO_QUANTITIES;
 
-/** The carts that the last read found, each compared with the other, and a merge compared with Ada's wish. */
-function cartsFigure(world: LabWorld, merged?: Quantities): Figure {
-  const found = lastFound(world, KEY);
-  const others = found.map(itemsOf);
-  const carts = found.map((text) => ({
-    label: `The ${plainCart(text)?.by ?? "other"}’s cart`,
-    items: itemsOf(text),
-    others,
-  }));
-  if (merged !== undefined)
-    carts.push({ label: "Merged, compared with what Ada wanted", items: merged, others: [observedOf(found)] });
-  return { of: "carts", carts };
-}
+const booksIn = (items: Quantities): string => listed([...items.keys()].map(titleOf)) || "nothing";
+const bothCarts = (world: LabWorld, merged?: Quantities) => cartsFigure(lastFound(world, KEY), merged);
 
 const cart: Lesson = {
   id: "cart",
   title: "One cart, two devices",
   idea:
-    "The store keeps both carts, and the shop must merge them. How it merges decides what is lost " +
-    "and what comes back.",
+    "Ada shops on her laptop and her phone while the network is cut. We follow her cart, and try three ways to " +
+    "merge it.",
+  takeaway:
+    "The store keeps both carts, and the shop must merge them. Last write wins loses a book, a union brings a " +
+    "removed book back, and tracking removals avoids both.",
   options: five,
   before: storyBegins(FIVE, KEY),
   key: KEY,
@@ -159,82 +162,85 @@ const cart: Lesson = {
   rounds: [
     round({
       question:
-        "The cart has Dune and Emma, and the network is cut. Ada’s laptop, on one side, adds Ulysses. Then her " +
-        "phone, on the other, takes Emma out. The network heals. Which carts are there?",
+        "The network is cut. Ada adds Ulysses on her laptop, then removes Emma on her phone. After the network " +
+        "heals, which cart does a read return?",
       choices: {
         phone: "The phone’s: Dune",
         laptop: "The laptop’s: Dune, Emma, Ulysses",
-        both: "Both",
+        both: "Both carts",
       },
-      action: "Both write, the network heals, and the cart is read.",
+      action: "Both devices write, the network heals, and a client reads the cart.",
       moves: storyGoesOn(FIVE, KEY, pauseAfter),
       observe: (world) => {
         const found = lastFound(world, KEY);
         const answer = found.length > 1 ? "both" : found[0] === PHONE_HAS ? "phone" : "laptop";
-        return { answer, seen: `The read found ${cartsFound(world)}.`, figure: cartsFigure(world) };
+        return { answer, seen: `The read returned ${cartsFound(world)}.`, figure: bothCarts(world) };
       },
-      why: "Both sides accepted writes, because a shop does not want to refuse one. Neither was lost.",
+      why:
+        "Both sides accepted a write, because a shop would rather merge later than turn a customer away. Neither " +
+        "write had seen the other, so both are kept.",
     }),
     round({
-      question: "A first way to merge them: the last write wins. What is lost?",
-      choices: { nothing: "Nothing", ulysses: "Ulysses, which the laptop added", emma: "Only Emma, as Ada wanted" },
-      action: "We take the cart that was written last, by the clocks of the nodes.",
+      question:
+        "The shop must merge the two carts. Its first idea is to let the last write win. What is missing " +
+        "afterwards?",
+      choices: { nothing: "Nothing", ulysses: "Emma and Ulysses", emma: "Only Emma" },
+      figure: bothCarts,
+      action: "We keep the cart with the later timestamp.",
       moves: [],
       observe: (world) => {
         const latest = latestOf(lastFound(world, KEY), writesOf(world.trace, KEY)) ?? "";
         const items = itemsOf(latest);
         const answer = items.has("ulysses") ? "nothing" : items.has("emma") ? "emma" : "ulysses";
-        return { answer, seen: `The last write has ${quantitiesWords(items)}.`, figure: cartsFigure(world, items) };
+        return { answer, seen: `The merged cart holds ${booksIn(items)}.`, figure: bothCarts(world, items) };
       },
       why:
-        "The phone wrote last, and had never seen Ulysses. A book that somebody put into the cart is " +
-        "gone, and nobody is told.",
+        "The phone wrote last, and had never seen Ulysses. A book that Ada added is gone, and nobody is told.",
     }),
     round({
-      question: "The paper’s shop takes all books of all versions. Is Emma, which Ada took out, in the cart?",
-      choices: { yes: "Yes: it is back", no: "No" },
-      action: "We take the union: every book of both carts.",
+      question: "The shop in the Dynamo paper takes the union of the two carts. Is Emma in the merged cart?",
+      choices: { yes: "Yes", no: "No" },
+      figure: bothCarts,
+      action: "We keep every book that is in either cart.",
       moves: [],
       observe: (world) => {
         const union = unionOf(lastFound(world, KEY));
         return {
           answer: union.has("emma") ? "yes" : "no",
-          seen: `The union is ${quantitiesWords(union)}.`,
-          figure: cartsFigure(world, union),
+          seen: `The merged cart holds ${booksIn(union)}.`,
+          figure: bothCarts(world, union),
         };
       },
       why:
-        "If only one version has a book, it was either added there or removed from the other. A union cannot tell " +
-        "which, and keeps the book.",
+        "A book that is in only one cart was either added there or removed from the other. A plain list of books " +
+        "cannot tell which, so the union keeps it.",
     }),
     round({
       question:
-        "A third way: each copy has a tag of its own, and a cart remembers which tags it has ever seen. What is in " +
-        "the merged cart now?",
+        "Now every addition gets a unique tag, and a cart remembers all the tags it has seen. What is in the merged " +
+        "cart?",
       choices: {
-        wanted: "Dune and Ulysses, as Ada wanted",
-        back: "Emma is back here, too",
-        lost: "Ulysses is lost here, too",
+        wanted: "Dune and Ulysses",
+        back: "Dune, Emma and Ulysses",
+        lost: "Only Dune",
       },
-      action:
-        "We merge the tags of both carts. The Carts panel shows every way, including Yjs, a library " +
-        "for shared documents.",
+      figure: bothCarts,
+      action: "We merge the carts by their tags.",
       moves: [],
       observe: (world) => {
         const items = observedOf(lastFound(world, KEY));
         const answer = items.has("emma") ? "back" : items.has("ulysses") ? "wanted" : "lost";
-        return { answer, seen: `The merge has ${quantitiesWords(items)}.`, figure: cartsFigure(world, items) };
+        return { answer, seen: `The merged cart holds ${booksIn(items)}.`, figure: bothCarts(world, items) };
       },
       why:
-        "The phone’s cart has seen Emma’s tag but no longer has it, so Emma was removed. It has never seen the tag " +
-        "of Ulysses, so Ulysses was added. The store merges versions by the same rule. Yjs has the same result here, " +
-        "but it keeps the number of copies as one field, so there it can differ.",
+        "The phone has seen Emma’s tag and dropped it, so Emma was removed. It has never seen the tag of Ulysses, " +
+        "so Ulysses is new. This is an observed-remove set.",
     }),
   ],
   discuss: "Which is worse for a shop: a book that comes back, or one that vanishes? Would you build a bank account this way?",
   simplified:
-    "These are real carts of the shop. Each value has the cart in three forms, so that every way can " +
-    "merge the same conflict.",
+    "These are real carts from the shop. Each is stored in three forms, so that the Carts panel can merge the same " +
+    "conflict in every way.",
   section: "4.4 Data versioning: “deleted items can resurface”",
   file: "src/reconcile/",
 };
@@ -243,8 +249,11 @@ const lastWrite: Lesson = {
   id: "last-write-wins",
   title: "A clock that runs fast",
   idea:
-    "“Last write wins” really means that the highest timestamp wins. So a wrong clock can decide, and nobody " +
-    "learns what was lost.",
+    "Instead of keeping siblings, a bucket (a group of keys) can use the rule “last write wins”. Computers’ clocks " +
+    "never agree exactly.",
+  takeaway:
+    "“Last write wins” really means that the highest timestamp wins. A wrong clock can silently discard a confirmed " +
+    "write.",
   options: five,
   before: [
     { do: "bucket", node: "a", bucket: "sessions", policy: "last-write-wins" },
@@ -256,28 +265,28 @@ const lastWrite: Lesson = {
   rounds: [
     round({
       question:
-        "The clock of b is five seconds fast. Somebody writes “old” at b, and two seconds later somebody else writes " +
-        "“new” at d. What does a read find?",
-      choices: { fresh: "new: it was written last", stale: "old", both: "Both" },
-      action: "Both write blindly, and somebody reads.",
+        "B’s clock is five seconds fast. A client writes “old” at B. Two seconds later, another writes “new” at C. " +
+        "What does a read return?",
+      choices: { fresh: "“new”", stale: "“old”", both: "Both" },
+      action: "Both clients write without reading first. Then a client reads at A.",
       moves: [
         put("b", SESSION, "old", "none"),
-        pauseAfter(2_000, "“old” is saved with the time of b’s clock, which lies in the future."),
-        put("d", SESSION, "new", "none"),
-        pauseAfter(1_000, "“new” was confirmed, too. But look at the copies."),
+        pauseAfter(2_000, "“old” is saved with a timestamp from B’s clock, which is in the future."),
+        put("c", SESSION, "new", "none"),
+        pauseAfter(1_000, "The write of “new” was confirmed too, but look at the copies."),
         get("a", SESSION),
         wait(1_000),
       ],
       observe: byRead(SESSION, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "fresh" : "stale")),
       why:
-        "Both writes were confirmed. One is gone without notice, and no log shows it. That is why “last write wins” " +
-        "is off by default here.",
+        "The timestamp of “old” is three seconds later than that of “new”. Both writes were confirmed, yet one is " +
+        "gone without an error. That is why this rule is off by default in Tabring.",
     }),
   ],
   discuss: "Which merge rule, R and W would you choose for a cart, a profile picture and a concert seat?",
   simplified:
-    "If two people write at the same time, an error of some milliseconds is enough. If a clock is wrong by more than " +
-    "ten seconds, the nodes notice: then the write that arrives later wins, with a warning.",
+    "For nearly simultaneous writes, an error of a few milliseconds is enough. If a clock is more than ten seconds " +
+    "off, the nodes notice, and the write that arrives later wins, with a warning.",
   section: "6 Experiences: timestamp based reconciliation",
   file: "src/core/replica/mint.ts",
 };

@@ -52,14 +52,14 @@
   {/snippet}
   {#snippet caption()}
     {#if at > 0 || session.touched}<Loaded code={narration()} props={{ session }} failed="This could not be loaded." />
-    {:else}<p class="soft numbers">Real Dynamo code, running for {Math.floor(session.scene.now / 1_000)} s</p>{/if}
+    {:else}<p class="soft numbers">A real Tabring node in a simulated network, running for {Math.floor(session.scene.now / 1_000)} s</p>{/if}
   {/snippet}
   {#snippet card(shown: LabSession, big: boolean)}
     <section class="card stack task" aria-label="The tour" data-testid="tour" data-step={at}>
       <div class="tight" aria-live="polite">
         <p class="small soft">Step {at + 1} of {STEPS.length}</p>
         <h2>{session.performing ? step.button : step.title}</h2>
-        <p>{session.performing ? "Time slows down while messages travel between the tabs." : step.says}</p>
+        <p>{session.performing ? "Time slows down while messages travel between the nodes." : step.says}</p>
       </div>
       <div class="next">
         <NextRow

@@ -1,4 +1,4 @@
-/** The tour: from one tab with one key to a hint that is delivered. Each step adds one element to the drawing. */
+/** The tour: from one node with one key to a hint that is delivered. Each step adds one element to the drawing. */
 
 import { type LabOptions, defaultLabOptions } from "../../../src/lab/worlds/options.ts";
 import type { Drawing } from "../bench/node-tags.ts";
@@ -23,26 +23,26 @@ export const STEPS: readonly Step[] = [
   {
     button: "",
     moves: write("1 book"),
-    title: "One tab, one cart",
+    title: "One node, one cart",
     says:
-      "Amazon’s Dynamo spreads data over many computers, its nodes. Here a node is a browser tab. " +
-      "This one keeps Ada’s cart under a name, its key.",
+      "Amazon’s Dynamo spreads data over many computers, called nodes. In Tabring, a node is a browser tab. " +
+      "Node A stores Ada’s cart under a name, its key.",
     without: "ring",
-    pointer: { words: "a tab (node)", at: "a" },
+    pointer: { words: "a node", at: "a" },
   },
   {
     button: "Add a book",
     moves: write("2 books"),
     title: "Saved, but only once",
-    says: "That was a write (put). If this tab closes, nobody can reach the cart.",
+    says: "That was a write. There is only one copy, so if A goes down, nobody can reach the cart.",
     without: "ring",
     pointer: { words: "the only copy", at: "a" },
   },
   {
-    button: "Open two more tabs",
+    button: "Add two nodes",
     moves: [...join("b"), ...join("c")],
     title: "Three copies",
-    says: "The moving shapes were messages. The new tabs heard of each other (gossip), and each fetched a copy.",
+    says: "The moving shapes were messages. B and C joined the cluster, and each fetched a copy of the cart.",
     without: "ring",
     pointer: { words: "a copy (replica)", at: "b" },
   },
@@ -50,15 +50,15 @@ export const STEPS: readonly Step[] = [
     button: "Add another book",
     moves: write("3 books"),
     title: "Two of three are enough",
-    says: "a sent the cart to both others and waited for one answer. With two copies, a write is saved (a quorum).",
+    says: "A sent the cart to B and C, and waited for the first reply. Two copies are enough to confirm a write: a quorum.",
     without: "ring",
-    pointer: { words: "the sender (coordinator)", at: "a" },
+    pointer: { words: "the coordinator", at: "a" },
   },
   {
-    button: "Grow to five tabs",
+    button: "Grow to five nodes",
     moves: [...join("d"), ...join("e")],
-    title: "Five tabs, still three copies",
-    says: "The tabs share the work. Each has the parts of the ring in its colour, and each key falls on one part.",
+    title: "Five nodes, still three copies",
+    says: "The nodes share the work. The ring is divided into partitions, coloured by node, and each key falls into one.",
     without: "owners",
     pointer: { words: "the cart’s key" },
   },
@@ -66,28 +66,30 @@ export const STEPS: readonly Step[] = [
     button: "Why these three?",
     moves: [],
     title: "The first three, clockwise",
-    says: "Follow the colours from the key. Tabs 1 to 3 keep a copy; 4 and 5 can stand in (the preference list).",
+    says: 
+      "Follow the ring’s colours clockwise from the key. The first three nodes that you meet are its owners, and " +
+      "the others can stand in. This order is the key’s preference list.",
     pointer: { words: "first owner", at: "c" },
   },
   {
-    button: "Switch c off",
+    button: "Switch C off",
     moves: settled({ do: "crash", node: "c" }, 15_000),
-    title: "One tab is away",
-    says: "c no longer answers. Can Ada still shop?",
+    title: "One owner is down",
+    says: "C no longer answers. Can Ada still shop?",
     pointer: { words: "switched off", at: "c" },
   },
   {
     button: "Add a book",
     moves: write("4 books"),
-    title: "Another tab stands in",
-    says: "The write is saved. e keeps the new cart for c, as a hint, and is waiting for c to return.",
-    pointer: { words: "stands in for c", at: "e" },
+    title: "Another node stands in",
+    says: "The write succeeded. E keeps the new cart as a hint for C, and waits for C to return.",
+    pointer: { words: "stands in for C", at: "e" },
   },
   {
-    button: "Switch c on",
+    button: "Switch C on",
     moves: settled({ do: "restart", node: "c" }),
     title: "Nothing was lost",
-    says: "e has delivered the cart to c (hinted handoff). Press any tab to try more, or go on to the lessons.",
+    says: "E has delivered the cart to C, which is called hinted handoff. Select a node to experiment, or go on to the lessons.",
     pointer: { words: "up to date", at: "c" },
   },
 ];

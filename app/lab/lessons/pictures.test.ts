@@ -1,0 +1,216 @@
+/**
+ * Checks that what a student sees with each question agrees with the question and its answer, and that neither the
+ * picture nor the introduction reveals the answer. The pictures are read with the functions that the page draws with.
+ */
+
+import { describe, expect, test } from "vitest";
+import type { Key } from "../../../src/core/protocol/identifiers.ts";
+import { Calls } from "../../../src/lab/tables/calls.ts";
+import { Timeline } from "../../../src/lab/time/timeline.ts";
+import { groupsOf } from "../bench/node-groups.ts";
+import { tagsOf } from "../bench/node-tags.ts";
+import { nodeLabel } from "../node-label.ts";
+import { Playback } from "../playback.ts";
+import { STEPS } from "../tour/steps.ts";
+import type { Figure } from "./figure.ts";
+import { lessons } from "./index.ts";
+import { type Lesson, type Move, pictureOf } from "./lesson.ts";
+
+function figureFacts(figure: Figure | undefined): string[] {
+  if (figure === undefined) return [];
+  switch (figure.of) {
+    case "carts":
+      return figure.rows.flatMap(({ label, states }) => states.map((is, i) => `${label}: ${figure.books[i]} ${is}`));
+    case "versions":
+      return figure.generations.flat().map((one) => `${one.value} ${one.clock}${one.isCurrent ? "" : " replaced"}`);
+    case "logs":
+      return figure.rows.flatMap((row) => [`${row.label} in term ${row.term}`, `${row.label} is ${row.role}`]);
+    case "moves":
+      return figure.rows.map(({ label, moved }) => `${label} moves ${moved.filter(Boolean).length}`);
+    case "rings":
+      return figure.rings.map(({ label }) => label);
+    case "waits":
+      return [`${figure.ms.length} bars`, `${figure.ms.filter((ms) => ms > 200).length} long bars`];
+  }
+}
+
+/** Plays a lesson, and describes each round's picture before the prediction and with the outcome. */
+function picturesOf(lesson: Lesson) {
+  const time = new Timeline({ options: lesson.options, acts: [] }, Calls);
+  const playback = new Playback({ time, key: lesson.key, request: undefined }, (act) => time.act(act));
+  const perform = (moves: readonly Move[]): void => {
+    playback.begin(moves);
+    playback.finish();
+  };
+  const facts = (index: number, isAsking: boolean, figure: Figure | undefined): string[] => {
+    const { world } = time;
+    const { key, drawing } = pictureOf(lesson, index, isAsking);
+    const nodes = world.nodes.filter(({ state }) => state !== "gone" && state !== "wiped");
+    const named = (ids: readonly string[]) =>
+      ids.map((id) => nodeLabel(world.nodes.find((node) => node.id === id)!.name)).join(" ");
+    const { owners } = world.preferenceListAt(nodes.find(({ state }) => state === "running")!.id, key as Key)!;
+    return [
+      `nodes ${named(nodes.map(({ id }) => id))}`,
+      ...(drawing.without === undefined ? [`owners ${named(owners)}`] : []),
+      ...(drawing.marks === undefined ? [] : [`${drawing.marks(world).length} marked`]),
+      ...groupsOf(nodes, world.cuts).slice(1).map((group) => `cut off ${named(group.map(({ id }) => id))}`),
+      ...nodes.flatMap((node) => {
+        // The wording of these labels belongs to the ring, so only their kind is checked here.
+        const tags = tagsOf(node, world, key, drawing).map(({ kind, words }) =>
+          kind === "hint" || kind === "fault" ? kind : kind === "seat" ? (/lost|former/.test(words) ? "ex-voter" : "voter") : words,
+        );
+        return [node.state, ...tags].map((words) => `${nodeLabel(node.name)}: ${words}`);
+      }),
+      ...figureFacts(figure),
+    ];
+  };
+  perform(lesson.before);
+  return lesson.rounds.map((round, i) => {
+    const asked = facts(i, true, round.figure?.(time.world));
+    perform(round.moves);
+    return { asked, answered: facts(i, false, round.observe(time.world).figure ?? round.figure?.(time.world)) };
+  });
+}
+
+interface Expected {
+  /** What the question says, which the picture must show. */
+  readonly given: readonly string[];
+  /** What the outcome says. The picture must show it afterwards, and must not show it with the question. */
+  readonly reveals: readonly string[];
+  /** What the picture shows with the question and no longer with the outcome. */
+  readonly ends?: readonly string[];
+}
+
+const CARTS = ["Ada’s phone: Emma removed", "Ada’s phone: Ulysses never seen", "Ada’s laptop: Ulysses added"];
+const VOTERS = ["A: voter", "B: voter", "C: voter"];
+
+/** A round whose outcome is only a reply to a client reveals nothing in the picture. */
+const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
+  partitioning: [
+    {
+      given: ["nodes A B C D E", "0 marked"],
+      reveals: ["F: owns 10", "10 marked", "Consistent hashing moves 10", "Modulo 5, then modulo 6 moves 50"],
+    },
+  ],
+  placements: [{ given: ["nodes A B C D E F"], reveals: ["Strategy 1: 113%", "Strategy 2: 131%", "Strategy 3: 103%"] }],
+  zones: [
+    {
+      given: ["A: zone 1", "C: zone 3", "E: zone 2"],
+      reveals: ["owners C A E", "A: two books", "C: two books", "E: two books"],
+    },
+    { given: ["A: zone 1", "D: zone 1"], reveals: ["A: down", "D: down"] },
+  ],
+  quorums: [
+    { given: ["nodes A B C", "cut off A", "A: old"], reveals: ["A: new"] },
+    { given: ["cut off A", "B: old"], reveals: ["B: new", "C: new"], ends: ["cut off A"] },
+  ],
+  "stale-read": [
+    { given: ["owners C A D", "cut off B C", "A: new", "D: new", "C: old"], reveals: [] },
+    { given: ["cut off B C", "B: running", "C: old"], reveals: ["B: down"] },
+  ],
+  "vector-clocks": [
+    { given: ["C: V2", "D: V2", "V2 [A:2]"], reveals: ["V3 [A:2, C:1]", "V4 [A:2, D:1]", "A: V3", "A: V4"] },
+    { given: ["V3 [A:2, C:1]", "V4 [A:2, D:1]"], reveals: ["V5 [A:3, C:1, D:1]"], ends: ["A: V3", "A: V4"] },
+  ],
+  dots: [{ given: ["owners C A D"], reveals: ["Dune dot C:1, had seen nothing", "Emma dot C:2, had seen nothing"] }],
+  cart: [
+    { given: ["cut off B C", "B: phone", "E: laptop", "A: Dune, Emma"], reveals: CARTS },
+    { given: CARTS, reveals: ["Merged: Ulysses lost", "Merged: Emma removed"] },
+    { given: CARTS, reveals: ["Merged: Emma came back"] },
+    { given: CARTS, reveals: ["Merged: Dune in cart", "Merged: Emma removed", "Merged: Ulysses in cart"] },
+  ],
+  "last-write-wins": [{ given: ["B: fault"], reveals: ["A: old", "B: old", "C: old"] }],
+  "hinted-handoff": [
+    { given: ["owners C A D", "C: down"], reveals: ["A: two books", "D: two books", "E: hint"] },
+    { given: ["C: down", "E: hint"], reveals: ["C: two books"], ends: ["E: hint"] },
+  ],
+  "read-repair": [{ given: ["D: down", "D: fault"], reveals: ["D: two books"], ends: ["D: fault"] }],
+  gossip: [{ given: ["nodes A B C D E F G H I J K L"], reveals: ["M: new", "A: knows", "L: knows"] }],
+  "gray-failure": [{ given: ["owners C A D", "D: fault", "D: running"], reveals: [] }],
+  amnesia: [{ given: ["nodes A B D E X", "A: two books", "D: two books"], reveals: [] }],
+  durability: [
+    { given: ["nodes A B C", "C: fault"], reveals: ["20 bars", "0 long bars"] },
+    { given: ["C: fault"], reveals: ["40 bars", "20 long bars"] },
+  ],
+  leaving: [{ given: ["owners C A D", "C: two books"], reveals: ["nodes A B D E", "B: two books"] }],
+  "last-ticket": [
+    { given: ["cut off D E", "B: Ada is here", "D: Bob is here"], reveals: ["B: Ada: bought", "D: Bob: bought"] },
+    { given: ["cut off D E", ...VOTERS, "D: Bob is here"], reveals: ["B: Ada: bought", "D: Bob: refused"] },
+    { given: ["cut off D E", ...VOTERS], reveals: ["D: Bob: too late"], ends: ["cut off D E"] },
+  ],
+  "sleeping-leader": [
+    { given: [...VOTERS, "A: lease 1.5 s", "B in term 1"], reveals: ["A: no lease", "B in term 2", "D: voter"] },
+    { given: ["cut off A", "A is leader, no lease", "A in term 1"], reveals: ["A is follower"] },
+    { given: ["cut off A", "A in term 1", "B in term 2"], reveals: [] },
+  ],
+};
+
+/** Words that state a lesson's outcome. They belong in its takeaway, and nowhere before its questions. */
+const SPOILERS: Readonly<Record<string, RegExp>> = {
+  partitioning: /its (own )?share/,
+  placements: /equal|even/i,
+  zones: /different zones/,
+  quorums: /failed|undone/,
+  "stale-read": /stale/,
+  "vector-clocks": /replaces|siblings/,
+  dots: /both|apart/,
+  cart: /both carts|back/,
+  "last-write-wins": /highest timestamp|wrong clock/,
+  "hinted-handoff": /stand-in|hint/,
+  "read-repair": /repairs|checksum/,
+  gossip: /a few others|rounds/,
+  "gray-failure": /another node/,
+  amnesia: /new node/,
+  durability: /slowest/,
+  leaving: /hands/,
+  "last-ticket": /twice|refuses/,
+  "sleeping-leader": /refused|stale/,
+};
+
+/** Matches a node's name in lowercase. The node "a" is recognised by the word or punctuation that follows it. */
+const LOWERCASE_NODE = /(?<![\w’.“])(?:[b-fmx]|a(?=[.,]| (?:is|has|and)\b))(?![\w”])/;
+
+describe.each(lessons)("$id", (lesson) => {
+  const pictures = picturesOf(lesson);
+
+  test("each picture shows what its question says, and the outcome only afterwards", () => {
+    expect(EXPECTED[lesson.id]).toHaveLength(pictures.length);
+    for (const [i, { asked, answered }] of pictures.entries()) {
+      const { given, reveals, ends = [] } = EXPECTED[lesson.id]![i]!;
+      expect(asked).toEqual(expect.arrayContaining([...given, ...ends]));
+      expect(answered).toEqual(expect.arrayContaining([...reveals]));
+      expect(asked.filter((fact) => reveals.includes(fact))).toEqual([]);
+      expect(answered.filter((fact) => ends.includes(fact))).toEqual([]);
+      expect(lesson.id === "last-ticket" && i > 0 ? asked : []).not.toContainEqual(expect.stringMatching(/hint|ex-/));
+    }
+  });
+
+  test("the pinned key is the key that each round reads and writes", () => {
+    const others = lesson.rounds.flatMap(({ moves }, i) =>
+      moves.filter((move) => "key" in move && move.key !== pictureOf(lesson, i, true).key),
+    );
+    expect(others).toEqual([]);
+  });
+
+  test("the takeaway states the outcome, and the title and the introduction do not", () => {
+    expect(lesson.takeaway).toMatch(SPOILERS[lesson.id]!);
+    expect(`${lesson.title} ${lesson.idea}`).not.toMatch(SPOILERS[lesson.id]!);
+  });
+
+  test("nodes are named with capitals", () => {
+    const texts = lesson.rounds.flatMap(({ question, choices, action, why, moves }) => [
+      question,
+      action,
+      why,
+      ...Object.values(choices),
+      ...moves.flatMap((move) => (move.do === "wait" ? (move.stops ?? []) : [])).map(({ says }) => says),
+    ]);
+    for (const text of [lesson.idea, lesson.takeaway, lesson.simplified, ...texts])
+      expect(text).not.toMatch(LOWERCASE_NODE);
+  });
+});
+
+test("the tour names nodes with capitals", () => {
+  for (const { button, title, says, pointer } of STEPS)
+    expect(`${button} ${title} ${says} ${pointer?.words}`).not.toMatch(LOWERCASE_NODE);
+});

@@ -1,0 +1,224 @@
+/** Lessons about quorums: a failed write, a stale read, and the cost of a high W. */
+
+import type { Millis } from "../../../src/core/protocol/identifiers.ts";
+import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import {
+  type Lesson, type Move, type Observation, answers, byRead, get, halfway, labelsOf, lastFound, nodesNamed, optionsWith, pauseAfter, put, quoted, repliersTo, round, wait, watch,
+} from "./lesson.ts";
+
+/** Among five nodes, this key's owners are C, A and D, and its stand-ins are E and B. */
+const KEY = "carts/ada";
+const strict = optionsWith({ nodes: nodesNamed(3) });
+
+/** How long callers waited for each successful put. */
+function putTimes(world: LabWorld): readonly Millis[] {
+  return answers(world).flatMap(({ event, request, at }) => {
+    const asked = world.trace.find((record) => record.request === request && record.event.what === "asked");
+    const isPut = asked?.event.what === "asked" && asked.event.operation === "put";
+    return event.outcome === "ok" && isPut ? [at - asked.at] : [];
+  });
+}
+
+const quorums: Lesson = {
+  id: "quorums",
+  title: "Writing while cut off",
+  idea:
+    "A key has N copies. A write succeeds when W nodes have confirmed it, and a read when R nodes have replied. " +
+    "These numbers are called quorums.",
+  takeaway:
+    "A failed write is not undone. The error means that too few nodes confirmed the write, and it may still take " +
+    "effect later.",
+  options: strict,
+  before: [
+    put("a", KEY, "old", "none", { w: 3 }),
+    wait(1_000),
+    get("a", KEY),
+    wait(500),
+    { do: "cut", side: ["a"], other: ["b", "c"] },
+    wait(500),
+  ],
+  key: KEY,
+  panel: "request",
+  rounds: [
+    round({
+      question:
+        "A write needs two of the three nodes (W = 2). A is cut off, and a client writes “new” there. What is the " +
+        "client told?",
+      choices: { ok: "The write succeeded", failed: "The write failed" },
+      action: "A client writes at A, which cannot reach the other nodes.",
+      moves: [
+        put("a", KEY, "new", "seen"),
+        pauseAfter(100, "A has “new” on its disk, and is waiting for a second node to confirm."),
+        wait(7_900),
+      ],
+      observe: (world) => {
+        const outcome = answers(world, KEY).at(-1)?.event.outcome ?? "none";
+        return {
+          answer: outcome === "ok" ? "ok" : "failed",
+          seen: outcome === "ok" ? "Two nodes confirmed it." : "Too few nodes replied in time.",
+        };
+      },
+      why: "Two nodes must confirm the write, and only A could.",
+    }),
+    round({
+      question:
+        "The write failed. The network heals, and half a minute later a client reads at B. What does the read " +
+        "return?",
+      choices: { before: "“old”", after: "“new”", both: "Both" },
+      action: "We heal the network, wait, and read at B.",
+      moves: [
+        { do: "heal" },
+        pauseAfter(30_000, "A is connected again, and has passed on its value. Now the client reads at B."),
+        get("b", KEY),
+        wait(1_000),
+      ],
+      observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "after" : "before")),
+      why:
+        "A kept the value on its disk, and passed it on when the network healed. After a failed write, a client " +
+        "must read the key or write it again to be sure of its value.",
+    }),
+  ],
+  discuss: "Your payment timed out. Have you paid?",
+  simplified:
+    "With more nodes on its side, A would have used them as stand-ins for the missing owners, and the write would " +
+    "have succeeded. The next lesson shows what that costs.",
+  section: "4.5 Execution of get and put operations",
+  file: "src/core/requests/put-coordinator.ts",
+};
+
+function lastRead(world: LabWorld): Observation<"fresh" | "stale" | "error"> {
+  const [last, found] = [answers(world, KEY).at(-1), lastFound(world, KEY)];
+  if (last?.event.outcome !== "ok") return { answer: "error", seen: "Too few nodes replied in time." };
+  return {
+    answer: found.includes("new") ? "fresh" : "stale",
+    seen: `${labelsOf(repliersTo(last, world))} replied, and the read returned ${quoted(found)}.`,
+  };
+}
+const READS = { fresh: "It returns “new”", stale: "It returns “old”", error: "It fails" };
+
+const staleRead: Lesson = {
+  id: "stale-read",
+  title: "Write here, read there",
+  idea:
+    "With N = 3, R = 2 and W = 2, R + W is greater than N: any two of a key’s three owners overlap with any other " +
+    "two. We put that rule to the test.",
+  takeaway:
+    "R + W > N finds the last confirmed write only if reads and writes count the same N owners. Dynamo also counts " +
+    "stand-ins, so it stays available during a cut, but a read can be stale.",
+  options: optionsWith({ nodes: nodesNamed(5) }),
+  before: [
+    put("a", KEY, "old", "none", { w: 3 }),
+    wait(1_000),
+    { do: "cut", side: ["b", "c"], other: ["a", "d", "e"] },
+    wait(10_000),
+    put("a", KEY, "new", "own"),
+    wait(1_000),
+  ],
+  key: KEY,
+  panel: "request",
+  rounds: [
+    round({
+      question:
+        "B and C are cut off. A write of “new” at A was confirmed (W = 2). Now a client reads at C with R = 2. " +
+        "What does the read do?",
+      choices: READS,
+      action: "A client reads at C.",
+      moves: [
+        get("c", KEY),
+        watch(3_000, {
+          when: halfway(({ key }) => key === KEY),
+          says: "C cannot reach the other two owners, so it asks B, which is not an owner, to stand in.",
+        }),
+      ],
+      observe: lastRead,
+      why:
+        "This is a stale read, although R + W > N. A sloppy quorum counts stand-ins as well as owners, so the write " +
+        "and the read each found two nodes, and had none in common.",
+    }),
+    round({
+      question: "Now B crashes, which leaves C without a stand-in. The client reads at C again. What does the read do?",
+      choices: READS,
+      action: "We switch off B, and the client reads at C.",
+      moves: [
+        { do: "crash", node: "b" },
+        get("c", KEY),
+        pauseAfter(100, "C has its own copy, and is waiting for a second reply."),
+        wait(8_900),
+      ],
+      observe: lastRead,
+      why:
+        "A strict quorum, which counts only owners, would have failed like this the first time, too. On this side " +
+        "of the cut, a read can be stale or it can fail, but it cannot be up to date.",
+    }),
+  ],
+  discuss: "For which data is an old answer better than no answer? For which is it worse?",
+  simplified:
+    "The cut lasts as long as the lesson. Once it heals, E delivers its hint to C, and reads return “new” again. " +
+    "The Quorum panel measures how often reads are stale.",
+  section: "4.5 Execution of get and put operations, and 4.6 Handling failures",
+  file: "src/core/requests/get-coordinator.ts",
+};
+
+/** Whether the callers of the last twenty puts noticed the slow disk. */
+function lastTwentyPuts(world: LabWorld): Observation<"little" | "much"> {
+  const spans = putTimes(world)
+    .slice(-20)
+    .sort((a, b) => a - b);
+  const [median, worst] = [spans[Math.floor(spans.length / 2)] ?? 0, spans.at(-1) ?? 0];
+  return {
+    answer: median < 200 ? "little" : "much",
+    seen: `The median write took ${Math.round(median)} ms, and the slowest ${Math.round(worst)} ms.`,
+    figure: { of: "waits", ms: putTimes(world) },
+  };
+}
+
+/** The first write is shown slowly, and the others at full speed. */
+function twentyPuts(first: number, w: number, everyMs: Millis, says: string): readonly Move[] {
+  return Array.from({ length: 20 }, (_, i): Move[] => [
+    put("a", KEY, `write ${first + i}`, "own", { w }),
+    ...(i === 0 ? [pauseAfter(200, says), wait(everyMs - 200)] : [{ ...watch(everyMs), hopMs: 0 }]),
+  ]).flat();
+}
+
+const durability: Lesson = {
+  id: "durability",
+  title: "One slow disk",
+  idea:
+    "A higher W puts a write on more disks before it is confirmed. What does that do to the time that a client " +
+    "waits?",
+  takeaway:
+    "A write is as slow as the slowest of the W nodes that it waits for. With W below N, one slow node goes " +
+    "unnoticed.",
+  options: strict,
+  before: [{ do: "disk-slow", node: "c", factor: 400 }, wait(500)],
+  key: KEY,
+  panel: "request",
+  rounds: [
+    round({
+      question:
+        "There are only three nodes, and C’s disk is 400 times slower than usual. How fast are writes that wait for " +
+        "two copies (W = 2)?",
+      choices: { little: "About as fast as usual", much: "Much slower than usual" },
+      action: "A client writes twenty times with W = 2.",
+      moves: twentyPuts(1, 2, 400, "A and B have stored the first write, while C is still busy. Nineteen more follow."),
+      observe: lastTwentyPuts,
+      why: "Two confirmations are enough, and the two fast nodes reply first.",
+    }),
+    round({
+      question: "C’s disk is still slow. How fast are writes that wait for all three copies (W = 3)?",
+      choices: { little: "About as fast as usual", much: "Much slower than usual" },
+      action: "The client writes twenty times with W = 3.",
+      moves: twentyPuts(21, 3, 1_500, "A and B have stored the write, but this time A must wait for C."),
+      observe: lastTwentyPuts,
+      why:
+        "Now every write waits for C’s disk. In a large cluster only a few requests would be this slow, and an " +
+        "average would hide them. That is why Amazon measures the 99.9th percentile.",
+    }),
+  ],
+  discuss: "For which data would you accept slower writes in return for W = 3?",
+  simplified: "Twenty writes are too few for a measurement. The command npm run paper:durability makes thousands.",
+  section: "6.1 Balancing performance and durability",
+  file: "src/core/requests/put-coordinator.ts",
+};
+
+export const lessons = [quorums, staleRead, durability];
