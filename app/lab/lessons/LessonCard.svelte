@@ -37,7 +37,7 @@
   const hasPlayed = $derived(step === "do" || step === "compare");
   const isHeld = $derived(asks && desk.holds(place, index));
   const figure = $derived(
-    step === "intro" ? undefined : ((step === "compare" && observed?.figure) || round?.figure?.(session.scene.world)),
+    step === "intro" ? undefined : (step === "compare" && observed?.figure) || round?.figure?.(session.scene.world),
   );
   const words = $derived.by(() => {
     if (round === undefined) return following === undefined ? "All lessons" : "Next lesson";

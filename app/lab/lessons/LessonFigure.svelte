@@ -52,7 +52,9 @@
           <tr>
             <th scope="row">{label} <span class="role numbers">{role}</span></th>
             <td>{term}</td>
-            <td>{#each terms as each, i (i)}<span class="entry" class:even={each % 2 === 0}>{each}</span>{/each}</td>
+            <td>
+              {#each terms as each, i (i)}<span class="entry" class:even={each % 2 === 0}>{each}</span>{/each}
+            </td>
           </tr>
         {/each}
       </tbody>
@@ -60,7 +62,9 @@
   {:else if figure.of === "moves"}
     {#each figure.rows as { label, moved } (label)}
       <p class="spread"><span>{label}</span> <b>{moved.filter(Boolean).length} of {moved.length} move</b></p>
-      <div class="strip">{#each moved as hasMoved, i (i)}<span class:moved={hasMoved}></span>{/each}</div>
+      <div class="strip">
+        {#each moved as hasMoved, i (i)}<span class:moved={hasMoved}></span>{/each}
+      </div>
     {/each}
   {:else if figure.of === "rings"}
     <div class="rings">

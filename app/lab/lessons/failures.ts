@@ -127,7 +127,10 @@ const repair: Lesson = {
         { do: "restart", node: "d" },
         pauseAfter(100, "D is running again, with its corrupt copy. Now the client reads at A."),
         { do: "get", node: "a", key: KEY, r: 3 },
-        watch(5_000, { when: halfway(({ role }) => role === "repair"), says: "A sends D a good copy. This is read repair." }),
+        watch(5_000, {
+          when: halfway(({ role }) => role === "repair"),
+          says: "A sends D a good copy. This is read repair.",
+        }),
       ],
       observe: (world) => {
         const last = answers(world, KEY).at(-1);
@@ -176,8 +179,7 @@ const gossip: Lesson = {
   note: (each, world) => (each.name === "m" ? "new" : knowsNewcomer(each, world) ? "knows" : undefined),
   rounds: [
     round({
-      question:
-        "A thirteenth node, M, joins by contacting A. How long does it take until every node knows about M?",
+      question: "A thirteenth node, M, joins by contacting A. How long does it take until every node knows about M?",
       choices: {
         once: "No time: A tells all the others at once",
         seconds: "A few rounds: each node tells some others",
@@ -216,7 +218,8 @@ const gossip: Lesson = {
         "messages reach nodes that know already, and the last few take longest.",
     }),
   ],
-  discuss: "Act it out: in each round, everyone who knows tells one person at random. How many rounds does this room need?",
+  discuss:
+    "Act it out: in each round, everyone who knows tells one person at random. How many rounds does this room need?",
   simplified:
     "In the paper, a node gossips once a second. Tabring passes fresh news on sooner, so it spreads faster here.",
   section: "4.8.1 Ring membership",

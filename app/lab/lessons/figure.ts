@@ -90,10 +90,12 @@ const ROLES = {
 
 /** The role, term and log of these replicas of the table, as each of them sees it. */
 export function logsFigure(world: LabWorld, names: readonly string[]): Figure {
-  const replicas = world.nodes.filter(({ name }) => names.includes(name)).flatMap((node) => {
-    const view = world.viewOf(node.id)?.tables;
-    return view === undefined || view.role === "away" ? [] : [{ node, view, role: ROLES[view.role] }];
-  });
+  const replicas = world.nodes
+    .filter(({ name }) => names.includes(name))
+    .flatMap((node) => {
+      const view = world.viewOf(node.id)?.tables;
+      return view === undefined || view.role === "away" ? [] : [{ node, view, role: ROLES[view.role] }];
+    });
   const skipped = Math.max(0, ...replicas.map(({ view }) => view.lastIndex - ENTRIES_MAX));
   const rows = replicas.map(({ node, view: { term, terms, lastIndex }, role }) => {
     const lease = leaseWords(node, world);

@@ -53,11 +53,19 @@ function picturesOf(lesson: Lesson) {
       `nodes ${named(nodes.map(({ id }) => id))}`,
       ...(drawing.without === undefined ? [`owners ${named(owners)}`] : []),
       ...(drawing.marks === undefined ? [] : [`${drawing.marks(world).length} marked`]),
-      ...groupsOf(nodes, world.cuts).slice(1).map((group) => `cut off ${named(group.map(({ id }) => id))}`),
+      ...groupsOf(nodes, world.cuts)
+        .slice(1)
+        .map((group) => `cut off ${named(group.map(({ id }) => id))}`),
       ...nodes.flatMap((node) => {
         // The wording of these labels belongs to the ring, so only their kind is checked here.
         const tags = tagsOf(node, world, key, drawing).map(({ kind, words }) =>
-          kind === "hint" || kind === "fault" ? kind : kind === "seat" ? (/lost|former/.test(words) ? "ex-voter" : "voter") : words,
+          kind === "hint" || kind === "fault"
+            ? kind
+            : kind === "seat"
+              ? /lost|former/.test(words)
+                ? "ex-voter"
+                : "voter"
+              : words,
         );
         return [node.state, ...tags].map((words) => `${nodeLabel(node.name)}: ${words}`);
       }),

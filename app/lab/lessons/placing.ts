@@ -127,8 +127,7 @@ function sixWith(placement: 1 | 2 | 3): Lesson["options"] {
 const placements: Lesson = {
   id: "placements",
   title: "Three ways to divide the ring",
-  idea:
-    "A node claims its share of the ring with tokens. The Dynamo paper compares three strategies for placing them.",
+  idea: "A node claims its share of the ring with tokens. The Dynamo paper compares three strategies for placing them.",
   takeaway:
     "Random tokens leave some nodes with more than their share. Equal partitions, dealt out evenly, balance the " +
     "ring best.",
@@ -152,7 +151,10 @@ const placements: Lesson = {
       observe: (world) => {
         const worlds = [world, new SimulatedWorld(sixWith(2)), new SimulatedWorld(sixWith(3))];
         const shares = worlds.map(unevenness);
-        const rings = worlds.map((each, i) => ({ label: `Strategy ${i + 1}: ${percent(shares[i]!)}`, ...ringOf(each) }));
+        const rings = worlds.map((each, i) => ({
+          label: `Strategy ${i + 1}: ${percent(shares[i]!)}`,
+          ...ringOf(each),
+        }));
         const least = shares.indexOf(Math.min(...shares));
         return {
           answer: (["one", "two", "three"] as const)[least]!,
@@ -177,8 +179,7 @@ const zones: Lesson = {
   id: "zones",
   title: "A whole zone loses power",
   idea: "A zone is a group of nodes that can fail together, such as the computers in one building.",
-  takeaway:
-    "The copies of a key are placed in different zones, so the failure of one zone takes out only one of them.",
+  takeaway: "The copies of a key are placed in different zones, so the failure of one zone takes out only one of them.",
   options: optionsWith({ nodes: nodesNamed(6, (place) => `z${(place % 3) + 1}`) }),
   before: [],
   key: KEY,
@@ -235,8 +236,7 @@ const leaving: Lesson = {
   id: "leaving",
   title: "A node leaves for good",
   idea: "Computers are replaced from time to time. An operator can tell a running node to leave the cluster.",
-  takeaway:
-    "Leaving is not crashing: a node hands over its data before it goes, so no key is ever short of a copy.",
+  takeaway: "Leaving is not crashing: a node hands over its data before it goes, so no key is ever short of a copy.",
   options: optionsWith({ nodes: nodesNamed(5) }),
   before: [put("a", KEY, "two books", "none"), wait(500)],
   key: KEY,

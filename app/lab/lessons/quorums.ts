@@ -3,7 +3,24 @@
 import type { Millis } from "../../../src/core/protocol/identifiers.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import {
-  type Lesson, type Move, type Observation, answers, byRead, get, halfway, labelsOf, lastFound, nodesNamed, optionsWith, pauseAfter, put, quoted, repliersTo, round, wait, watch,
+  type Lesson,
+  type Move,
+  type Observation,
+  answers,
+  byRead,
+  get,
+  halfway,
+  labelsOf,
+  lastFound,
+  nodesNamed,
+  optionsWith,
+  pauseAfter,
+  put,
+  quoted,
+  repliersTo,
+  round,
+  wait,
+  watch,
 } from "./lesson.ts";
 
 /** Among five nodes, this key's owners are C, A and D, and its stand-ins are E and B. */

@@ -63,17 +63,16 @@ test("the last ticket: the voters never change, and Bob is refused while the tab
   expect(inBucket.map(({ value }) => value)).toEqual(["Ada", "Bob"]);
 });
 
-test("the lease countdown agrees with every running leader's own report, in steps of 10 ms", () => {
+test("the lease countdown agrees with every running leader's own report, in steps of 50 ms", () => {
   const { time, rounds, play } = begin("sleeping-leader");
   const states = new Set<string>();
   const compare = (forMs: number): void => {
-    for (const end = time.now + forMs; time.now < end; time.playTo(time.now + 10))
+    for (const end = time.now + forMs; time.now < end; time.playTo(time.now + 50))
       for (const node of time.world.nodes) {
         const view = time.world.viewOf(node.id)?.tables;
         if (node.state !== "running" || view?.role !== "leading") continue;
-        // A node updates its report only when it handles an event, so the report of an idle node may be too old.
         const hasLease = leaseLeftMs(node, time.world)! > 0;
-        if (hasLease) expect(view.hasLease, `${node.name} at ${time.now}`).toBe(true);
+        expect(view.hasLease, `${node.name} at ${time.now}`).toBe(hasLease);
         states.add(`${node.name} ${hasLease}`);
       }
   };
@@ -88,7 +87,7 @@ test("the leader fell asleep: it had the lease, two nodes believe that they lead
   const sleeper = last().act.node;
   expect(leaders()).toEqual([sleeper]);
   expect(viewAt(sleeper)?.hasLease).toBe(true);
-  play(rounds[0]!, (stop) => expect(leaders()).toHaveLength(stop < 3 ? 1 : 2));
+  play(rounds[0]!, (stop) => expect(leaders()).toHaveLength(stop < 2 ? 1 : 2));
   expect(viewAt(sleeper)?.role).toBe("leading");
   play(rounds[1]!, () => expect(viewAt(sleeper)?.hasLease).toBe(false));
   expect(last().answer?.why).toBe("no-majority");

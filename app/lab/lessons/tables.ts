@@ -6,7 +6,19 @@ import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
 import { nodeLabel } from "../node-label.ts";
 import { logsFigure } from "./figure.ts";
 import { leaseLeftMs, leaseWords } from "./lease.ts";
-import { type Lesson, type Move, halfway, node, nodesNamed, optionsWith, pauseAfter, quoted, round, wait, watch } from "./lesson.ts";
+import {
+  type Lesson,
+  type Move,
+  halfway,
+  node,
+  nodesNamed,
+  optionsWith,
+  pauseAfter,
+  quoted,
+  round,
+  wait,
+  watch,
+} from "./lesson.ts";
 
 const five = optionsWith({ nodes: nodesNamed(5) });
 
@@ -26,7 +38,8 @@ const BUYER_AT = { Ada: "b", Bob: "d" };
 type Buyer = keyof typeof BUYER_AT;
 type Store = CallAction["store"];
 
-const buy = (buyer: Buyer, store: Store): Move => call(BUYER_AT[buyer], store, "write-if-absent", TICKETS[store], buyer);
+const buy = (buyer: Buyer, store: Store): Move =>
+  call(BUYER_AT[buyer], store, "write-if-absent", TICKETS[store], buyer);
 const outcomeFor = (buyer: Buyer, store: Store, world: LabWorld) =>
   lastAt(world, BUYER_AT[buyer], TICKETS[store])?.answer?.outcome;
 
@@ -188,15 +201,20 @@ const sleepingLeader: Lesson = {
         { do: "freeze", node: SLEEPER, forMs: 3_600_000 },
         { do: "cut", side: [SLEEPER], other: ["a", "b", "c", "d", "e"].filter((name) => name !== SLEEPER) },
         call(WRITER, "table", "write", PRICE, "€20"),
-        pauseAfter(500, "A is frozen, and its lease is running out. B gets no reply from it."),
         watch(
-          8_500,
+          9_000,
+          {
+            when: halfway(({ topic }) => topic === "vote"),
+            says: "The voters have lost contact with A, so one of them asks for votes. A’s lease is still running.",
+          },
           {
             when: (world) => leaseLeftMs(node(world, SLEEPER), world) === 0,
             says: "A’s lease has expired, although A cannot know that yet.",
           },
-          { when: halfway(({ topic }) => topic === "vote"), says: "The leader has been silent for too long, so a voter asks for votes." },
-          { when: othersAre("leading"), says: "A new term has begun, with a new leader. A has heard nothing about it." },
+          {
+            when: othersAre("leading"),
+            says: "A new term has begun, with a new leader. A has heard nothing about it.",
+          },
         ),
       ],
       observe: (world) => {
@@ -208,8 +226,8 @@ const sleepingLeader: Lesson = {
         return { answer: tookMs < 1_000 ? "once" : "seconds", seen };
       },
       why:
-        "B and C are a majority, so they can elect a leader. But they must first notice the silence, and wait until " +
-        "A’s lease has certainly expired. B then makes D a voter in A’s place.",
+        "B and C are a majority, so they can elect a leader. But the winner must wait until " +
+        "A’s lease has certainly expired, or A might still answer reads. B then makes D a voter in A’s place.",
     }),
     round({
       question:

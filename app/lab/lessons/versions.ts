@@ -194,8 +194,7 @@ const cart: Lesson = {
         const answer = items.has("ulysses") ? "nothing" : items.has("emma") ? "emma" : "ulysses";
         return { answer, seen: `The merged cart holds ${booksIn(items)}.`, figure: bothCarts(world, items) };
       },
-      why:
-        "The phone wrote last, and had never seen Ulysses. A book that Ada added is gone, and nobody is told.",
+      why: "The phone wrote last, and had never seen Ulysses. A book that Ada added is gone, and nobody is told.",
     }),
     round({
       question: "The shop in the Dynamo paper takes the union of the two carts. Is Emma in the merged cart?",
@@ -237,7 +236,8 @@ const cart: Lesson = {
         "so Ulysses is new. This is an observed-remove set.",
     }),
   ],
-  discuss: "Which is worse for a shop: a book that comes back, or one that vanishes? Would you build a bank account this way?",
+  discuss:
+    "Which is worse for a shop: a book that comes back, or one that vanishes? Would you build a bank account this way?",
   simplified:
     "These are real carts from the shop. Each is stored in three forms, so that the Carts panel can merge the same " +
     "conflict in every way.",

@@ -66,7 +66,7 @@ export const STEPS: readonly Step[] = [
     button: "Why these three?",
     moves: [],
     title: "The first three, clockwise",
-    says: 
+    says:
       "Follow the ring’s colours clockwise from the key. The first three nodes that you meet are its owners, and " +
       "the others can stand in. This order is the key’s preference list.",
     pointer: { words: "first owner", at: "c" },
