@@ -1,4 +1,4 @@
-<!-- Replaces the invite box on a pupil's page, which has no secret, and on a projected page, which hides it. -->
+<!-- Replaces the invite box on a student's page, which has no secret, and on a projected page, which hides it. -->
 <script lang="ts">
   import { type Invite, fragmentOf, guestInvite, linkOf } from "../shared/invite.ts";
   import Loaded from "./Loaded.svelte";
@@ -11,19 +11,15 @@
 </script>
 
 <section class="card snug" aria-labelledby="another-title">
-  <h2 id="another-title">More tabs</h2>
-  <p class="small soft">Another tab of this browser opens the same cart.</p>
-  <div>
-    <a class="alone" href={fragmentOf(plain)} target="_blank" rel="noopener" data-testid="invite-open">
-      Open a new tab
-    </a>
-  </div>
+  <h2 id="another-title">Invite others</h2>
   {#if invite.grant === undefined}
     <p class="small soft">You teach with this cluster, so its invite link, which contains the secret, is hidden.</p>
     <button onclick={() => (location.hash = fragmentOf({ ...invite, projected: false }))}>
       Show the link (not for the wall)
     </button>
-  {:else if invite.sameBrowser !== true}
+  {:else if invite.sameBrowser === true}
+    <p class="small soft">This class has no server, so only tabs of this browser can join it.</p>
+  {:else}
     <details bind:open={showsCode}>
       <summary data-testid="invite-code">Show the class’s code to a classmate</summary>
       {#if showsCode}

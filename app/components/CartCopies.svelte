@@ -1,23 +1,16 @@
 <!-- The replication progress of the cart's last change, and the hints waiting for offline tabs. -->
 <script lang="ts">
-  import { followHints, type KeptHint } from "../../src/bindings/hint-news.ts";
+  import type { KeptHint } from "../../src/bindings/hint-news.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import TabName from "./TabName.svelte";
   import TabNames from "./TabNames.svelte";
 
-  let { cluster, cart }: { cluster: ClusterState; cart: CartState } = $props();
-
-  let hints = $state.raw<readonly KeptHint[]>([]);
+  type Props = { cluster: ClusterState; cart: CartState; hints?: readonly KeptHint[] };
+  let { cluster, cart, hints = [] }: Props = $props();
 
   const kept = $derived(cart.progress?.kept);
   const others = $derived(cart.progress?.nodes.filter((node) => node !== cluster.status?.node) ?? []);
-  const running = $derived(cluster.ready && !cluster.stopped ? cluster.store : undefined);
-
-  $effect(() => {
-    hints = [];
-    return running && followHints(running, `carts/${cart.id}`, (found) => (hints = found));
-  });
 </script>
 
 <div role="status" class="small tight" data-testid="cart-kept">

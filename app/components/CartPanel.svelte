@@ -1,5 +1,6 @@
 <!-- The cart: its books, how safely it is stored, and whose it is. -->
 <script lang="ts">
+  import type { KeptHint } from "../../src/bindings/hint-news.ts";
   import { QUANTITY_MAX } from "../../src/reconcile/cart-names.ts";
   import { isCartId } from "../shared/invite.ts";
   import type { CartState } from "../state/cart.svelte.ts";
@@ -20,8 +21,9 @@
     /** The id of the shopper's own cart. */
     own: string;
     switchTo: (id: string) => void;
+    hints?: readonly KeptHint[];
   }
-  let { cart, catalogue, cluster, own, switchTo }: Props = $props();
+  let { cart, catalogue, cluster, own, switchTo, hints = [] }: Props = $props();
 
   const sharing = () => import("./CartSharing.svelte");
 
@@ -112,8 +114,8 @@
           {count(unreadable, "version")} of this cart cannot be read by this page, and
           {unreadable === 1 ? "is left as it is" : "are left as they are"}. Choose what to keep before you continue.
         {:else}
-          This cart has {count(cart.versions.length, "version")}. Below is how the default would merge them. Choose one,
-          or just continue.
+          This cart has {count(cart.versions.length, "version")}. Until you choose how to merge them, removed books are
+          left out.
         {/if}
         <button class="see" data-testid="see-versions" onclick={() => goTo("siblings")}>See the versions</button>
       </p>
@@ -170,7 +172,6 @@
         </strong>
       </p>
       <button
-        class="primary"
         data-testid="check-out"
         disabled={waitsFor !== ""}
         aria-describedby={waitsFor === "" ? undefined : "waits-for"}
@@ -182,7 +183,7 @@
     {/if}
 
     <p class="small optional" role="status" data-testid="cart-notice">{noticeWords(cart)}</p>
-    <CartCopies {cluster} {cart} />
+    <CartCopies {cluster} {cart} {hints} />
     {#if error !== undefined}
       <p class="card fault small" role="alert" data-testid="cart-error" data-code={errorCode(error)}>
         {errorWords(error)}

@@ -16,7 +16,7 @@
   }
   let { catalogue, sold, canAdd, add, look }: Props = $props();
 
-  const PAGE = 24;
+  const PAGE = 8;
   let search = $state("");
   let shelf = $state("all");
   let shown = $state(PAGE);
@@ -46,20 +46,17 @@
       .replace(/[\u0300-\u036f]/g, "")
       .toLowerCase();
   }
-
-  function choose(id: string): void {
-    shelf = id;
-    shown = PAGE;
-  }
 </script>
 
 <section
   class="stack"
+  id="books"
+  tabindex="-1"
   aria-labelledby="catalogue-title"
   data-testid="catalogue"
   data-phase={catalogue?.phase ?? "closed"}
 >
-  <h2 id="catalogue-title">Books</h2>
+  <h2 id="catalogue-title" class="unseen">Books</h2>
 
   {#if catalogue === undefined || catalogue.phase === "looking"}
     {#if catalogue?.fault !== undefined}
@@ -89,21 +86,27 @@
     </p>
   {/if}
   {#if catalogue !== undefined && hasBooks}
-    <input
-      type="search"
-      aria-label="Search by title, author or year"
-      placeholder="Search by title, author or year"
-      data-testid="search"
-      bind:value={search}
-      oninput={() => (shown = PAGE)}
-    />
-    <div class="shelves row" role="group" aria-label="Shelves">
-      <button aria-pressed={shelf === "all"} onclick={() => choose("all")}>All shelves</button>
-      {#each catalogue.shelves as one (one.id)}
-        <button aria-pressed={shelf === one.id} data-shelf={one.id} onclick={() => choose(one.id)}>{one.name}</button>
-      {/each}
+    <div class="filters">
+      <input
+        type="search"
+        aria-label="Search by title, author or year"
+        placeholder="Search"
+        data-testid="search"
+        bind:value={search}
+        oninput={() => (shown = PAGE)}
+      />
+      <select aria-label="Shelf" bind:value={shelf} onchange={() => (shown = PAGE)}>
+        <option value="all">All shelves</option>
+        {#each catalogue.shelves as one (one.id)}<option value={one.id}>{one.name}</option>{/each}
+      </select>
     </div>
-    <p class="small soft" role="status" data-testid="catalogue-count" data-count={found.length}>
+    <p
+      class="small soft"
+      class:unseen={found.length > 0}
+      role="status"
+      data-testid="catalogue-count"
+      data-count={found.length}
+    >
       {found.length === 0 ? "Nothing on the shelves matches that." : count(found.length, "book")}
     </p>
     <ul class="books">
@@ -148,27 +151,24 @@
     height: 0.75rem;
     accent-color: var(--act);
   }
-  .shelves button {
-    padding: 0 0.875rem;
-    border-radius: var(--touch);
-    font-weight: 400;
-    font-size: 0.9375rem;
-  }
-  .shelves button[aria-pressed="true"] {
-    border-color: var(--act);
-    background: var(--act);
-    color: var(--on-act);
-    font-weight: 600;
+  .filters {
+    display: grid;
+    grid-template-columns: repeat(2, minmax(0, 1fr));
+    gap: var(--gap-s);
   }
   .books {
     display: grid;
-    grid-template-columns: repeat(auto-fill, minmax(9.25rem, 1fr));
-    gap: 1.75rem var(--gap);
+    grid-template-columns: repeat(auto-fill, minmax(8rem, 1fr));
+    gap: 1.5rem var(--gap);
+    --cover-text: 0.8125rem;
   }
   .books li {
     display: grid;
     grid-template-rows: auto 1fr auto;
-    gap: 0.625rem;
+    gap: var(--gap-s);
+  }
+  .add {
+    padding: 0 0.75rem;
   }
   .look {
     display: block;
@@ -189,20 +189,20 @@
   .more {
     justify-self: center;
   }
-  @media (max-width: 26rem) {
+  /* On a phone each book is a row, so that several fit below the ring. */
+  @media (max-width: 39.99rem) {
     .books {
-      grid-template-columns: 1fr 1fr;
+      grid-template-columns: minmax(0, 1fr);
+      gap: 0.75rem;
+      --cover-text: 0.4375rem;
     }
-  }
-  @media (max-width: 40rem) {
-    .shelves {
-      flex-wrap: nowrap;
-      overflow-x: auto;
-      margin: 0 calc(-1 * var(--gap));
-      padding: 4px var(--gap);
+    .books li {
+      grid-template: auto / 3.75rem minmax(0, 1fr) auto;
+      gap: 0.75rem;
+      align-items: center;
     }
-    .shelves button {
-      flex: none;
+    .buy {
+      flex-direction: column;
     }
   }
 </style>

@@ -26,11 +26,11 @@
     line-height: 1.15;
     box-shadow: 0 2px 5px rgb(0 0 0 / 22%);
     overflow: hidden;
+    font-size: var(--cover-text, 0.9375rem);
   }
   .title {
     padding-top: 0.5em;
     border-top: 1px solid rgb(253 246 230 / 55%);
-    font-size: 0.9375rem;
     display: -webkit-box;
     -webkit-box-orient: vertical;
     -webkit-line-clamp: 5;
@@ -38,10 +38,10 @@
     overflow: hidden;
   }
   .title.long {
-    font-size: 0.75rem;
+    font-size: 0.8em;
   }
   .author {
-    font-size: 0.6875rem;
+    font-size: 0.75em;
     font-style: italic;
     opacity: 0.9;
   }

@@ -1,15 +1,13 @@
-<!-- Buttons that simulate network partitions between real tabs, inside this page's own transport. -->
+<!-- The less common faults: a network partition between two groups of tabs, and stopping this tab's node. -->
 <script lang="ts">
   import type { NodeInfo } from "../../src/api.ts";
   import type { NodeId } from "../../src/core/protocol/identifiers.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import { isServer } from "../shared/words.ts";
-  import { goTo } from "./focus.ts";
   import TabName from "./TabName.svelte";
 
-  let { cluster, conflicted }: { cluster: ClusterState; conflicted: boolean } = $props();
+  let { cluster }: { cluster: ClusterState } = $props();
 
-  let heal: HTMLButtonElement | undefined;
   let choosing = $state(false);
   /** The nodes whose group was chosen by hand: true for group 2. All others follow {@link startsOnSecond}. */
   let moved: Readonly<Record<string, boolean>> = $state.raw({});
@@ -18,11 +16,6 @@
   const servers = $derived(cluster.nodes.filter(isServer));
   const isOpen = $derived(cluster.phase === "open" && cluster.status?.state !== "closed");
   const usable = $derived(isOpen && cluster.ready);
-
-  // Conflicting versions appear at the top of the page. Take the user there if they are still at "Heal".
-  $effect(() => {
-    if (conflicted && document.activeElement === heal) goTo("siblings");
-  });
 
   /** By default, group 1 has this tab, half of the other tabs, and the server. */
   function startsOnSecond(node: NodeInfo): boolean {
@@ -50,18 +43,9 @@
   data-testid="faults"
   data-cuts={cluster.cuts === "none" ? "none" : cluster.cuts === "all" ? "all" : cluster.cuts.length}
 >
-  <div>
-    <h2 id="faults-title">Pull a plug</h2>
-    <p class="small soft">Cut the network (a partition), and make a removed book come back:</p>
-    <ol class="small">
-      <li>Add a book, and click “Open a new tab” below.</li>
-      <li>Cut one tab off and remove the book there. In the other, add a different book.</li>
-      <li>Heal, and choose “Keep every book”.</li>
-    </ol>
-  </div>
+  <h2 id="faults-title">More faults</h2>
 
   <div class="snug">
-    <button data-testid="fault-cut-off" disabled={!usable} onclick={() => cluster.cutOff()}> Cut this tab off </button>
     <button
       data-testid="fault-choose"
       disabled={!usable || tabs.length < 2}
@@ -70,18 +54,6 @@
       onclick={() => (choosing = !choosing)}
     >
       Cut the tabs into two groups…
-    </button>
-    <button
-      class:primary={cluster.cuts !== "none"}
-      data-testid="fault-heal"
-      disabled={!usable}
-      bind:this={heal}
-      onclick={() => {
-        cluster.heal();
-        heal?.focus();
-      }}
-    >
-      Heal
     </button>
     <button class="danger" data-testid="fault-close" disabled={!isOpen} onclick={() => cluster.close()}>
       Stop this tab
@@ -120,11 +92,6 @@
 </section>
 
 <style>
-  ol {
-    margin-top: 0.25rem;
-    padding-left: 1.25rem;
-    list-style: decimal;
-  }
   fieldset {
     display: flex;
     flex-wrap: wrap;

@@ -47,7 +47,7 @@
 
 <section class="card stack" aria-labelledby="invite-title">
   <div>
-    <h2 id="invite-title">Invite more tabs</h2>
+    <h2 id="invite-title">Invite others</h2>
     <p class="small soft" data-testid="invite-reach">
       {#if isNear}
         Each tab of this browser that opens this link becomes a node. In another browser it finds nobody, because this
@@ -76,10 +76,7 @@
     <input type="checkbox" data-testid="invite-light" bind:checked={light} />
     {isNear ? "A light client" : "For a phone"}: it can shop, but stores no data for others
   </label>
-  <div class="row">
-    <button class="primary" data-testid="invite-copy" onclick={copy}>Copy the link</button>
-    <a class="alone" href={linkOf(offered)} target="_blank" rel="noopener" data-testid="invite-open">Open a new tab</a>
-  </div>
+  <button data-testid="invite-copy" onclick={copy}>Copy the link</button>
   <p class="small optional" role="status">{told}</p>
   {#if !isNear}
     {#if light || showsCode}<LocalAddress {address} />

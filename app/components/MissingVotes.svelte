@@ -7,7 +7,7 @@
   import type { NoMajorityError } from "../../src/base/errors.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import type { RareBookState } from "../state/rare-book.svelte.ts";
-  import { count, errorWords, isServer } from "../shared/words.ts";
+  import { errorWords, isServer } from "../shared/words.ts";
   import TabNames from "./TabNames.svelte";
 
   let { rare, cluster, votes }: { rare: RareBookState; cluster: ClusterState; votes: NoMajorityError } = $props();
@@ -19,6 +19,7 @@
   let isBusy = $state(false);
 
   const sum = (seats: NoMajorityError["missing"]): number => seats.reduce((all, seat) => all + seat.votes, 0);
+  const total = $derived(sum(votes.reached) + sum(votes.missing));
   const missing = $derived(votes.missing.map(({ node }) => node));
   const isShort = $derived(sum(votes.reached) < votes.needed && missing.length > 0);
   const lacksServer = $derived(cluster.nodes.some((info) => isServer(info) && missing.includes(info.node)));
@@ -57,10 +58,10 @@
 
 <div class="card heed snug small" data-testid="rare-votes" data-missing={[...missing].sort().join(" ")}>
   <p role="status">
-    <strong>This tab cannot sell it now.</strong>
     {#if isShort}
-      A sale needs {count(votes.needed, "vote")} of {sum(votes.reached) + sum(votes.missing)}, and this tab reaches
-      {sum(votes.reached)}. Missing: <TabNames {cluster} nodes={missing} />.
+      <strong>This tab cannot reach {total === 1 ? "the only voter" : "a majority"}.</strong>
+      {#if total > 1}A sale needs {votes.needed} votes of {total}, and this tab reaches {sum(votes.reached)}.{/if}
+      Missing: <TabNames {cluster} nodes={missing} />.
       {#if isOnPurpose}
         Press “Heal” to reach them again.
       {:else if lacksServer}
@@ -69,7 +70,7 @@
         To bring a tab back, open this shop’s link in the browser where it was.
       {/if}
     {:else}
-      The vote was not finished in time. This tab keeps asking.
+      The voters did not answer in time. This tab keeps asking.
     {/if}
   </p>
   {#if isShort && !isOnPurpose && cluster.invite.grant === undefined}

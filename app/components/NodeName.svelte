@@ -1,11 +1,12 @@
 <!-- The colour and the letter of a node, within a line of text. -->
 <script lang="ts">
+  import { nodeLabel } from "../lab/node-label.ts";
   import { NODE_COLOURS } from "./node-marks.ts";
 
   let { name, mark }: { name: string; mark: number } = $props();
 </script>
 
-<b style:border-color={NODE_COLOURS[mark]} data-name={name} data-colour={mark}>{name}</b>
+<b style:border-color={NODE_COLOURS[mark]} data-name={name} data-colour={mark}>{nodeLabel(name)}</b>
 
 <style>
   b {

@@ -7,6 +7,7 @@
   import type { Purchase, RareBookState } from "../state/rare-book.svelte.ts";
   import { errorWords } from "../shared/words.ts";
   import MissingVotes from "./MissingVotes.svelte";
+  import Voters from "./Voters.svelte";
 
   type Props = { rare: RareBookState | undefined; cluster: ClusterState; shopper: string | undefined };
   let { rare, cluster, shopper }: Props = $props();
@@ -18,6 +19,8 @@
   const isMine = $derived(copy?.sale !== undefined && copy.sale === purchase?.operation);
   const name = $derived(desk.pupil?.name ?? shopper);
   const canBuy = $derived(rare?.canBuy === true && name !== undefined);
+  const tables = $derived(cluster.status?.tables);
+  const hasSeveralVoters = $derived(tables !== undefined && tables.needed > 1);
 
   async function open(): Promise<void> {
     rare?.open();
@@ -35,13 +38,13 @@
       case "open":
         return rare?.fault === undefined
           ? "Buying…"
-          : "Your purchase may have gone through. This tab keeps asking, also after a reload. It counts once at most.";
+          : "Your purchase is not decided yet. This tab keeps asking, even after a reload, and never buys twice.";
       case "won":
         return isMine ? "" : `You bought copy ${number}.`;
       case "lost":
         return `You did not get copy ${number}: somebody else was first.`;
       case "refused":
-        return `You did not get copy ${number}: too few votes answered. Nothing was bought.`;
+        return `You did not get copy ${number}: the voters could not be reached. Nothing was bought.`;
       case "undone":
         return `Your purchase of copy ${number} was lost when the shop went on without some votes.`;
     }
@@ -62,14 +65,16 @@
     <h2 id="rare-title">The last copy</h2>
     <p class="small soft">
       <cite>Alice’s Adventures in Wonderland</cite>, first edition. Two carts can be merged, two sales of this book
-      cannot. So each sale is put to a vote (a table). Cut a tab off, and try to buy it on both sides.
+      cannot. So it is kept in a table, where the nodes vote on each sale.
     </p>
   </div>
 
   <!-- The buttons keep their positions and focus, so that a double click cannot land on a different button. -->
   <div class="snug">
     {#if rare?.isOpen}
-      <button class="primary" data-testid="rare-buy" aria-disabled={!canBuy} onclick={buy}> Buy the last copy </button>
+      <button class:primary={hasSeveralVoters} data-testid="rare-buy" aria-disabled={!canBuy} onclick={buy}>
+        Buy the last copy
+      </button>
       <button data-testid="rare-restock" aria-disabled={!rare.canRestock} onclick={() => rare.restock()}>
         Put a new copy on the shelf
       </button>
@@ -92,6 +97,7 @@
       </p>
       <p class="small optional">{purchase && wordsOf(purchase)}</p>
     </div>
+    <Voters {cluster} />
     {#if rare.waitsForTable}
       <p class="small soft" role="status">Waiting for your teacher’s page to put the book on the shelf.</p>
     {:else if rare.fault instanceof NoMajorityError}

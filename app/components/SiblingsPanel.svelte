@@ -4,6 +4,7 @@
   import type { Difference } from "../../src/reconcile/cart-comparison.ts";
   import { defaultCartStrategy, type CartStrategy } from "../../src/reconcile/cart-names.ts";
   import type { Quantities } from "../../src/reconcile/quantities.ts";
+  import { nodeLabel } from "../lab/node-label.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import type { Version } from "../state/cart-versions.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
@@ -16,6 +17,9 @@
 
   let { cart, cluster, titleOf }: { cart: CartState; cluster: ClusterState; titleOf: (id: string) => string } =
     $props();
+
+  /** The strategy that the shop's guide asks for, because it shows the paper's anomaly. */
+  const SUGGESTED: CartStrategy = "union";
 
   let showsClocks = $state(false);
 
@@ -36,9 +40,9 @@
     return [...new Set(version.dots.map((dot) => dot.actor.slice(0, 32)))];
   }
 
-  /** Formats an actor, for example k·9c1e: the node, then a prefix of the part that distinguishes its actors. */
+  /** Formats an actor, for example K·9c1e: the node, then a prefix of the part that distinguishes its actors. */
   function actorText(actor: string): string {
-    return `${tabName(actor)}·${actor.slice(32, 36)}`;
+    return `${nodeLabel(tabName(actor))}·${actor.slice(32, 36)}`;
   }
 
   function dotsText(version: Version): string {
@@ -91,7 +95,7 @@
     {/if}
   </div>
 
-  <ul class="tiles" style:--tile="15rem">
+  <ul class="tiles" style:--tile="9.5rem">
     {#each cart.versions as version, i (version.operation)}
       <li
         class="card stack"
@@ -147,16 +151,25 @@
   {#if cart.comparison !== undefined}
     {@const comparison = cart.comparison}
     <h3>Three ways to merge them (reconciliation)</h3>
+    <p class="small">
+      Choose “{MERGE_CHOICES[SUGGESTED]}” to see what Amazon’s carts did. If you keep shopping instead, the shop uses “{MERGE_CHOICES[
+        defaultCartStrategy
+      ]}”.
+    </p>
     <ul class="tiles" style:--tile="15rem">
       {#each comparison.outcomes as outcome (outcome.strategy)}
-        <li class="card stack outcome" data-testid="outcome" data-strategy={outcome.strategy}>
+        <li
+          class="card stack outcome"
+          class:suggested={outcome.strategy === SUGGESTED}
+          data-testid="outcome"
+          data-strategy={outcome.strategy}
+        >
           <div>
-            <h3 class="name">
-              {MERGE_CHOICES[outcome.strategy]}
-              {#if outcome.strategy === defaultCartStrategy}<span class="default small">default</span>{/if}
-            </h3>
+            <h4 class="serif">{MERGE_CHOICES[outcome.strategy]}</h4>
             <p class="small soft">
-              {STRATEGY_IDEAS[outcome.strategy].slice(0, -1)} ({STRATEGY_NAMES[outcome.strategy]}).
+              {STRATEGY_IDEAS[outcome.strategy].slice(0, -1)}{outcome.strategy === "yjs"
+                ? ""
+                : ` (${STRATEGY_NAMES[outcome.strategy]})`}.
             </p>
           </div>
           {@render items(outcome.quantities)}
@@ -166,7 +179,7 @@
             {/each}
           </ul>
           <button
-            class:primary={outcome.strategy === defaultCartStrategy}
+            class:primary={outcome.strategy === SUGGESTED}
             data-testid="reconcile-{outcome.strategy}"
             onclick={() => use(outcome.strategy)}
           >
@@ -191,18 +204,14 @@
   .outcome {
     grid-template-rows: auto auto 1fr auto;
   }
-  .name {
-    display: flex;
-    gap: var(--gap-s);
-    align-items: baseline;
+  .suggested {
+    border-color: var(--act);
+    box-shadow: 0 0 0 1px var(--act);
   }
-  .default {
-    padding: 0 0.5rem;
-    border: 1px solid currentcolor;
-    border-radius: var(--touch);
-    font-family: var(--sans);
-    font-weight: 400;
-    color: var(--act);
+  h4 {
+    margin: 0;
+    font-size: var(--lead);
+    line-height: 1.2;
   }
   .effects {
     align-content: end;

@@ -1,16 +1,14 @@
-<!-- Detailed status: all nodes, the ring, and the latest events at this node. -->
+<!-- Detailed status: all nodes, and the latest events at this node. -->
 <script lang="ts">
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import { timeOfDay } from "../shared/words.ts";
   import { tabMark } from "./tab-marks.ts";
   import NodeName from "./NodeName.svelte";
-  import NodeMark from "./NodeMark.svelte";
-  import RingView from "./RingView.svelte";
+  import StatusNotes from "./StatusNotes.svelte";
   import { noteWords } from "./note-words.ts";
 
-  let { cluster, cartKey }: { cluster: ClusterState; cartKey: string } = $props();
+  let { cluster }: { cluster: ClusterState } = $props();
 
-  const owners = $derived(cluster.snapshot >= 0 ? (cluster.store?.ring().owners ?? []) : []);
   let open = $state(false);
 
   const LINK_WORDS = {
@@ -23,6 +21,7 @@
   const REACH_WORDS = { up: "answers", suspect: "has been silent for a while", down: "is away" };
 </script>
 
+{#if cluster.status !== undefined && !cluster.stopped}<StatusNotes status={cluster.status} />{/if}
 <details class="card" data-testid="details" bind:open>
   <summary>What is going on underneath</summary>
   {#if open}<div class="inside">
@@ -49,9 +48,6 @@
                 data-link={node.link ?? "none"}
               >
                 <th scope="row">
-                  {#if node.capacity > 0}
-                    <NodeMark prefix="mark-{node.node.slice(0, 8)}" mark={tabMark(node.node).mark} />
-                  {/if}
                   <NodeName {...tabMark(node.node)} />
                 </th>
                 <td>
@@ -68,8 +64,6 @@
           </tbody>
         </table>
       </div>
-
-      <RingView {owners} {cartKey} />
 
       <div class="stack snug">
         <h3>Latest events in this tab</h3>
@@ -99,13 +93,7 @@
     gap: var(--gap-l);
     padding-bottom: var(--gap);
   }
-  @media (min-width: 48rem) {
-    .inside {
-      grid-template-columns: 18rem minmax(0, 1fr);
-    }
-  }
   .table {
-    grid-column: 1 / -1;
     overflow-x: auto;
   }
   th,

@@ -14,7 +14,7 @@ export const STRATEGY_NAMES: Readonly<Record<CartStrategy, string>> = {
 export const STRATEGY_IDEAS: Readonly<Record<CartStrategy, string>> = {
   union: "The paper’s way: every book of every version, in the largest number that any version has.",
   "observed-remove": "Every copy has a tag of its own. A removal deletes only the tags that it saw.",
-  yjs: "A ready-made library for shared documents. The number of copies is one field; the last to set it wins.",
+  yjs: "Yjs is a software package for shared documents. The number of copies is one field; the last to set it wins.",
 };
 
 /**

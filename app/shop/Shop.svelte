@@ -5,6 +5,7 @@
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import type { Book } from "./books.ts";
+  import { STEP_COUNT, nextStep } from "./guide.ts";
   import { desk } from "../class/desk.svelte.ts";
   import AnotherTab from "../components/AnotherTab.svelte";
   import Bestsellers from "../components/Bestsellers.svelte";
@@ -16,6 +17,8 @@
   import MissingTabs from "../components/MissingTabs.svelte";
   import NewerVersion from "../components/NewerVersion.svelte";
   import NoAccess from "../components/NoAccess.svelte";
+  import RingPanel from "../components/RingPanel.svelte";
+  import SkipLink from "../components/SkipLink.svelte";
   import RareBook from "../components/RareBook.svelte";
   import ShopperBox from "../components/ShopperBox.svelte";
   import SiblingsPanel from "../components/SiblingsPanel.svelte";
@@ -27,8 +30,10 @@
   import { accessNotice } from "../shared/access-words.ts";
   import { CLASS_CARTS, PUPIL } from "../shared/roles.ts";
   import type { Invite } from "../shared/invite.ts";
+  import { nodeLabel } from "../lab/node-label.ts";
   import { fragmentOfPlace } from "../lab/place.ts";
   import { recallCart, recallShopper, rememberCart, rememberShopper } from "../state/cart-choice.ts";
+  import { CartTraffic } from "../state/cart-traffic.svelte.ts";
   import { DeviceDisk } from "../state/device-disk.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import { CatalogueState } from "../state/catalogue.svelte.ts";
@@ -37,7 +42,7 @@
   import { NOTHING_SOLD } from "../state/sales-records.ts";
   import { SalesState } from "../state/sales.svelte.ts";
   import { SessionState } from "../state/session.svelte.ts";
-  import { count, errorCode, openingWords } from "../shared/words.ts";
+  import { count, errorCode, isServer, openingWords } from "../shared/words.ts";
 
   let { openStore, invite }: { openStore: OpenStore; invite: Invite } = $props();
 
@@ -45,6 +50,7 @@
   const cluster = untrack(() => new ClusterState(openStore, invite));
   const name = cluster.invite.cluster;
   const disk = new DeviceDisk(name);
+  const traffic = new CartTraffic();
   void markTabsOf(name);
 
   let catalogue = $state.raw<CatalogueState>();
@@ -55,9 +61,9 @@
   let own = $state("");
   let looking = $state<string>();
   let loadError = $state.raw<unknown>();
+  let visibility = $state(document.visibilityState);
 
-  const cartKey = $derived(`carts/${cart?.id ?? ""}`);
-  const owners = $derived(cart === undefined ? [] : cluster.preferenceList(cartKey));
+  const cartKey = $derived(cart === undefined || cart.id === "" ? undefined : `carts/${cart.id}`);
   const stopped = $derived(cluster.stopped);
   const notice = $derived(accessNotice(cluster.status?.guest, PUPIL));
   const running = $derived(
@@ -68,6 +74,26 @@
   );
   const canAdd = $derived(cart?.opened === true && running !== undefined);
   const waitsLong = $derived(cluster.usable && cluster.status?.state === "waiting");
+  const isStocking = $derived(catalogue?.phase === "loading");
+  const cut = $derived(cluster.cuts !== "none" ? "here" : cluster.cutOffTabs.length > 0 ? "elsewhere" : "none");
+  const contents = $derived(JSON.stringify([...(cart?.items ?? [])]));
+  const contentsAtCut = $derived(cut === "none" ? undefined : untrack(() => contents));
+  const step = $derived(
+    nextStep({
+      books: cart?.copies ?? 0,
+      hasOtherTab: cluster.nodes.some((node) => !node.self && !isServer(node) && node.reachability !== "down"),
+      cut,
+      hasChanged: contents !== contentsAtCut,
+      conflicted: cart?.conflicted ?? false,
+      cameBack: cart?.notice?.kind === "reconciled" && cart.notice.broughtBack.length > 0,
+    }),
+  );
+
+  const title = $derived(
+    `${cluster.cuts === "none" ? "" : "✂ Cut off · "}${session?.name ?? "Opening"} · ` +
+      `${isSecureContext ? nodeLabel(tabName(cluster.status?.node ?? "")) : "guest"} · Tabring Books`,
+  );
+  const isShown = $derived(cluster.phase !== "failed" && notice === undefined);
 
   void cluster.open();
   onDestroy(() => {
@@ -96,6 +122,15 @@
     if (cluster.ready) untrack(() => void current?.open());
   });
   $effect(() => session && rememberShopper(disk, session.name));
+  $effect(() => {
+    if (running !== undefined && cluster.ready && cartKey !== undefined) return traffic.followHints(running, cartKey);
+    return undefined;
+  });
+  // Observing slows the node down, so skip it while nobody can see the ring or the whole catalogue is being written.
+  $effect(() => {
+    if (running === undefined || cartKey === undefined || visibility === "hidden" || isStocking) return undefined;
+    return traffic.followWrites(running, cartKey);
+  });
 
   /** Loads the cart separately, because it needs Yjs and would delay the first view of the shop. */
   async function openCart(store: NonNullable<typeof cluster.store>, signal: AbortSignal): Promise<void> {
@@ -137,110 +172,132 @@
   }
 </script>
 
+<svelte:document bind:visibilityState={visibility} />
+
 <svelte:head>
-  <title
-    >{session?.name ?? "Opening"} · {isSecureContext ? tabName(cluster.status?.node ?? "") : "guest"} · Tabring Books</title
-  >
+  <title>{title}</title>
 </svelte:head>
 
 <header class="top">
+  {#if isShown}
+    <SkipLink to="books" text="Skip to the books" />
+    <SkipLink to="cart" text="Skip to the cart" />
+  {/if}
   <div class="inner row">
     <a class="brand alone" href="#/" data-testid="home">Tabring Books</a>
     <span class="small soft cluster" data-testid="cluster-id">{name}</span>
     <a
       class="alone small"
-      href={fragmentOfPlace({ page: "tabs", cluster: name })}
+      href={fragmentOfPlace({ page: "tabs", cluster: name, ...(cartKey !== undefined && { key: cartKey }) })}
       target="_blank"
       rel="noopener"
       data-testid="to-tabs-lab"
     >
       See it in the lab<span class="unseen"> (a new tab)</span>
     </a>
-    {#if session !== undefined}<div class="shopper"><ShopperBox {session} {titleOf} {look} /></div>{/if}
   </div>
 </header>
 
-<main>
+<main class:railed={isShown}>
   <h1 class="unseen">The bookshop of {name}</h1>
-  {#if notice === undefined}<StatusStrip {cluster} {owners} />{/if}
-  <NewerVersion store={running} />
-  {#if running !== undefined}<MissingTabs {cluster} {isUnread} />{/if}
+  {#if isShown}
+    <div class="rail">
+      <RingPanel {cluster} {cartKey} {traffic} conflicted={cart?.conflicted ?? false} suggested={step.control} />
+      <StatusStrip {cluster} />
+    </div>
+  {/if}
+  <div class="content">
+    <NewerVersion store={running} />
+    {#if running !== undefined}<MissingTabs {cluster} {isUnread} />{/if}
 
-  {#if notice !== undefined}
-    <!-- A pupil's bar shows the same notice. -->
-    {#if desk.pupil === undefined}<NoAccess {notice} />{/if}
-  {:else if stopped}
-    <section class="card fault stack" data-testid="node-closed">
-      <h2>Stopped</h2>
-      <p data-testid="node-closed-why">
-        {#if cluster.phase === "closed"}
-          This tab’s node, its part of the cluster, is stopped. It is still a member: this browser keeps its data and
-          its id. The other tabs continue without it and keep the writes that it misses.
-        {:else}{cluster.status?.reason}{/if}
-      </p>
-      <div><button class="primary" data-testid="node-reopen" onclick={() => cluster.open()}>Open it again</button></div>
-    </section>
-  {:else if cluster.phase === "failed"}
-    <section class="card fault stack" role="alert" data-testid="cluster-error" data-code={errorCode(cluster.error)}>
-      <h2>This cluster could not be opened</h2>
-      <p>{openingWords(cluster.error)}</p>
-      <div class="row">
-        <button class="primary" data-testid="cluster-retry" onclick={() => cluster.open()}>Try again</button>
-        <a href="#/">Back to the start</a>
+    {#if notice !== undefined}
+      <!-- A pupil's bar shows the same notice. -->
+      {#if desk.pupil === undefined}<NoAccess {notice} />{/if}
+    {:else if stopped}
+      <section class="card fault stack" data-testid="node-closed">
+        <h2>Stopped</h2>
+        <p data-testid="node-closed-why">
+          {#if cluster.phase === "closed"}
+            This tab’s node, its part of the cluster, is stopped. It is still a member: this browser keeps its data and
+            its id. The other tabs continue without it and keep the writes that it misses.
+          {:else}{cluster.status?.reason}{/if}
+        </p>
+        <div>
+          <button class="primary" data-testid="node-reopen" onclick={() => cluster.open()}>Open it again</button>
+        </div>
+      </section>
+    {:else if cluster.phase === "failed"}
+      <section class="card fault stack" role="alert" data-testid="cluster-error" data-code={errorCode(cluster.error)}>
+        <h2>This cluster could not be opened</h2>
+        <p>{openingWords(cluster.error)}</p>
+        <div class="row">
+          <button class="primary" data-testid="cluster-retry" onclick={() => cluster.open()}>Try again</button>
+          <a href="#/">Back to the start</a>
+        </div>
+      </section>
+    {:else if waitsLong}
+      <section class="card heed stack" data-testid="cluster-waiting">
+        <h2>Waiting for the other tabs</h2>
+        <p>
+          None of the tabs that share this shop (its cluster) answers yet. Open another of its tabs, or check that the
+          link is right. This page continues by itself.
+          {#if invite.sameBrowser}
+            This cluster has no server. It can be joined only in the one browser where it was started.
+          {/if}
+        </p>
+        <div><a class="alone" href="#/">Start over with another shop</a></div>
+      </section>
+    {/if}
+    {#if cluster.refusal !== undefined}
+      <div class="card heed row" role="alert" data-testid="refused" data-code={errorCode(cluster.refusal.error)}>
+        <p class="small grow">{refusalWords(cluster.refusal.error)}</p>
+        <button onclick={() => (cluster.refusal = undefined)}>OK</button>
       </div>
-    </section>
-  {:else if waitsLong}
-    <section class="card heed stack" data-testid="cluster-waiting">
-      <h2>Waiting for the other tabs</h2>
-      <p>
-        None of the tabs that share this shop (its cluster) answers yet. Open another of its tabs, or check that the
-        link is right. This page continues by itself.
-        {#if invite.sameBrowser}
-          This cluster has no server. It can be joined only in the one browser where it was started.
-        {/if}
+    {/if}
+    {#if loadError !== undefined}
+      <p class="card fault" role="alert">
+        The part of this page that handles carts could not be loaded. Reload the page when the server is back; nothing
+        is lost.
       </p>
-      <div><a class="alone" href="#/">Start over with another shop</a></div>
-    </section>
-  {/if}
-  {#if cluster.refusal !== undefined}
-    <div class="card heed row" role="alert" data-testid="refused" data-code={errorCode(cluster.refusal.error)}>
-      <p class="small grow">{refusalWords(cluster.refusal.error)}</p>
-      <button onclick={() => (cluster.refusal = undefined)}>OK</button>
-    </div>
-  {/if}
-  {#if loadError !== undefined}
-    <p class="card fault" role="alert">
-      The part of this page that handles carts could not be loaded. Reload the page when the server is back; nothing is
-      lost.
-    </p>
-  {/if}
+    {/if}
 
-  {#if cart !== undefined && canAdd && cart.conflicted}
-    <SiblingsPanel {cart} {cluster} {titleOf} />
-  {/if}
+    {#if cart !== undefined && canAdd && cart.conflicted}
+      <SiblingsPanel {cart} {cluster} {titleOf} />
+    {/if}
 
-  <div class="columns" hidden={cluster.phase === "failed" || notice !== undefined}>
-    <div>
-      <Catalogue {catalogue} sold={sales?.sold ?? NOTHING_SOLD} {canAdd} {add} {look} />
+    <div class="columns" hidden={!isShown}>
+      <div class="stack">
+        <p class="guide" role="status" data-testid="guide" data-step={step.number ?? "done"}>
+          <span class="small soft">
+            Make a removed book come back: {step.number === undefined ? "done" : `${step.number} of ${STEP_COUNT}`}
+          </span>
+          <strong>{step.text}</strong>
+        </p>
+        <Catalogue {catalogue} sold={sales?.sold ?? NOTHING_SOLD} {canAdd} {add} {look} />
+      </div>
+      <div class="stack">
+        <SkipLink to="ring-panel" text="Skip to Open, Cut and Heal" />
+        <CartPanel {cart} {catalogue} {cluster} {own} {switchTo} hints={traffic.hints} />
+        {#if session !== undefined}<ShopperBox {session} {titleOf} {look} />{/if}
+      </div>
+      <div class="stack">
+        <RareBook rare={running && rare} {cluster} shopper={session?.name} />
+        <FaultControls {cluster} />
+        <Bestsellers {sales} {titleOf} {look} />
+      </div>
+      {#if invite.grant !== undefined || invite.projected}
+        <AnotherTab {invite} />
+      {:else}
+        <InviteBox {invite} cartId={cart?.id} />
+      {/if}
     </div>
-    <aside class="stack side" aria-label="Cart and cluster">
-      <CartPanel {cart} {catalogue} {cluster} {own} {switchTo} />
-      <FaultControls {cluster} conflicted={cart?.conflicted ?? false} />
-      {#if invite.grant !== undefined || invite.projected}<AnotherTab {invite} />{:else}<InviteBox
-          {invite}
-          cartId={cart?.id}
-        />{/if}
-      <RareBook rare={running && rare} {cluster} shopper={session?.name} />
-      <Bestsellers {sales} {titleOf} {look} />
-    </aside>
+
+    {#if notice === undefined}<StatusDetails {cluster} />{/if}
   </div>
-
-  {#if notice === undefined}
-    <StatusDetails {cluster} {cartKey} />{/if}
 </main>
 
 {#if cart !== undefined && cart.opened && notice === undefined}
-  <button class="to-cart primary" onclick={() => goTo("cart")}>
+  <button class="to-cart" onclick={() => goTo("cart")}>
     Cart{cart.known || cart.copies > 0 ? ` · ${count(cart.copies, "book")}` : ""}{#if cart.conflicted}<small>
         several versions
       </small>{:else if cart.progress !== undefined}<small>{keptWord(cart.progress, cluster.status?.node)}</small>{/if}
@@ -273,25 +330,35 @@
   }
   .inner {
     gap: 0 var(--gap);
-    min-height: 4rem;
+    min-height: 3.25rem;
   }
   .brand {
     font-size: var(--title);
     color: var(--act);
     text-decoration: none;
   }
-  main {
+  main,
+  .rail,
+  .content,
+  .columns {
     display: grid;
     grid-template-columns: minmax(0, 1fr);
-    gap: 1.5rem;
+    gap: var(--gap);
+    align-content: start;
+    align-items: start;
+  }
+  main {
     padding-top: var(--gap);
     padding-bottom: 5rem;
   }
-  .columns {
+  .content :global(*) {
+    scroll-margin-top: var(--covered, 1rem);
+  }
+  .guide {
     display: grid;
-    grid-template-columns: minmax(0, 1fr) 22rem;
-    gap: var(--gap-l);
-    align-items: start;
+    padding-left: 0.75rem;
+    border-left: 4px solid var(--act);
+    line-height: 1.35;
   }
   .columns[hidden] {
     display: none;
@@ -313,26 +380,61 @@
     text-overflow: ellipsis;
     white-space: nowrap;
   }
-  @media (max-width: 40rem) {
+  @media (max-width: 39.99rem) {
     .inner {
       justify-content: space-between;
+      min-height: 0;
+    }
+    .brand {
+      font-size: var(--lead);
     }
     .cluster {
       display: none;
     }
-    .shopper {
-      width: 100%;
+    /* The ring's panel sticks to the top for the whole length of the page, and the status below it scrolls away. */
+    .railed {
+      display: flex;
+      flex-direction: column;
+      align-items: stretch;
+      gap: 0.75rem;
+      padding-top: 0;
+    }
+    .rail {
+      display: contents;
     }
   }
-  @media (max-width: 56rem) {
-    .columns {
-      grid-template-columns: minmax(0, 1fr);
+  @media (max-width: 39.99rem) and (min-height: 30.01rem) {
+    .railed {
+      --covered: 14rem;
     }
+  }
+  @media (min-width: 40rem) {
+    .railed {
+      grid-template-columns: clamp(14rem, 22vw, 17.5rem) minmax(0, 1fr);
+      gap: 1.5rem;
+    }
+    .rail {
+      position: sticky;
+      top: var(--gap-s);
+      grid-auto-rows: max-content;
+      gap: var(--gap-s);
+      max-height: calc(100vh - var(--gap));
+      overflow-y: auto;
+    }
+  }
+  @media (min-width: 64rem) {
+    .columns {
+      grid-template-columns: minmax(0, 1fr) 20rem;
+      gap: 1.5rem;
+    }
+  }
+  @media (max-width: 63.99rem) {
     .to-cart {
       display: block;
       position: fixed;
       right: var(--gap);
       bottom: var(--gap);
+      border-color: var(--act);
       border-radius: var(--touch);
       box-shadow: 0 3px 12px rgb(0 0 0 / 30%);
     }

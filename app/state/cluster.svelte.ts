@@ -8,7 +8,7 @@
 import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/api.ts";
 import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Note } from "../../src/core/protocol/effect.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { MEMBERS_MAX, type NodeId } from "../../src/core/protocol/identifiers.ts";
 import { serveAccessCalls } from "../../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../../src/bindings/hint-news.ts";
 import { type Invite, isLight } from "../shared/invite.ts";
@@ -17,6 +17,7 @@ import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.t
 import { storeOptionsOf } from "../shared/server.ts";
 import { FaultChannel, type Sides } from "./fault-channel.ts";
 import { setShopBuckets } from "./shop-buckets.ts";
+import { votingZoneIn } from "./voting-tab.ts";
 
 export type OpenStore = (options: OpenStoreOptions) => Promise<Store>;
 
@@ -46,6 +47,8 @@ export class ClusterState {
   readonly #openStore: OpenStore;
   readonly #faultChannel: FaultChannel;
   readonly #labDoor: LabDoor;
+  readonly #zone = votingZoneIn(location.hash);
+  readonly #onPageHide = () => this.#faultChannel.setCutOff(undefined);
   #stop = new AbortController();
   #traced = 0;
   #taken = "";
@@ -60,6 +63,8 @@ export class ClusterState {
   nodes: readonly NodeInfo[] = $state.raw([]);
   trace: readonly TraceLine[] = $state.raw([]);
   cuts: "none" | "all" | readonly NodeId[] = $state.raw("none");
+  /** The other tabs of this browser that have announced that they are cut off. */
+  cutOffTabs: readonly string[] = $state.raw([]);
   /** Incremented on each snapshot. Everything that depends on the ring or on preference lists is derived from it. */
   snapshot = $state(0);
   /** True when the store answers requests for the cluster. */
@@ -77,7 +82,12 @@ export class ClusterState {
     this.#faultChannel = new FaultChannel(invite.cluster, {
       split: (sides) => this.#applySplit(sides),
       heal: () => this.#applyHeal(),
+      cutOff: (node, isCutOff) => {
+        const others = this.cutOffTabs.filter((other) => other !== node);
+        this.cutOffTabs = isCutOff ? [...others, node].slice(-MEMBERS_MAX) : others;
+      },
     });
+    addEventListener("pagehide", this.#onPageHide);
     this.#labDoor = new LabDoor(invite.cluster, this);
   }
 
@@ -96,7 +106,8 @@ export class ClusterState {
     const light = isLight(this.invite);
     const found = !light && tabFact(cluster, "founding") !== undefined;
     try {
-      const store = await this.#openStore({ ...storeOptionsOf(this.invite), found, light, cache: true });
+      const zone = this.#zone === undefined ? {} : { zone: this.#zone };
+      const store = await this.#openStore({ ...storeOptionsOf(this.invite), ...zone, found, light, cache: true });
       if (stop.signal.aborted) return void (await store.close());
       this.store = store;
       window.tabring = { store };
@@ -126,6 +137,7 @@ export class ClusterState {
   /** Called when the page goes away. */
   dispose(): void {
     this.#stop.abort();
+    removeEventListener("pagehide", this.#onPageHide);
     this.#faultChannel.close();
     this.#labDoor.close();
     void this.store?.close();
@@ -164,6 +176,8 @@ export class ClusterState {
   }
 
   #applyHeal(): void {
+    // A tab that crashed while it was cut off has not withdrawn its announcement.
+    this.cutOffTabs = [];
     this.store?.faults.heal();
     this.#refresh();
   }
@@ -211,6 +225,7 @@ export class ClusterState {
 
   #take(store: Store): void {
     const [status, cuts] = [store.status, store.faults.current];
+    this.#faultChannel.setCutOff(cuts === "all" && status.state !== "closed" ? status.node : undefined);
     // Dormant members are not on the ring. The status reports them separately.
     const nodes = store.nodes().filter(({ state }) => state !== "dormant");
     // One peer rejected this tab but another accepted it, so the first peer was not part of the cluster.

@@ -2,6 +2,8 @@
  * Tells the other tabs in this browser which links to block. Each tab's own transport drops the messages, so a network
  * partition between two groups has to be announced to every tab.
  *
+ * A tab that is cut off also announces that here, so that the other tabs can tell it from a tab that was closed.
+ *
  * Each cluster has its own channel. It does not reach tabs in other browsers, but blocking one end of a link is enough.
  */
 
@@ -15,16 +17,21 @@ const side = v.pipe(v.array(node), v.maxLength(MEMBERS_MAX), v.readonly());
 const faultMessage = v.variant("kind", [
   v.object({ kind: v.literal("split"), sides: v.pipe(v.strictTuple([side, side]), v.readonly()) }),
   v.object({ kind: v.literal("heal") }),
+  v.object({ kind: v.literal("cut-off"), node, isCutOff: v.boolean() }),
+  v.object({ kind: v.literal("who-is-cut-off") }),
 ]);
 type FaultMessage = v.InferOutput<typeof faultMessage>;
 
 export interface FaultListener {
   split(sides: Sides): void;
   heal(): void;
+  cutOff?(node: NodeId, isCutOff: boolean): void;
 }
 
 export class FaultChannel {
   readonly #channel: BroadcastChannel;
+  /** This tab's node, while it is cut off. */
+  #cutOff: NodeId | undefined;
 
   constructor(cluster: string, listener: FaultListener) {
     this.#channel = new BroadcastChannel(`tabring-faults-${cluster}`);
@@ -32,7 +39,18 @@ export class FaultChannel {
       const message = parseFaultMessage(data);
       if (message?.kind === "split") listener.split(message.sides);
       if (message?.kind === "heal") listener.heal();
+      if (message?.kind === "cut-off") listener.cutOff?.(message.node, message.isCutOff);
+      if (message?.kind === "who-is-cut-off") this.#sendCutOff(true);
     };
+    this.#channel.postMessage({ kind: "who-is-cut-off" } satisfies FaultMessage);
+  }
+
+  /** Announces that this tab's node is cut off or, with undefined, that it no longer is. */
+  setCutOff(self: NodeId | undefined): void {
+    if (self === this.#cutOff) return;
+    this.#sendCutOff(false);
+    this.#cutOff = self;
+    this.#sendCutOff(true);
   }
 
   split(sides: Sides): void {
@@ -44,7 +62,13 @@ export class FaultChannel {
   }
 
   close(): void {
+    this.setCutOff(undefined);
     this.#channel.close();
+  }
+
+  #sendCutOff(isCutOff: boolean): void {
+    if (this.#cutOff !== undefined)
+      this.#channel.postMessage({ kind: "cut-off", node: this.#cutOff, isCutOff } satisfies FaultMessage);
   }
 }
 

@@ -79,7 +79,7 @@ async function sellAcrossCut(title: string, few: readonly Tab[], serverIs: "few"
   for (const tab of few) {
     const missing = new RegExp(voters.join(".*"));
     await expect(tab.page.getByTestId("rare-votes")).toHaveAttribute("data-missing", missing, PATIENT);
-    await expect(card(tab)).toContainText(/may have gone through|Nothing was bought/);
+    await expect(card(tab)).toContainText(/is not decided yet|Nothing was bought/);
     await expect(tab.page.getByTestId("rare-plan")).toHaveCount(0);
   }
   if (number === 2) await portray(few[0]!, "rare-cut-off", "rare-book");

@@ -45,7 +45,7 @@ export async function portray({ page }: Tab, state: string, part = "cart"): Prom
   await assertAccessible(page);
   for (const width of [390, 1280])
     for (const colorScheme of ["dark", "light"] as const) {
-      await page.setViewportSize({ width, height: 1100 });
+      await page.setViewportSize({ width, height: width === 390 ? 844 : 800 });
       await page.emulateMedia({ colorScheme });
       await page.evaluate(() => scrollTo(0, 0));
       const name = `test-results/shop/${state}-${width}-${colorScheme}`;

@@ -1,0 +1,205 @@
+/**
+ * Tests what a visitor of the shop sees and reaches first, with the server's options of `npm start` and one browser.
+ * Each test continues from the state that the previous test left.
+ */
+
+import { mkdtemp } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Browser, type Locator, chromium, expect, test } from "@playwright/test";
+import { briefLaunch } from "../support/browser.ts";
+import { Cluster, ServerProcess, type Tab, type Tabs, openTabs } from "../support/cluster.ts";
+import { assertAccessible } from "../support/lab-page.ts";
+import { serveStaticFiles } from "../support/static-files.ts";
+import { PATIENT, add, booksOf, click, inCart, portray } from "./shop-page.ts";
+
+const LAPTOP = { width: 1280, height: 800 };
+const PHONE = { width: 390, height: 844 };
+const ALWAYS_IN_SIGHT = ["ring", "invite-open", "fault-cut-off", "fault-heal"];
+
+let browser: Browser;
+let cluster: Cluster;
+let first: Tab;
+
+test.describe.configure({ mode: "serial" });
+test.beforeAll(async () => {
+  const folder = await mkdtemp(join(tmpdir(), "tabring-first-"));
+  browser = await chromium.launch(briefLaunch());
+  const server = await ServerProcess.start(0, folder, undefined, ["--keep", "--table-votes", "shared"]);
+  cluster = new Cluster(server, await browser.newContext({ viewport: LAPTOP, serviceWorkers: "block" }), [folder]);
+  first = await cluster.openTab();
+  await first.stocked();
+});
+test.afterEach(() => expect(cluster.tabs.flatMap(({ uncaught }) => uncaught)).toEqual([]));
+test.afterAll(async () => {
+  await cluster.close();
+  await browser.close();
+});
+
+const onRing = ({ page }: Tab, node: string): Locator => page.locator(`[data-testid=ring-node][data-node="${node}"]`);
+
+/** Asserts that the whole element is in the viewport, and that nothing covers its centre. */
+async function expectInSight(part: Locator): Promise<void> {
+  await expect(part).toBeInViewport({ ratio: 1 });
+  const isOnTop = await part.evaluate((element) => {
+    const { x, y, width, height } = element.getBoundingClientRect();
+    return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+  });
+  expect(isOnTop, `${String(part)} is not covered`).toBe(true);
+}
+
+async function follow(tabs: Tabs, from: Tab, link: string): Promise<Tab> {
+  const opening = tabs.context.waitForEvent("page");
+  await click(from, from.page.getByRole("link", { name: link }));
+  return tabs.adopt(await opening);
+}
+
+/** Presses Tab until the element has the focus, and returns the number of presses. */
+async function tabsTo(target: Locator): Promise<number> {
+  for (let presses = 1; presses < 30; presses++) {
+    await target.page().keyboard.press("Tab");
+    if (await target.evaluate((element) => element === document.activeElement)) return presses;
+  }
+  return Infinity;
+}
+
+test("the ring, a whole book and the controls are in sight at first, and ring and controls stay there", async () => {
+  const { page } = first;
+  await expect(page.getByTestId("book")).toHaveCount(8);
+  await portray(first, "first-screen");
+  for (const size of [PHONE, LAPTOP]) {
+    await page.setViewportSize(size);
+    await page.evaluate(() => scrollTo(0, 0));
+    for (const id of [...ALWAYS_IN_SIGHT, "book", "add-to-cart"]) await expectInSight(page.getByTestId(id).first());
+    await page.getByTestId("details").scrollIntoViewIfNeeded();
+    await expect(page.getByTestId("book").first()).not.toBeInViewport();
+    for (const id of ALWAYS_IN_SIGHT) await expectInSight(page.getByTestId(id));
+  }
+});
+
+test("Add, Open, Cut and Heal are a few presses of Tab away", async () => {
+  const { page } = first;
+  const address = page.url();
+  await first.reload();
+  await expect(page.getByTestId("add-to-cart").first()).toBeEnabled(PATIENT);
+  await expect(page.getByTestId("fault-heal")).toBeEnabled(PATIENT);
+  expect(await tabsTo(page.getByRole("link", { name: "Skip to the books" }))).toBe(1);
+  await expectInSight(page.locator(":focus"));
+  expect(await tabsTo(page.getByTestId("invite-open"))).toBe(4);
+  for (const id of ["fault-cut-off", "fault-heal"]) expect(await tabsTo(page.getByTestId(id))).toBe(1);
+
+  await page.getByRole("link", { name: "Skip to the books" }).press("Enter");
+  expect(await tabsTo(page.getByTestId("add-to-cart").first())).toBe(4);
+  await page.keyboard.press("Enter");
+  await expect(page.getByTestId("cart-item")).toHaveCount(1);
+
+  await page.getByRole("link", { name: "Skip to the cart" }).press("Enter");
+  await page.keyboard.press("Shift+Tab");
+  await page.keyboard.press("Enter");
+  expect(await tabsTo(page.getByTestId("fault-heal"))).toBe(3);
+  expect(page.url()).toBe(address);
+});
+
+test("the link to the lab names the visitor's cart", async () => {
+  const key = encodeURIComponent(`carts/${await first.page.getByTestId("cart-id").innerText()}`);
+  await expect(first.page.getByTestId("to-tabs-lab")).toHaveAttribute("href", new RegExp(`\\?key=${key}$`));
+});
+
+test("following the guide shows a cut in both tabs, writes on the ring, and the book that comes back", async () => {
+  const [removed, added] = await booksOf(first);
+  const guide = ({ page }: Tab): Locator => page.getByTestId("guide");
+  await expect(guide(first)).toContainText("Open a new tab");
+  const second = await follow(cluster, first, "Open a new tab");
+  await expect(inCart(second, removed)).toBeVisible(PATIENT);
+  await cluster.settled({ members: 3 });
+  const [here, there] = [await first.node(), await second.node()];
+  await expect(first.page.locator("[data-testid=ring-node][data-copy=true]")).toHaveCount(3);
+
+  await expect(guide(second)).toContainText("Cut this tab off");
+  await click(second, "Cut this tab off");
+  await expect(second.page.getByTestId("ring-headline")).toContainText("This tab is cut off");
+  await expect(second.page).toHaveTitle(/Cut off/);
+  await expect(first.page.getByTestId("ring-headline")).toContainText(/tab\s+[A-Z]\d?\s+is cut off/);
+  for (const tab of [first, second]) await expect(onRing(tab, there)).toHaveAttribute("data-cut", "true");
+  await expect(onRing(first, here)).toHaveAttribute("data-cut", "false");
+
+  await click(second, inCart(second, removed).getByText("Remove"));
+  await expect(guide(second)).toContainText("then press “Heal”");
+  const server = (await first.nodes()).find(({ zone }) => zone.startsWith("keeper:"))!.node;
+  await Promise.all([
+    first.page.waitForSelector(`[data-testid=ring-write][data-from="${here}"][data-to="${server}"]`, {
+      state: "attached",
+    }),
+    add(first, added),
+  ]);
+  await expect(first.page.locator("[data-testid=ring-node][data-hint=true]")).not.toHaveCount(0, PATIENT);
+  await portray(first, "other-cut-off");
+  await portray(second, "this-cut-off");
+  await second.page.bringToFront();
+  await assertAccessible(second.page);
+
+  await click(first, "Heal");
+  await expect(first.page.getByTestId("ring-headline")).toContainText("The ring: 2 tabs, 1 server", PATIENT);
+  await expect(first.page.getByTestId("sibling-removed")).toHaveCount(1, PATIENT);
+  const highlighted = first.page.getByTestId("siblings").locator("button.primary");
+  await expect(guide(first)).toContainText(`Choose “${await highlighted.innerText()}”`);
+  await portray(first, "siblings", "siblings");
+  await click(first, highlighted);
+  await expectInSight(inCart(first, removed).getByTestId("came-back"));
+  await expect(guide(first)).toHaveAttribute("data-step", "done");
+});
+
+/** Opens the voting tabs that the card asks for, then buys the book on both sides of a cut. */
+async function sellByMajority(tabs: Tabs, majority: string): Promise<void> {
+  const [buyer] = tabs.tabs as [Tab];
+  const card = ({ page }: Tab): Locator => page.getByTestId("rare-book");
+  await click(buyer, "Open the glass case");
+  while (tabs.tabs.length < 3) {
+    await expect(card(buyer)).toContainText(`Open ${3 - tabs.tabs.length} more tab`, PATIENT);
+    await portray(buyer, "one-voter", "rare-book");
+    await follow(tabs, buyer, "Open a voting tab");
+  }
+  for (const tab of tabs.tabs) {
+    await expect(card(tab)).toContainText(`A sale needs a majority: ${majority} votes`, PATIENT);
+    await expect(card(tab)).toContainText("Copy 1 is on the shelf", PATIENT);
+  }
+
+  const isolated = tabs.tabs[2]!;
+  await click(isolated, "Cut this tab off");
+  await click(isolated, "Buy the last copy");
+  await click(buyer, "Buy the last copy");
+  await expect(card(buyer)).toContainText("Copy 1 is yours", PATIENT);
+  await expect(card(isolated)).toContainText("This tab cannot reach a majority", PATIENT);
+  await expect(card(isolated).locator("[data-testid=rare-voter][data-reached=true]")).toHaveCount(1);
+  await portray(isolated, "no-majority", "rare-book");
+  await click(isolated, "Heal");
+  await expect(card(isolated)).toContainText("Copy 1 is sold to", PATIENT);
+}
+
+test("next to the server, the tabs of one browser sell the rare book by a majority", async () => {
+  await sellByMajority(cluster, "3 of 5");
+  await first.page.bringToFront();
+  await assertAccessible(first.page, "[data-testid=rare-book]");
+});
+
+test("after all voting tabs close at once, the link alone brings the rare book back @full", async () => {
+  await expect(first.page.getByTestId("rare-voters")).toHaveAttribute("data-votes", "5", PATIENT);
+  await Promise.all(cluster.tabs.map((tab) => tab.cutOff()));
+  for (const tab of [...cluster.tabs]) await cluster.closeTab(tab);
+  const tab = await cluster.openTab();
+  await click(tab, "Open the glass case");
+  await expect(tab.page.getByTestId("rare-book")).toContainText("Copy 1 is sold to", PATIENT);
+});
+
+test("without a server, three tabs sell the rare book by a majority @full", async () => {
+  const [files, tabs] = [await serveStaticFiles(), await openTabs()];
+  try {
+    const founder = await tabs.openTab(files.address);
+    await founder.page.getByTestId("start-same-browser").click();
+    await founder.stocked();
+    await sellByMajority(tabs, "2 of 3");
+  } finally {
+    await tabs.close();
+    await files.close();
+  }
+});
