@@ -1,10 +1,27 @@
 /** Tests the features for teachers: large text, the keys of a presentation remote, and the table of answers. */
 
-import { expect } from "@playwright/test";
+import { type Page, expect } from "@playwright/test";
 import { answerTo } from "../../app/lab/assignments/assignment.ts";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
 import { lessonNamed } from "../../app/lab/lessons/index.ts";
+import { nodeLabel } from "../../app/lab/node-label.ts";
 import { chooseNode, assertAccessible, pass, test } from "../support/lab-page.ts";
+
+/** Stores a class as the teacher's page does (`app/class/taught.ts`), which would need a server. */
+function rememberClass(page: Page): Promise<unknown> {
+  return page.evaluate(
+    () =>
+      new Promise((resolve) => {
+        const opening = indexedDB.open("tabring-teacher");
+        opening.onsuccess = () => {
+          const transaction = opening.result.transaction("classes", "readwrite");
+          const invite = { cluster: "class", secret: "secret" };
+          transaction.objectStore("classes").put({ invite, atMs: 1, minutes: 45, had: [], unlisted: [] }, "class");
+          transaction.oncomplete = () => resolve(opening.result.close());
+        };
+      }),
+  );
+}
 
 test.describe("in the lab, without a server", () => {
   test("a key and the address switch to big type, in which Page Down and Page Up move through a lesson", async ({
@@ -59,7 +76,7 @@ test.describe("in the lab, without a server", () => {
     await expect(page.getByRole("tablist")).toBeVisible();
   });
 
-  test("an assignment is right once its task is done, and the teacher's table has the right answers", async ({
+  test("an assignment is right once its task is done, and only a teacher sees the table of answers", async ({
     openPage,
   }) => {
     const page = await openPage("#/lab/assignment/make-versions?seed=2");
@@ -81,10 +98,15 @@ test.describe("in the lab, without a server", () => {
     await expect(page.getByTestId("assignment-outcome")).toHaveAttribute("data-right", "true");
 
     await page.goto("/#/lab/assignment/owners?seed=1&answers");
+    await expect(page.getByTestId("answers-withheld")).toContainText("If you are the teacher");
+    await expect(page.getByTestId("answers")).toHaveCount(0);
+    await assertAccessible(page);
+    await rememberClass(page);
+    await page.reload();
     await expect(page.getByTestId("answers")).toHaveAttribute("data-rows", "30");
     for (const seed of [1, 17, 30])
       await expect(page.locator(`[data-seed="${seed}"] strong`)).toHaveText(
-        answerTo(assignmentNamed("owners")!.pose(seed)).join(", "),
+        answerTo(assignmentNamed("owners")!.pose(seed)).map(nodeLabel).join(", "),
       );
     await assertAccessible(page);
   });

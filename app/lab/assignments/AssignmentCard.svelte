@@ -78,7 +78,7 @@
     <p class="small soft">Number {seed} · <a href={placeOf((seed % SEED_MAX) + 1)}>Next number</a></p>
   </div>
   <form id="assignment-form" class="snug" onsubmit={check}>
-    <TaskInput {session} {posed} bind:chosen revealed={verdict === true} />
+    <TaskInput {session} {posed} bind:chosen revealed={verdict === true} onStartAgain={() => (given = undefined)} />
   </form>
   <div class="feedback snug" class:unseen={given === undefined && handedIn === undefined} bind:this={feedback}>
     {#if delivery !== undefined && handedIn !== undefined}

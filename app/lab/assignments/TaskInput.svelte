@@ -15,8 +15,9 @@
     chosen?: readonly string[];
     /** Whether the ring may show what gives the answer away. */
     revealed?: boolean;
+    onStartAgain?: () => void;
   }
-  let { session, posed, chosen = $bindable([]), revealed = false }: Props = $props();
+  let { session, posed, chosen = $bindable([]), revealed = false, onStartAgain }: Props = $props();
 
   /** The clock stops this long after an action, so that thinking does not use up the time that a run may take. */
   const IDLE_MS = 15_000;
@@ -56,6 +57,7 @@
     isIdle = false;
     session.begin(posed.options);
     session.prepare({ ...posed, rounds: [] }, 0);
+    onStartAgain?.();
   }
 </script>
 
