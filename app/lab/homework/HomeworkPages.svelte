@@ -1,6 +1,51 @@
-<!-- Routes to the homework page that the URL names. -->
+<!-- Routes to the homework page that the URL names. `rest` is the part of the fragment after "#/lab/homework". -->
 <script lang="ts">
+  import { untrack } from "svelte";
+  import Loaded from "../../components/Loaded.svelte";
+  import { decodeHomework, fragmentOfPage, lockOf } from "./homework.ts";
+  import HomeworkList from "./HomeworkList.svelte";
+  import Page from "./Page.svelte";
+  import { isUnsaved, markingKeyOf, saveOwnHomework } from "./saved.ts";
+  import StudentPages from "./StudentPages.svelte";
+
   let { rest }: { rest: string } = $props();
+
+  const marking = () => import("./MarkingPage.svelte");
+  const replay = () => import("./HandedInRun.svelte");
+  const failed = "A part of the homework could not be loaded.";
+
+  const [path, query] = untrack(() => rest).split("?");
+  const fields = new URLSearchParams(query);
+  const decoded = decodeHomework(fields.get("set") ?? "");
+  const homework = "problem" in decoded ? undefined : decoded;
+
+  const linkedKey = /^\w+/.exec(fields.get("key") ?? "")?.[0];
+  const markingKey =
+    homework && [linkedKey, markingKeyOf(homework)].find((key) => key && lockOf(key) === homework.lock);
+  if (path === "/mark" && homework && markingKey) saveOwnHomework(homework, markingKey);
+  // The key leaves the address bar once it is stored, so that it is not projected or sent to students by mistake.
+  const hidesKey = path === "/mark" && markingKey !== undefined && linkedKey !== undefined && !isUnsaved();
+  if (hidesKey) location.replace(fragmentOfPage("/mark", homework));
 </script>
 
-<main>{rest}</main>
+{#if path === "" || path === "/"}
+  <HomeworkList template={homework} />
+{:else if path === "/run"}
+  <Loaded code={replay()} props={{ fields }} waiting="Replaying the run…" {failed} />
+{:else if "problem" in decoded}
+  <Page title="This homework cannot be opened">
+    <p class="card fault" role="alert">{decoded.problem} Your saved work is safe.</p>
+  </Page>
+{:else if path !== "/mark"}
+  <StudentPages homework={decoded} task={fields.get("task") ?? undefined} />
+{:else if markingKey === undefined}
+  <Page title="This page needs the marking link">
+    <p class="card heed" role="alert">
+      This browser does not have the key to mark “{decoded.title}”. The whole marking link is on the homework’s page in
+      the browser where it was created.
+    </p>
+    <p><a class="button" href={fragmentOfPage("/do", decoded)}>Do this homework as a student</a></p>
+  </Page>
+{:else if !hidesKey}
+  <Loaded code={marking()} props={{ homework: decoded, markingKey }} waiting="Opening the hand-ins…" {failed} />
+{/if}

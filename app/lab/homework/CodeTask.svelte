@@ -1,0 +1,48 @@
+<!-- A code exercise in a homework. Every edit is saved, and the hand-in contains the latest code. -->
+<script lang="ts">
+  import { untrack } from "svelte";
+  import ExerciseWork from "../exercises/ExerciseWork.svelte";
+  import type { ExerciseId } from "../exercises/titles.ts";
+  import type { Student } from "./hand-in.ts";
+  import { type Homework, fragmentOfPage, seedOf } from "./homework.ts";
+  import Page from "./Page.svelte";
+  import { Drafts, isUnsaved } from "./saved.ts";
+  import { taskTitle } from "./tasks.ts";
+  import TaskSteps from "./TaskSteps.svelte";
+  import UnsavedWarning from "./UnsavedWarning.svelte";
+
+  const props: { homework: Homework; student: Student; task: ExerciseId } = $props();
+  const { homework, student, task } = untrack(() => props);
+
+  const drafts = new Drafts(homework, student);
+  const saved = drafts.get(task);
+  const first = saved !== undefined && "source" in saved.answer ? saved.answer.source : undefined;
+  let latest = first;
+  let isSolved = $state(saved?.isSolved === true);
+  let warns = $state(isUnsaved());
+
+  function save(source: string | undefined, passed: boolean): void {
+    [latest, isSolved] = [source, passed];
+    if (source !== undefined) drafts.save({ task, answer: { source }, isSolved });
+    warns = isUnsaved();
+  }
+</script>
+
+<Page
+  title={taskTitle(task)}
+  kicker="Task {homework.tasks.indexOf(task) + 1} of {homework.tasks.length} · {student.name}"
+  up={{ href: fragmentOfPage("/do", homework), words: homework.title }}
+>
+  {#if warns}<UnsavedWarning />{/if}
+  <ExerciseWork
+    id={task}
+    seed={seedOf(homework, student.number)}
+    source={first}
+    onSource={(source) => save(source, false)}
+    onVerdict={({ outcome }) => save(latest, outcome === "passed")}
+  />
+  <div class="row">
+    <TaskSteps {homework} {task} quiet={!isSolved} />
+    <span class="small soft">Your hand-in contains the code as you leave it here.</span>
+  </div>
+</Page>

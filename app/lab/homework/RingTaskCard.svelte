@@ -1,0 +1,71 @@
+<!--
+  The card beside the ring in a homework. It saves the student's choices or run as they change, and gives no verdict on
+  choices. A run that reaches the goal is replaced only by another one that does, so further experiments cost nothing.
+-->
+<script lang="ts">
+  import { untrack } from "svelte";
+  import { encodeRun } from "../../../src/lab/time/run-link.ts";
+  import { LabError } from "../../../src/lab/worlds/world.ts";
+  import type { Posed } from "../assignments/assignment.ts";
+  import { judgeRun } from "../assignments/mark-run.ts";
+  import TaskInput from "../assignments/TaskInput.svelte";
+  import type { LabSession } from "../session.svelte.ts";
+  import type { Student } from "./hand-in.ts";
+  import type { Homework } from "./homework.ts";
+  import { type Draft, Drafts, isUnsaved } from "./saved.ts";
+  import { taskTitle } from "./tasks.ts";
+  import TaskSteps from "./TaskSteps.svelte";
+  import UnsavedWarning from "./UnsavedWarning.svelte";
+
+  const props: { session: LabSession; posed: Posed; homework: Homework; student: Student; task: string } = $props();
+  const { session, posed, homework, student, task } = untrack(() => props);
+
+  const drafts = new Drafts(homework, student);
+  const setupActs = posed.before.filter((move) => move.do !== "wait").length;
+  let draft = $state.raw(drafts.get(task));
+  const chosen = $derived(draft !== undefined && "choices" in draft.answer ? draft.answer.choices : []);
+  const warns = $derived((void draft, isUnsaved()));
+  const isComplete = $derived(chosen.length > 0 || draft?.isSolved === true);
+
+  function save(next: Draft | undefined): void {
+    if (next === undefined) drafts.remove(task);
+    else drafts.save(next);
+    draft = next;
+  }
+  function choose(choices: readonly string[]): void {
+    save(choices.length === 0 ? undefined : { task, answer: { choices: [...choices] } });
+  }
+  function saveRun(): void {
+    const link = session.link!;
+    if (link.run.acts.length <= setupActs) return;
+    const { done } = judgeRun(posed, link, () => session.scene.world);
+    try {
+      if (done || !drafts.get(task)?.isSolved) save({ task, answer: { run: encodeRun(link) }, isSolved: done });
+    } catch (error) {
+      // A run that is too long for a link is also too long to count, which the task's state already says.
+      if (!(error instanceof LabError)) throw error;
+    }
+  }
+  $effect(() => {
+    void session.scene.number;
+    if (posed.task.by === "doing") untrack(saveRun);
+  });
+</script>
+
+<section class="card stack task" aria-labelledby="task-title" data-testid="homework-task" data-task={task}>
+  <div>
+    <p class="small soft breaks">
+      Task {homework.tasks.indexOf(task) + 1} of {homework.tasks.length} · <bdi>{student.name}</bdi>
+    </p>
+    <h2 id="task-title">{taskTitle(task)}</h2>
+  </div>
+  <TaskInput {session} {posed} bind:chosen={() => chosen, choose} />
+  {#if warns}<UnsavedWarning />{/if}
+  <p class="small" class:soft={!isComplete} role="status" data-testid="homework-saved">
+    {#if draft?.isSolved}<strong>✓ Solved.</strong> The run that reached the goal is in your hand-in.
+    {:else if posed.task.by === "doing"}Your run goes into your hand-in as you work.
+    {:else if isComplete}Your answer is in your hand-in. You can still change it.
+    {:else}Your lecturer marks this answer after you hand in.{/if}
+  </p>
+  <div class="row next"><TaskSteps {homework} {task} quiet={!isComplete} /></div>
+</section>

@@ -1,0 +1,39 @@
+/**
+ * Packs JSON into base64url with a CRC-32, for homework links and hand-ins. The checksum detects damage in transit.
+ * It is not a signature: anyone can pack anything.
+ */
+
+import { fromBase64UrlEncoded, toBase64UrlEncoded } from "lib0/buffer";
+import { crc32 } from "../../../src/base/crc32.ts";
+
+const CHECKSUM_LENGTH = 8;
+
+export function pack(value: unknown): string {
+  const body = toBase64UrlEncoded(new TextEncoder().encode(JSON.stringify(value)));
+  return checksumOf(body) + body;
+}
+
+/** Returns undefined if the text is damaged. */
+export function unpack(text: string): unknown {
+  const body = text.slice(CHECKSUM_LENGTH);
+  if (!text.startsWith(checksumOf(body))) return undefined;
+  try {
+    return JSON.parse(decode(body));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whatever can still be read of the JSON in a damaged text. */
+export function salvage(text: string): string {
+  const body = text.slice(CHECKSUM_LENGTH).replace(/[^\w-]/g, "");
+  return decode(body.slice(0, body.length - (body.length % 4)));
+}
+
+function decode(body: string): string {
+  return new TextDecoder().decode(fromBase64UrlEncoded(body));
+}
+
+function checksumOf(body: string): string {
+  return crc32(new TextEncoder().encode(body)).toString(16).padStart(CHECKSUM_LENGTH, "0");
+}

@@ -1,0 +1,146 @@
+/** Tests the formats of links and hand-ins, the seeds, the marks for assignments, and the rows of results. */
+
+import { describe, expect, test } from "vitest";
+import { decodeRun, encodeRun } from "../../../src/lab/time/run-link.ts";
+import { labPlaceIn } from "../place.ts";
+import { reachOf } from "./address-reach.ts";
+import { pack } from "./envelope.ts";
+import { type Answer, findHandIns, readHandIn, writeHandIn } from "./hand-in.ts";
+import { type Homework, decodeHomework, encodeHomework, fileNameOf, idOf, lockOf, seedOf } from "./homework.ts";
+import { markAssignment } from "./mark.ts";
+import { type Entry, csvRowsOf, rowsOf } from "./results.ts";
+import { TASK_KINDS } from "./tasks.ts";
+import { rightChoices, runFor } from "./testing/answers.ts";
+
+const homework: Homework = { lock: lockOf("key"), title: "Week 3", group: "Группа Б", tasks: ["owners", "counter"] };
+const student = { name: '李明 "Li"', number: "007" };
+const answers = { owners: { choices: ["a", "c"] }, counter: { source: "// größer > kleiner\r\nconst x = 1;" } };
+const text = writeHandIn(homework, student, answers);
+const read = (given: string) => findHandIns(given).map(readHandIn);
+
+describe("a homework link", () => {
+  const code = encodeHomework(homework);
+
+  test("contains the whole homework, and survives a full stop after it", () => {
+    expect(decodeHomework(`${code}.`)).toEqual(homework);
+  });
+
+  test("is refused if it is truncated, has another version or names an unknown task", () => {
+    const problemOf = (given: string) => (decodeHomework(given) as { problem: string }).problem;
+    for (let end = 0; end < code.length; end++) expect(problemOf(code.slice(0, end))).toMatch(/incomplete/);
+    expect(problemOf(`2${code.slice(1)}`)).toMatch(/newer version/);
+    expect(problemOf(encodeHomework({ ...homework, tasks: ["paxos"] }))).toMatch(/newer version/);
+  });
+
+  test("can name every task, because no two share an id", () => {
+    const tasks = TASK_KINDS.flatMap((kind) => kind.tasks.map(({ id }) => id));
+    expect(decodeHomework(encodeHomework({ ...homework, tasks }))).toMatchObject({ tasks });
+  });
+
+  test("is known to be out of reach on loopback and private addresses", () => {
+    expect(["localhost", "127.0.0.1", "[::1]"].map(reachOf)).toEqual(Array(3).fill("computer"));
+    for (const host of ["192.168.1.5", "10.0.0.2", "172.31.0.1", "[fd00::5]", "laptop.local", "laptop"])
+      expect(reachOf(host), host).toBe("network");
+    for (const host of ["example.org", "172.32.0.1", "10.example.org", "[2001:db8::1]"])
+      expect(reachOf(host), host).toBe("public");
+  });
+});
+
+describe("a student's seed", () => {
+  test("depends on the number, the group and the lock, but not on how the number is typed", () => {
+    const seed = seedOf(homework, "s007");
+    expect(seedOf(homework, " S ００７")).toBe(seed);
+    expect(seedOf(homework, "s7")).not.toBe(seed);
+    expect(seedOf({ ...homework, group: "A" }, "s007")).not.toBe(seed);
+    expect(seedOf({ ...homework, lock: lockOf("own key") }, "s007")).not.toBe(seed);
+  });
+
+  test("has 32 bits and opens no practice page", () => {
+    for (let number = 0; number < 200; number++) {
+      const seed = seedOf(homework, String(number));
+      expect(seed >>> 0).toBe(seed);
+      expect(labPlaceIn(`#/lab/assignment/owners?seed=${seed}&answers`)).toBeUndefined();
+    }
+  });
+});
+
+describe("a hand-in", () => {
+  const whole = { ...student, homework: idOf(homework), answers: new Map(Object.entries(answers)), ignored: [] };
+
+  test.each<[string, string]>([
+    ["unchanged", text],
+    ["with a byte order mark and CRLF", `\uFEFF${text.replaceAll("\n", "\r\n")}`],
+    ["in UTF-16LE", Buffer.from(`\uFEFF${text}`, "utf16le").toString()],
+    ["in UTF-16BE", Buffer.from(`\uFEFF${text}`, "utf16le").swap16().toString()],
+    ["quoted twice in a mail", `Dear lecturer,\n${text.replace(/^/gm, "> > ")}\nRegards`],
+    ["wrapped within its markers", text.replace(/.{11}/g, "$&\n")],
+    ["on one line with no-break spaces", text.replaceAll("\n", "\u00A0")],
+    ["as quoted-printable", text.replace(/.{40}/g, "$&=\r\n").replaceAll("]", "]=20")],
+    ["as HTML", `<p>${text.replaceAll("\n", '<br class="x">&gt;&nbsp;')}</p>`],
+  ])("is read %s", (_, given) => expect(read(given)).toMatchObject([whole]));
+
+  test("is never misread when any one character is changed", () => {
+    const [block] = findHandIns(text);
+    for (let i = 0; i < block!.length; i++) {
+      const changed = block!.slice(0, i) + (block![i] === "A" ? "B" : "A") + block!.slice(i + 1);
+      const readings = read(changed);
+      expect(readings).toHaveLength(1);
+      if (!("problem" in readings[0]!)) expect(readings[0]).toMatchObject(whole);
+    }
+  });
+
+  test("that is truncated says whose it is, and does not affect its neighbours in a pasted text", () => {
+    expect(read(text.slice(0, -60) + text + text.slice(-60))).toMatchObject([
+      { ...student, problem: expect.stringMatching(/end is missing/) as string },
+      whole,
+      { name: "", problem: expect.stringMatching(/beginning is missing/) as string },
+    ]);
+  });
+
+  test("of another version, or with other content, is reported as such", () => {
+    expect(read(text.replace("HAND-IN-1", "HAND-IN-2"))[0]).toHaveProperty("problem", expect.stringMatching(/newer/));
+    for (const content of [null, [], { ...student, answers: 1 }])
+      expect(read(`[TABRING-HAND-IN-1]${pack(content)}`)[0]).toHaveProperty("problem", expect.stringMatching(/Edited/));
+  });
+
+  test("has a file name without characters that Windows forbids", () => {
+    expect(fileNameOf(["hand-in", "12/3", "週: 3?"], "txt")).toBe("hand-in-12-3-週-3.txt");
+  });
+});
+
+describe("marking", () => {
+  const seed = seedOf(homework, "1");
+  const mark = (task: string, answer: Answer) => markAssignment({ task, seed, answer });
+
+  test("gives a point for the right choices only", () => {
+    const { choices } = rightChoices("owners", seed);
+    expect(mark("owners", { choices }).points).toBe(1);
+    expect(mark("owners", { choices: choices.slice(1) }).points).toBe(0);
+    expect(mark("owners", { choices: [choices.join(" ")] })).toMatchObject({ points: 0, isNoted: true });
+  });
+
+  test("gives a point for a run only if it is the student's own, unaltered, and reaches the goal", () => {
+    const own = runFor("stale-read", seed);
+    const { run, position } = decodeRun(own.run);
+    const options = { ...run.options, parameters: { ...run.options.parameters, r: 1 } };
+    expect(mark("stale-read", own).points).toBe(1);
+    for (const [answer, reason] of [
+      [runFor("stale-read", seedOf(homework, "2")), /different cluster/],
+      [{ run: encodeRun({ run: { ...run, options }, position }) }, /different cluster/],
+      [{ run: own.run.slice(0, -5) }, /not a valid run/],
+      [{ choices: ["done"] }, /not an answer to this task/],
+    ] as [Answer, RegExp][])
+      expect(mark("stale-read", answer)).toMatchObject({ points: 0, summary: expect.stringMatching(reason) as string });
+    expect(mark("stale-read", runFor("stale-read", seed, false)).points).toBe(0);
+  });
+
+  test("leaves the total empty if the lecturer's page could not mark an answer", () => {
+    const marks = {
+      owners: { points: 1, summary: "" },
+      counter: { points: undefined, summary: "Not marked.", isNoted: true },
+    } as const;
+    const entry: Entry = { id: "1", from: "a.txt", addedAtMs: 0, content: { block: findHandIns(text)[0]! }, marks };
+    const [, row] = csvRowsOf(homework, rowsOf(homework, [entry]));
+    expect(row!.slice(3, 7)).toEqual([1, "", "", expect.stringMatching(/Not marked/)]);
+  });
+});
