@@ -54,6 +54,5 @@
     background: var(--card);
     color: inherit;
     font: inherit;
-    resize: vertical;
   }
 </style>
