@@ -3,7 +3,6 @@
  * assumes a legacy code page. Numbers are written as numbers, and strings are protected so that they stay text.
  */
 
-import { stringify } from "csv-stringify/browser/esm/sync";
 import { downloadText } from "./download.ts";
 
 export type CsvRows = readonly (readonly (string | number)[])[];
@@ -29,20 +28,9 @@ export function csvDelimiter(locale: string = navigator.language): CsvDelimiter 
 }
 
 export function csvText(rows: CsvRows, delimiter: CsvDelimiter): string {
-  const records = rows.map((row) => [...row]);
-  const text = stringify(records, {
-    delimiter,
-    record_delimiter: "windows",
-    // A string that starts like a formula gets a leading apostrophe.
-    escape_formulas: true,
-    // Otherwise a program that splits on another delimiter would start a new cell, perhaps a formula, inside a string.
-    quoted_match: /[,;\t\r\n]/,
-    cast: {
-      string: protect,
-      number: (value) => (delimiter === ";" ? String(value).replace(".", ",") : String(value)),
-    },
-  });
-  return `\uFEFF${text}`;
+  const cell = (value: string | number): string =>
+    typeof value === "string" ? quote(protect(value)) : String(value).replace(".", delimiter === ";" ? "," : ".");
+  return `\uFEFF${rows.map((row) => `${row.map(cell).join(delimiter)}\r\n`).join("")}`;
 }
 
 export function downloadCsv(fileName: string, rows: CsvRows, delimiter = csvDelimiter()): void {
@@ -50,7 +38,13 @@ export function downloadCsv(fileName: string, rows: CsvRows, delimiter = csvDeli
 }
 
 /** Quotes do not prevent a conversion, but the formula ="007" does. No pattern above admits a quotation mark. */
-function protect(value: string): string | { value: string; escape_formulas: false } {
+function protect(value: string): string {
+  if (/^[=+@\t\r＝＋－＠-]/.test(value)) return `'${value}`;
   const isConverted = value.length <= LITERAL_LENGTH_MAX && CONVERTED.some((pattern) => pattern.test(value));
-  return isConverted && !HARMLESS.test(value) ? { value: `="${value}"`, escape_formulas: false } : value;
+  return isConverted && !HARMLESS.test(value) ? `="${value}"` : value;
+}
+
+/** Any common delimiter is quoted. Otherwise a program that splits on it would start a cell, perhaps a formula. */
+function quote(value: string): string {
+  return /[",;\t\r\n]/.test(value) ? `"${value.replaceAll('"', '""')}"` : value;
 }
