@@ -178,6 +178,8 @@ test("links lead from the shop to both worlds, and the lab notices tabs that ope
     shop.page.getByTestId("to-tabs-lab").click(),
   ]);
   await expect(opened.getByTestId("lab-tabs-status")).toContainText(name);
+  await expect(opened.getByTestId("lab-tabs-status")).toContainText(/[A-Z]\d* is the server\./);
+  await expect(opened.getByTestId("lab-tabs-status")).not.toContainText("known only through other tabs");
   await opened.getByTestId("lab-worlds").getByRole("link", { name: "Simulated" }).click();
   await expect(opened.getByTestId("lab-share")).toHaveCount(0);
   await expect(opened.getByTestId("lab-skip")).toBeVisible();
@@ -198,6 +200,25 @@ test("links lead from the shop to both worlds, and the lab notices tabs that ope
   }
   await cluster.closeTab(cluster.tabs[3]!);
   await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "3", { timeout: 30_000 });
+});
+
+test("the shop's link opens the visitor's own cart with its versions, above the sheet of a phone", async () => {
+  const shop = cluster.tabs[0] as Tab;
+  const address = await shop.page.getByTestId("to-tabs-lab").evaluate(({ href }: HTMLAnchorElement) => href);
+  const key = new URLSearchParams(address.split("?")[1]).get("key") ?? "";
+  expect(key).toMatch(/^carts\//);
+  expect(key).not.toBe("carts/ada");
+  await shop.page.getByRole("button", { name: /^Add/ }).first().click();
+  const opened = await cluster.context.newPage();
+  await opened.goto(address);
+  await expect(opened.getByTestId("lab-key")).toHaveValue(key);
+  await expect(opened.getByTestId("lab-walk")).toContainText("1 version");
+  await opened.setViewportSize({ width: 390, height: 844 });
+  const box = async (id: string) => (await opened.getByTestId(id).boundingBox())!;
+  await expect
+    .poll(async () => (await box("sheet")).y - (await box("lab-ring")).y - (await box("lab-ring")).height)
+    .toBeGreaterThanOrEqual(0);
+  await opened.close();
 });
 
 test("the seats and the messages of the tables are those of the tabs", async () => {

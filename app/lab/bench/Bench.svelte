@@ -5,6 +5,7 @@
 <script lang="ts">
   import { firstOwners } from "../../../src/lab/views/first-owners.ts";
   import { type Snippet, onMount, tick } from "svelte";
+  import { MediaQuery } from "svelte/reactivity";
   import { Calls } from "../../../src/lab/tables/calls.ts";
   import { LabError } from "../../../src/lab/worlds/world.ts";
   import Frame from "./Frame.svelte";
@@ -16,6 +17,7 @@
   import type { Lesson } from "../lessons/lesson.ts";
   import type { Assignment, Posed } from "../assignments/assignment.ts";
   import { ALL_PANELS, OF_RUNS, type Panel } from "../panels/panels.ts";
+  import { nodeLabel } from "../node-label.ts";
   import { fragmentOfPlace } from "../place.ts";
   import { LabSession } from "../session.svelte.ts";
   import Sheet from "./Sheet.svelte";
@@ -25,6 +27,7 @@
   import type { TabsVisit } from "../tabs/tabs-visit.ts";
   import WorldSwitch from "../tabs/WorldSwitch.svelte";
   import type { RunLink } from "../../../src/lab/time/run-link.ts";
+  import Loaded from "../../components/Loaded.svelte";
   import Table from "../../components/Table.svelte";
 
   interface Props {
@@ -40,6 +43,8 @@
     exercise?: { readonly assignment: Assignment; readonly seed: number; readonly posed: Posed & Drawing } | undefined;
     /** The panel that is open at first, unless the lesson or the assignment names one. */
     firstPanel?: Panel | undefined;
+    /** What is shown at first in place of the ring. */
+    firstView?: (typeof VIEWS)[number][0];
     /** The key that is selected at first. */
     firstKey?: string | undefined;
     /** The title of a page that shows neither a lesson nor an assignment. */
@@ -49,13 +54,33 @@
     /** Notes about this world, above the ring. */
     status?: Snippet<[session: LabSession]> | undefined;
   }
-  let { readRun, lesson, predicted = [], tabs, seeded, exercise, firstPanel, firstKey, heading, card, status }: Props = $props();
+  let {
+    readRun,
+    lesson,
+    predicted = [],
+    tabs,
+    seeded,
+    exercise,
+    firstPanel,
+    firstView = "ring",
+    firstKey,
+    heading,
+    card,
+    status,
+  }: Props = $props();
 
   // svelte-ignore state_referenced_locally
   const isRun = tabs === undefined && seeded === undefined;
   const PANELS = ALL_PANELS.filter(
     ([name]) => (isRun || !OF_RUNS.has(name)) && (tabs === undefined || name !== "trees"),
   );
+
+  const VIEWS = [
+    ["ring", "Ring"],
+    ["diagram", "Diagram"],
+    ["list", "List"],
+  ] as const;
+  const spaceTime = () => import("../diagram/SpaceTime.svelte");
 
   const KEYS: readonly (readonly [key: string, does: string])[] = [
     ["p", "play or pause"],
@@ -85,8 +110,10 @@
   /** Keep these breakpoints in sync with Sheet.svelte. */
   const phone = matchMedia("(max-width: 40rem) and (min-height: 30rem)");
   let isPhone = $state(phone.matches);
+  const short = new MediaQuery("(max-height: 29.99rem)");
   let showsKeys = $state(false);
-  let asList = $state(false);
+  // svelte-ignore state_referenced_locally
+  let view = $state(firstView);
 
   const session = opened();
   // svelte-ignore state_referenced_locally
@@ -95,6 +122,7 @@
   session.drawing = { without: posed?.without };
 
   const { scene, seenBy } = $derived(session);
+  const viewer = $derived(seenBy === undefined ? "nobody" : `node ${nodeLabel(seenBy.name)}`);
   const title = $derived(lesson?.title ?? exercise?.assignment.title ?? heading);
   const hasSheet = $derived(card === undefined || !isPhone || sheet !== "low");
 
@@ -154,17 +182,17 @@
   {@const firsts = seenBy === undefined ? [] : firstOwners(scene.world.listsAt(seenBy.id), scene.nodes)}
   <Table label="The nodes" columns={["Node", "State", "Zone", "First owner of"]} data-testid="lab-list">
     {#snippet caption()}
-      The nodes, as {seenBy?.name ?? "nobody"} sees the ring
+      The nodes, as {viewer} sees the ring
     {/snippet}
     {#each scene.nodes as node (node.id)}
       <tr>
         <th scope="row">
           <button
-            aria-label="Choose {node.name}"
+            aria-label="Choose {nodeLabel(node.name)}"
             aria-pressed={session.node === node.name}
             onclick={() => (session.node = node.name)}
           >
-            {node.name}
+            {nodeLabel(node.name)}
           </button>
         </th>
         <td>{STATE_WORDS[node.state]}</td>
@@ -174,13 +202,23 @@
     {/each}
   </Table>
 {/snippet}
+{#snippet diagram()}
+  <div class="diagram"><Loaded code={spaceTime()} props={{ session }} failed="The diagram could not be loaded." /></div>
+{/snippet}
 {#snippet time()}<div class="time" class:second={card}><TimeBar {session} /></div>{/snippet}
 {#snippet eyes()}
-  <div class="row small aside">
-    <button class="plain" aria-pressed={asList} data-testid="lab-as-list" onclick={() => (asList = !asList)}>
-      {asList ? "Show the ring" : "Show as a list"}
-    </button>
-    <span class="soft">As {seenBy?.name ?? "nobody"} sees it. Requests go to {session.node ?? "–"}.</span>
+  <div class="row small aside views" role="group" aria-label="View of the cluster">
+    {#each VIEWS as [name, word] (name)}
+      <button
+        class="plain"
+        aria-pressed={view === name}
+        data-testid="lab-as-{name}"
+        onclick={() => (view = view === name ? "ring" : name)}
+      >
+        {word}
+      </button>
+    {/each}
+    {#if view === "ring"}<span class="soft">The ring as {viewer} sees it.</span>{/if}
   </div>
 {/snippet}
 
@@ -189,8 +227,8 @@
   {title}
   {card}
   {keys}
-  instead={asList ? list : undefined}
-  shelf={!isPhone || card === undefined}
+  instead={{ ring: undefined, diagram, list }[view]}
+  shelf={card === undefined || !(isPhone || short.current)}
   covered={hasSheet ? sheetCovers : 0}
   more={() => open("node")}
 >
@@ -235,7 +273,7 @@
   {#snippet caption()}<Narration {session} />{/snippet}
   {#snippet below()}
     {#if !isPhone}{@render time()}{/if}
-    {#if !isPhone || card === undefined}{@render eyes()}{/if}
+    {#if !isPhone || card === undefined || view !== "ring"}{@render eyes()}{/if}
   {/snippet}
   {#if hasSheet}
     <Sheet
@@ -266,7 +304,7 @@
         {/key}
       </div>
       <Simplified {panel} world={tabs !== undefined ? "tabs" : seeded !== undefined ? "seed" : "run"} />
-      {#if isPhone && card !== undefined}{@render eyes()}{/if}
+      {#if isPhone && card !== undefined && view === "ring"}{@render eyes()}{/if}
     </Sheet>
   {/if}
 </Frame>
@@ -294,6 +332,29 @@
   :global(.lab .world-status > p) {
     flex: 1 1 20rem;
     overflow-wrap: anywhere;
+  }
+  .views {
+    gap: 0 0.25rem;
+  }
+  .views button {
+    min-width: var(--touch);
+  }
+  .views [aria-pressed="true"] {
+    border-radius: 0;
+    color: var(--ink);
+    box-shadow: inset 0 -3px 0 var(--act);
+  }
+  .diagram {
+    --diagram: max(10rem, var(--ring) - 4.5rem);
+    min-height: 0;
+    overflow-y: auto;
+  }
+  /* The diagram already tells the latest event. */
+  :global(#stage:has(.diagram) .caption) {
+    min-height: 0;
+  }
+  :global(#stage:has(.diagram) .narration) {
+    display: none;
   }
   th button {
     min-width: var(--touch);
@@ -324,6 +385,20 @@
   /* On a phone, the sheet takes the place of the card. */
   :global(.lab.guided:has([data-covers="true"]) .card.task) {
     display: none;
+  }
+  @media (max-width: 40rem) and (min-height: 30rem) {
+    :global(.guided) .diagram {
+      --diagram: 100cqh;
+      flex: 1 1 0;
+      container-type: size;
+    }
+    :global(.lab.guided:not(:has([data-covers="true"])) #stage:has(.diagram)) {
+      flex-basis: 50dvh;
+    }
+    /* Above the ring, the notes about real tabs would push it under the sheet. */
+    :global(.lab .world-status) {
+      order: 1;
+    }
   }
   /* Buttons and clock come first; speed and slider wrap to the next row if they must. */
   .time :global(.bar) {

@@ -229,6 +229,27 @@
       font-size: 0.875em;
     }
   }
+  /* In a low window, such as at 200% zoom, the ring stays in sight beside the card. */
+  @media (min-width: 32rem) and (max-height: 29.99rem) {
+    .page.guided {
+      --ring: calc(100dvh - 7.5rem);
+      gap: 0;
+    }
+    .page.guided .parts:not([hidden]) {
+      display: grid;
+      grid-template-columns: minmax(0, 1fr) minmax(0, 1.1fr);
+      align-items: start;
+    }
+    .guided .stage {
+      position: sticky;
+    }
+    .page.guided :global(.task) {
+      gap: var(--gap-s);
+      max-height: none;
+      padding: 0.625rem;
+      line-height: 1.35;
+    }
+  }
   /* Keep these breakpoints in sync with Sheet.svelte. The ring fills the space left by the sheet or card. */
   @media (max-width: 40rem) and (min-height: 30rem) {
     .page {
@@ -239,7 +260,7 @@
     .page:has(:global([data-height="low"])) {
       --ring: max(14rem, 100dvh - var(--sheet) - 9.5rem);
     }
-    /* Pupils have the class bar above the page. */
+    /* Students have the class bar above the page. */
     :global(#app:has(.lab.guided)) {
       display: flex;
       flex-direction: column;

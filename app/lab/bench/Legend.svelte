@@ -11,13 +11,13 @@
   const TAGS = [
     ["copy", "book", "Its copy of the key’s value (replica)."],
     ["sibling", "book", "One of several versions that wait for a merge (siblings)."],
-    ["hint", "hint", "A write that it keeps for a tab that is away (hint)."],
-    ["seat", "1 vote", "It has a say in the tables (seat), or believes that it leads them."],
+    ["hint", "hint", "A write that it keeps for a node that is away (hint)."],
+    ["seat", "1 vote", "It is a voter of the tables, or believes that it is their leader."],
     ["fault", "slow", "What is wrong with it."],
   ] as const;
   const SIGNS = [
-    ["M-14 5Q0 -6 14 5", NODE_COLOURS[0], 7, "A part of the ring, in the colour of the tab that has it (token)."],
-    ["M-10 6L6 -4a2 2 0 1 1 1 1", "var(--ink)", 3, "Where the key falls on the ring (its hash)."],
+    ["M-14 5Q0 -6 14 5", NODE_COLOURS[0], 7, "A partition, with the name and colour of its node (the paper’s token)."],
+    ["M-12 8V-3H12m-5 -4l5 4l-5 4", "var(--ink)", 2, "Starts where the key’s hash falls, and points clockwise."],
     ["M-7 -7L7 7M7 -7L-7 7", "var(--fault)", 2, "Switched off. Its disk is intact."],
     ["M-7 -3L-3 -7M3 -7L7 -3M7 3L3 7M-3 7L-7 3", "var(--heed)", 2, "Frozen, like a locked phone."],
     ["M-15 0h7m4 0h7m4 0h7", "var(--fault)", 2, "Messages cannot pass here (network partition)."],
@@ -26,10 +26,10 @@
 
 <Popup {anchor} {close} label="Legend">
   <ul class="tight small">
-    <li><NodeName name="a" mark={0} /> A tab (node). A square one keeps no data; a diamond is the server.</li>
+    <li><NodeName name="A" mark={0} /> A node. A square one keeps no data; a diamond is the server.</li>
     <li>
-      <span class="lead" aria-hidden="true">❶④</span> Filled: keeps a copy (owner). Hollow: stands in. Together: the preference
-      list.
+      <span class="lead" aria-hidden="true">❶④</span> The order in which the arrow meets new nodes (preference list). Filled:
+      an owner, which keeps a copy. Hollow: a fallback.
     </li>
     {#each TAGS as [kind, words, meaning] (kind)}
       <li><svg viewBox="0 -18 80 36" aria-hidden="true"><RingTag {kind} {words} x={40} y={0} /></svg>{meaning}</li>

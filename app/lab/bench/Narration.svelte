@@ -21,8 +21,8 @@
 {#if session.refusal !== ""}
   <p class="bad breaks" role="alert" data-testid="lab-refusal">{session.refusal}</p>
 {:else}
-  <p class="breaks" data-testid="lab-narration">
-    {#if latest === undefined}Each circle is a tab (a node). Press one to see what it can do.
+  <p class="breaks narration" data-testid="lab-narration">
+    {#if latest === undefined}Each large circle is a node. Press one to see what it can do.
     {:else}{words} <span class="soft small numbers">({momentWords(latest.at)})</span>{/if}
   </p>
 {/if}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { LabAction } from "../../../src/lab/worlds/actions.ts";
   import { isUp } from "../../../src/lab/worlds/world.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { actsOfMove } from "./node-groups.ts";
   import Popup from "./Popup.svelte";
@@ -52,7 +53,7 @@
   }
 </script>
 
-<Popup {anchor} {close} label="Node {session.node}" bind:this={popup}>
+<Popup {anchor} {close} label="Node {nodeLabel(session.node ?? '')}" bind:this={popup}>
   <div class="tight">
     {#each offers as [words, acts] (words)}
       {#if acts.length > 0 && acts.every((act) => session.scene.world.abilities.has(act.do))}

@@ -1,6 +1,6 @@
 <!--
-  The ring as one node sees it: tokens around the edge, nodes inside, messages between them, and lines from the selected
-  key to its owners.
+  The ring as one node sees it: partitions around the edge, nodes inside, messages between them, and a line to each
+  owner of the selected key from the partition that makes it an owner.
 
   Nodes that are partitioned from the rest are drawn on a shelf below the ring. Dragging a node there disconnects it,
   and dragging it back reconnects it.
@@ -14,6 +14,7 @@
   import NodeMark from "../../components/NodeMark.svelte";
   import { tokenOf } from "../../state/hash.ts";
   import { type Tag, tagsOf } from "./node-tags.ts";
+  import RingBand from "./RingBand.svelte";
   import RingTag from "./RingTag.svelte";
   import { FAMILIES, familyOf } from "./message-families.ts";
   import {
@@ -26,20 +27,12 @@
     islandsOf,
     placesOn,
   } from "./node-groups.ts";
-  import {
-    NODES_RADIUS,
-    SIZE,
-    TOKENS_INNER,
-    TOKENS_OUTER,
-    arcsOf,
-    onTheWay,
-    pointAt,
-    sector,
-    pairsOf,
-    type Point,
-  } from "./ring-geometry.ts";
+  import { NODES_RADIUS, SIZE, TOKENS_INNER, onTheWay, pointAt, walkOf, pairsOf, type Point } from "./ring-geometry.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { STATE_WORDS } from "../lab-words.ts";
+  import { nodeLabel } from "../node-label.ts";
+  import { count } from "../../shared/words.ts";
+  import { tagPlaces, tagWidth } from "./tag-places.ts";
 
   interface Props {
     session: LabSession;
@@ -53,7 +46,8 @@
   const MIDDLE = SIZE / 2;
   const TAG_STEP = 32;
   const heightFor = (tags: readonly Tag[] = []): number => TAG_STEP * (tags.length + 1) + 4;
-  const tokenWords = (tokens: number): string => `${tokens} token${tokens === 1 ? "" : "s"}`;
+  /** A longer key would run into the ring. */
+  const KEY_LENGTH_MAX = 16;
 
   /** A node being pressed or dragged. Dragging starts once the pointer has moved beyond a small jitter threshold. */
   interface Drag {
@@ -110,14 +104,29 @@
     if (drag?.moved === true) all.push([drag.node, drag.at]);
     return new Map(all);
   });
-  const radius = $derived(shown.length <= 8 ? 36 : shown.length <= TAGGED_MAX ? 28 : shown.length <= 30 ? 18 : 11);
+  const radius = $derived(shown.length <= 8 ? 36 : shown.length <= TAGGED_MAX ? 27 : shown.length <= 30 ? 16 : 10);
   /** Messages are drawn larger if there are few nodes. */
   const scale = $derived(shown.length <= TAGGED_MAX ? 2.2 : 1);
   const lists = $derived(seenBy === undefined || drawing.without === "ring" ? [] : scene.world.listsAt(seenBy.id));
   const firsts = $derived(firstOwners(lists, scene.nodes));
-  const arcs = $derived(arcsOf(firsts));
   const partition = $derived(lists.length === 0 ? undefined : tokenOf(session.key, lists.length));
   const list = $derived(partition === undefined || drawing.without ? undefined : lists[partition]);
+  const walk = $derived(walkOf(firsts, partition ?? 0, list?.owners ?? []));
+  const shortKey = $derived(
+    session.key.length > KEY_LENGTH_MAX ? `${session.key.slice(0, KEY_LENGTH_MAX - 1)}…` : session.key,
+  );
+  const tagCentres = $derived.by(() => {
+    const above = [...tags].filter(([id]) => places.get(id)!.y <= SHELF_TOP);
+    const centres = tagPlaces(
+      above.map(([id]) => places.get(id)!),
+      above.map(([, all]) => ({
+        width: Math.max(0, ...all.map(({ words }) => tagWidth(words))),
+        height: TAG_STEP * all.length,
+      })),
+      radius + 7,
+    );
+    return new Map(above.map(([id], i) => [id, centres[i]!]));
+  });
   const drawn = $derived(
     session.frame.flights.flatMap((flight) => {
       const family = familyOf(flight.kind, flight.role);
@@ -165,12 +174,12 @@
 
   function describe(node: LabNode): string {
     const role = roleOf(node.id);
-    const tokens = firsts.filter((owner) => owner === node.id).length;
+    const share = count(firsts.filter((owner) => owner === node.id).length, "partition");
     const roleWords = role === undefined ? "" : `, number ${role.number} of the walk of ${session.key}`;
     const cutOff = (groupOf.get(node.id) ?? 0) > 0 ? ", cut off from the ring" : "";
     const has = (tags.get(node.id) ?? []).map(({ words }) => `, ${words}`).join("");
-    const who = `${node.isServer ? "Server" : "Node"} ${node.name}`;
-    return `${who}: ${STATE_WORDS[node.state]}${cutOff}, zone ${node.zone}, ${tokenWords(tokens)}${roleWords}${has}`;
+    const who = `${node.isServer ? "Server" : "Node"} ${nodeLabel(node.name)}`;
+    return `${who}: ${STATE_WORDS[node.state]}${cutOff}, zone ${node.zone}, ${share}${roleWords}${has}`;
   }
 
   function bring(node: LabNode, to: "ring" | number): void {
@@ -232,13 +241,13 @@
   bind:this={svg}
   viewBox={isAlone ? "150 130 320 320" : `0 0 ${SIZE} ${hasShelf ? SHELF_TOP + shelfHeight : SIZE}`}
   role="group"
-  aria-label="The ring as {seenBy?.name ?? 'nobody'} sees it, with its nodes"
+  aria-label="The ring as {nodeLabel(seenBy?.name ?? 'nobody')} sees it, with its nodes"
   data-testid="lab-ring"
 >
   <NodeMark prefix="lab" />
   {#each hasShelf ? islands : [] as island, i (i)}
     {@const full = island.nodes.length > 0}
-    {@const offer = canCut ? "Drag nodes here to cut them off (key x)" : "No node is cut off"}
+    {@const offer = canCut ? "Drag nodes here to cut them off" : "No node is cut off"}
     <g class="island" class:full class:over={drag?.moved === true && dropAt(islands, drag.at) === i}>
       <rect x={island.x} y={SHELF_TOP} width={island.width} height={shelfHeight - 4} rx="14" />
       <text x={island.x + island.width / 2} y={SHELF_TOP + (full ? 20 : 58)}>
@@ -246,36 +255,15 @@
       </text>
     </g>
   {/each}
-  {#each arcs as arc (arc.from)}
-    <path
-      d={sector(arc.from / lists.length, arc.to / lists.length, TOKENS_INNER, TOKENS_OUTER)}
-      fill="url(#lab-{session.markOf(arc.owner ?? '')})"
-      class="arc"
-      data-owner={arc.owner}
-    >
-      <title>{tokenWords(arc.to - arc.from)} of {session.nameOf(arc.owner ?? ("" as NodeId))}</title>
-    </path>
-  {/each}
-
-  {#each lists.length === 0 ? [] : (drawing.marks?.(scene.world) ?? []) as marked (marked)}
-    <path
-      d={sector(marked / lists.length, (marked + 1) / lists.length, TOKENS_INNER - 4, TOKENS_OUTER + 4)}
-      class="marked"
-      data-marked={marked}
-    />
-  {/each}
-
   {#if partition !== undefined}
-    {@const pin = pointAt((partition + 0.5) / lists.length, TOKENS_INNER - 4)}
-    {@const head = pointAt((partition + 0.5) / lists.length, TOKENS_OUTER + 14)}
     {#each list?.owners ?? [] as owner, i (owner)}
+      {@const from = pointAt((partition + (walk[i] ?? 0) + 0.5) / lists.length, TOKENS_INNER)}
       {@const place = places.get(owner)}
-      {#if place !== undefined}
-        <line x1={pin.x} y1={pin.y} x2={place.x} y2={place.y} class="walk" class:first={i === 0} />
-      {/if}
+      {#if place !== undefined}<line x1={from.x} y1={from.y} x2={place.x} y2={place.y} class="walk" />{/if}
     {/each}
-    <line x1={pin.x} y1={pin.y} x2={head.x} y2={head.y} class="needle" />
-    <circle cx={head.x} cy={head.y} r="7" class="pin" />
+    <RingBand {session} {firsts} {partition} {walk} />
+    <text x="2" y={SIZE - 34} class="corner">● key</text>
+    <text x="2" y={SIZE - 10} class="corner key" data-testid="lab-ring-key">{shortKey}</text>
   {/if}
 
   {#each cuts as { a, b, both } (`${a.x} ${a.y} ${b.x} ${b.y}`)}
@@ -283,17 +271,11 @@
   {/each}
 
   {#if !session.playing}
-    <!-- Messages cross the centre, so this label gets out of their way. -->
-    <g
-      class="paused"
-      transform="translate({MIDDLE} {isAlone ? 175 : drawn.length > 0 ? 33 : MIDDLE})"
-      data-testid="lab-paused"
-    >
-      <rect x="-108" y="-32" width="216" height="64" rx="32" />
-      <path d="M-80 -15v30m16 0v-30" />
-      <text x="-46" dy="0.35em" textLength="132" lengthAdjust="spacingAndGlyphs">Paused</text>
-    </g>
-  {:else if drawing.pointer}
+    <text x={isAlone ? 466 : SIZE - 2} y={isAlone ? 444 : SIZE - 10} class="corner paused" data-testid="lab-paused">
+      Paused
+    </text>
+  {/if}
+  {#if drawing.pointer}
     {@const { words, at } = drawing.pointer}
     {@const y = isAlone ? 200 : MIDDLE}
     {@const to = at
@@ -340,7 +322,11 @@
         {@const side = radius * 1.6}
         <rect x={-side / 2} y={-side / 2} width={side} height={side} rx="4" class="body light" />
       {:else if node.isServer}
-        <path d="M0 {-radius}L{radius} 0L0 {radius}L{-radius} 0Z" class="body server" />
+        <path
+          d="M0 {-radius}L{radius} 0L0 {radius}L{-radius} 0Z"
+          fill="url(#lab-{session.markOf(node.id)})"
+          class="body server"
+        />
       {:else}
         <circle r={radius} fill="url(#lab-{session.markOf(node.id)})" class="body" />
       {/if}
@@ -350,7 +336,9 @@
         <circle r={radius + 1} class="ice" />
       {/if}
       {#if !node.isLight}<circle r={radius * 0.62} class="plate" />{/if}
-      <text class="name" dy="0.35em" font-size={radius * Math.min(0.9, 2.2 / node.name.length)}>{node.name}</text>
+      <text class="name" dy="0.35em" font-size={radius * Math.min(0.9, 2.2 / node.name.length)}>
+        {nodeLabel(node.name)}
+      </text>
       {#if role !== undefined && role.number <= 9 && shown.length <= 30}
         <g transform="translate({radius * 0.8} {-radius * 0.8})" class="badge {role.word}">
           <circle r="15" />
@@ -361,10 +349,10 @@
   {/each}
 
   {#each tags as [id, all] (id)}
-    {@const { x, y } = places.get(id)!}
+    {@const { x, y } = tagCentres.get(id) ?? places.get(id)!}
     <!-- The shelf has room beside a node, but not below it. -->
-    {@const starts = y > SHELF_TOP}
-    {@const top = starts ? Math.max(y - (TAG_STEP / 2) * (all.length - 1), SHELF_TOP + 44) : y + radius + 16}
+    {@const starts = !tagCentres.has(id)}
+    {@const top = Math.max(y - (TAG_STEP / 2) * (all.length - 1), starts ? SHELF_TOP + 44 : 0)}
     <g aria-hidden="true" data-tags={session.nameOf(id)}>
       {#each all as { kind, words }, i (i)}<RingTag
           {kind}
@@ -402,36 +390,22 @@
     user-select: none;
     touch-action: manipulation;
   }
+  .corner {
+    fill: var(--soft);
+    font: 22px var(--sans);
+  }
+  .key {
+    fill: var(--ink);
+    font-weight: 600;
+  }
   .paused {
-    fill: var(--heed);
-    font: 700 36px var(--sans);
-  }
-  .paused rect {
-    fill: var(--heed-paper);
-  }
-  .paused path {
-    stroke: var(--heed);
-    stroke-width: 9;
-  }
-  .arc {
-    stroke: var(--card);
-    stroke-width: 2;
-  }
-  .marked {
-    fill: none;
-    stroke: var(--ink);
-    stroke-width: 6;
-    stroke-linejoin: round;
+    text-anchor: end;
   }
   .walk {
     stroke: var(--soft);
     stroke-width: 1.5;
     stroke-dasharray: 2 6;
     stroke-linecap: round;
-  }
-  .walk.first {
-    stroke: var(--ink);
-    stroke-width: 2;
   }
   .trail {
     stroke: var(--act);
@@ -514,9 +488,6 @@
   .plate {
     fill: var(--card);
   }
-  .server {
-    fill: var(--soft);
-  }
   .light {
     fill: var(--card);
     stroke: var(--soft);
@@ -544,7 +515,6 @@
     stroke-width: 4;
     stroke-dasharray: 5 4;
   }
-  .pin,
   .badge circle {
     fill: var(--ink);
   }

@@ -2,10 +2,11 @@
 <script lang="ts">
   import type { Tag } from "./node-tags.ts";
   import { SIZE } from "./ring-geometry.ts";
+  import { tagWidth } from "./tag-places.ts";
 
   let { kind, words, x, y, starts = false }: Tag & { x: number; y: number; starts?: boolean } = $props();
 
-  const half = $derived(words.length * 6 + 13);
+  const half = $derived(tagWidth(words) / 2);
   const middle = $derived(Math.max(half + 2, Math.min(SIZE - half - 2, starts ? x + half : x)));
 </script>
 

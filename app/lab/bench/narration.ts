@@ -13,7 +13,7 @@ const PLAIN: readonly (readonly [label: RegExp, words: string])[] = [
   [/^restart (\w+)$/, "$1 is switched on again"],
   [/^freeze (\w+) .*/, "$1 is frozen"],
   [/^thaw (\w+)$/, "$1 runs again"],
-  [/^cut (.+) \| (.+)/, "The network is cut between $1 and $2"],
+  [/^cut (.+) \| (.+)/, "The network is cut, separating $1 from $2"],
   [/^cut (.+) > (.+)/, "Messages from $1 no longer reach $2"],
   [/^heal$/, "The network is whole again"],
   [/^slow (\w+) 1x$/, "The messages of $1 have their usual speed"],
@@ -42,7 +42,8 @@ export function latestEvent({ trace }: LabWorld, key: string): TraceRecord | und
 /** Describes an action or a fault, given its label in the trace. */
 export function worldWords(label: string, nodes: LabWorld["nodes"]): string {
   const named = withNodeLabels(label, nodes);
-  const text = named.startsWith("cut ") ? `cut ${named.slice(4).replaceAll(/\b \b/g, ", ")}` : named;
+  const side = (names: string): string => listed(names.split(" "));
+  const text = named.replace(/^cut (.+) ([|>]) (.+)/, (_, from: string, way: string, to: string) => `cut ${side(from)} ${way} ${side(to)}`);
   const plain = PLAIN.find(([terse]) => terse.test(text));
   const words = plain === undefined ? text : text.replace(...plain);
   return `${words.charAt(0).toUpperCase()}${words.slice(1)}.`;

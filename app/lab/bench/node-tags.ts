@@ -3,6 +3,7 @@
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { textOf } from "../../../src/lab/trace/tracer.ts";
 import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
+import { nodeLabel } from "../node-label.ts";
 
 export interface Tag {
   readonly kind: "copy" | "sibling" | "hint" | "seat" | "fault" | "note";
@@ -24,6 +25,9 @@ export interface Drawing {
 const VALUE_LENGTH_MAX = 12;
 
 export function shortValue(value: string): string {
+  // The exercises store the name of a version, followed by its JSON.
+  const [, version] = /^(V\d+) [[{"\d-]/.exec(value) ?? [];
+  if (version !== undefined) return version;
   if (/^[[{]/.test(value) || value === "") return "a value";
   return value.length > VALUE_LENGTH_MAX ? `${value.slice(0, VALUE_LENGTH_MAX - 1)}…` : value;
 }
@@ -45,7 +49,7 @@ export function tagsOf(node: LabNode, world: LabWorld, key: string, drawing: Dra
   const { record, damaged, hints } = world.recordsOf(node.id, key as Key);
   const { note, valueWords = shortValue } = drawing;
   const values = (record?.siblings ?? []).map(({ value }) => (value === null ? "deleted" : valueWords(textOf(value)!)));
-  const targets = hints.map(({ target }) => world.nodes.find(({ id }) => id === target)?.name ?? "?");
+  const targets = hints.map(({ target }) => nodeLabel(world.nodes.find(({ id }) => id === target)?.name ?? "?"));
   const faults = [
     damaged && "damaged",
     node.grayMs > 0 && "pings only",
@@ -57,6 +61,7 @@ export function tagsOf(node: LabNode, world: LabWorld, key: string, drawing: Dra
   ].filter((fault) => fault !== false);
   const tag = (kind: Tag["kind"], words: string | false | undefined): Tag[] => (words ? [{ kind, words }] : []);
   return [
+    ...tag("note", node.isServer && "server"),
     ...(values.length > 2 ? [`${values.length} versions`] : values).flatMap((words) =>
       tag(values.length > 1 ? "sibling" : "copy", words),
     ),

@@ -5,10 +5,12 @@
 
 export const SIZE = 620;
 /** The radius of the circle on which the nodes are drawn. */
-export const NODES_RADIUS = 205;
+export const NODES_RADIUS = 182;
 /** The radii between which tokens are drawn as arcs. */
-export const TOKENS_INNER = 260;
-export const TOKENS_OUTER = 290;
+export const TOKENS_INNER = 240;
+export const TOKENS_OUTER = 278;
+/** The radius of the arrow that walks from the key to its owners. */
+export const WALK_RADIUS = 295;
 
 export interface Point {
   readonly x: number;
@@ -36,6 +38,19 @@ export function arcsOf<Owner>(owners: readonly Owner[]): Arc<Owner>[] {
     else arcs.push({ owner, from: token, to: token + 1 });
   });
   return arcs;
+}
+
+/**
+ * For each owner, how many partitions lie between the key's partition and the first one that the owner has, clockwise.
+ * Undefined for an owner that has no partition, such as a server that keeps data.
+ */
+export function walkOf<Owner>(
+  firsts: readonly Owner[],
+  partition: number,
+  owners: readonly Owner[],
+): (number | undefined)[] {
+  const ahead = [...firsts.slice(partition), ...firsts.slice(0, partition)];
+  return owners.map((owner) => (ahead.includes(owner) ? ahead.indexOf(owner) : undefined));
 }
 
 /** The outline of a piece of the ring between two shares. */

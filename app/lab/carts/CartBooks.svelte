@@ -1,18 +1,19 @@
-<!-- The books in a cart. Books that differ from the other carts are highlighted. -->
+<!-- The books in a cart. Books that differ from the other carts are highlighted, and removed ones struck out. -->
 <script lang="ts">
   import type { Quantities } from "../../../src/reconcile/quantities.ts";
   import { quantitiesWords, titleOf } from "./cart-text.ts";
 
-  let { items, others }: { items: Quantities; others: readonly Quantities[] } = $props();
+  type Props = { items: Quantities; others: readonly Quantities[]; removed?: readonly string[] };
+  let { items, others, removed = [] }: Props = $props();
 
-  const books = $derived([...new Set([items, ...others].flatMap((cart) => [...cart.keys()]))].sort());
+  const books = $derived([...new Set([...items.keys(), ...removed])].sort());
 </script>
 
 <p class="serif row" data-items={[...items].map(([id, copies]) => `${id}:${copies}`).join(" ")}>
   {#each books as id (id)}
     {@const copies = items.get(id)}
     {#if copies === undefined}
-      <del><span class="unseen">without </span>{titleOf(id)}</del>
+      <del><span class="unseen">removed: </span>{titleOf(id)}</del>
     {:else}
       {@const words = quantitiesWords(new Map([[id, copies]]))}
       {#if others.some((other) => other.get(id) !== copies)}<mark>{words}</mark>{:else}<span>{words}</span>{/if}

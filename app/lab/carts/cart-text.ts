@@ -12,6 +12,7 @@ import {
   observedQuantities,
   observedRemoveCart,
   rangesOf,
+  seenCopies,
 } from "../../../src/reconcile/observed-remove-cart.ts";
 import { unionCart } from "../../../src/reconcile/cart-union.ts";
 import { NO_QUANTITIES, type Quantities, sortedMap } from "../../../src/reconcile/quantities.ts";
@@ -31,6 +32,14 @@ export const BOOKS: readonly { readonly id: string; readonly title: string }[] =
 
 export function titleOf(id: string): string {
   return BOOKS.find((book) => book.id === id)?.title ?? id;
+}
+
+/** The books of the other carts that this cart has seen but lacks, because they were removed from it. */
+export function removedFrom(cart: PlainCart, others: readonly PlainCart[]): readonly string[] {
+  return others
+    .flatMap(({ observed }) => [...observed.copies])
+    .filter(([id, copies]) => !cart.items.has(id) && seenCopies(copies, cart.observed.seen).length > 0)
+    .map(([id]) => id);
 }
 
 /** Undefined if the text is not a cart. */

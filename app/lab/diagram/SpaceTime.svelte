@@ -12,7 +12,7 @@
 
   let { session }: { session: LabSession } = $props();
 
-  const [LANE_MIN, LANE_MAX, NOTES_MIN] = [40, 84, 136];
+  const [LANE_MIN, LANE_MAX, NOTES_MIN] = [37, 104, 120];
   /** The width of a character in a wide font, so that notes do not overlap in any font. */
   const CHARACTER_WIDTH = 7.9;
 
@@ -55,7 +55,7 @@
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
     <div
       class="frame"
-      role="region"
+      role="group"
       aria-label="Space-time diagram of {session.key}"
       tabindex="0"
       bind:this={frame}
@@ -66,7 +66,7 @@
         <div class="head">
           {#each lanes as node (node)}
             <span style:width={em(laneWidth)}>
-              <NodeName name={session.labelOf(node)} mark={session.markOf(node)} />
+              <NodeName name={session.nameOf(node)} mark={session.markOf(node)} />
             </span>
           {/each}
           <code>{session.key}</code>
@@ -101,8 +101,9 @@
             <li class="breaks">
               <span class="soft numbers">{momentWords(step.at)}</span>
               {words}
-              {#if step.is === "asked" && step.request.written}<code>{step.request.written.value ?? "(a delete)"}</code
-                >{/if}
+              {#if step.is === "asked" && step.request.written}<code>
+                  {step.request.written.value ?? "(a delete)"}
+                </code>{/if}
             </li>
           {/if}
         {/each}

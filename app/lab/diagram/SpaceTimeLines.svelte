@@ -48,7 +48,7 @@
     </g>
   {/each}
   {#each diagram.chips as { lane, y, lines, is }, i (i)}
-    {@const half = 3.4 * Math.max(...lines.map(({ length }) => length)) + 6}
+    {@const half = 2 * Math.max(...lines.map(({ length }) => length)) + 8.5}
     <g transform="translate({x(lane)} {y})" class="chip" data-chip={is}>
       <rect x={-half} width={2 * half} height={lines.length * LINE_HEIGHT} rx="4" />
       {#each lines as line, row (row)}<text y={(row + 0.5) * LINE_HEIGHT} dy="0.35em">{line}</text>{/each}

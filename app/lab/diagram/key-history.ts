@@ -64,7 +64,7 @@ export function historyOf(world: World, key: string): readonly Step[] {
 /** Describes a step for the diagram's text alternative. Delivered messages are omitted, because they are routine. */
 export function stepWords(step: Step, labelOf: (node: NodeId) => string): string | undefined {
   if (step.is === "fault") return step.words;
-  if (step.is === "asked") return `${step.request.title}: ${step.request.result}.`;
+  if (step.is === "asked") return `${step.request.title} (${step.request.result}).`;
   if (step.is === "sent" && step.message.isLost)
     return `A message from ${labelOf(step.message.from)} to ${labelOf(step.message.to)} is lost.`;
   if (step.is !== "stored") return undefined;

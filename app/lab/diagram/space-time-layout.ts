@@ -8,7 +8,6 @@
  */
 
 import type { Millis, NodeId } from "../../../src/core/protocol/identifiers.ts";
-import { spanWords } from "../lab-words.ts";
 import type { Message, Request, Step, Version } from "./key-history.ts";
 
 export const FONT_SIZE = 13;
@@ -143,7 +142,7 @@ class Layout implements Diagram {
     this.#at = step.at;
     if (idleMs >= IDLE_MS) {
       const y = this.height;
-      this.pauses.push({ y, words: `${spanWords(idleMs)} later` });
+      this.pauses.push({ y, words: `${(idleMs / 1_000).toFixed(1)} s later` });
       this.#y = y + LINE_HEIGHT + NOTE_GAP;
     }
     if (step.is === "fault") this.#fault(step);

@@ -3,6 +3,7 @@
   import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
   import { count } from "../../shared/words.ts";
   import { momentWords, spanWords } from "../lab-words.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Table from "../../components/Table.svelte";
 
@@ -29,30 +30,36 @@
 </p>
 {#if spread !== undefined}
   <p class="small" data-testid="lab-spread" data-rounds={spread.rounds} data-nodes={spread.nodes.length}>
-    The latest news began at {session.nameOf(spread.from)}, {momentWords(spread.beganAt)} into the run. It
+    The latest news began at {session.labelOf(spread.from)}, {momentWords(spread.beganAt)} into the run. It
     {digests.length === 1 ? "went" : "has gone so far"} to {count(spread.nodes.length, "node")} in
     {spanWords(spread.endedAt - spread.beganAt)}:
     {count(spread.rounds, "round")} of gossip, {count(spread.messages, "message")}.
   </p>
 {/if}
-<p class="small soft">Each row shows what a running node believes about the others, and which ring it sees. {LEGEND}</p>
+<p class="small soft">
+  Each row shows what a running node believes about the others, and which version of the ring it sees. {LEGEND}
+</p>
 <Table
   label="What each node believes"
-  columns={["Node", "Ring", ...scene.nodes.map(({ name }) => name)]}
+  columns={["Node", "Ring", ...scene.nodes.map(({ name }) => nodeLabel(name))]}
   class="beliefs"
   data-testid="lab-beliefs"
 >
   {#each believers as { node, view } (node.id)}
     {@const ring = digests.indexOf(view.ringDigest)}
     <tr>
-      <th scope="row">{node.name}</th>
-      <td><span class="ring ring-{ring % 4}">{String.fromCharCode(65 + ring)}</span></td>
+      <th scope="row">{nodeLabel(node.name)}</th>
+      <td><span class="ring ring-{ring % 4}">{ring + 1}</span></td>
       {#each scene.nodes as other (other.id)}
         {@const peer = view.peers.find((each) => each.node === other.id)}
         <td class={peer?.reachability ?? "none"}>
           {#if other.id === node.id}<span class="soft" title="itself">·</span>
           {:else if peer === undefined}<span class="unseen">has never heard of it</span>
-          {:else}<span title="{node.name} {WORDS[peer.reachability]}" aria-label={WORDS[peer.reachability]} role="img">
+          {:else}<span
+              title="{nodeLabel(node.name)} {WORDS[peer.reachability]}"
+              aria-label={WORDS[peer.reachability]}
+              role="img"
+            >
               {MARKS[peer.reachability]}
             </span>{/if}
         </td>

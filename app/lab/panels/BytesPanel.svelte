@@ -3,6 +3,7 @@
   import type { Key } from "../../../src/core/protocol/identifiers.ts";
   import { mapOfLetter, mapOfRecord } from "../../../src/lab/views/byte-fields.ts";
   import FieldDump from "./FieldDump.svelte";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Choice from "./Choice.svelte";
 
@@ -30,8 +31,8 @@
   function nameOf(value: string): string {
     const node = scene.nodes.find(({ id }) => value.startsWith(id));
     if (node === undefined) return value;
-    if (value.length === NODE_DIGITS) return `${node.name} (${value})`;
-    return value.length === ACTOR_DIGITS ? `${node.name}, start ${value.slice(NODE_DIGITS)}` : value;
+    if (value.length === NODE_DIGITS) return `${nodeLabel(node.name)} (${value})`;
+    return value.length === ACTOR_DIGITS ? `${nodeLabel(node.name)}, start ${value.slice(NODE_DIGITS)}` : value;
   }
 </script>
 
@@ -44,6 +45,7 @@
     <Choice
       label="On the disk of"
       of={names}
+      words={nodeLabel}
       value={keeper.node.name}
       pick={(name: string) => (chosen = name)}
       testid="lab-keeper"
@@ -51,7 +53,11 @@
     {#if stored === undefined}
       <p class="bad">Damaged: its checksum does not match, so no node reads it.</p>
     {:else}
-      <FieldDump {...stored} label="The record of {session.key} on the disk of {keeper.node.name}" {nameOf} />
+      <FieldDump
+        {...stored}
+        label="The record of {session.key} on the disk of {nodeLabel(keeper.node.name)}"
+        {nameOf}
+      />
     {/if}
   {/if}
 </section>
@@ -63,7 +69,7 @@
   {:else if sent === undefined}
     <p class="soft">Its content is no longer known.</p>
   {:else}
-    <p class="small">{session.nameOf(flight.from)} → {session.nameOf(flight.to)}: {flight.kind}</p>
+    <p class="small">{session.labelOf(flight.from)} → {session.labelOf(flight.to)}: {flight.kind}</p>
     <FieldDump {...sent} label="The bytes of this {flight.kind}" {nameOf} />
   {/if}
 </section>

@@ -15,10 +15,11 @@
   import { count, versionName } from "../../shared/words.ts";
   import { type Strategy, boardOf, chosen, edited, readCarts, reconciled, shown } from "../carts/cart-board.ts";
   import { rolesAmong, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
-  import { BOOKS, quantitiesWords, titleOf } from "../carts/cart-text.ts";
+  import { BOOKS, quantitiesWords, removedFrom, titleOf } from "../carts/cart-text.ts";
   import { type InHand, inHandAt, quorumAt, writesOf } from "../carts/shoppers.ts";
   import { type Move, put, wait } from "../lessons/lesson.ts";
   import CartBooks from "../carts/CartBooks.svelte";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { isServing } from "../../../src/lab/worlds/world.ts";
   import Choice from "./Choice.svelte";
@@ -144,7 +145,7 @@
       {@const cart = shown(hand.texts)}
       <fieldset class="card stack" disabled={session.performing} data-testid="lab-shopper" data-shopper={by}>
         <legend class="unseen">The {by}</legend>
-        <Choice label="The {by} shops at" of={names} bind:value={shopsAt[by]} />
+        <Choice label="The {by} shops at" of={names} words={nodeLabel} bind:value={shopsAt[by]} />
         <p class="small soft" data-testid="lab-hand" data-how={hand.how}>It {handWords(hand)}.</p>
         {@render items(cart)}
         <button data-testid="lab-shopper-read" onclick={() => perform(reading(at))}>Read the cart</button>
@@ -180,13 +181,21 @@
   </div>
 
   <div class="row">
-    <Choice label="Merge the versions found at" of={names} bind:value={readerAt} testid="lab-reader" />
+    <Choice
+      label="Merge the versions found at"
+      of={names}
+      words={nodeLabel}
+      bind:value={readerAt}
+      testid="lab-reader"
+    />
     <button disabled={session.performing} data-testid="lab-carts-read" onclick={() => perform(reading(readerAt))}>
-      Read at {readerAt}
+      Read at {nodeLabel(readerAt)}
     </button>
   </div>
   <p data-testid="lab-carts-found" data-found={found.texts.length} data-versions={versions.length}>
-    {#if found.how === "nothing"}Nobody has read <code>{session.key}</code> at {readerAt} yet.{:else}{readerAt} found
+    {#if found.how === "nothing"}Nobody has read <code>{session.key}</code> at {nodeLabel(readerAt)} yet.{:else}{nodeLabel(
+        readerAt,
+      )} found
       {foundWords}
       of <code>{session.key}</code>{/if}{versions.length === found.texts.length
       ? "."
@@ -202,7 +211,14 @@
         <li class="card">
           <h2 class="minor">Version {versionName(i)}</h2>
           <p class="small soft">by the {cart.by}, at {new Date(at).toISOString().slice(11, 23)} by its node’s clock</p>
-          <CartBooks items={cart.items} others={read.map((other) => other.cart.items)} />
+          <CartBooks
+            items={cart.items}
+            removed={removedFrom(
+              cart,
+              read.map((other) => other.cart),
+            )}
+            others={read.map((other) => other.cart.items)}
+          />
         </li>
       {/each}
     </ul>

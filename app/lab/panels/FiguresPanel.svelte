@@ -23,6 +23,7 @@
   import { count } from "../../shared/words.ts";
   import { spanWords } from "../lab-words.ts";
   import { type Move, get, put, wait } from "../lessons/lesson.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Table from "../../components/Table.svelte";
 
@@ -114,7 +115,7 @@
     Of
     <select bind:value={of} data-testid="lab-figures-of">
       <option value="">all nodes together</option>
-      {#each nodes as { id, name } (id)}<option value={name}>{name}</option>{/each}
+      {#each nodes as { id, name } (id)}<option value={name}>{nodeLabel(name)}</option>{/each}
     </select>
   </label>
   <button data-testid="lab-figures-traffic" disabled={nodes.length === 0} onclick={traffic}>Some traffic</button>
@@ -221,7 +222,7 @@
 {/if}
 
 <section class="stack" aria-label="Admission control">
-  <h2 class="minor">Background work at {watched?.name ?? "nobody"}</h2>
+  <h2 class="minor">Background work at {watched ? nodeLabel(watched.name) : "nobody"}</h2>
   {#if background === undefined}
     <p class="soft small">This node is not running.</p>
   {:else}
@@ -279,7 +280,7 @@
       {#each balance.nodes as each (each.node)}
         {@const isOut = balance.outOfBalance.includes(each.node)}
         <tr data-node-off={session.nameOf(each.node)} data-out={isOut}>
-          <th scope="row">{session.nameOf(each.node)}</th>
+          <th scope="row">{session.labelOf(each.node)}</th>
           <td>{each.perMinute.toFixed(1)}</td>
           <td>{each.sharePerMinute.toFixed(1)}</td>
           <td class:bad={isOut}>{each.off > 0 ? "+" : ""}{percent(each.off)}{isOut ? ", out of balance" : ""}</td>

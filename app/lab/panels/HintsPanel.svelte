@@ -6,6 +6,7 @@
   import { hintsOwed } from "../../../src/lab/views/hints-owed.ts";
   import { count } from "../../shared/words.ts";
   import { spanWords } from "../lab-words.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
 
   /** More hints are counted, but not drawn. */
@@ -34,7 +35,7 @@
   {@const name = session.nameOf(keeper)}
   {@const hints = shown.filter((hint) => hint.keeper === keeper)}
   <section class="stack">
-    <h2 class="minor">{name} keeps</h2>
+    <h2 class="minor">{nodeLabel(name)} keeps</h2>
     <ul class="boxes">
       {#each hints as { target, key, keptAt, tries, triedAt } (`${target} ${key}`)}
         <li>
@@ -45,7 +46,7 @@
             data-hint="{name} {session.nameOf(target)} {key}"
             data-tries={tries}
           >
-            <strong>for {session.nameOf(target)}</strong>
+            <strong>for {session.labelOf(target)}</strong>
             <code>{key}</code>
             <span class="small numbers">for {spanWords(scene.now - keptAt)}</span>
             <span class="small numbers">

@@ -5,6 +5,7 @@
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
   import { count } from "../../shared/words.ts";
   import NodeName from "../../components/NodeName.svelte";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Table from "../../components/Table.svelte";
 
@@ -68,8 +69,8 @@
   </div>
   {#if scene.world.abilities.has("put")}
     <div class="row">
-      <button class="primary" data-testid="lab-put">Write (put) at {caller}</button>
-      <button type="button" data-testid="lab-get" onclick={get}>Read (get) at {caller}</button>
+      <button class="primary" data-testid="lab-put">Write (put) at {nodeLabel(caller)}</button>
+      <button type="button" data-testid="lab-get" onclick={get}>Read (get) at {nodeLabel(caller)}</button>
       <button type="button" class="danger" data-testid="lab-delete" onclick={remove}>Delete</button>
     </div>
   {:else}<p class="small soft">Only the callers of this simulator run read and write here.</p>{/if}
@@ -84,8 +85,8 @@
 {:else}
   <Table label="The walk of the key" columns={["Place", "Node", "Versions on its disk"]} data-testid="lab-walk">
     {#snippet caption()}
-      The walk of <code>{session.key}</code> around the ring, as {seenBy?.name}
-      sees it: first the tabs that keep a copy (owners), then those that stand in (fallbacks)
+      The walk of <code>{session.key}</code> around the ring, as node {nodeLabel(seenBy?.name ?? "")}
+      sees it: first the nodes that keep a copy (owners), then those that stand in (fallbacks)
     {/snippet}
     {#each rows as row (row.node)}
       <tr class:fallback={row.role === "fallback"}>
@@ -96,7 +97,7 @@
           {:else if row.record === undefined}<span class="soft">{row.isUnknown ? "not reported" : "none"}</span>
           {:else}{count(row.record.siblings.length, "version")}{/if}
           {#each row.hints as hint (hint.target)}
-            <span class="hint">hint for {session.nameOf(hint.target)}</span>
+            <span class="hint">hint for {session.labelOf(hint.target)}</span>
           {/each}
         </td>
       </tr>

@@ -7,6 +7,7 @@
   import WireLog from "./WireLog.svelte";
   import { TOPIC_WORDS } from "../tables/topic-words.ts";
   import { FAMILIES, familyOf } from "../bench/message-families.ts";
+  import { nodeLabel, withNodeLabels } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { catchWords } from "../tabs/fault-words.ts";
   import Choice from "./Choice.svelte";
@@ -37,7 +38,7 @@
   const waiting = $derived(
     (void scene.number,
     (session.live?.recording.tabs ?? []).flatMap(({ name, faults }) =>
-      (faults.at(-1)?.what.toCatch ?? []).map((each) => `${name} ${catchWords(each, session.nameOf)}`),
+      (faults.at(-1)?.what.toCatch ?? []).map((each) => `${nodeLabel(name)} ${catchWords(each, session.labelOf)}`),
     )),
   );
   function catchNext(how: Catch): void {
@@ -65,11 +66,19 @@
       <Choice
         label="From"
         of={senders}
+        words={nodeLabel}
         value={from}
         pick={(name: string) => (chosenFrom = name)}
         testid="lab-catch-from"
       />
-      <Choice label="to" of={receivers} value={to} pick={(name: string) => (chosenTo = name)} testid="lab-catch-to" />
+      <Choice
+        label="to"
+        of={receivers}
+        words={nodeLabel}
+        value={to}
+        pick={(name: string) => (chosenTo = name)}
+        testid="lab-catch-to"
+      />
       <Choice label="the next" of={CATCHABLE_KINDS} words={kindWords} bind:value={kind} testid="lab-catch-kind" />
     </div>
     <div class="row">
@@ -86,11 +95,11 @@
 {#if picked !== undefined}
   <section class="card stack" aria-label="The chosen message" data-testid="lab-flight" data-fate={picked.fate}>
     <p>
-      <strong>{session.nameOf(picked.from)} → {session.nameOf(picked.to)}</strong>:
+      <strong>{session.labelOf(picked.from)} → {session.labelOf(picked.to)}</strong>:
       {FATE_WORDS[picked.fate]}{picked.lostBy === undefined ? "" : ` (${picked.lostBy})`}
     </p>
     {#if picked.topic !== undefined}<p class="small">Tables: {TOPIC_WORDS[picked.topic]}.</p>{/if}
-    <p class="small breaks">{picked.label}</p>
+    <p class="small breaks">{withNodeLabels(picked.label, scene.nodes)}</p>
     <p class="small soft">
       Sent at {momentWords(picked.sentAt)}{picked.endedAt === undefined
         ? picked.arrivesAt === undefined

@@ -3,6 +3,7 @@
   import type { LabAction } from "../../../src/lab/worlds/actions.ts";
   import { listed } from "../../shared/words.ts";
   import { STATE_WORDS, spanWords } from "../lab-words.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { isServing, isUp } from "../../../src/lab/worlds/world.ts";
 
@@ -58,7 +59,7 @@
 {:else}
   {@const { name } = node}
   <p data-testid="lab-node-state" data-state={node.state}>
-    <strong>{node.name}</strong> is {STATE_WORDS[node.state]}; zone {node.zone}, capacity {node.capacity}{node.isLight
+    <strong>{nodeLabel(name)}</strong> is {STATE_WORDS[node.state]}; zone {node.zone}, capacity {node.capacity}{node.isLight
       ? ", a light client"
       : node.isServer
         ? `, the server: it introduces nodes and keeps ${node.capacity > 0 ? "a copy of all" : "no"} data`

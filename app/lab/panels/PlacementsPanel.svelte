@@ -14,6 +14,7 @@
   import NodeMark from "../../components/NodeMark.svelte";
   import { count } from "../../shared/words.ts";
   import { SIZE, arcsOf, sector } from "../bench/ring-geometry.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import FigureRow from "./FigureRow.svelte";
   import Table from "../../components/Table.svelte";
@@ -50,7 +51,7 @@
         : comparePlacements({ view, keys, newcomer: { capacity: 1, zone: "new" }, seed: session.options.seed });
     const what =
       from === "stated" ? `${keys.length} keys of ${keyBytes} bytes` : `${count(keys.length, "key")} on the disks`;
-    moment = `As ${seenBy?.name ?? "nobody"} saw the ring at ${(now / 1_000).toFixed(1)} s, with ${what}.`;
+    moment = `The ring as ${seenBy ? `node ${nodeLabel(seenBy.name)}` : "nobody"} saw it at ${(now / 1_000).toFixed(1)} s, with ${what}.`;
   }
   function begin({ parameters }: ComparedPlacement): void {
     const options: LabOptions = { ...session.options, parameters };
@@ -175,7 +176,7 @@
     {/snippet}
     {#each compared[0]!.shares as { node, fair }, i (node)}
       <tr data-node-share={session.nameOf(node)}>
-        <th scope="row">{session.nameOf(node)}</th>
+        <th scope="row">{session.labelOf(node)}</th>
         <td>{percent(fair)}</td>
         {#each compared as each (each.placement)}
           {@const share = each.shares[i]}

@@ -7,6 +7,7 @@
   import { type MovePlan, movePlanAt } from "../../../src/lab/views/move-plan.ts";
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
   import { count } from "../../shared/words.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Table from "../../components/Table.svelte";
   import Choice from "./Choice.svelte";
@@ -66,7 +67,7 @@
         <option value="leave">a node leaves</option>
         <option value="remove">a lost node is removed</option>
         <option value="join">a node is added</option>
-        {#if scene.world.abilities.has("move")}<option value="move">move tokens off the busiest node</option>{/if}
+        {#if scene.world.abilities.has("move")}<option value="move">move partitions off the busiest node</option>{/if}
       </select>
     </label>
     {#if kind === "leave" || kind === "remove"}
@@ -74,6 +75,7 @@
         label="Node"
         of={candidates.map(({ name }) => name)}
         value={subject?.name}
+        words={nodeLabel}
         {pick}
         testid="lab-change-node"
       />
@@ -93,7 +95,7 @@
         {:else if moves.swaps.length === 0}
           The load is even enough: no node is more than 15% above a fair share, or no swap helps.
         {:else}
-          {count(moves.swaps.length, "pair")} of tokens would change owners, by {count(moves.requests, "request")}
+          {count(moves.swaps.length, "pair")} of partitions would change owners, by {count(moves.requests, "request")}
           of the last
           {Math.round(moves.spanMs / 1_000)} seconds.
         {/if}
@@ -103,14 +105,14 @@
           .parameters.partitions * session.options.parameters.n} in total.{/if}
     </p>
     <Table
-      label="Tokens before and after"
-      caption="Tokens of each node, before and after"
+      label="Partitions before and after"
+      caption="The partitions of which each node is the first owner (its tokens), before and after"
       columns={["Node", "Before", "After", "Copies"]}
     >
       {#each plan.tokens as each (each.node)}
         <tr>
           <th scope="row">
-            {scene.nodes.some(({ id }) => id === each.node) ? session.nameOf(each.node) : "the new node"}
+            {scene.nodes.some(({ id }) => id === each.node) ? session.labelOf(each.node) : "the new node"}
           </th>
           <td>{each.before}</td>
           <td>{each.after}</td>
@@ -127,7 +129,7 @@
       >
         {#each moves.load as each (each.node)}
           <tr>
-            <th scope="row">{session.nameOf(each.node)}</th>
+            <th scope="row">{session.labelOf(each.node)}</th>
             <td class="numbers">{each.before.toFixed(1)}</td>
             <td class="numbers">{each.after.toFixed(1)}</td>
           </tr>

@@ -30,7 +30,7 @@
   function x(at: Millis): number {
     return story === undefined ? 0 : Math.min(100, (100 * (at - story.askedAt)) / (end - story.askedAt));
   }
-  const name = $derived(session.nameOf);
+  const name = $derived(session.labelOf);
   function legWords(leg: RequestLeg): string {
     if (leg.lostBy !== undefined) return `lost: ${leg.lostBy}`;
     if (leg.replyLostBy !== undefined) return `its answer was lost: ${leg.replyLostBy}`;

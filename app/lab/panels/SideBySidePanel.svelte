@@ -11,6 +11,7 @@
   import { count, listed } from "../../shared/words.ts";
   import { groupsOf } from "../bench/node-groups.ts";
   import { spanWords } from "../lab-words.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { answerWords, proofWords } from "../tables/call-words.ts";
   import Seats from "../tables/Seats.svelte";
@@ -49,7 +50,7 @@
   function call(node: string, isWrite: boolean): void {
     const how = isWrite ? (ifAbsent ? "write-if-absent" : "write") : anyCopy ? "read-any" : "read";
     const number = calls.filter(({ act }) => act.store === "table" && isWriteCall(act)).length + 1;
-    const value = isWrite ? `${number} by ${node}` : "";
+    const value = isWrite ? `${number} by ${nodeLabel(node)}` : "";
     for (const act of callBoth(node, how, session.key, value)) if (!session.act(act)) return;
   }
   function latest(half: readonly LabNode[], store: CallAction["store"], isWrite: boolean): JudgedCall | undefined {
@@ -83,7 +84,7 @@
       {@const { report } = answer}
       <p class="breaks">{answerWords(judged.act, answer)}</p>
       <p class="soft">
-        {spanWords(tookMs)}{report && `; node ${session.nameOf(report.by)} answered ${proofWords(report)}`}
+        {spanWords(tookMs)}{report && `; node ${session.labelOf(report.by)} answered ${proofWords(report)}`}
       </p>
     {/if}
   </td>
@@ -92,7 +93,7 @@
 {#if scene.world.abilities.has("call")}
   {@const act = scene.cuts.length > 0 ? ({ do: "heal" } as const) : cut}
   <p class="small soft">
-    A bucket is Dynamo: any copies may answer. A table has a leader, and needs more than half of the votes.
+    A bucket is Dynamo: any copies may answer. A table has a leader, and needs a majority of the votes.
   </p>
   <div class="row">
     <button
@@ -113,17 +114,21 @@
     {@const node = callerIn(half)}
     <table class="small" data-half={i}>
       <caption>
-        {halves.length === 1 ? "The whole network" : `The side of ${listed(half.map(({ name }) => name))}`}
+        {halves.length === 1 ? "The whole network" : `The side of ${listed(half.map(({ name }) => nodeLabel(name)))}`}
       </caption>
       <thead>
-        <tr><th scope="col">At {node}</th><th scope="col">Bucket</th><th scope="col">Table</th></tr>
+        <tr><th scope="col">At {nodeLabel(node)}</th><th scope="col">Bucket</th><th scope="col">Table</th></tr>
       </thead>
       <tbody>
         {#each ["Read", "Write"] as word (word)}
           {@const isWrite = word === "Write"}
           <tr>
             <th scope="row">
-              <button aria-label="{word} at {node}" disabled={session.performing} onclick={() => call(node, isWrite)}>
+              <button
+                aria-label="{word} at {nodeLabel(node)}"
+                disabled={session.performing}
+                onclick={() => call(node, isWrite)}
+              >
                 {word}
               </button>
             </th>

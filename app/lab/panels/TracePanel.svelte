@@ -1,8 +1,10 @@
 <!-- Everything that happened, the latest first, and files for other trace viewers. -->
 <script lang="ts">
   import { toChromeTrace, toShiViz } from "../../../src/lab/trace/trace-exports.ts";
+  import type { TraceRecord } from "../../../src/lab/worlds/world.ts";
   import { momentWords } from "../lab-words.ts";
   import NodeName from "../../components/NodeName.svelte";
+  import { nodeLabel, withNodeLabels } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
 
   let { session }: { session: LabSession } = $props();
@@ -27,6 +29,10 @@
     return found;
   });
 
+  /** The label of a request contains the user's value without quotation marks, so it is left as it is. */
+  function wordsOf({ label, event }: TraceRecord): string {
+    return event.what === "asked" || event.what === "called" ? label : withNodeLabels(label, scene.nodes);
+  }
   function save(name: string, format: typeof toShiViz): void {
     const text = format(scene.world.trace, session.nameOf);
     const url = URL.createObjectURL(new Blob([text], { type: "text/plain" }));
@@ -44,7 +50,9 @@
     <span class="unseen">Only lines with</span>
     <input type="search" placeholder="Only lines with …" bind:value={filter} data-testid="lab-filter" />
   </label>
-  <label class="row"><input type="checkbox" bind:checked={onlyNode} /> only {session.node ?? "the chosen node"}</label>
+  <label class="row">
+    <input type="checkbox" bind:checked={onlyNode} /> only {nodeLabel(session.node ?? "one node")}
+  </label>
 </div>
 <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
 <ol class="lines" aria-label="Lines" tabindex="0" data-testid="lab-trace">
@@ -53,7 +61,7 @@
       <span class="numbers soft">{momentWords(record.at)}</span>
       {#if record.node === undefined}<strong>world</strong>
       {:else}<NodeName name={session.nameOf(record.node)} mark={session.markOf(record.node)} />{/if}
-      <span class="breaks">{record.label}</span>
+      <span class="breaks">{wordsOf(record)}</span>
     </li>
   {:else}
     <li class="soft">Nothing yet.</li>

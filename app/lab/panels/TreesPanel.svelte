@@ -21,6 +21,7 @@
   } from "../../../src/lab/views/tree-comparison.ts";
   import { count } from "../../shared/words.ts";
   import { momentWords } from "../lab-words.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import FigureRow from "./FigureRow.svelte";
   import Table from "../../components/Table.svelte";
@@ -65,6 +66,7 @@
   const right = $derived(
     choices.find(({ name }) => name === rightName && name !== left?.name) ?? owners.find((node) => node !== left),
   );
+  const [leftLabel, rightLabel] = $derived([left, right].map((node) => nodeLabel(node?.name ?? "")));
   const trees = $derived.by(() => {
     if (left === undefined || right === undefined) return undefined;
     const [mine, theirs] = [scene.world.treeOf(left.id, partition), scene.world.treeOf(right.id, partition)];
@@ -143,7 +145,7 @@
   <label>
     Left
     <select value={left?.name} onchange={(event) => (leftName = event.currentTarget.value)} data-testid="lab-tree-left">
-      {#each choices as { id, name } (id)}<option value={name}>{name}</option>{/each}
+      {#each choices as { id, name } (id)}<option value={name}>{nodeLabel(name)}</option>{/each}
     </select>
   </label>
   <label>
@@ -153,7 +155,9 @@
       onchange={(event) => (rightName = event.currentTarget.value)}
       data-testid="lab-tree-right"
     >
-      {#each choices as { id, name } (id)}<option value={name} disabled={name === left?.name}>{name}</option>{/each}
+      {#each choices as { id, name } (id)}<option value={name} disabled={name === left?.name}>
+          {nodeLabel(name)}
+        </option>{/each}
     </select>
   </label>
   <label>
@@ -182,7 +186,7 @@
 </div>
 <p class="small soft">
   A Merkle tree is a tree of checksums: if two roots are equal, so is the data below. “Make them differ” cuts
-  {left?.name ?? "the left node"} off, lets it write {LONELY_KEYS} keys alone (W = 1), and crashes it before it notes which
+  {leftLabel || "the left node"} off, lets it write {LONELY_KEYS} keys alone (W = 1), and crashes it before it notes which
   nodes miss them. After its restart it has no hints, and its log of recent writes is new. Only the trees can find what the
   others lack.
 </p>
@@ -195,14 +199,14 @@
   <p data-testid="lab-trees" data-keys={keys.length} data-leaves={leaves.length}>
     {#if root.left === root.right}
       The roots are equal: {trees.mine.records.length === 0
-        ? `neither ${left.name} nor ${right.name} has a record here`
-        : `${left.name} and ${right.name} have the same ${count(trees.mine.records.length, "record")}`}, so nothing
+        ? `neither ${leftLabel} nor ${rightLabel} has a record here`
+        : `${leftLabel} and ${rightLabel} have the same ${count(trees.mine.records.length, "record")}`}, so nothing
       below is compared.
     {:else}
       {count(leaves.length, "leaf", "leaves")} of {FANOUT ** DEPTH}
       {leaves.length === 1 ? "differs" : "differ"}, with {count(keys.length, "key")} behind {leaves.length === 1
         ? "it"
-        : "them"}. {left.name} has {count(trees.mine.records.length, "record")} here, {right.name}
+        : "them"}. {leftLabel} has {count(trees.mine.records.length, "record")} here, {rightLabel}
       {trees.theirs.records.length}.
     {/if}
   </p>
@@ -211,13 +215,13 @@
     {#each [{ node: left, side: "left" }, { node: right, side: "right" }] as const as { node, side } (side)}
       <figure>
         <figcaption>
-          <strong>{node.name}</strong> <span class="small soft numbers">root {digestWords(root[side])}</span>
+          <strong>{nodeLabel(node.name)}</strong> <span class="small soft numbers">root {digestWords(root[side])}</span>
         </figcaption>
         <svg
           class="drawing"
           viewBox="0 0 {WIDTH} {ROW * (DEPTH + 1) + 16}"
           role="img"
-          aria-label="Tree of {node.name}: {differing}; the list below says the same"
+          aria-label="Tree of {nodeLabel(node.name)}: {differing}; the list below says the same"
           data-testid="lab-tree-{side}-picture"
         >
           <defs>
@@ -277,7 +281,7 @@
     {#if branch.left === branch.right}are equal: {digestWords(branch.left)}.
     {:else}
       {branch.level === 0 ? "differ" : "differs"}:
-      <span class="numbers">{left?.name} {digestWords(branch.left)}, {right?.name} {digestWords(branch.right)}</span>
+      <span class="numbers">{leftLabel} {digestWords(branch.left)}, {rightLabel} {digestWords(branch.right)}</span>
       {#if branch.level === DEPTH}
         {@const found = keysAt(branch.index)}
         <ul class="keys breaks">
@@ -291,8 +295,8 @@
               >
                 <code>{difference.key}</code>
               </button>
-              {left?.name}
-              {STANDING_WORDS[difference.left]}; {right?.name}
+              {leftLabel}
+              {STANDING_WORDS[difference.left]}; {rightLabel}
               {STANDING_WORDS[difference.right]}
             </li>
           {:else}

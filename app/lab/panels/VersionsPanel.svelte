@@ -6,6 +6,7 @@
   import type { Actor, Key } from "../../../src/core/protocol/identifiers.ts";
   import { type Version, versionsIn } from "../../../src/lab/views/version-graph.ts";
   import { count } from "../../shared/words.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { type PlacedVersion, actorNames, layOut } from "./version-layout.ts";
   import Scroll from "../../components/Scroll.svelte";
@@ -25,7 +26,7 @@
   const actors = $derived(
     actorNames(
       graph.versions.flatMap(({ dots, clock }) => [...dots, ...(clock ?? [])].map(({ actor }) => actor)),
-      (actor) => scene.nodes.find(({ id }) => actor.startsWith(id))?.name ?? actor.slice(0, 4),
+      (actor) => nodeLabel(scene.nodes.find(({ id }) => actor.startsWith(id))?.name ?? actor.slice(0, 4)),
     ),
   );
 

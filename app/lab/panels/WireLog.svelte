@@ -50,7 +50,7 @@
 </script>
 
 {#snippet nodeChoice(label: string, end: "from" | "to")}
-  {@const words = (id: NodeId | "") => (id === "" ? "any node" : session.nameOf(id))}
+  {@const words = (id: NodeId | "") => (id === "" ? "any node" : session.labelOf(id))}
   {@const pick = (id: NodeId | "") => change({ [end]: id || undefined })}
   <Choice {label} of={["" as const, ...nodes]} {words} value={filter[end] ?? ""} {pick} testid="lab-wire-{end}" />
 {/snippet}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import { fragmentOfPlace } from "../place.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Choice from "./Choice.svelte";
   import { encodeRun } from "../../../src/lab/time/run-link.ts";
@@ -82,7 +83,7 @@
     <div class="row" role="group" aria-label="One side">
       {#each up as node (node.id)}
         <button aria-pressed={sideA.includes(node.name)} class="chip" onclick={() => toggle(node.name)}>
-          {node.name}
+          {nodeLabel(node.name)}
         </button>
       {/each}
     </div>
@@ -137,7 +138,7 @@
   <section class="stack">
     <h2 class="minor">The server</h2>
     <p class="small soft">
-      It introduces tabs to each other and keeps no data. Without it, the members continue. A new node waits for the
+      It introduces nodes to each other and keeps no data. Without it, the members continue. A new node waits for the
       server, or for a member that introduces it.
       {#if session.live !== undefined}
         Here “Stop the server” disconnects each tab of this browser from it. The server itself keeps running, and a tab

@@ -39,7 +39,7 @@
   function stateWords(node: LabNode, view: TablesView | undefined): string {
     if (view === undefined) return node.state === "running" ? "does not report to this page" : "is switched off";
     const { role, leader, term, hasLease, isDoubtful } = view;
-    const does = role === "following" && leader !== undefined ? `follows ${session.nameOf(leader)}` : ROLES[role];
+    const does = role === "following" && leader !== undefined ? `follows ${session.labelOf(leader)}` : ROLES[role];
     // A frozen node has not checked its clock since it froze, so it cannot know whether its lease has expired.
     if (node.state === "frozen") return `is frozen, and believes that it ${does} in term ${term}`;
     const lease = role !== "leading" ? "" : hasLease ? ", and has the lease" : ", without a lease";
@@ -48,13 +48,13 @@
 </script>
 
 <section class="snug" aria-labelledby="seats-title" data-testid="lab-seats">
-  <h2 class="minor" id="seats-title">The seats of the table</h2>
+  <h2 class="minor" id="seats-title">The voters of the table</h2>
   {#if newest === undefined}
-    <p class="soft">There is no table yet. The first request to one gives a few nodes a seat with a vote.</p>
+    <p class="soft">There is no table yet. The first request to one makes a few nodes its voters.</p>
   {:else}
     <p class="small soft">
       A write needs {newest.needed} of {count(votesOf([...newest.reached, ...newest.missing]), "vote")}.
-      {#if newest.oldSeats !== undefined}The seats are changing, so the old ones must agree, too.{/if}
+      {#if newest.oldSeats !== undefined}The voters are changing, so the old ones must agree, too.{/if}
     </p>
     <ul class="snug">
       {#each rows as { node, view } (node.id)}
@@ -90,8 +90,8 @@
     </ul>
     <p class="small soft">
       Each box is an entry of the log, with its term: the number of the election that its leader won. Up to the line,
-      the node knows that most votes have stored the entries (committed). The lease lets a leader answer reads alone,
-      for two seconds after most votes last confirmed it.
+      the node knows that a majority has stored the entries (committed). The lease lets a leader answer reads alone, for
+      two seconds after a majority last confirmed it.
     </p>
   {/if}
 </section>

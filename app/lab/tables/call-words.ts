@@ -12,9 +12,9 @@ const REFUSALS: Readonly<Record<string, string>> = {
 };
 
 const PROOFS: Readonly<Record<TableReport["proof"], string>> = {
-  log: "after most votes had stored it",
+  log: "after a majority had stored it",
   lease: "alone, under its lease",
-  round: "after most votes had confirmed that it leads",
+  round: "after a majority had confirmed that it leads",
   copy: "from its own copy",
 };
 
@@ -34,8 +34,8 @@ export function callWords(act: CallAction): string {
 
 export function answerWords(act: CallAction, answer: CallAnswer): string {
   const { outcome, values, why = "", votes, mayTakeEffect } = answer;
-  const found = act.how === "write-if-absent" ? "Found nothing, so " : "";
-  if (outcome === "written") return `${found}${valuesWords([act.value])} is written.`;
+  const wasEmpty = act.how === "write-if-absent" ? "The key was empty, so " : "";
+  if (outcome === "written") return `${wasEmpty}${valuesWords([act.value])} is written.`;
   if (outcome === "taken") return `Not written: ${valuesWords(values)} was there first.`;
   if (outcome === "read") return `Found ${valuesWords(values)}.`;
   const reached = votesOf(votes?.reached ?? []);
@@ -49,7 +49,7 @@ export function answerWords(act: CallAction, answer: CallAnswer): string {
   return `Refused, because ${reason}.${mayStillCome ? " It may still take effect." : ""}`;
 }
 
-/** Completes the sentence "a answered …", where "a" is a node name. */
+/** Completes the sentence "Node A answered …". */
 export function proofWords({ proof }: TableReport): string {
   return PROOFS[proof];
 }

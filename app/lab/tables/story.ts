@@ -3,6 +3,7 @@
 import { type CallAction, type LabAction, STORES } from "../../../src/lab/worlds/actions.ts";
 import { type LabWorld, isServing } from "../../../src/lab/worlds/world.ts";
 import { type Move, wait } from "../lessons/lesson.ts";
+import { nodeLabel } from "../node-label.ts";
 
 /** One call for each store. */
 export function callBoth(node: string, how: CallAction["how"], key: string, value = ""): readonly CallAction[] {
@@ -34,12 +35,12 @@ export function storyGoesOn(cut: LabAction, large: string, small: string, key: s
   return [
     cut,
     wait(6_000),
-    ...callBoth(large, "write", key, `by ${large}`),
+    ...callBoth(large, "write", key, `by ${nodeLabel(large)}`),
     wait(2_000),
     ...callBoth(large, "read", key),
     ...callBoth(small, "read", key),
     wait(9_000),
-    ...callBoth(small, "write", key, `by ${small}`),
+    ...callBoth(small, "write", key, `by ${nodeLabel(small)}`),
     wait(9_000),
   ];
 }

@@ -6,6 +6,7 @@
   import { fragmentOf, type Invite } from "../../shared/invite.ts";
   import { rememberedInvites } from "../../shared/remembered.ts";
   import { count, listed } from "../../shared/words.ts";
+  import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { actsThatEnd, faultWords } from "./fault-words.ts";
   import type { TabsVisit } from "./tabs-visit.ts";
@@ -17,9 +18,11 @@
 
   const scene = $derived(session.scene);
   const reporting = $derived(scene.nodes.filter(({ id }) => tabs.recording.reports(id)));
-  const hearsay = $derived(
-    scene.nodes.filter(({ id, state }) => state === "running" && !tabs.recording.reports(id)).map(({ name }) => name),
+  const unreported = $derived(
+    scene.nodes.filter(({ id, state }) => state === "running" && !tabs.recording.reports(id)),
   );
+  const servers = $derived(unreported.filter(({ isServer }) => isServer).map(({ name }) => nodeLabel(name)));
+  const hearsay = $derived(unreported.filter(({ isServer }) => !isServer).map(({ name }) => nodeLabel(name)));
   const missing = $derived((void scene.number, tabs.recording.missing));
 
   /** The current faults, regardless of the time being shown. */
@@ -28,8 +31,8 @@
     tabs.recording.tabs.flatMap(({ id, name, faults }) => {
       const last = faults.at(-1)?.what;
       if (last === undefined || !tabs.recording.reports(id)) return [];
-      const words = faultWords(last, session.nameOf);
-      return words.length === 0 ? [] : [{ name, faults: last, words: `${name} ${listed(words)}` }];
+      const words = faultWords(last, session.labelOf);
+      return words.length === 0 ? [] : [{ name, faults: last, words: `${nodeLabel(name)} ${listed(words)}` }];
     })),
   );
 
@@ -58,9 +61,10 @@
         : "; you see the last known state"}.
     {:else}
       {count(reporting.length, "tab")} of this browser {reporting.length === 1 ? "reports" : "report"}.
+      {#if servers.length > 0}{listed(servers)} {servers.length === 1 ? "is the server" : "are servers"}.{/if}
       {#if hearsay.length > 0}
-        {`${listed(hearsay)} ${hearsay.length === 1 ? "is" : "are"}`} known only through other tabs: another browser, the
-        server, or a tab that is silent.
+        {`${listed(hearsay)} ${hearsay.length === 1 ? "is" : "are"}`} known only through other tabs: another browser, or a
+        tab that is silent.
       {/if}
     {/if}
     {#if missing.untold > 0}<span class="small soft">
