@@ -2,7 +2,7 @@
 <script lang="ts">
   import { nodeLabel } from "../lab/node-label.ts";
   import { count, isServer, listed } from "../shared/words.ts";
-  import { type CartTraffic, FLIGHT_MS } from "../state/cart-traffic.svelte.ts";
+  import { type CartTraffic, FLIGHT_MS, type Flight } from "../state/cart-traffic.svelte.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import { NODE_COLOURS } from "./node-marks.ts";
   import { type PlacedNode, type Point, RING_RADIUS, placeNodes, pointAt } from "./ring-layout.ts";
@@ -12,9 +12,15 @@
   let { cluster, cartKey, traffic }: Props = $props();
 
   const CENTRE: Point = { x: 0, y: 0 };
+  /** With more nodes than this, a caption would run into the next node. */
+  const CAPTIONED_MAX = 5;
 
   const self = $derived(cluster.status?.node);
-  const wanted = $derived([...traffic.hints.map(({ holder }) => holder), ...cluster.cutOffTabs]);
+  const wanted = $derived([
+    ...traffic.hints.map(({ holder }) => holder),
+    ...cluster.cutOffTabs,
+    ...cluster.nodes.filter(isServer).map(({ node }) => node),
+  ]);
   // A stopped node has no current information about the others.
   const nodes = $derived(cluster.stopped ? [] : cluster.nodes);
   const placed = $derived(placeNodes(nodes, cartKey === undefined ? [] : cluster.preferenceList(cartKey), wanted));
@@ -50,11 +56,17 @@
     return !info.self && (cluster.cuts === "all" || isCut(info.node) || info.reachability === "down");
   }
 
+  /** A node sends into a cut link until it notices the cut. Those messages never arrive. */
+  function isDelivered({ from, to }: Flight): boolean {
+    return from === to || !(isCut(from) || isCut(to));
+  }
+
   function pointOf(node: string): Point | undefined {
     return isLight && node === self ? CENTRE : placed.find(({ info }) => info.node === node);
   }
 
   function captionOf(one: PlacedNode): string {
+    if (placed.length > CAPTIONED_MAX) return "";
     if (one.info.self) return "this tab";
     if (isCut(one.info.node)) return "cut off";
     return isServer(one.info) ? "server" : isAway(one) && cluster.cuts !== "all" ? "away" : "";
@@ -94,7 +106,7 @@
 
   {#each traffic.flights as flight (flight.id)}
     {@const [from, to] = [pointOf(flight.from), pointOf(flight.to)]}
-    {#if from !== undefined && to !== undefined && !isCut(flight.to === flight.from ? "" : flight.to)}
+    {#if from !== undefined && to !== undefined && isDelivered(flight)}
       <g
         class="flight"
         class:hinted={flight.isHint}
@@ -190,6 +202,12 @@
     stroke-width: 4;
     stroke-linejoin: round;
     paint-order: stroke;
+  }
+  .self .body {
+    fill: var(--ink);
+  }
+  .self .letter {
+    fill: var(--card);
   }
   .self .caption {
     fill: var(--ink);

@@ -13,8 +13,10 @@
     canAdd: boolean;
     add: (book: Book) => void;
     look: (id: string) => void;
+    /** Highlights the first book's "Add" button. */
+    suggestsAdd?: boolean;
   }
-  let { catalogue, sold, canAdd, add, look }: Props = $props();
+  let { catalogue, sold, canAdd, add, look, suggestsAdd = false }: Props = $props();
 
   const PAGE = 8;
   let search = $state("");
@@ -110,7 +112,7 @@
       {found.length === 0 ? "Nothing on the shelves matches that." : count(found.length, "book")}
     </p>
     <ul class="books">
-      {#each found.slice(0, shown) as book (book.id)}
+      {#each found.slice(0, shown) as book, i (book.id)}
         <li data-testid="book" data-book={book.id}>
           <button class="look" onclick={() => look(book.id)} aria-label="Look at {book.title}">
             <Cover title={book.title} author={book.author} cloth={catalogue.shelfOf(book.id)} />
@@ -126,6 +128,7 @@
             <span class="numbers">{price(book.cents)}</span>
             <button
               class="add"
+              class:primary={suggestsAdd && i === 0}
               data-testid="add-to-cart"
               disabled={!canAdd}
               onclick={() => add(book)}

@@ -6,6 +6,8 @@
   import CartRing from "./CartRing.svelte";
   import { goTo } from "./focus.ts";
   import { newTabFragment } from "./new-tab.ts";
+  import NodeName from "./NodeName.svelte";
+  import { tabMark } from "./tab-marks.ts";
   import TabName from "./TabName.svelte";
 
   interface Props {
@@ -14,7 +16,7 @@
     traffic: CartTraffic;
     conflicted: boolean;
     /** The control that the guide asks for next. */
-    suggested: "open" | "cut" | "heal" | undefined;
+    suggested: "add" | "open" | "cut" | "heal" | undefined;
   }
   let { cluster, cartKey, traffic, conflicted, suggested }: Props = $props();
 
@@ -42,7 +44,7 @@
         {cuts === "all" ? "This tab is cut off" : `Cut off from ${count(cuts.length, "node")}`}
       </span>
     {:else if cutTabs.length === 1}
-      <TabName {cluster} node={cutTabs[0]!} /> is cut off
+      Tab <NodeName {...tabMark(cutTabs[0]!)} /> is cut off
     {:else if cutTabs.length > 1}
       {cutTabs.length} tabs are cut off
     {:else if away.length === 1}
@@ -57,8 +59,8 @@
   </p>
   <div class="ring"><CartRing {cluster} {cartKey} {traffic} /></div>
   <p class="legend soft" aria-hidden="true">
-    <span><i></i> copy of this cart</span>
-    <span><i class="hint"></i> hint (kept for another node)</span>
+    <span><i></i> owner (keeps a copy)</span>
+    <span><i class="hint"></i> hint (for an absent owner)</span>
   </p>
   <div class="controls">
     <a

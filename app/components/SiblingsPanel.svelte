@@ -204,6 +204,9 @@
   .outcome {
     grid-template-rows: auto auto 1fr auto;
   }
+  .outcome button {
+    padding: 0 0.25rem;
+  }
   .suggested {
     border-color: var(--act);
     box-shadow: 0 0 0 1px var(--act);

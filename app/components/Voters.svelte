@@ -30,7 +30,7 @@
           </li>
         {/each}
       </ul>
-      <p class="soft">Cut a tab off, and try to buy the book on both sides.</p>
+      {#if tables.missing.length === 0}<p class="soft">Cut a tab off, and try to buy the book on both sides.</p>{/if}
     {:else}
       <p role="status">
         For now, <TabName {cluster} node={seats[0]!.node} /> decides alone.
@@ -58,7 +58,8 @@
         </a>
         {#if shortage.zone !== undefined}
           <p class="soft">
-            Next to a server, tabs vote only if they are in different browsers (zones). This one acts as if it were.
+            Next to a server, tabs vote only if they are in different browsers (zones). A voting tab pretends to be in
+            another browser.
           </p>
         {/if}
       {/if}

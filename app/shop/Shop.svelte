@@ -76,14 +76,22 @@
   const waitsLong = $derived(cluster.usable && cluster.status?.state === "waiting");
   const isStocking = $derived(catalogue?.phase === "loading");
   const cut = $derived(cluster.cuts !== "none" ? "here" : cluster.cutOffTabs.length > 0 ? "elsewhere" : "none");
+  const copies = $derived(cart?.copies ?? 0);
   const contents = $derived(JSON.stringify([...(cart?.items ?? [])]));
-  const contentsAtCut = $derived(cut === "none" ? undefined : untrack(() => contents));
+  const isCartOpen = $derived(cart?.opened === true);
+  const atCut = $derived(cut === "none" || !isCartOpen ? undefined : untrack(() => ({ copies, contents })));
+  /** Light clients appear in no list of nodes, so they cannot tell whether the other tab is still open. */
+  const hasOtherTab = $derived(
+    cluster.hasMetTab &&
+      (cluster.status?.role === "light" ||
+        cluster.nodes.some((node) => !node.self && !isServer(node) && node.reachability !== "down")),
+  );
   const step = $derived(
     nextStep({
-      books: cart?.copies ?? 0,
-      hasOtherTab: cluster.nodes.some((node) => !node.self && !isServer(node) && node.reachability !== "down"),
+      books: atCut?.copies ?? copies,
+      hasOtherTab,
       cut,
-      hasChanged: contents !== contentsAtCut,
+      hasChanged: contents !== atCut?.contents,
       conflicted: cart?.conflicted ?? false,
       cameBack: cart?.notice?.kind === "reconciled" && cart.notice.broughtBack.length > 0,
     }),
@@ -273,7 +281,14 @@
           </span>
           <strong>{step.text}</strong>
         </p>
-        <Catalogue {catalogue} sold={sales?.sold ?? NOTHING_SOLD} {canAdd} {add} {look} />
+        <Catalogue
+          {catalogue}
+          sold={sales?.sold ?? NOTHING_SOLD}
+          {canAdd}
+          {add}
+          {look}
+          suggestsAdd={step.control === "add"}
+        />
       </div>
       <div class="stack">
         <SkipLink to="ring-panel" text="Skip to Open, Cut and Heal" />
@@ -437,6 +452,13 @@
       border-color: var(--act);
       border-radius: var(--touch);
       box-shadow: 0 3px 12px rgb(0 0 0 / 30%);
+    }
+  }
+  /* Keep the cart's button clear of the column of "Add" buttons. */
+  @media (max-width: 39.99rem) {
+    .to-cart {
+      right: auto;
+      left: var(--gap);
     }
   }
 </style>

@@ -3,6 +3,7 @@
 import { MERGE_CHOICES } from "../components/merge-choices.ts";
 
 export interface Situation {
+  /** The number of books in the cart or, during a cut, the number when the cut began. */
   readonly books: number;
   /** True if this browser has another tab of the shop open, as far as this tab knows. */
   readonly hasOtherTab: boolean;
@@ -17,13 +18,15 @@ export interface Step {
   /** Undefined when the book has come back. */
   readonly number: number | undefined;
   readonly text: string;
-  readonly control?: "open" | "cut" | "heal";
+  readonly control?: "add" | "open" | "cut" | "heal";
 }
 
 export const STEP_COUNT = 5;
 
 export function nextStep({ books, hasOtherTab, cut, hasChanged, conflicted, cameBack }: Situation): Step {
   if (conflicted) return { number: 5, text: `Choose “${MERGE_CHOICES.union}”.` };
+  if (cut !== "none" && books === 0)
+    return { number: 1, text: "Press “Heal” first: both sides need a book that one can remove.", control: "heal" };
   if (cut !== "none") {
     const [here, there] =
       cut === "here"
@@ -34,7 +37,7 @@ export function nextStep({ books, hasOtherTab, cut, hasChanged, conflicted, came
       : { number: 4, text: `${here}, and ${there}.` };
   }
   if (cameBack) return { number: undefined, text: "The removed book came back. Next, try “The last copy” below." };
-  if (books === 0) return { number: 1, text: "Add a book to your cart." };
+  if (books === 0) return { number: 1, text: "Add a book to your cart.", control: "add" };
   if (!hasOtherTab) return { number: 2, text: "Open a new tab. It shows the same cart.", control: "open" };
   return { number: 3, text: "Cut this tab off from the others.", control: "cut" };
 }

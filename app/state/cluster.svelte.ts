@@ -65,6 +65,8 @@ export class ClusterState {
   cuts: "none" | "all" | readonly NodeId[] = $state.raw("none");
   /** The other tabs of this browser that have announced that they are cut off. */
   cutOffTabs: readonly string[] = $state.raw([]);
+  /** True once another tab of this browser has had the cluster open at the same time as this one. */
+  hasMetTab = $state(false);
   /** Incremented on each snapshot. Everything that depends on the ring or on preference lists is derived from it. */
   snapshot = $state(0);
   /** True when the store answers requests for the cluster. */
@@ -82,6 +84,7 @@ export class ClusterState {
     this.#faultChannel = new FaultChannel(invite.cluster, {
       split: (sides) => this.#applySplit(sides),
       heal: () => this.#applyHeal(),
+      met: () => (this.hasMetTab = true),
       cutOff: (node, isCutOff) => {
         const others = this.cutOffTabs.filter((other) => other !== node);
         this.cutOffTabs = isCutOff ? [...others, node].slice(-MEMBERS_MAX) : others;

@@ -29,6 +29,22 @@ test("the tabs of a cluster hear of a split and of its end, and the tabs of anot
   expect(elsewhere).toEqual([]);
 });
 
+test("a tab that opens later learns which tab is cut off, and forgets it when that tab closes", async () => {
+  const heard: unknown[] = [];
+  const quiet = { split: () => {}, heal: () => {} };
+  const cut = new FaultChannel("three", quiet);
+  cut.setCutOff(A);
+  const late = new FaultChannel("three", {
+    ...quiet,
+    met: () => heard.push("met"),
+    cutOff: (node, isCutOff) => heard.push([node, isCutOff]),
+  });
+  await expect.poll(() => heard).toEqual(["met", [A, true]]);
+  cut.close();
+  await expect.poll(() => heard.at(-1)).toEqual([A, false]);
+  late.close();
+});
+
 test("any other message on the channel is ignored", () => {
   const bad = [
     null,

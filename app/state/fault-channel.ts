@@ -18,13 +18,15 @@ const faultMessage = v.variant("kind", [
   v.object({ kind: v.literal("split"), sides: v.pipe(v.strictTuple([side, side]), v.readonly()) }),
   v.object({ kind: v.literal("heal") }),
   v.object({ kind: v.literal("cut-off"), node, isCutOff: v.boolean() }),
-  v.object({ kind: v.literal("who-is-cut-off") }),
+  v.object({ kind: v.literal("hello"), isReply: v.boolean() }),
 ]);
 type FaultMessage = v.InferOutput<typeof faultMessage>;
 
 export interface FaultListener {
   split(sides: Sides): void;
   heal(): void;
+  /** Another tab of this browser has the cluster open. */
+  met?(): void;
   cutOff?(node: NodeId, isCutOff: boolean): void;
 }
 
@@ -40,9 +42,13 @@ export class FaultChannel {
       if (message?.kind === "split") listener.split(message.sides);
       if (message?.kind === "heal") listener.heal();
       if (message?.kind === "cut-off") listener.cutOff?.(message.node, message.isCutOff);
-      if (message?.kind === "who-is-cut-off") this.#sendCutOff(true);
+      if (message?.kind === "hello") listener.met?.();
+      if (message?.kind === "hello" && !message.isReply) {
+        this.#channel.postMessage({ kind: "hello", isReply: true } satisfies FaultMessage);
+        this.#sendCutOff(true);
+      }
     };
-    this.#channel.postMessage({ kind: "who-is-cut-off" } satisfies FaultMessage);
+    this.#channel.postMessage({ kind: "hello", isReply: false } satisfies FaultMessage);
   }
 
   /** Announces that this tab's node is cut off or, with undefined, that it no longer is. */

@@ -77,6 +77,15 @@ test("the ring, a whole book and the controls are in sight at first, and ring an
   }
 });
 
+test("at a zoom of 200%, ring and controls stay in sight while the page scrolls", async () => {
+  const { page } = first;
+  await page.setViewportSize({ width: LAPTOP.width / 2, height: LAPTOP.height / 2 });
+  await page.getByTestId("rare-book").scrollIntoViewIfNeeded();
+  for (const id of ALWAYS_IN_SIGHT) await expectInSight(page.getByTestId(id));
+  await page.setViewportSize(LAPTOP);
+  await page.evaluate(() => scrollTo(0, 0));
+});
+
 test("Add, Open, Cut and Heal are a few presses of Tab away", async () => {
   const { page } = first;
   const address = page.url();
@@ -182,7 +191,7 @@ test("next to the server, the tabs of one browser sell the rare book by a majori
   await assertAccessible(first.page, "[data-testid=rare-book]");
 });
 
-test("after all voting tabs close at once, the link alone brings the rare book back @full", async () => {
+test("after all voting tabs close at once, the link alone brings the rare book back", async () => {
   await expect(first.page.getByTestId("rare-voters")).toHaveAttribute("data-votes", "5", PATIENT);
   await Promise.all(cluster.tabs.map((tab) => tab.cutOff()));
   for (const tab of [...cluster.tabs]) await cluster.closeTab(tab);
@@ -191,7 +200,7 @@ test("after all voting tabs close at once, the link alone brings the rare book b
   await expect(tab.page.getByTestId("rare-book")).toContainText("Copy 1 is sold to", PATIENT);
 });
 
-test("without a server, three tabs sell the rare book by a majority @full", async () => {
+test("without a server, three tabs sell the rare book by a majority", async () => {
   const [files, tabs] = [await serveStaticFiles(), await openTabs()];
   try {
     const founder = await tabs.openTab(files.address);

@@ -1,0 +1,29 @@
+import { expect, test } from "vitest";
+import type { NodeInfo } from "../../src/api.ts";
+import { fragmentOf, newInvite, parseInvite } from "../shared/invite.ts";
+import { voterShortage, votingZoneIn, withVotingZone } from "./voting-tab.ts";
+
+const node = (zone: string, reachability = "up"): NodeInfo => ({ zone, capacity: 1, reachability }) as NodeInfo;
+const [SERVER, TAB] = [node("keeper:a"), node("browser")];
+
+test("without a server, a majority needs three open tabs in any zone", () => {
+  expect(voterShortage([TAB, node("browser", "down")], "shared")).toEqual({ tabs: 2, zone: undefined });
+  expect(voterShortage([TAB, TAB, TAB], "shared")).toEqual({ tabs: 0, zone: undefined });
+});
+
+test("next to a server, the tabs of one browser need one tab in another zone, however many they are", () => {
+  expect(voterShortage([SERVER, TAB, TAB, TAB, TAB], "shared")).toEqual({ tabs: 1, zone: "voter-5" });
+  expect(voterShortage([SERVER, TAB, node("voter-2")], "shared")).toEqual({ tabs: 1, zone: undefined });
+});
+
+test("no tabs are asked for if only servers vote", () => {
+  expect(voterShortage([SERVER, TAB], "servers")).toBeUndefined();
+});
+
+test("a voting tab's link is still the same invite, and cannot name the zone of a server", () => {
+  const invite = newInvite();
+  const link = withVotingZone(fragmentOf(invite), "voter-3");
+  expect(parseInvite(link)).toEqual(invite);
+  expect(votingZoneIn(link)).toBe("voter-3");
+  expect(votingZoneIn(withVotingZone(fragmentOf(invite), "keeper:a"))).toBeUndefined();
+});
