@@ -65,11 +65,11 @@ export class CartClients {
     this.#cluster.get(client.node, r, (answer) => {
       if (answer.outcome === "ok") return this.#onRead(client, request, answer.versions);
       // A side without owners cannot read the cart until it has written one. It still accepts writes, as Dynamo does.
-      const { cart = [] } = client;
-      if (lacksOwners(answer, r) && request.do !== "read" && request.do !== "merge" && cart.length <= 1)
+      const canWrite = lacksOwners(answer, r) && (client.cart?.length ?? 0) <= 1;
+      if (canWrite && request.do !== "read" && request.do !== "merge")
         return this.#change(client, request, " No owner answered, so this builds on the cart that you last saw.");
-      const written = request.do === "read" ? "" : " Nothing was written.";
-      this.#finish(client, `The read failed: ${failureWords(answer, "R", r)}${written}`, "could not read the cart");
+      const next = request.do !== "read" ? " Nothing was written." : canWrite ? " You can still add a book." : "";
+      this.#finish(client, `The read failed: ${failureWords(answer, "R", r)}${next}`, "could not read the cart");
     });
   }
 
@@ -142,7 +142,7 @@ function failureWords(answer: Answer, letter: "R" | "W", quorum: number): string
   if (outcome === "not-ready") return "your node is still joining the ring. Try again in a moment.";
   if (outcome !== "quorum") return `your node reported the error “${outcome}”.`;
   if (letter === "R" && lacksOwners(answer, quorum))
-    return "no owner of the cart answered, and the nodes that did have no copy. You can still add a book.";
-  const replies = report?.answered.length ?? 0;
-  return `${replies} ${replies === 1 ? "node" : "nodes"} answered, but the quorum is ${letter} = ${quorum}.`;
+    return "no owner of the cart answered, and the nodes that did have no copy.";
+  const replies = `${letter} = ${quorum} ${quorum === 1 ? "reply" : "replies"}`;
+  return `it needed a quorum of ${replies}, but got ${report?.answered.length ?? 0}.`;
 }

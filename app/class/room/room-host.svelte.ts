@@ -20,7 +20,6 @@ const PASS_MS_MAX: Millis = 2_000;
 const PAGES_MAX = 500;
 
 export interface Student {
-  /** For a guest, the person, a slash, and the id that the student's page uses. */
   readonly id: string;
   /** Undefined if the student has joined with the secret. */
   readonly person: string | undefined;
@@ -29,7 +28,8 @@ export interface Student {
 }
 
 interface Page {
-  readonly ownId: string;
+  /** The student id that the page claims. */
+  readonly id: string;
   /** Undefined if the teacher's list does not have the sender. */
   readonly student: string | undefined;
   readonly polledAt: Millis;
@@ -112,7 +112,7 @@ export class RoomHost {
   /** Serves the page that has waited longest first, so that no student can use up the channel's rate limit. */
   #sendViews(ring: SharedRing, board: Board): void {
     for (const [to, page] of [...this.#pages].sort(([, a], [, b]) => a.sentAt - b.sentAt)) {
-      const { ownId: id, student } = page;
+      const { id, student } = page;
       const node = student === undefined ? undefined : ring.viewOf(student, board);
       const reply: Reply =
         node === undefined
@@ -125,12 +125,11 @@ export class RoomHost {
   }
 
   /** The members have verified `person`. The id in the poll only selects among the students who share that browser. */
-  #onPoll({ id: ownId, request }: Poll, from: string, person: string | undefined): void {
+  #onPoll({ id, request }: Poll, from: string, person: string | undefined): void {
     const before = this.#pages.get(from);
     if (before === undefined && this.#pages.size >= PAGES_MAX) return;
-    const id = person === undefined ? ownId : `${person}/${ownId}`;
     const student = this.#students().find((each) => each.person === person && each.id === id)?.id;
-    this.#pages.set(from, { sent: "", sentAt: -POLL_MS, ...before, ownId, student, polledAt: this.#now });
+    this.#pages.set(from, { sent: "", sentAt: -POLL_MS, ...before, id, student, polledAt: this.#now });
     if (student === undefined || this.#ring === undefined) return;
     this.#ring.admit(student);
     this.#ring.isStopped = this.#isStopped;

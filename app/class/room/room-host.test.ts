@@ -29,7 +29,7 @@ async function classroom() {
   const join = async (name: string) => {
     const store = await cluster.add({ grant });
     const { person } = store.status;
-    students.push({ id: `${person!}/${name}`, person, name, here: true });
+    students.push({ id: name, person, name, here: true });
     return { store, remote: open(store, name) };
   };
   const pass = async (): Promise<void> => {
@@ -63,10 +63,10 @@ test("a lost request is sent again, and a repeated request counts once", async (
 });
 
 test("a student cannot act as a classmate, and invalid requests are ignored", async () => {
-  const { students, run, ben, pass, news } = await classroom();
+  const { run, ben, pass, news } = await classroom();
   const channel = ben.store.channel(ROOM_TO_TEACHER);
   const request = { run, sequence: 1, action: { do: "add", book: "Emma" } };
-  for (const id of ["Ada", students[0]!.id]) channel.send({ id, request });
+  channel.send({ id: "Ada", request });
   for (const wrong of [{ run: run - 1 }, { sequence: 2 }, { action: { do: "add", book: "<b>" } }, { action: "cut" }])
     channel.send({ id: "Ben", request: { ...request, ...wrong } });
   channel.send(null);

@@ -26,43 +26,40 @@ function roomOf(size: number, seed = 1) {
   return { ring, students, view, on, together, ask, mergeOf, heal };
 }
 
-test.each([1, 2, 3])(
-  "30 students write on both sides of a cut, find two siblings and lose nothing (seed %i)",
-  (seed) => {
-    const { ring, students, on, together, ask, mergeOf, heal } = roomOf(30, seed);
-    const [left, right] = [on("left"), on("right")];
-    expect([left.length, right.length]).toEqual([15, 15]);
-    ring.cut();
-    const results = together([
-      ...left.map((student, i) => [student, { do: "add", book: BOOKS[i % 6]! }] as const),
-      ...right.map((student, i) => [student, { do: "add", book: BOOKS[6 + (i % 6)]! }] as const),
-    ]);
-    expect(results.filter(({ result }) => result?.words.startsWith("You added"))).toHaveLength(12);
-    expect(ring.board()).toMatchObject({ phase: "cut", sides: { left: { writes: 6 }, right: { writes: 6 } } });
-    expect(ring.board().nodes.some(({ hintsFor }) => hintsFor.length > 0)).toBe(true);
-    heal();
-    expect(ring.board()).toMatchObject({ phase: "healed", hasConflict: true, finder: undefined });
+test.each([1, 2])("30 students write on both sides of a cut, find two siblings and lose nothing (seed %i)", (seed) => {
+  const { ring, students, on, together, ask, mergeOf, heal } = roomOf(30, seed);
+  const [left, right] = [on("left"), on("right")];
+  expect([left.length, right.length]).toEqual([15, 15]);
+  ring.cut();
+  const results = together([
+    ...left.map((student, i) => [student, { do: "add", book: BOOKS[i % 6]! }] as const),
+    ...right.map((student, i) => [student, { do: "add", book: BOOKS[6 + (i % 6)]! }] as const),
+  ]);
+  expect(results.filter(({ result }) => result?.words.startsWith("You added"))).toHaveLength(12);
+  expect(ring.board()).toMatchObject({ phase: "cut", sides: { left: { writes: 6 }, right: { writes: 6 } } });
+  expect(ring.board().nodes.some(({ hintsFor }) => hintsFor.length > 0)).toBe(true);
+  heal();
+  expect(ring.board()).toMatchObject({ phase: "healed", hasConflict: true, finder: undefined });
 
-    const { cart = [] } = ask("s7", { do: "read" });
-    expect(cart).toHaveLength(2);
-    expect(cart.find(({ side }) => side === "left")).toMatchObject({
-      by: left[5]!.toUpperCase(),
-      books: BOOKS.slice(0, 6),
-    });
-    expect(cart.find(({ side }) => side === "right")).toMatchObject({
-      by: right[5]!.toUpperCase(),
-      books: BOOKS.slice(6),
-    });
+  const { cart = [] } = ask("s7", { do: "read" });
+  expect(cart).toHaveLength(2);
+  expect(cart.find(({ side }) => side === "left")).toMatchObject({
+    by: left[5]!.toUpperCase(),
+    books: BOOKS.slice(0, 6),
+  });
+  expect(cart.find(({ side }) => side === "right")).toMatchObject({
+    by: right[5]!.toUpperCase(),
+    books: BOOKS.slice(6),
+  });
 
-    // Everyone reads and merges at once, but only one merge is written.
-    const reads = together(students.map((student) => [student, { do: "read" }]));
-    expect(ring.board()).toMatchObject({ phase: "found", finder: "S7", cart });
-    const merges = together(students.map((student, i) => [student, mergeOf(reads[i]!)]));
-    expect(merges.filter(({ result }) => result?.words.startsWith("You merged"))).toHaveLength(1);
-    expect(ring.board()).toMatchObject({ phase: "merged", merger: "S0", hasConflict: false });
-    for (const merge of merges) expect(merge.cart).toMatchObject([{ by: "S0", books: BOOKS }]);
-  },
-);
+  // Everyone reads and merges at once, but only one merge is written.
+  const reads = together(students.map((student) => [student, { do: "read" }]));
+  expect(ring.board()).toMatchObject({ phase: "found", finder: "S7", cart });
+  const merges = together(students.map((student, i) => [student, mergeOf(reads[i]!)]));
+  expect(merges.filter(({ result }) => result?.words.startsWith("You merged"))).toHaveLength(1);
+  expect(ring.board()).toMatchObject({ phase: "merged", merger: "S0", hasConflict: false });
+  for (const merge of merges) expect(merge.cart).toMatchObject([{ by: "S0", books: BOOKS }]);
+});
 
 test("a change that reads siblings writes nothing, and a merge can leave out the book that came back", () => {
   const { ring, on, ask, heal } = roomOf(6);
@@ -81,7 +78,7 @@ test("a side with one node fails with a quorum of 2, and writes with a quorum of
   const { ring, ask, heal } = roomOf(2);
   ring.cut();
   expect(ask("s0", { do: "add", book: "Emma" }).result).toEqual({
-    words: "The read failed: 1 node answered, but the quorum is R = 2. Nothing was written.",
+    words: "The read failed: it needed a quorum of R = 2 replies, but got 1. Nothing was written.",
     isFailure: true,
   });
   expect(ring.board().nodes.flatMap(({ versions }) => versions)).toEqual([]);

@@ -171,6 +171,7 @@ export class SharedRing {
   #sit(seat: Seat, side: Side): void {
     seat.side = side;
     seat.hasChosenSide = true;
+    seat.result = { words: `You are on the ${side} side. Tap a book to add or remove it.`, isFailure: false };
     const [smaller, larger] = this.#sidesBySize();
     const spare = [...this.#seats.values()].find((each) => each.side === larger && !each.hasChosenSide);
     if (spare !== undefined && this.#on(larger).length > this.#on(smaller).length + 1) spare.side = smaller;
