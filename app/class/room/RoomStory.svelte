@@ -8,22 +8,22 @@
 
 <div class="snug" role="status" data-testid="room-story">
   {#if board.phase === "whole"}
-    <h3>One ring, one cart</h3>
+    <h2>One ring, one cart</h2>
     <p>Choose your side of the room, and add a book. The first three nodes clockwise from the cart are its owners.</p>
   {:else if board.phase === "cut"}
-    <h3 class="bad">The room is cut in two</h3>
+    <h2 class="bad">The room is cut in two</h2>
     <p>No message crosses this network partition. Keep adding and removing books on both sides.</p>
   {:else if board.phase === "healed" && board.hasConflict}
-    <h3>Healed. Who finds the conflict?</h3>
+    <h2>Healed. Who finds the conflict?</h2>
     <p>Read the cart. If you get only one version, the other is still on its way: read again.</p>
   {:else if board.phase === "healed"}
-    <h3>Healed, without a conflict</h3>
+    <h2>Healed, without a conflict</h2>
     <p>The nodes hold no concurrent versions. Cut again, and change the cart on both sides.</p>
   {:else if board.phase === "found"}
-    <h3 class="breaks"><bdi>{board.finder}</bdi> found the conflict</h3>
+    <h2 class="breaks"><bdi>{board.finder}</bdi> found the conflict</h2>
     <p>Neither side saw the other’s changes, so the nodes kept {board.cart.length} siblings. Who merges them?</p>
   {:else}
-    <h3 class="breaks"><bdi>{board.merger}</bdi> merged the siblings</h3>
+    <h2 class="breaks"><bdi>{board.merger}</bdi> merged the siblings</h2>
     <p class="breaks"><bdi>{board.finder}</bdi> found the conflict. Did a book that you removed come back?</p>
   {/if}
 </div>
@@ -32,7 +32,7 @@
 {/if}
 
 <style>
-  h3 {
+  h2 {
     font-size: 1.45em;
   }
   p {
