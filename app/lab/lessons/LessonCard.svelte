@@ -230,6 +230,15 @@
       line-height: 1.25;
     }
   }
+  @media (max-height: 30rem) {
+    .choices button {
+      min-height: 2rem;
+    }
+    /* The choices must not slide over the figure or the text above them. */
+    section.task div.next {
+      position: static;
+    }
+  }
   @media (max-width: 40rem), (max-height: 30rem) {
     .known {
       display: none;

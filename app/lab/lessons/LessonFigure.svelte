@@ -160,12 +160,15 @@
   .logs :is(th, td) {
     padding-block: 1px;
   }
+  .logs tbody th {
+    white-space: normal;
+  }
   .role {
     font-weight: 400;
   }
   .entry {
     display: inline-block;
-    width: 1.2em;
+    width: 1em;
     margin-right: 1px;
     border: 1px solid var(--soft);
     border-radius: 0.2em;

@@ -79,7 +79,7 @@ export function dotsFigure(world: LabWorld, key: string): Figure {
   });
 }
 
-const ENTRIES_MAX = 8;
+const ENTRIES_MAX = 10;
 const ROLES = {
   following: "follower",
   asking: "candidate",

@@ -202,7 +202,7 @@ const sleepingLeader: Lesson = {
         { do: "cut", side: [SLEEPER], other: ["a", "b", "c", "d", "e"].filter((name) => name !== SLEEPER) },
         call(WRITER, "table", "write", PRICE, "€20"),
         watch(
-          9_000,
+          3_500,
           {
             when: halfway(({ topic }) => topic === "vote"),
             says: "The voters have lost contact with A, so one of them asks for votes. A’s lease is still running.",

@@ -156,7 +156,8 @@ const cart: Lesson = {
   options: five,
   before: storyBegins(FIVE, KEY),
   key: KEY,
-  panel: "carts",
+  // The Carts panel shows the result of every merge, which would answer the questions.
+  panel: "versions",
   note: ({ name }) => (["phone", "laptop"] as const).find((device) => rolesAmong(FIVE)?.[device] === name),
   valueWords: (text) => (plainCart(text) === undefined ? shortValue(text) : quantitiesWords(itemsOf(text))),
   rounds: [
