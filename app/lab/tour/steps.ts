@@ -50,7 +50,9 @@ export const STEPS: readonly Step[] = [
     button: "Add another book",
     moves: write("3 books"),
     title: "Two of three are enough",
-    says: "A sent the cart to B and C, and waited for the first reply. Two copies are enough to confirm a write: a quorum.",
+    says:
+      "A sent the cart to B and C, and waited for the first reply. Two copies are enough to confirm a write: a " +
+      "quorum.",
     without: "ring",
     pointer: { words: "the coordinator", at: "a" },
   },
@@ -58,7 +60,9 @@ export const STEPS: readonly Step[] = [
     button: "Grow to five nodes",
     moves: [...join("d"), ...join("e")],
     title: "Five nodes, still three copies",
-    says: "The nodes share the work. The ring is divided into partitions, coloured by node, and each key falls into one.",
+    says:
+      "The nodes share the work. The ring is divided into partitions, coloured by node, and each key falls into " +
+      "one.",
     without: "owners",
     pointer: { words: "the cart’s key" },
   },
@@ -89,7 +93,9 @@ export const STEPS: readonly Step[] = [
     button: "Switch C on",
     moves: settled({ do: "restart", node: "c" }),
     title: "Nothing was lost",
-    says: "E has delivered the cart to C, which is called hinted handoff. Select a node to experiment, or go on to the lessons.",
+    says:
+      "E has delivered the cart to C, which is called hinted handoff. Select a node to experiment, or go on to " +
+      "the lessons.",
     pointer: { words: "up to date", at: "c" },
   },
 ];
