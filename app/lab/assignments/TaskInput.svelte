@@ -64,11 +64,12 @@
 {#if task.by === "choosing"}
   <fieldset>
     <legend>
-      {posed.question}{#if task.several}<span class="soft"> Choose all that apply.</span>{/if}
+      {posed.question}
+      {#if task.several}<span class="soft">Choose all that apply.</span>{/if}
     </legend>
-    <div class="row">
+    <div class="choices">
       {#each task.choices as { id, words } (id)}
-        <label class="check">
+        <label class="check" class:long={words.length > 2}>
           <input
             type={task.several ? "checkbox" : "radio"}
             name="answer"
@@ -91,8 +92,13 @@
 {/if}
 
 <style>
-  label {
-    flex: 1 1 auto;
+  .choices {
+    display: grid;
+    grid-template-columns: repeat(auto-fill, minmax(4.5em, 1fr));
+    gap: var(--gap-s);
+  }
+  .long {
+    grid-column: 1 / -1;
   }
   legend span {
     font-weight: 400;

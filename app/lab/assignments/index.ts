@@ -77,9 +77,10 @@ const hintKeeper = seeded(
         hint: ([chosen = ""]) => {
           const name = nodeLabel(chosen);
           if (chosen === "none") return "The write needs only W = 2 replies, and two owners are still running.";
-          if (chosen === away) return `${name} is down, so it cannot store anything. Another node stands in for it.`;
+          if (chosen === away)
+            return `Node ${name} is down, so it cannot store anything. Another node stands in for it.`;
           if (walk.owners.includes(chosen))
-            return `${name} is an owner and stores its own copy. The hint is a third copy, on a node that is not an owner.`;
+            return `Node ${name} is an owner and stores its own copy. The hint is a third copy, on a node that is not an owner.`;
           const reason = chosen === caller ? `Receiving the request does not make ${name} the fallback. ` : "";
           return `${reason}Follow the outer ring clockwise from the pin. Which new node comes first after the three owners?`;
         },
@@ -98,7 +99,7 @@ const lacking = seeded(
     const away = draws.one(walk.owners);
     const caller = draws.one(names.filter((name) => name !== away));
     const backFor = draws.one([0, 500, 20_000]);
-    const back = `${nodeLabel(away)} restarted ${backFor === 500 ? "half a second" : "20 seconds"} ago. `;
+    const back = `Node ${nodeLabel(away)} restarted ${backFor === 500 ? "half a second" : "20 seconds"} ago. `;
     return {
       before: [
         put(caller, key, "first", "none"),
@@ -152,7 +153,9 @@ const versions = seeded(
       const reads = i > 0 && draws.below(2) === 0;
       if (reads) moves.push(get(node, key), wait(1_000));
       moves.push(put(node, key, value, reads ? "seen" : "none"), wait(1_000));
-      told.push(`${nodeLabel(node)} ${reads ? `reads and then writes ${value}` : `writes ${value} without reading`}.`);
+      told.push(
+        `Node ${nodeLabel(node)} ${reads ? `reads and then writes ${value}` : `writes ${value} without reading`}.`,
+      );
     }
     return {
       panel: "versions",

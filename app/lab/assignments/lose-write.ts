@@ -33,8 +33,8 @@ export const loseWrite = seeded(
       before: [{ do: "cut", side, other: names.filter((name) => !side.includes(name)) }, wait(8_000)],
       panel: "node",
       question:
-        `N = 3 and W = 2, and the network is already split. Get a write of ${key} acknowledged, and then destroy ` +
-        "every copy of it with as few faults as possible. To destroy a disk, press a node, then “More…”.",
+        `N = 3, W = 2, and the network is already split. Get a write of ${key} acknowledged, then destroy every copy ` +
+        "with as few faults as possible. “Lose the disk” is under “More…” in a node's menu.",
       task: {
         by: "doing",
         // A node keeps a corrupted record in its cache, from which it could come back at any time.
