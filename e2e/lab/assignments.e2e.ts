@@ -39,7 +39,7 @@ test("the ring pins the asked key, and numbers its owners only after the right a
   const { page, posed, fallbacks } = await open(openPage, "owners");
   const badges = page.locator("[data-node] .badge.owner");
   await expect(page.getByTestId("assignment")).toContainText(posed.key);
-  expect(await page.evaluate(() => window.tabringLab!.key)).toBe(posed.key);
+  await expect(page.getByTestId("lab-ring-key")).toHaveText(posed.key);
   await page.locator(`[data-choice=${fallbacks[0]!}]`).check();
   await check(page, false, "You chose 1 node");
   await expect(badges).toHaveCount(0);

@@ -31,8 +31,8 @@
         </p>
       </div>
       <p class="soft">
-        If you are the teacher, open this link in the browser in which you teach your class. Your class page, which you
-        reach from the <a href="#/">start page</a>, also shows the solution of the current task.
+        If you are the teacher, open this link in the browser in which you teach your class. Your class page also shows
+        the solution of the current task. <a href="#/">Go to the start page</a>
       </p>
     </main>
   {/if}

@@ -73,7 +73,7 @@ describe.each(SEEDS)("at seed %i", (seed) => {
     expect(markRun(posed, linkOf(posed, moves))).toMatchObject(fails("No read has begun"));
   });
 
-  test("a write is lost only if no disk has it and nobody replaced it, and every fault counts", () => {
+  test("a write is lost only if it is on no disk and not replaced, and every fault counts", () => {
     const { posed, judge, cut, key, owners } = attack("lose-write", seed);
     const { side, other } = posed.before[0] as Extract<LabAction, { do: "cut" }>;
     const owner = side.find((name) => owners.includes(name))!;
@@ -96,7 +96,7 @@ describe.each(SEEDS)("at seed %i", (seed) => {
     expect(judge(cut(other[0]!)).faults).toBe(1);
   });
 
-  test("siblings count only if each client read after the previous write, and one read returns all three", () => {
+  test("siblings count only if clients take turns and one read returns all three", () => {
     const { judge, cut, key, owners } = attack("three-siblings", seed);
     const read = (node: string) => get(node, key);
     const write = (node: string) => put(node, key, "one book", "seen");

@@ -41,9 +41,13 @@ const owners = seeded(
       read: (world) => walkOf(world, key).owners,
       hint: (chosen, right) => {
         if (chosen.length !== right.length)
-          return `You chose ${count(chosen.length, "node")}, but a key has N = 3 owners. Start at the pin and follow the outer ring clockwise.`;
+          return (
+            `You chose ${count(chosen.length, "node")}, but a key has N = 3 owners. ` +
+            "Start at the pin and follow the outer ring clockwise."
+          );
         return chosen.includes(walkOf(options, key).owners[0]!)
-          ? "You have the first owner. Continue clockwise along the arcs of the outer ring, not along the circles inside it, and skip any node that you already have."
+          ? "You have the first owner. Continue clockwise along the arcs of the outer ring, " +
+              "not along the circles inside it, and skip any node that you already have."
           : "Start with the arc under the pin: the node with the same colour and pattern is the first owner.";
       },
     },
@@ -80,9 +84,15 @@ const hintKeeper = seeded(
           if (chosen === away)
             return `Node ${name} is down, so it cannot store anything. Another node stands in for it.`;
           if (walk.owners.includes(chosen))
-            return `Node ${name} is an owner and stores its own copy. The hint is a third copy, on a node that is not an owner.`;
+            return (
+              `Node ${name} is an owner and stores its own copy. ` +
+              "The hint is a third copy, on a node that is not an owner."
+            );
           const reason = chosen === caller ? `Receiving the request does not make ${name} the fallback. ` : "";
-          return `${reason}Follow the outer ring clockwise from the pin. Which new node comes first after the three owners?`;
+          return (
+            `${reason}Follow the outer ring clockwise from the pin. ` +
+            "Which new node comes first after the three owners?"
+          );
         },
       },
       why:
@@ -130,7 +140,8 @@ const lacking = seeded(
           const running = chosen.filter((name) => name !== away && name !== "none");
           return running.length > 0
             ? `${labels(running)} never stopped, and a write is sent to every reachable owner, not only to W of them.`
-            : `Another node stored the second write as a hint for ${nodeLabel(away)}, and deletes the hint once it is delivered. Is the hint still on the ring?`;
+            : `Another node stored the second write as a hint for ${nodeLabel(away)}, ` +
+                "and deletes the hint once it is delivered. Is the hint still on the ring?";
         },
       },
       why:
@@ -208,8 +219,10 @@ const quorum = seeded(
         read: (world) => [answers(world, key).at(-1)?.event.outcome === "ok" ? "ok" : "failed"],
         hint: ([chosen]) =>
           chosen === "ok"
-            ? `Count the nodes that ${nodeLabel(caller)} can reach, including itself. Each of them can confirm the write only once.`
-            : `The replies need not come from owners: any node that ${nodeLabel(caller)} can reach may stand in, including itself.`,
+            ? `Count the nodes that ${nodeLabel(caller)} can reach, ` +
+              "including itself. Each of them can confirm the write only once."
+            : "The replies need not come from owners: " +
+              `any node that ${nodeLabel(caller)} can reach may stand in, including itself.`,
       },
       why:
         "A sloppy quorum counts the first reachable nodes of the clockwise walk, whether or not they are owners. The " +
@@ -241,7 +254,8 @@ const makeVersions = seeded(
                 ? "There are too many versions. A read followed by a write at the same node replaces them all with one."
                 : most === wanted
                   ? "Some nodes have not received every version yet. Reconnect them if necessary, and let time pass."
-                  : "A write replaces only what its writer has seen. Write at a node that has not read or written the key.",
+                  : "A write replaces only what its writer has seen. " +
+                    "Write at a node that has not read or written the key.",
           };
         },
         moves: Array.from({ length: wanted - 1 }, (_, i): Move[] => [

@@ -77,22 +77,26 @@ function judge(world: LabWorld, key: string, { parameters: { r, w } }: LabOption
       ? open(`A write with W below ${w} does not count.`, "Write again with the usual quorum.")
       : open(
           "No new write has been acknowledged yet.",
-          `Press a node and write there. The node must reach ${w} nodes, including itself. First decide which owner should miss the write.`,
+          `Press a node and write there. The node must reach ${w} nodes, ` +
+            "including itself. First decide which owner should miss the write.",
         );
   const read = reads.findLast(({ began, ended }) => began > write.ended && ended < Infinity);
   if (read === undefined)
     return open(
       `The write at ${write.node} is acknowledged. No read has begun and finished since.`,
-      "Now read at a node that the write has not reached. A read that began before the acknowledgement is concurrent, not stale.",
+      "Now read at a node that the write has not reached. " +
+        "A read that began before the acknowledgement is concurrent, not stale.",
     );
   if (!read.succeeded)
     return open(
       `The read at ${read.node} failed, and a failed read is not stale.`,
-      `The reader needs ${r} replies, at least one of them from an owner. Who else could reply, if the other owners are out of reach?`,
+      `The reader needs ${r} replies, at least one of them from an owner. ` +
+        "Who else could reply, if the other owners are out of reach?",
     );
   if (read.quorum < r) return open(`A read with R below ${r} does not count.`, "Read again with the usual quorum.");
   return open(
     `${returned(read)}, which is up to date.`,
-    "Any two owners include one that has the write. But fallback nodes may reply too: split the network so that each side has two nodes and an owner, then write again.",
+    "Any two owners include one that has the write. But fallback nodes may reply too: " +
+      "split the network so that each side has two nodes and an owner, then write again.",
   );
 }

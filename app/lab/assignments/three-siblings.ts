@@ -45,7 +45,9 @@ export const threeSiblings = seeded(
           get(owners[0]!, key),
           wait(1_000),
         ],
-        words: `Cut off ${labels(isolated)} separately, read and write at each of ${labels(owners)}, heal, wait, and read`,
+        words:
+          `Cut off ${labels(isolated)} separately, ` +
+          `read and write at each of ${labels(owners)}, heal, wait, and read`,
       },
       why:
         "Writes are concurrent if neither writer has seen the other's version, however far apart in time they are. " +
@@ -82,6 +84,7 @@ function judge(world: LabWorld, key: string): Progress {
     hint:
       survivors >= WANTED
         ? "Bring the versions together: reconnect and switch on every node, let some seconds pass, and read again."
-        : "A write replaces what its read returned, so each read must miss the other two writes. Keep the three owners from talking to each other. Nodes that are cut off together still can.",
+        : "A write replaces what its read returned, so each read must miss the other two writes. " +
+          "Keep the three owners from talking to each other. Nodes that are cut off together still can.",
   };
 }
