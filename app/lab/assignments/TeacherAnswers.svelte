@@ -23,7 +23,7 @@
         <h1>The answers are for teachers</h1>
       </header>
       <div class="card stack">
-        <p>You can check your own answer to “{assignment.title}” as often as you like. A wrong answer gets a hint.</p>
+        <p>You can check your own answer to “{assignment.title}” at any time. A wrong answer gets a hint.</p>
         <p>
           <a class="button" href={fragmentOfPlace({ page: "assignment", id: assignment.id, seed, answers: false })}>
             Open the assignment

@@ -84,7 +84,7 @@ describe.each(SEEDS)("at seed %i", (seed) => {
     expect(judge(write, wipe(owner), wait(5_000))).toMatchObject({ ...fails("is on 1 disk"), faults: 1 });
     const crashes = side.map((node): Move => ({ do: "crash", node }));
     expect(judge(write, ...crashes, wait(5_000))).toMatchObject({ ...fails("is on 2 disks"), faults: 2 });
-    expect(judge(write, put(owner, key, "other", "own"), wait(5_000))).toMatchObject(fails("“other” is on 2 disks"));
+    expect(judge(write, put(owner, key, "new", "own"), wait(5_000))).toMatchObject(fails("“new” is on 2 disks"));
     expect(judge(write, { do: "delete", node: owner, key, context: "own" }, wait(5_000))).toMatchObject(
       fails("deleting"),
     );
