@@ -33,7 +33,7 @@ test("a wrong merge gets a counterexample that replays in the lab, and a right o
 
   const [lab] = await Promise.all([page.context().waitForEvent("page"), page.getByTestId("exercise-replay").click()]);
   await expect(lab.getByTestId("replay-failure")).toContainText("Dune must not be in it");
-  const diagram = lab.locator("#panel");
+  const diagram = lab.getByTestId("space-time");
   await expect(diagram).toContainText('V4 ["Dune","Emma"]');
   await lab.getByTestId("replay").getByRole("button", { name: /^1\./ }).click();
   await expect(lab.getByTestId("replay").locator("[aria-current=step]")).toContainText("adds Dune");

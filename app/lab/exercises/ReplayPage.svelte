@@ -30,11 +30,13 @@
     <p><a href={fragmentOfPlace({ page: "lessons" })}>All lessons and exercises</a></p>
   </main>
 {:else}
+  {@const isAboutRing = replay.id === "preference-list"}
   {#key benches}
     <Bench
       readRun={() => ({ run: replay.run, position: replay.steps.at(-1)!.endsAt })}
       heading="A counterexample"
-      firstPanel="space-time"
+      firstView={isAboutRing ? "ring" : "diagram"}
+      firstPanel={isAboutRing ? "space-time" : "versions"}
       firstKey={replay.key}
     >
       {#snippet card(session)}<ReplayCard {session} {replay} restore={() => benches++} />{/snippet}
