@@ -45,10 +45,10 @@ export type ClusterPhase = "opening" | "open" | "failed" | "closed";
 export class ClusterState {
   readonly invite: Invite;
   readonly #openStore: OpenStore;
-  readonly #faultChannel: FaultChannel;
   readonly #labDoor: LabDoor;
   readonly #zone = votingZoneIn(location.hash);
-  readonly #onPageHide = () => this.#faultChannel.setCutOff(undefined);
+  readonly #disposed = new AbortController();
+  #faultChannel: FaultChannel | undefined;
   #stop = new AbortController();
   #traced = 0;
   #taken = "";
@@ -81,16 +81,11 @@ export class ClusterState {
   constructor(openStore: OpenStore, invite: Invite) {
     this.#openStore = openStore;
     this.invite = invite;
-    this.#faultChannel = new FaultChannel(invite.cluster, {
-      split: (sides) => this.#applySplit(sides),
-      heal: () => this.#applyHeal(),
-      met: () => (this.hasMetTab = true),
-      cutOff: (node, isCutOff) => {
-        const others = this.cutOffTabs.filter((other) => other !== node);
-        this.cutOffTabs = isCutOff ? [...others, node].slice(-MEMBERS_MAX) : others;
-      },
-    });
-    addEventListener("pagehide", this.#onPageHide);
+    this.#openFaultChannel();
+    // A message on an open channel would evict the page from the back/forward cache.
+    const { signal } = this.#disposed;
+    addEventListener("pagehide", () => this.#closeFaultChannel(), { signal });
+    addEventListener("pageshow", () => this.#openFaultChannel(), { signal });
     this.#labDoor = new LabDoor(invite.cluster, this);
   }
 
@@ -140,8 +135,8 @@ export class ClusterState {
   /** Called when the page goes away. */
   dispose(): void {
     this.#stop.abort();
-    removeEventListener("pagehide", this.#onPageHide);
-    this.#faultChannel.close();
+    this.#disposed.abort();
+    this.#closeFaultChannel();
     this.#labDoor.close();
     void this.store?.close();
     window.tabring = undefined;
@@ -158,14 +153,32 @@ export class ClusterState {
 
   /** Partitions the network into two sides. Each tab in this browser blocks its own links. */
   split(sides: Sides): void {
-    this.#faultChannel.split(sides);
+    this.#faultChannel?.split(sides);
     this.#applySplit(sides);
   }
 
   /** Heals the network partitions in every tab of this browser. */
   heal(): void {
-    this.#faultChannel.heal();
+    this.#faultChannel?.heal();
     this.#applyHeal();
+  }
+
+  #openFaultChannel(): void {
+    this.#faultChannel ??= new FaultChannel(this.invite.cluster, {
+      split: (sides) => this.#applySplit(sides),
+      heal: () => this.#applyHeal(),
+      met: () => (this.hasMetTab = true),
+      cutOff: (node, isCutOff) => {
+        const others = this.cutOffTabs.filter((other) => other !== node);
+        this.cutOffTabs = isCutOff ? [...others, node].slice(-MEMBERS_MAX) : others;
+      },
+    });
+  }
+
+  #closeFaultChannel(): void {
+    this.#faultChannel?.close();
+    this.#faultChannel = undefined;
+    this.cutOffTabs = [];
   }
 
   #applySplit(sides: Sides): void {
@@ -228,7 +241,7 @@ export class ClusterState {
 
   #take(store: Store): void {
     const [status, cuts] = [store.status, store.faults.current];
-    this.#faultChannel.setCutOff(cuts === "all" && status.state !== "closed" ? status.node : undefined);
+    this.#faultChannel?.setCutOff(cuts === "all" && status.state !== "closed" ? status.node : undefined);
     // Dormant members are not on the ring. The status reports them separately.
     const nodes = store.nodes().filter(({ state }) => state !== "dormant");
     // One peer rejected this tab but another accepted it, so the first peer was not part of the cluster.

@@ -69,6 +69,9 @@ test("a cart changed on both sides of a cut has two siblings in every tab, until
     await expect(tab.page.getByTestId("status-cuts")).toHaveCount(0);
     await expect(tab.page.getByTestId("siblings")).toHaveAttribute("data-count", "2", { timeout: 30_000 });
   }
+  // A page shows every version that it has met, but a read can miss one until the hints have reached the owners.
+  await cluster.settled();
+  await waitUntil(async () => (await cluster.hints()) === 0, { what: "the hints are delivered" });
   const { operations } = await ada.get(KEY);
   expect(operations).toHaveLength(2);
   for (const tab of cluster.tabs) {
