@@ -128,7 +128,7 @@ test("following the guide shows a cut in both tabs, writes on the ring, and the 
   await click(second, "Cut this tab off");
   await expect(second.page.getByTestId("ring-headline")).toContainText("This tab is cut off");
   await expect(second.page).toHaveTitle(/Cut off/);
-  await expect(first.page.getByTestId("ring-headline")).toContainText(/tab\s+[A-Z]\d?\s+is cut off/);
+  await expect(first.page.getByTestId("ring-headline")).toContainText(/Tab\s+[A-Z]\d?\s+is cut off/);
   for (const tab of [first, second]) await expect(onRing(tab, there)).toHaveAttribute("data-cut", "true");
   await expect(onRing(first, here)).toHaveAttribute("data-cut", "false");
 
