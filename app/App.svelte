@@ -1,4 +1,4 @@
-<!-- Routes to the page that the URL names. The lab loads no cluster code unless this browser is in a class. -->
+<!-- Routes to the page that the URL names. The lab and `#/try` join no cluster unless this browser is in a class. -->
 <script lang="ts">
   import { hasSeats } from "./class/seat-trace.ts";
   import { fragmentOfPlace, labPlaceIn } from "./lab/place.ts";
@@ -8,16 +8,19 @@
   let { openStore }: { openStore: OpenStore } = $props();
 
   const lab = () => import("./lab/Lab.svelte");
+  const tryPage = () => import("./pair/TryPage.svelte");
   const visit = () => import("./start/Visit.svelte");
   const failed = "A part of this page could not be loaded. Your data is safe in this browser.";
 
   let hash = $state(location.hash);
   let visits = $state(false);
   const labPlace = $derived(labPlaceIn(hash));
+  const isTry = $derived(/^#\/try\/?(\?|$)/.test(hash));
+  const needsNoInvite = $derived(isTry || labPlace !== undefined);
 
   async function follow(): Promise<void> {
     hash = location.hash;
-    if (visits || labPlace === undefined || (await hasSeats())) visits = true;
+    if (visits || !needsNoInvite || (await hasSeats())) visits = true;
   }
   void follow();
 </script>
@@ -26,10 +29,12 @@
 <svelte:document onvisibilitychange={follow} />
 
 {#if visits}
-  <Loaded code={visit()} props={{ openStore, hash, inLab: labPlace !== undefined, failed }} {failed} />
+  <Loaded code={visit()} props={{ openStore, hash, inLab: needsNoInvite, failed }} {failed} />
 {/if}
 {#if labPlace !== undefined}
   {#key fragmentOfPlace(labPlace)}
     <Loaded code={lab()} props={{ place: labPlace }} waiting="Opening the lab…" {failed} />
   {/key}
+{:else if isTry}
+  <Loaded code={tryPage()} props={{}} waiting="Starting three nodes…" {failed} />
 {/if}

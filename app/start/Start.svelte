@@ -1,12 +1,16 @@
-<!-- The start page: start a cluster or a class, join one by its link, or return to a known one. -->
+<!--
+  The start page. It says what Tabring is and leads to `#/try`. Below that are the shop, the lab, the pages for classes,
+  and the clusters that this browser knows.
+-->
 <script lang="ts">
   import { forgetSeats, knownSeats, type Seat } from "../class/seats.ts";
   import { type Taught, taught, taughtClasses } from "../class/taught.ts";
-  import Bookshelf from "../components/Bookshelf.svelte";
-  import { fragmentOf, newInvite, readInvite, type Invite } from "../shared/invite.ts";
-  import { forgetInvite, rememberedInvites, rememberTabFact } from "../shared/remembered.ts";
+  import { fragmentOf, readInvite, type Invite } from "../shared/invite.ts";
+  import { forgetInvite, rememberedInvites } from "../shared/remembered.ts";
   import { isOwnAddress, serverAnswers } from "../shared/server.ts";
   import { count, errorWords } from "../shared/words.ts";
+  import { foundCluster } from "./found-cluster.ts";
+  import TabsFigure from "./TabsFigure.svelte";
 
   let { open, fault }: { open: (invite: Invite) => void; fault: string | undefined } = $props();
 
@@ -41,12 +45,6 @@
       .catch(() => []);
     const names = [...new Set([...invites.map((invite) => invite.cluster), ...withData])];
     known = names.map((cluster) => ({ cluster, invite: invites.find((invite) => invite.cluster === cluster) }));
-  }
-
-  function found(place: Pick<Invite, "sameBrowser" | "class">): void {
-    const invite = { ...newInvite(), ...place };
-    rememberTabFact(invite.cluster, "founding", "yes");
-    open(invite);
   }
 
   function join(event: SubmitEvent): void {
@@ -89,21 +87,13 @@
   }
 </script>
 
-<main class="stack article">
-  <header class="stack">
-    <Bookshelf />
-    <p class="brand">Tabring Books</p>
-    <h1>A bookshop that lives in your browser tabs</h1>
-    <p class="lead">
-      Every open tab keeps a share of the shop’s data and copies it to other tabs, so you can close a tab or cut its
-      network without losing saved data.
-    </p>
-  </header>
+<svelte:head><title>Tabring: Amazon’s Dynamo, with browser tabs as nodes</title></svelte:head>
 
+<main class="stack article">
   {#if fault !== undefined}
     <p class="card fault" role="alert" data-testid="invite-broken">
       The link that brought you here cannot be used: {fault}. Nothing was opened. Copy the whole link again and paste it
-      below.
+      under “Paste an invite link”.
     </p>
   {/if}
 
@@ -111,78 +101,98 @@
     <p><a class="button" href={fragmentOf(seats[0].invite)} data-testid="back-to-class">Back to your class</a></p>
   {/if}
 
-  <div class="ways tiles" style:--tile="20rem">
-    <section class="card stack" aria-labelledby="found-title">
-      <h2 id="found-title">Start a new cluster</h2>
-      <p class="soft">
-        A cluster is a group of tabs that share one shop. Open its link in more tabs, and cut some connections.
+  <header>
+    <div class="pitch stack">
+      <p class="brand">Tabring</p>
+      <h1>Amazon’s Dynamo, with browser tabs as nodes</h1>
+      <p class="lead">
+        A replicated database that keeps accepting writes when the network fails. Cut a link between three nodes, and
+        see why a book that you removed from your cart can come back.
       </p>
+      <a class="button way-in" href="#/try" data-testid="to-try">Try it in one minute</a>
+      <p class="small soft">It runs in this page. There is nothing to install.</p>
+    </div>
+    <TabsFigure />
+  </header>
+
+  <div class="ways tiles" style:--tile="17rem">
+    <section class="stack" aria-labelledby="found-title">
+      <h2 class="minor" id="found-title">The shop, in real tabs</h2>
+      <p class="soft">A bookshop in which every tab that you open is a node. Close tabs or cut them off as you shop.</p>
       {#if !isSecureContext}
         <p class="heed notice" data-testid="plain-http">
-          This page came by plain http, where a browser can join a cluster but cannot start one. Ask for an invite link,
-          or open this page at localhost or by https.
+          This page was loaded over plain HTTP, where a browser can join a cluster but cannot start one. Ask for an
+          invite link, or open this page on localhost or over HTTPS.
         </p>
-      {:else if hasServer}
-        <button class="primary" data-testid="start-cluster" onclick={() => found({})}>Start a new cluster</button>
       {:else}
-        <p class="heed notice" role="status" data-testid="no-server">
-          No server answers here. This page was served as plain files, or its server is down.
-        </p>
-      {/if}
-      {#if isSecureContext}
-        <div class="near tight">
+        <div class="row">
+          {#if hasServer}
+            <button data-testid="start-cluster" onclick={() => open(foundCluster({}))}>Start a new cluster</button>
+          {/if}
           <button
-            class={hasServer ? "plain" : "primary"}
             data-testid="start-same-browser"
             aria-describedby="near-words"
-            onclick={() => found({ sameBrowser: true })}
+            onclick={() => open(foundCluster({ sameBrowser: true }))}
           >
             Start in this browser only
           </button>
-          <p class="small soft" id="near-words">
-            Needs no server: the tabs of this browser find each other by themselves, and no other device can join.
-          </p>
-        </div>{/if}
-    </section>
-
-    <section class="card stack" aria-labelledby="teach-title">
-      <div class="stack">
-        <h2 id="teach-title">For teachers</h2>
-        <p class="soft">
-          A page for the projector: pupils join by a QR code, get tasks on their phones, and you see who has answered.
-          {#if !isSecureContext}Open it by the link that the server prints.{/if}
+        </div>
+        <p class="small soft" id="near-words">
+          {#if hasServer}
+            A cluster in this browser only needs no server, but other devices cannot join it.
+          {:else}
+            <span role="status" data-testid="no-server">
+              No server answers here, so other devices cannot join. The tabs of this browser need none.
+            </span>
+          {/if}
         </p>
-      </div>
-      {#if classes[0] !== undefined}
-        <a class="button" href={fragmentOf({ ...classes[0].invite, projected: true })} data-testid="continue-class">
-          Continue your class
-        </a>
-      {/if}
-      {#if isSecureContext}
-        <button
-          class:primary={classes.length === 0}
-          data-testid="start-class"
-          onclick={() => found({ class: "teacher", sameBrowser: !hasServer })}
-        >
-          {classes.length === 0 ? "Teach a class" : "New class"}
-        </button>
       {/if}
     </section>
 
-    <section class="card stack" aria-labelledby="lab-title">
-      <div class="stack">
-        <h2 id="lab-title">How does it work?</h2>
-        <p class="soft">
-          A lab where you can take a cluster apart, and seventeen short lessons. It runs in this page and needs no other
-          tab and no server.
-        </p>
+    <section class="stack" aria-labelledby="lab-title">
+      <h2 class="minor" id="lab-title">The lab</h2>
+      <p class="soft">
+        Pause, rewind and break a simulated cluster. Take short lessons, or write the code yourself and have it checked.
+      </p>
+      <div class="row">
+        <a class="button plain" href="#/lab/lessons" data-testid="to-lessons">Take a lesson</a>
+        <a class="button plain" href="#/lab" data-testid="to-lab">Open the lab</a>
       </div>
-      <a class="button" href="#/lab/lessons" data-testid="to-lessons">Take a lesson</a>
-      <a class="button plain" href="#/lab" data-testid="to-lab">Open the lab</a>
     </section>
 
-    <form class="card stack" onsubmit={join} aria-labelledby="join-title">
-      <h2 id="join-title">Paste an invite link</h2>
+    <section class="stack" aria-labelledby="teach-title">
+      <h2 class="minor" id="teach-title">In class</h2>
+      <p class="soft">
+        Students answer on their own devices while you project the results. Homework is a link.
+        {#if !isSecureContext}To teach, open the link that the server prints.{/if}
+      </p>
+      <div class="row">
+        <a class="button plain" href="#/join" data-testid="to-join">Join a class</a>
+        {#if classes[0] !== undefined}
+          <a
+            class="button plain"
+            href={fragmentOf({ ...classes[0].invite, projected: true })}
+            data-testid="continue-class"
+          >
+            Continue your class
+          </a>
+        {/if}
+        {#if isSecureContext}
+          <button
+            data-testid="start-class"
+            onclick={() => open(foundCluster({ class: "teacher", sameBrowser: !hasServer }))}
+          >
+            {classes.length === 0 ? "Teach a class" : "New class"}
+          </button>
+        {/if}
+        <a class="button plain" href="#/lab/homework" data-testid="to-homework">Set homework</a>
+      </div>
+    </section>
+  </div>
+
+  <div class="ways">
+    <form class="stack" onsubmit={join} aria-labelledby="join-title">
+      <h2 class="minor" id="join-title">Paste an invite link</h2>
       <label class="soft" for="invite">Join a cluster that somebody has started.</label>
       <div class="paste">
         <input
@@ -215,7 +225,7 @@
 
   {#if known.length > 0}
     <section class="stack" aria-labelledby="known-title">
-      <h2 id="known-title">Known in this browser</h2>
+      <h2 class="minor" id="known-title">Known in this browser</h2>
       <ul class="known snug" data-testid="known-clusters">
         {#each known as { cluster, invite } (cluster)}
           <li class="card row" data-cluster={cluster}>
@@ -241,33 +251,53 @@
   <p class="small soft" role="status">{forgotten}</p>
 
   <footer class="small soft">
-    A teaching model of Dynamo, the database that Amazon described in 2007. An invite link contains the cluster’s secret
-    after the <code>#</code>, a part that browsers never send. Whoever has the link can join; nobody else can. Class
-    links and read-only cart links are guest links, which do not contain the secret.
+    Tabring is an independent implementation of the design that Amazon published in 2007. An invite link contains the
+    cluster’s secret after the <code>#</code>, a part that browsers never send. Whoever has the link can join; nobody
+    else can. Class links and read-only cart links are guest links, which do not contain the secret.
   </footer>
 </main>
 
 <style>
-  main {
-    max-width: 56rem;
-  }
   header {
+    display: grid;
+    gap: var(--gap-l);
+    align-items: center;
+    justify-items: center;
+  }
+  .pitch {
     justify-items: start;
-    gap: 0.75rem;
+  }
+  h1 {
+    font-size: clamp(2rem, 4vw, 2.75rem);
   }
   .brand {
     color: var(--act);
   }
-  .lead {
-    max-width: 40rem;
+  a.way-in {
+    min-height: 3.5rem;
+    padding: 0 var(--gap-l);
+    font-size: var(--lead);
   }
-  .ways .card {
-    padding: 1.5rem;
-    align-content: start;
+  @media (min-width: 48rem) {
+    header {
+      grid-template-columns: 3fr 2fr;
+      padding-block: var(--gap);
+    }
   }
-  .near .plain {
-    justify-self: start;
-    padding: 0;
+  .ways {
+    gap: var(--gap-l);
+    padding-top: var(--gap-l);
+    border-top: 1px solid var(--line);
+  }
+  .ways .stack {
+    gap: var(--gap-s);
+  }
+  .ways button {
+    background: none;
+    color: var(--act);
+  }
+  form {
+    max-width: 36rem;
   }
   .notice {
     padding: 0.5rem 0.75rem;
@@ -277,9 +307,6 @@
   .paste {
     display: flex;
     gap: var(--gap-s);
-  }
-  .ways a.button {
-    justify-content: center;
   }
   .refused {
     color: var(--fault);

@@ -54,3 +54,32 @@ for (const viewport of [
       await take(name);
     }
   });
+
+for (const viewport of [
+  { width: 390, height: 844 },
+  { width: 1280, height: 800 },
+])
+  test(`pictures of the first minute at ${viewport.width} px @full`, async ({ openPage }) => {
+    const page = await openPage("", { viewport, reducedMotion: "reduce" });
+    const take = async (name: string) => {
+      for (const theme of ["dark", "light"] as const) {
+        await assertNoViolations(page, name, "html", [theme]);
+        await page.screenshot({ path: `test-results/lab/${viewport.width}-${theme}-${name}.png` });
+      }
+      await assertWidth(page, viewport.width, name);
+    };
+    await page.getByTestId("no-server").waitFor();
+    await take("start");
+    await page.getByTestId("to-try").click();
+    await expect(page.locator("[data-held]")).toHaveCount(3);
+    const next = page.getByTestId("try-guide").getByRole("button").first();
+    for (const name of ["connected", "cut", "removed", "diverged", "conflict", "came-back"]) {
+      await take(`try-${name}`);
+      const label = await next.innerText();
+      await next.click();
+      await expect(next).not.toHaveText(label);
+      if (name === "diverged") await expect(page.locator("[data-version]")).toHaveCount(6);
+      await expect(page.locator("[data-flight]")).toHaveCount(0);
+    }
+    await take("try-stayed-removed");
+  });

@@ -49,6 +49,12 @@ interface AllowedImports {
 
 /** Files in `from` may import only the listed parts of `src`. */
 const ALLOWED_IMPORTS: readonly AllowedImports[] = [
+  // This page assembles its own stores from in-memory parts. The first matching rule applies.
+  {
+    from: "app/pair/",
+    modules: ["src/store.ts", "src/driver/", "src/core/", "src/base/", "src/wire/codec.ts", "src/reconcile/"],
+    types: ["src/store/parts.ts"],
+  },
   {
     from: "app/",
     modules: [
