@@ -67,7 +67,7 @@ test("five places have all panels, and each panel and world says what is simplif
       said.set(await tab.innerText(), await text.innerText());
     }
   }
-  expect(said.size).toBe(17);
+  expect(said.size).toBe(18);
   expect(Math.min(...[...said.values()].map(({ length }) => length))).toBeGreaterThan(100);
   const ofWorld = page.getByTestId("lab-simplified").locator("[data-of=world]");
   await expect(ofWorld).toContainText("simulated in this page");

@@ -80,7 +80,7 @@ test("shoppers on two sides of a cut make a conflict, and the union writes the r
   await shopper("laptop").getByTestId("lab-shopper-read").click();
   await expect(shopper("laptop").locator("[data-items]")).toHaveAttribute("data-items", "emma:1");
   await look(page, "World");
-  for (const name of ["b", "c"]) await page.getByRole("button", { name, exact: true }).last().click();
+  for (const name of ["B", "C"]) await page.getByRole("button", { name, exact: true }).last().click();
   await page.getByTestId("lab-cut").click();
   await pass(page, 3);
   await look(page, "Carts");

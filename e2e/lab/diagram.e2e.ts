@@ -29,7 +29,7 @@ test("the diagram shows the key of a link, follows the time, and fits a phone", 
   await expect(page.getByTestId("space-time-text")).toContainText(LONG);
 
   await page.getByTestId("lab-as-diagram").click();
-  await expect(page.locator("#stage").getByText("E reads V1 and V2")).toBeVisible();
+  await expect(page.locator("#stage").getByText("E reads V1 and V2", { exact: true })).toBeVisible();
   await assertAccessible(page);
   await page.setViewportSize({ width: 390, height: 844 });
   await expect.poll(() => diagram.first().evaluate((each) => each.scrollWidth - each.clientWidth)).toBe(0);
@@ -72,6 +72,7 @@ test("at 200% zoom, a task's ring and question are in sight together, and nothin
   const page = await openPage("#/lab/assignment/owners?seed=1", { viewport: { width: 640, height: 400 } });
   await expect(page.getByTestId("lab-ring")).toBeInViewport({ ratio: 1 });
   await expect(page.locator(".task legend")).toBeInViewport({ ratio: 1 });
+  await page.keyboard.press("1");
   await expect(page.getByTestId("lab-owners-hidden")).toBeAttached();
   await expect(page.locator("[data-steps], .badge, [data-node][aria-label*=walk]")).toHaveCount(0);
 });

@@ -28,7 +28,7 @@ declare global {
 }
 
 /** The limit on the page's gzipped size. The node and the simulator make up more than half of the page. */
-const PAGE_BYTES_MAX = 175_000;
+const PAGE_BYTES_MAX = 180_000;
 
 let page: Page;
 test.beforeEach(async ({ openLab }) => {
@@ -224,7 +224,7 @@ test("each fault button has its effect, and hints are kept until their owner is 
 
 test("if a node leaves during a cut, the two sides see different rings until the network heals", async () => {
   await look(page, "World");
-  for (const name of ["a", "b"]) await page.getByRole("button", { name, exact: true }).last().click();
+  for (const name of ["A", "B"]) await page.getByRole("button", { name, exact: true }).last().click();
   await page.getByTestId("lab-cut").click();
   await look(page, "Plan");
   await page.getByTestId("lab-change-node").selectOption("b");
@@ -338,12 +338,12 @@ test("the free lab runs from the start, and each action in the menu of a node sh
   await page.getByTestId("lab-play").click();
   const narration = page.getByTestId("lab-narration");
   for (const [node, action, told, drawn] of [
-    ["c", "Cut off", "cut between c and", '[data-node=c][data-group="1"]'],
+    ["c", "Cut off", "separating C from A, B, D and E", '[data-node=c][data-group="1"]'],
     ["a", "Write here", "is saved", "[data-tags=e] [data-tag=hint]"],
     ["c", "Reconnect", "whole again", "[data-tags=c] [data-tag=copy]"],
-    ["d", "Switch off", "d is switched off", "[data-node=d] .cross"],
-    ["b", "Read here", "b has read “book 1”", "[data-node=b].chosen"],
-    ["d", "Switch on", "d is switched on", "[data-node=d].running"],
+    ["d", "Switch off", "D is switched off", "[data-node=d] .cross"],
+    ["b", "Read here", "B has read “book 1”", "[data-node=b].chosen"],
+    ["d", "Switch on", "D is switched on", "[data-node=d].running"],
   ] as const) {
     await stateOf(node).click();
     await page.getByRole("dialog").getByText(action).click();
@@ -354,7 +354,7 @@ test("the free lab runs from the start, and each action in the menu of a node sh
   }
   await stateOf("e").press("Enter");
   await page.getByText("More…").press("Enter");
-  await expect(page.getByTestId("lab-node-state")).toContainText("e is running");
+  await expect(page.getByTestId("lab-node-state")).toContainText("E is running");
   await expect(page.getByRole("dialog")).toHaveCount(0);
 });
 

@@ -10,8 +10,10 @@ export interface Size {
 /** `x` and `y` are its centre. */
 type Box = Point & Size;
 
-/** In turns from straight down. Below the node is preferred, then above it. */
-const DIRECTIONS = [0, 8, 1, -1, 7, -7, 2, -2, 6, -6, 4, -4, 3, -3, 5, -5].map((sixteenths) => sixteenths / 16);
+/** In turns from straight down. Below the node is preferred, then above it, and beside it last. */
+const DIRECTIONS = Array.from({ length: 48 }, (_, i) => i / 48).sort(
+  (a, b) => Math.round(100 * (Math.sin(2 * Math.PI * a) ** 2 - Math.sin(2 * Math.PI * b) ** 2)),
+);
 
 export function tagWidth(words: string): number {
   return words.length * 12 + 26;

@@ -37,7 +37,7 @@
         <li>
           Open the invite link in two more windows of this browser. Windows side by side are best: a hidden tab is slow.
         </li>
-        <li>Follow “See this cluster in the lab” on the shop’s page, or come back here.</li>
+        <li>Follow the shop’s link to the lab, or come back here.</li>
       </ol>
     </section>
   {/await}
