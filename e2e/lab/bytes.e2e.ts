@@ -46,7 +46,7 @@ test("the bytes of the record decode to what is on the disk", async ({ openLab }
       const lab = window.tabringLab!;
       const { record } = lab.scene.world.recordsOf(lab.idOf(name)!, "carts/ada" as Key);
       return { clock: record!.clock, operations: record!.siblings.map(({ operation }) => operation) };
-    }, keeper);
+    }, keeper.toLowerCase());
     expect(set.clock).toEqual(there.clock);
     expect(set.siblings.map(({ operation }) => operation)).toEqual(there.operations);
     expect(new TextDecoder().decode(set.siblings[0]!.value!)).toBe("two books");
@@ -100,7 +100,7 @@ test("a damaged record is shown as damaged", async ({ openLab }) => {
   await look(page, "Bytes");
   await expect(page.getByTestId("lab-keeper").locator("option")).toHaveCount(3);
   const [keeper] = await page.getByTestId("lab-keeper").locator("option").allInnerTexts();
-  await chooseNode(page, keeper!);
+  await chooseNode(page, keeper!.toLowerCase());
   await look(page, "Node");
   await page.locator('[data-act="flip-bit"]').click();
   await look(page, "Bytes");

@@ -23,7 +23,7 @@ test("without the server, puts succeed and a new node joins through a member, or
   await page.getByTestId("lab-with-server").check();
   await page.getByTestId("lab-begin").click();
   await expect(stateOf("srv")).toHaveAttribute("data-state", "running");
-  await expect(stateOf("srv")).toHaveAttribute("aria-label", /^Server srv: running, .*, 0 tokens$/);
+  await expect(stateOf("srv")).toHaveAttribute("aria-label", /^Server Srv: running, .*, 0 partitions\b/);
   await page.getByTestId("lab-server").click();
   await expect(stateOf("srv")).toHaveAttribute("data-state", "down");
 

@@ -86,7 +86,7 @@ test("filters by outcome, kind, node and key show exactly the matching messages,
   await page.getByTestId("lab-wire").getByRole("button", { name: "write", exact: true }).click();
   const writes = await assertShown(page, (flight) => flight.key === "carts/bob" && isWrite(flight));
   const { from } = writes[0]!;
-  await page.getByTestId("lab-wire-from").selectOption({ label: from });
+  await page.getByTestId("lab-wire-from").selectOption({ label: from.toUpperCase() });
   const sent = await assertShown(
     page,
     (flight) => flight.key === "carts/bob" && isWrite(flight) && flight.from === from,

@@ -7,6 +7,7 @@ import { type Locator, type Page, expect, test } from "@playwright/test";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
 import { type Cluster, type Tab, inviteParts, openCluster, waitUntil } from "../support/cluster.ts";
 import { PAUSED_LAB, chooseNode, look as lookAt, assertAccessible } from "../support/lab-page.ts";
+import { add, booksOf } from "./shop-page.ts";
 import { TabsLab, act, held } from "./tabs-lab.ts";
 
 // The tests share a cluster. Each test has its own lab page and its own key, and must leave three tabs open.
@@ -208,7 +209,7 @@ test("the shop's link opens the visitor's own cart with its versions, above the 
   const key = new URLSearchParams(address.split("?")[1]).get("key") ?? "";
   expect(key).toMatch(/^carts\//);
   expect(key).not.toBe("carts/ada");
-  await shop.page.getByRole("button", { name: /^Add/ }).first().click();
+  await add(shop, (await booksOf(shop))[0]);
   const opened = await cluster.context.newPage();
   await opened.goto(address);
   await expect(opened.getByTestId("lab-key")).toHaveValue(key);

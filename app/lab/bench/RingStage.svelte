@@ -11,6 +11,7 @@
   import { firstOwners } from "../../../src/lab/views/first-owners.ts";
   import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
   import type { Flight, LabNode } from "../../../src/lab/worlds/world.ts";
+  import { NODE_COLOURS } from "../../components/node-marks.ts";
   import NodeMark from "../../components/NodeMark.svelte";
   import { tokenOf } from "../../state/hash.ts";
   import { type Tag, tagsOf } from "./node-tags.ts";
@@ -115,17 +116,15 @@
   const shortKey = $derived(
     session.key.length > KEY_LENGTH_MAX ? `${session.key.slice(0, KEY_LENGTH_MAX - 1)}…` : session.key,
   );
-  const tagCentres = $derived.by(() => {
+  /** The area that the labels of each node above the shelf take. */
+  const tagBoxes = $derived.by(() => {
     const above = [...tags].filter(([id]) => places.get(id)!.y <= SHELF_TOP);
-    const centres = tagPlaces(
-      above.map(([id]) => places.get(id)!),
-      above.map(([, all]) => ({
-        width: Math.max(0, ...all.map(({ words }) => tagWidth(words))),
-        height: TAG_STEP * all.length,
-      })),
-      radius + 7,
-    );
-    return new Map(above.map(([id], i) => [id, centres[i]!]));
+    const sizes = above.map(([, all]) => ({
+      width: Math.max(0, ...all.map(({ words }) => tagWidth(words))),
+      height: TAG_STEP * all.length,
+    }));
+    const centres = tagPlaces(above.map(([id]) => places.get(id)!), sizes, radius + 7);
+    return new Map(above.map(([id], i) => [id, { ...centres[i]!, ...sizes[i]! }]));
   });
   const drawn = $derived(
     session.frame.flights.flatMap((flight) => {
@@ -290,6 +289,15 @@
     <line x1={from.x} y1={from.y} x2={at.x} y2={at.y} class="trail" />
   {/each}
 
+  <!-- A patch in the node's colour ties its labels to it. -->
+  {#each [...tagBoxes].filter(([, { height }]) => height > 0) as [id, { x, y, width, height }] (id)}
+    {@const node = places.get(id)!}
+    <g class="patch" color={NODE_COLOURS[session.markOf(id)]}>
+      <line x1={node.x} y1={node.y} x2={x} y2={y} />
+      <rect x={x - width / 2 - 3} y={y - height / 2 - 2} width={width + 6} height={height + 4} rx="9" />
+    </g>
+  {/each}
+
   {#each shown as node (node.id)}
     {@const place = places.get(node.id)!}
     {@const role = roleOf(node.id)}
@@ -349,9 +357,9 @@
   {/each}
 
   {#each tags as [id, all] (id)}
-    {@const { x, y } = tagCentres.get(id) ?? places.get(id)!}
+    {@const { x, y } = tagBoxes.get(id) ?? places.get(id)!}
     <!-- The shelf has room beside a node, but not below it. -->
-    {@const starts = !tagCentres.has(id)}
+    {@const starts = !tagBoxes.has(id)}
     {@const top = Math.max(y - (TAG_STEP / 2) * (all.length - 1), starts ? SHELF_TOP + 44 : 0)}
     <g aria-hidden="true" data-tags={session.nameOf(id)}>
       {#each all as { kind, words }, i (i)}<RingTag
@@ -406,6 +414,14 @@
     stroke-width: 1.5;
     stroke-dasharray: 2 6;
     stroke-linecap: round;
+  }
+  .patch {
+    fill: currentColor;
+    opacity: 0.35;
+  }
+  .patch line {
+    stroke: currentColor;
+    stroke-width: 26;
   }
   .trail {
     stroke: var(--act);

@@ -72,6 +72,7 @@ export function eventWords(world: LabWorld, record: TraceRecord, valueWords = sh
   const asked = world.trace.findLast((each) => each.request === request && each.event.what === "asked")?.event;
   if (asked?.what === "asked" && asked.operation === "put") return `The write at ${name} is saved: ${by} confirmed it.`;
   const { values } = event;
-  if (values.length > 2) return `${name} has read ${count(values.length, "version")} side by side.`;
+  const areAlike = new Set(values.map(quoted)).size < values.length;
+  if (values.length > 2 || areAlike) return `${name} has read ${count(values.length, "version")} side by side.`;
   return `${name} has read ${listed(values.map(quoted)) || "nothing: the key has no value"}.`;
 }

@@ -62,7 +62,7 @@ export function tagsOf(node: LabNode, world: LabWorld, key: string, drawing: Dra
   const tag = (kind: Tag["kind"], words: string | false | undefined): Tag[] => (words ? [{ kind, words }] : []);
   return [
     ...tag("note", node.isServer && "server"),
-    ...(values.length > 2 ? [`${values.length} versions`] : values).flatMap((words) =>
+    ...(values.length > 2 || new Set(values).size < values.length ? [`${values.length} versions`] : values).flatMap((words) =>
       tag(values.length > 1 ? "sibling" : "copy", words),
     ),
     ...tag("hint", targets.length > 0 && `hint for ${targets.join(", ")}`),

@@ -12,7 +12,7 @@
   import type { Quantities } from "../../../src/reconcile/quantities.ts";
   import { outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES, isHarm } from "../../components/strategy-words.ts";
   import { randomHex } from "../../state/hash.ts";
-  import { count, versionName } from "../../shared/words.ts";
+  import { count } from "../../shared/words.ts";
   import { type Strategy, boardOf, chosen, edited, readCarts, reconciled, shown } from "../carts/cart-board.ts";
   import { rolesAmong, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
   import { BOOKS, quantitiesWords, removedFrom, titleOf } from "../carts/cart-text.ts";
@@ -107,7 +107,7 @@
   }
 
   function versionWords(index: number): string {
-    return `version ${versionName(index)}, by ${read[index]?.cart.by ?? "nobody"}`;
+    return `version ${index + 1}, by ${read[index]?.cart.by ?? "nobody"}`;
   }
   function handWords(hand: InHand): string {
     if (hand.waits) return "waits for an answer";
@@ -209,7 +209,7 @@
     <ul class="tiles snug" data-testid="lab-cart-siblings">
       {#each read as { text, cart, at }, i (text)}
         <li class="card">
-          <h2 class="minor">Version {versionName(i)}</h2>
+          <h2 class="minor">Version {i + 1}</h2>
           <p class="small soft">by the {cart.by}, at {new Date(at).toISOString().slice(11, 23)} by its node’s clock</p>
           <CartBooks
             items={cart.items}

@@ -80,7 +80,7 @@
   <p class="soft">No running node sees a ring.</p>
 {:else if session.drawing.without === "owners"}
   <p class="soft" data-testid="lab-owners-hidden">
-    The preference list of <code>{session.key}</code> is hidden until you have answered.
+    The preference list of <code>{session.key}</code> is hidden for this question.
   </p>
 {:else}
   <Table label="The walk of the key" columns={["Place", "Node", "Versions on its disk"]} data-testid="lab-walk">
