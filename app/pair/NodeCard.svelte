@@ -1,6 +1,6 @@
 <!-- What one node holds: its copy of the cart or its conflicting versions, the version vector, and any hints. -->
 <script lang="ts">
-  import { count, listed } from "../shared/words.ts";
+  import { count } from "../shared/words.ts";
   import { BOOKS, type ClusterState, TITLES, booksIn, returningBooks, versionsAt } from "./cluster-state.ts";
   import { type NodeName, isCutOff, nameOf } from "./network.ts";
   import NodeBadge from "./NodeBadge.svelte";
@@ -18,7 +18,9 @@
 <section class="card" class:fault={isAlone} aria-label="Node {node}" data-node={node}>
   <header>
     <h2><span class="word">Node</span> <NodeBadge {node} /></h2>
-    {#if isAlone}
+    {#if !cluster.isReady}
+      <span class="small soft">Starting…</span>
+    {:else if isAlone}
       <span class="small bad">Cut off</span>
     {:else if versions.length > 1}
       <span class="small conflict">Conflict</span>
@@ -54,7 +56,7 @@
           >
             <span class="cover"></span>
             <span class="title">
-              {TITLES[book]}{#if isBack}<span class="conflict">&nbsp;is back</span>{/if}
+              {TITLES[book]}{#if isBack}<span class="conflict small">came back</span>{/if}
             </span>
             <span class="verb">{verb}</span>
           </button>
@@ -64,7 +66,9 @@
   {/if}
   <footer class="soft">
     <span><span class="word">Version vector</span> <code>[{vector.join(" ")}]</code></span>
-    {#if hints.length > 0}<span class="conflict">{hints.length === 1 ? "Hint" : "Hints"} for {listed(hints)}</span>{/if}
+    {#if hints.length > 0}<span class="conflict">
+        {hints.length === 1 ? "Hint" : "Hints"} for {hints.join(", ")}
+      </span>{/if}
   </footer>
 </section>
 
@@ -154,6 +158,9 @@
   .title {
     grid-area: title;
   }
+  .title .conflict {
+    display: block;
+  }
   .verb {
     grid-area: verb;
     color: var(--act);
@@ -178,6 +185,9 @@
     }
     .word {
       position: absolute;
+      width: 1px;
+      height: 1px;
+      overflow: hidden;
       clip-path: inset(50%);
     }
     .book {

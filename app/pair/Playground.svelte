@@ -71,7 +71,7 @@
 
 <style>
   .playground {
-    --ring-size: clamp(16rem, 100vh - 23rem, 30rem);
+    --ring-size: clamp(16rem, 100svh - 23rem, 30rem);
     display: grid;
     grid-template: "guide figure" auto "legend nodes" auto / 24rem minmax(0, 1fr);
     gap: var(--gap) var(--gap-l);
@@ -95,7 +95,7 @@
   }
   @media (max-width: 60rem) {
     .playground {
-      --ring-size: clamp(14rem, 100vh - 34.5rem, min(100vw - 2rem, 26rem));
+      --ring-size: clamp(14rem, 100svh - 34.5rem, min(100vw - 2rem, 26rem));
       grid-template: "guide" "figure" "nodes" "legend" / minmax(0, 1fr);
       gap: var(--gap-s);
     }

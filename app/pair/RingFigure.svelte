@@ -46,6 +46,7 @@
       class:cut={isCut}
       style:left="{(placeOf(a).x + placeOf(b).x) / 2}%"
       style:top="{(placeOf(a).y + placeOf(b).y) / 2}%"
+      style:--angle="{Math.atan2(placeOf(b).y - placeOf(a).y, placeOf(b).x - placeOf(a).x)}rad"
       aria-label="{isCut ? 'Heal' : 'Cut'} the link between {a} and {b}"
       onclick={() => act({ kind: isCut ? "heal" : "cut", links: [link] })}
     >
@@ -142,6 +143,16 @@
     border-radius: 50%;
     font-size: 0.75rem;
     line-height: 1.1;
+  }
+  /* Extends the button along its line, so that a click anywhere on the link counts. */
+  .link::before {
+    content: "";
+    position: absolute;
+    top: 50%;
+    left: 50%;
+    width: calc(var(--ring-size) * 0.46);
+    height: 1.5rem;
+    transform: translate(-50%, -50%) rotate(var(--angle));
   }
   .link svg {
     width: calc(var(--size) * 0.38);

@@ -82,6 +82,9 @@
     }
     h1 {
       position: absolute;
+      width: 1px;
+      height: 1px;
+      overflow: hidden;
       clip-path: inset(50%);
     }
     nav {

@@ -48,7 +48,7 @@ const HEAL: Offer = { label: "Heal the network", action: { kind: "heal", links: 
 export const FIRST_STEP: Step = {
   stage: "Cut",
   title: "One cart, three copies",
-  text: "Each node stores a copy of the same shopping cart and sends its changes to the others. What if the network fails?",
+  text: "Each node stores a copy of one shopping cart and sends changes to the others. What if the network fails?",
   next: cutOff("C"),
 };
 
@@ -71,7 +71,7 @@ function connectedStep({ cuts, merge }: ClusterState, cart: Cart): Step {
   if (cuts[0] !== undefined) {
     const [a, b] = endsOf(cuts[0]);
     const third = NODES.find((node) => node !== a && node !== b)!;
-    const text = `${a} and ${b} have no link, but their writes still meet at ${third}. It takes a second cut to split the network.`;
+    const text = `${a} and ${b} have no link, but their writes still meet at ${third}. A second cut splits the network.`;
     return { stage: "Cut", title: "One cut is not enough", text, next: cutOff(b) };
   }
   if (merge === undefined) return FIRST_STEP;
@@ -81,8 +81,7 @@ function connectedStep({ cuts, merge }: ClusterState, cart: Cart): Step {
 
 function partitionedStep(sides: readonly Side[], versions: readonly Cart[]): Step {
   if (returningBooks(versions).length > 0) {
-    const text =
-      "Each side has accepted a write that the other has not seen, so neither cart is simply newer. Let them meet.";
+    const text = "Two nodes have each accepted a write that the other has not seen, so neither cart is the newer one.";
     return { stage: "Heal", title: "The carts have diverged", text, next: HEAL };
   }
   // A side that has missed a removal must write too. Otherwise its version is just older, and is overwritten.
@@ -95,7 +94,7 @@ function partitionedStep(sides: readonly Side[], versions: readonly Cart[]): Ste
     return {
       stage: "Add",
       title: `${node} still has ${TITLES[missed]}`,
-      text: `The removal cannot cross the cut, so ${node} knows nothing about it. Now change the cart on that side too.`,
+      text: `The removal cannot cross the cut, so ${node} does not know of it. Now change the cart on that side too.`,
       next: absent === undefined ? remove(node, spare) : add(node, absent),
     };
   }
@@ -121,7 +120,7 @@ function conflictStep(node: NodeName, versions: readonly Cart[], hasArrived: boo
   return {
     stage: "Merge",
     title: hasArrived ? `${versions.length === 2 ? "Two" : "Several"} versions of one cart` : "The writes are crossing",
-    text: "The version vectors show that the writes were concurrent, so Dynamo keeps each version and lets the shop merge them.",
+    text: "Version vectors show that the writes were concurrent, so Dynamo keeps each version for the shop to merge.",
     next: { label: "Merge as the paper does", action: { kind: "merge", node, rule: "union" } },
     alternative: { label: "Merge, respecting removals", action: { kind: "merge", node, rule: "observed-remove" } },
   };
@@ -137,7 +136,7 @@ function outcomeStep(merge: Merge): Step {
       text:
         `The paper’s merge keeps every book from every version. It cannot tell “removed” from “not added yet”, so ` +
         `${titlesOf(books)} ${isOne ? "is" : "are"} back. Amazon preferred that to losing an addition.`,
-      next: { label: "Merge again, respecting removals", action: { kind: "merge-again", merge } },
+      next: { label: "Redo it, respecting removals", action: { kind: "merge-again", merge } },
     };
   return {
     stage: "stayed-removed",

@@ -106,8 +106,8 @@
       <p class="brand">Tabring</p>
       <h1>Amazon’s Dynamo, with browser tabs as nodes</h1>
       <p class="lead">
-        A replicated database that keeps accepting writes when the network fails. Cut a link between three nodes, and
-        see why a book that you removed from your cart can come back.
+        A replicated database that keeps accepting writes when the network fails. Cut one of three nodes off, and see
+        why a book that you removed from your cart can come back.
       </p>
       <a class="button way-in" href="#/try" data-testid="to-try">Try it in one minute</a>
       <p class="small soft">It runs in this page. There is nothing to install.</p>
@@ -139,10 +139,10 @@
         </div>
         <p class="small soft" id="near-words">
           {#if hasServer}
-            A cluster in this browser only needs no server, but other devices cannot join it.
+            The second kind needs no server, but other devices cannot join it.
           {:else}
             <span role="status" data-testid="no-server">
-              No server answers here, so other devices cannot join. The tabs of this browser need none.
+              No server answers here, so only tabs of this browser can join.
             </span>
           {/if}
         </p>
@@ -151,9 +151,7 @@
 
     <section class="stack" aria-labelledby="lab-title">
       <h2 class="minor" id="lab-title">The lab</h2>
-      <p class="soft">
-        Pause, rewind and break a simulated cluster. Take short lessons, or write the code yourself and have it checked.
-      </p>
+      <p class="soft">Pause, rewind and break a simulated cluster, with short lessons and coding exercises.</p>
       <div class="row">
         <a class="button plain" href="#/lab/lessons" data-testid="to-lessons">Take a lesson</a>
         <a class="button plain" href="#/lab" data-testid="to-lab">Open the lab</a>
@@ -291,6 +289,11 @@
   }
   .ways .stack {
     gap: var(--gap-s);
+  }
+  .ways button,
+  .ways a.button {
+    padding-inline: 0.75rem;
+    font-size: 0.875rem;
   }
   .ways button {
     background: none;

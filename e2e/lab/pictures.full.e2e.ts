@@ -1,9 +1,24 @@
 /**
- * Checks every page of the lab with axe, in both themes and at both widths, and saves screenshots in test-results/lab.
+ * Checks the start page, `#/try` and every page of the lab with axe, in both themes and at both widths, and saves
+ * screenshots in test-results/lab. To update the README's picture, copy conflict.webp from there to docs.
  */
 
-import { expect } from "@playwright/test";
+import { writeFile } from "node:fs/promises";
+import { type Page, expect } from "@playwright/test";
 import { PLACES, assertNoViolations, assertWidth, look, pass, test } from "../support/lab-page.ts";
+
+/** Playwright cannot save WebP, so the browser converts the screenshot. */
+async function saveWebp(page: Page, path: string): Promise<void> {
+  const png = `data:image/png;base64,${(await page.screenshot()).toString("base64")}`;
+  const webp = await page.evaluate(async (src) => {
+    const image = Object.assign(new Image(), { src });
+    await image.decode();
+    const canvas = Object.assign(document.createElement("canvas"), { width: image.width, height: image.height });
+    canvas.getContext("2d")!.drawImage(image, 0, 0);
+    return canvas.toDataURL("image/webp", 0.9);
+  }, png);
+  await writeFile(path, webp.split(",")[1]!, "base64");
+}
 
 for (const viewport of [
   { width: 390, height: 664 },
@@ -75,6 +90,7 @@ for (const viewport of [
     const next = page.getByTestId("try-guide").getByRole("button").first();
     for (const name of ["connected", "cut", "removed", "diverged", "conflict", "came-back"]) {
       await take(`try-${name}`);
+      if (name === "diverged" && viewport.width === 1280) await saveWebp(page, "test-results/lab/conflict.webp");
       const label = await next.innerText();
       await next.click();
       await expect(next).not.toHaveText(label);

@@ -95,13 +95,15 @@ test("a visitor who ignores the guide is followed by it, and axe finds nothing o
   await flight;
   await expectCarts(page, "emma walden", "emma walden", "emma walden");
 
-  await button(page, "Cut the link between A and C").click();
+  // Click the line beside the button.
+  const { x, y, width, height } = (await button(page, "Cut the link between A and C").boundingBox())!;
+  await page.mouse.click(x + width + 20, y + height / 2);
   await expect(page.getByRole("region", { name: "Node A" })).toContainText("Cut off");
   await button(page, "Remove Walden at B").click();
   await expect(heading(page)).toHaveText("A still has Walden");
-  await button(page, "Add Ulysses at A").click();
+  await page.getByLabel("Add Ulysses at A").click();
   await expectCarts(page, "emma ulysses walden", "emma", "emma");
-  await expect(page.getByRole("region", { name: "Node A" })).toContainText("Hints for B and C");
+  await expect(page.getByRole("region", { name: "Node A" })).toContainText("Hints for B, C");
   await assertAccessible(page);
 
   await button(page, "Heal the link between A and B").click();
@@ -121,15 +123,23 @@ test("the Enter key alone follows the guide to its end, which opens the shop in 
   const next = page.getByTestId("try-guide").getByRole("button").first();
   await next.waitFor();
   for (let i = 0; i < 5; i++) await page.keyboard.press("Tab");
-  for (const label of ["Cut C", "Remove Emma", "Add Ulysses", "Heal", "as the paper does", "again", "real tabs"]) {
+  for (const label of ["Cut C", "Remove Emma", "Add Ulysses", "Heal", "as the paper does", "Redo", "real tabs"]) {
     await expect(next).toContainText(label);
     await expect(next).toBeFocused();
-    if (label === "again") await assertNoViolations(page, "the book is back");
+    if (label === "Redo") await assertNoViolations(page, "the book is back");
     if (label === "real tabs") await expectCarts(page, "ulysses", "ulysses", "ulysses");
     await page.keyboard.press("Enter");
   }
   await expect(page).toHaveURL(/#\/shop\?.*same-browser/);
-  await expect(button(page, "Open a new tab")).toBeVisible();
+  await expect(page.getByText("Open a new tab").first()).toBeVisible();
+
+  // A visitor who comes from a shop returns to the same cluster.
+  const shop = page.url();
+  await page.getByTestId("home").click();
+  await expect(page.getByTestId("known-clusters").getByRole("button", { name: "Open" })).toBeVisible();
+  await page.getByTestId("to-try").click();
+  await button(page, "Real tabs").click();
+  await expect(page).toHaveURL(shop);
 });
 
 test("over plain HTTP the nodes run, and the page says why real tabs need an invite", async ({ borrow, files }) => {
