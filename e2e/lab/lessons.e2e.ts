@@ -8,6 +8,7 @@ import { type Page, expect } from "@playwright/test";
 import { assignments } from "../../app/lab/assignments/index.ts";
 import { EXERCISE_TITLES } from "../../app/lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../../app/lab/lessons/index.ts";
+import { unbroken } from "../../app/lab/lessons/lesson.ts";
 import { STEPS } from "../../app/lab/tour/steps.ts";
 import { type Sight, nextSight } from "./beginner.ts";
 import { FULL } from "../support/full.ts";
@@ -63,7 +64,7 @@ for (const viewport of FULL ? [PHONE, DESK] : [PHONE])
       const at = (wanted: string) => sights.filter(({ place, step }) => place === id && step === wanted);
       for (const [i, { question, choices }] of rounds.entries()) {
         const [asked, { outcome }] = [at("predict")[i]!, at("compare")[i]!];
-        expect(asked.text).toContain(question);
+        expect(asked.text).toContain(unbroken(question));
         expect(asked.hiddenPx, question).toBe(0);
         expect(Object.values(choices)).toContain(asked.words);
         expect(Object.keys(choices)).toContain(outcome.answer);

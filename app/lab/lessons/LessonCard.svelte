@@ -9,7 +9,7 @@
   import { type LabPlace, fragmentBig, fragmentOfPlace } from "../place.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { lessons } from "./index.ts";
-  import { type Lesson, type Observation, pictureOf } from "./lesson.ts";
+  import { type Lesson, type Observation, pictureOf, unbroken } from "./lesson.ts";
   import LessonFigure from "./LessonFigure.svelte";
   import { type Predictions, keepPredictions, keepRounds, keptPredictions, withPrediction } from "./progress.ts";
   import Verdict from "./Verdict.svelte";
@@ -149,14 +149,14 @@
         {lesson.rounds.length}{/if}
     </p>
     <h2 id="lesson-title" tabindex="-1">{lesson.title}</h2>
-    {#if step === "intro" || (asks && !big)}<p>{lesson.idea}</p>{/if}
+    {#if step === "intro" || (asks && !big)}<p>{unbroken(lesson.idea)}</p>{/if}
   </div>
 
   {#if figure !== undefined}<LessonFigure {figure} />{/if}
 
   <div class="snug" class:unseen={asks || step === "intro"} aria-live="polite">
     {#if round === undefined}
-      <p class="takeaway" data-testid="lesson-takeaway">{lesson.takeaway}</p>
+      <p class="takeaway" data-testid="lesson-takeaway">{unbroken(lesson.takeaway)}</p>
       {#if lesson.discuss !== undefined}<p><strong>Think about it:</strong> {lesson.discuss}</p>{/if}
       <details class="small">
         <summary>Simplifications and sources</summary>
@@ -175,7 +175,7 @@
   <div class="next snug">
     {#if asks && round !== undefined}
       <fieldset class="tight">
-        <legend tabindex="-1">{round.question}</legend>
+        <legend tabindex="-1">{unbroken(round.question)}</legend>
         <div class="choices" class:short={Object.values(round.choices).every(({ length }) => length <= 10)}>
           {#each Object.entries(round.choices) as [id, answer] (id)}
             <button
@@ -214,6 +214,9 @@
   }
   .short {
     grid-template-columns: 1fr 1fr;
+  }
+  .short:has(> :nth-child(3):last-child) {
+    grid-template-columns: repeat(3, 1fr);
   }
   .takeaway {
     padding-left: 0.75rem;

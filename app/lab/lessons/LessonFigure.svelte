@@ -203,6 +203,12 @@
     width: 100%;
     max-height: 20vh;
   }
+  @media (max-height: 30rem), (max-width: 22.5rem) {
+    figure {
+      padding-inline: 0.25rem;
+      font-size: 0.75rem;
+    }
+  }
   .waits path {
     stroke: var(--soft);
     stroke-width: 7;

@@ -1,6 +1,6 @@
 <!-- Compares a round's outcome with the student's first prediction, and with the last one if it differs. -->
 <script lang="ts">
-  import type { Observation, Round } from "./lesson.ts";
+  import { type Observation, type Round, unbroken } from "./lesson.ts";
 
   type Props = { round: Round; observed: Observation; first: string; last: string };
   let { round, observed, first, last }: Props = $props();
@@ -20,7 +20,7 @@
       <p class="soft" data-testid="lesson-first">You predicted: {words(first)}</p>
     {/if}
   </div>
-  <p>{observed.seen} {round.why}</p>
+  <p>{observed.seen} {unbroken(round.why)}</p>
 </div>
 
 <style>

@@ -29,7 +29,7 @@ export function cartsFigure(texts: readonly string[], merged?: Quantities): Figu
   const wanted = observedOf(texts);
   const isNew = (id: string): boolean => wanted.has(id) && carts.some(({ items }) => !items.has(id));
   const rows = carts.map(({ by, items }) => ({
-    label: `Ada’s ${by}`,
+    label: by.charAt(0).toUpperCase() + by.slice(1),
     states: ids.map((id): BookState => {
       if (items.has(id)) return isNew(id) ? "added" : "in cart";
       return isNew(id) ? "never seen" : "removed";

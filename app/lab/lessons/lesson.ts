@@ -160,6 +160,11 @@ export function quoted(values: readonly string[]): string {
   return listed(values.map((value) => `“${value}”`)) || "nothing";
 }
 
+/** Keeps a formula such as "R + W > N" on one line. */
+export function unbroken(text: string): string {
+  return text.replaceAll(/ ([=+>]) /g, "\u00a0$1\u00a0");
+}
+
 /** For example: A, C and D. */
 export function labelsOf(nodes: readonly LabNode[]): string {
   return listed(nodes.map(({ name }) => nodeLabel(name)));

@@ -89,7 +89,7 @@ interface Expected {
   readonly ends?: readonly string[];
 }
 
-const CARTS = ["Ada’s phone: Emma removed", "Ada’s phone: Ulysses never seen", "Ada’s laptop: Ulysses added"];
+const CARTS = ["Phone: Emma removed", "Phone: Ulysses never seen", "Laptop: Ulysses added"];
 const VOTERS = ["A: voter", "B: voter", "C: voter"];
 
 /** A round whose outcome is only a reply to a client reveals nothing in the picture. */

@@ -142,9 +142,9 @@ const placements: Lesson = {
         "Six nodes share a ring, drawn here with strategy 1. Which strategy gives the busiest node the smallest " +
         "share?",
       choices: {
-        one: "1: random tokens cut the ring into ranges",
-        two: "2: random tokens claim equal partitions",
-        three: "3: equal partitions are dealt out in turn",
+        one: "Random tokens cut the ring into ranges (1)",
+        two: "Random tokens claim equal partitions (2)",
+        three: "Equal partitions are dealt out in turn (3)",
       },
       action: "We build the same cluster once with each strategy, and compare the shares.",
       moves: [],
@@ -188,7 +188,7 @@ const zones: Lesson = {
   rounds: [
     round({
       question:
-        "Six nodes stand in three zones. A client writes a key, which gets three copies. In how many zones do they " +
+        "Six nodes are in three zones. A client writes a key, which gets three copies. In how many zones do they " +
         "end up?",
       hidesOwners: true,
       choices: { one: "One", two: "Two", three: "Three" },

@@ -4,7 +4,7 @@ import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import { NO_QUANTITIES, type Quantities } from "../../../src/reconcile/quantities.ts";
 import { listed } from "../../shared/words.ts";
 import { shortValue } from "../bench/node-tags.ts";
-import { PHONE_HAS, rolesAmong, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
+import { BOTH_HAVE, PHONE_HAS, rolesAmong, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
 import { observedOf, plainCart, quantitiesWords, titleOf, unionOf } from "../carts/cart-text.ts";
 import { latestOf, writesOf } from "../carts/shoppers.ts";
 import { cartsFigure, clocksFigure, dotsFigure } from "./figure.ts";
@@ -144,6 +144,13 @@ const itemsOf = (text: string): Quantities => plainCart(text)?.items ?? NO_QUANT
 const booksIn = (items: Quantities): string => listed([...items.keys()].map(titleOf)) || "nothing";
 const bothCarts = (world: LabWorld, merged?: Quantities) => cartsFigure(lastFound(world, KEY), merged);
 
+/** A changed cart is named after its device, because two full lists of books at each owner would cover the ring. */
+function cartLabel(text: string): string {
+  const found = plainCart(text);
+  if (found === undefined) return shortValue(text);
+  return text === BOTH_HAVE ? quantitiesWords(found.items) : `${found.by}’s cart`;
+}
+
 const cart: Lesson = {
   id: "cart",
   title: "One cart, two devices",
@@ -159,7 +166,7 @@ const cart: Lesson = {
   // The Carts panel shows the result of every merge, which would answer the questions.
   panel: "versions",
   note: ({ name }) => (["phone", "laptop"] as const).find((device) => rolesAmong(FIVE)?.[device] === name),
-  valueWords: (text) => (plainCart(text) === undefined ? shortValue(text) : quantitiesWords(itemsOf(text))),
+  valueWords: cartLabel,
   rounds: [
     round({
       question:
