@@ -86,7 +86,8 @@
       <div>
         <h2 id="results">Results</h2>
         <p class="soft" role="status" data-testid="homework-progress">
-          {#if rows.length === 0}No hand-ins yet.
+          {#if !book.isLoaded}Opening the hand-ins…
+          {:else if rows.length === 0}No hand-ins yet.
           {:else if waiting.length > 0}Marking {markable - waiting.length + 1} of {markable}…
           {:else}{marked} of {rows.length} marked, {noted} with notes.{/if}
         </p>

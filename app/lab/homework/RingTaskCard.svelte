@@ -69,3 +69,18 @@
   </p>
   <div class="row next"><TaskSteps {homework} {task} quiet={!isComplete} /></div>
 </section>
+
+<style>
+  section :global(legend) {
+    margin-bottom: var(--gap-s);
+    font-weight: 600;
+  }
+  section.task :global(label) {
+    padding: 0.25rem 0.75rem;
+    border: 1px solid var(--line);
+    border-radius: var(--round);
+    color: var(--ink);
+    font-size: var(--text);
+    cursor: pointer;
+  }
+</style>

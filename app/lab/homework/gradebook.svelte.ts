@@ -25,6 +25,7 @@ export class Gradebook {
   #isMarking = false;
   #isClosed = false;
   #entries = $state.raw<readonly Entry[]>([]);
+  isLoaded = $state(false);
   /** Whether storage has failed, so that the list may be incomplete after a reload. */
   isUnsaved = $state(false);
   /** The outcome of the last addition. */
@@ -39,7 +40,7 @@ export class Gradebook {
       const stored = (await database.getAll(STORE, this.#range)) as Entry[];
       this.#entries = stored.sort((a, b) => a.addedAtMs - b.addedAtMs);
       void this.#markWaiting();
-    });
+    }).then(() => void (this.isLoaded = true));
   }
 
   /** Adds every hand-in in the files. A file without one gets a row, too. */
