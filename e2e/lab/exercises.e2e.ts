@@ -34,12 +34,12 @@ test("a wrong merge gets a counterexample that replays in the lab, and a right o
   const [lab] = await Promise.all([page.context().waitForEvent("page"), page.getByTestId("exercise-replay").click()]);
   await expect(lab.getByTestId("replay-failure")).toContainText("Dune must not be in it");
   const diagram = lab.getByTestId("space-time");
-  await expect(diagram).toContainText('V4 ["Dune","Emma"]');
+  await expect(diagram).toContainText(/writes V4\s*\["Dune","Emma"\]/);
   await lab.getByTestId("replay").getByRole("button", { name: /^1\./ }).click();
   await expect(lab.getByTestId("replay").locator("[aria-current=step]")).toContainText("adds Dune");
   await expect(diagram).not.toContainText("V4");
   await lab.getByTestId("replay-play").click();
-  await expect(diagram).toContainText('V4 ["Dune","Emma"]');
+  await expect(diagram).toContainText(/writes V4\s*\["Dune","Emma"\]/);
   await assertAccessible(lab);
 
   await expect(await check(page, SOLUTIONS["merge-removals"].right(1))).toHaveAttribute("data-outcome", "passed");
