@@ -91,7 +91,7 @@
       <div class="stage"><RoomRing {board} {present} /></div>
       <div class="panel">
         <button
-          class="primary"
+          class:primary={board.phase !== "found" && !(board.phase === "healed" && board.hasConflict)}
           data-testid="room-cut"
           disabled={smallest === 0}
           onclick={() => host?.control((ring) => (isCut ? ring.heal() : ring.cut()))}
@@ -144,7 +144,6 @@
 
 <style>
   section {
-    container-type: inline-size;
     outline: none;
   }
   .board {
@@ -203,7 +202,7 @@
     width: auto;
     padding-inline: 0.25rem;
   }
-  @container (max-width: 48rem) {
+  @media (max-width: 50rem) {
     .board {
       grid-template-columns: minmax(0, 1fr);
     }

@@ -1,6 +1,6 @@
 <!-- The shared ring on the projector: the students' nodes by name, what each one stores, and writes as they travel. -->
 <script lang="ts">
-  import { ringLayout } from "./ring-layout.ts";
+  import { CART_HEIGHT, ringLayout } from "./ring-layout.ts";
   import type { Board } from "./shared-ring.ts";
 
   let { board, present }: { board: Board; present: ReadonlySet<string> } = $props();
@@ -10,9 +10,11 @@
 
   const isCut = $derived(board.phase === "cut");
   const sides = $derived(board.nodes.map(({ side }) => side));
-  const { centre, radius, gap, fontSize, spots } = $derived(ringLayout(sides, isCut, width, Math.max(height, 100)));
-  /** With few nodes, what a node stores goes below its name and can say more. */
-  const isRoomy = $derived(board.nodes.length <= 8);
+  const { centre, radius, gap, fontSize, lines, spots } = $derived(
+    ringLayout(sides, isCut, width, Math.max(height, 100)),
+  );
+  const isStacked = $derived(lines >= 2);
+  const isRoomy = $derived(lines >= 4);
   const crack = $derived(
     Array.from({ length: 15 }, (_, i) => `${centre.x + (gap / 3) * (-1) ** i},${centre.y + radius.y * (i / 7 - 1)}`),
   );
@@ -25,7 +27,14 @@
   }
 </script>
 
-<div class="ring" class:isRoomy bind:clientWidth={width} bind:clientHeight={height} style:font-size="{fontSize}px">
+<div
+  class="ring"
+  class:isStacked
+  class:isRoomy
+  bind:clientWidth={width}
+  bind:clientHeight={height}
+  style:font-size="{fontSize}px"
+>
   <svg aria-hidden="true">
     <path class="half" data-side={isCut ? "left" : undefined} d={half(-1)} />
     <path class="half" data-side={isCut ? "right" : undefined} d={half(1)} />
@@ -41,7 +50,7 @@
       </g>
     {/each}
   </svg>
-  <p class="cart" style:height="{centre.y - radius.y}px">
+  <p class="cart" style:top="{centre.y - radius.y - CART_HEIGHT}px" style:height="{CART_HEIGHT}px">
     <strong>{isCut ? "The cart, on both sides" : "The cart"}</strong>
   </p>
   <ol aria-label="The nodes, clockwise from the cart">
@@ -105,11 +114,11 @@
   }
   .cart {
     position: absolute;
-    inset: 0 0 auto;
+    width: 100%;
     display: grid;
     justify-items: center;
     grid-template-rows: auto 1fr;
-    font-size: clamp(1rem, 2.8vh, 2rem);
+    font-size: clamp(1rem, 1em, 1.6rem);
   }
   .cart strong {
     padding: 0.1em 0.6em;
@@ -163,11 +172,12 @@
     margin-inline: 0 0.8em;
   }
   .name {
-    min-width: 3em;
+    min-width: 2em;
     max-width: 100%;
     overflow: clip visible;
     color: var(--side);
     font-weight: 600;
+    text-align: left;
     text-overflow: ellipsis;
     white-space: nowrap;
   }
@@ -205,18 +215,33 @@
   .hint {
     border-style: dashed;
   }
-  .isRoomy li .label {
+  .isStacked li .label {
     flex-direction: column;
     align-items: start;
     gap: 0;
   }
-  .isRoomy .left .label {
+  .isStacked .left .label {
     align-items: end;
+  }
+  .isStacked .tags {
+    max-width: 100%;
+    font-size: max(0.65em, 10px);
   }
   .isRoomy .tags {
     flex-wrap: wrap;
-    max-width: 100%;
-    font-size: max(0.7em, 11px);
+  }
+  .isRoomy .name {
+    max-height: 2.3em;
+    overflow: clip;
+    overflow-wrap: anywhere;
+    white-space: normal;
+  }
+  /* On a phone, the circle around the dot has to be enough to mark an owner. */
+  @media (max-width: 30rem) {
+    .ring:not(.isRoomy) .owner {
+      position: absolute;
+      clip-path: inset(50%);
+    }
   }
   .hop {
     --delay: 0s;

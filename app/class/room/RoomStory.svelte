@@ -21,7 +21,7 @@
     <p>The nodes hold no concurrent versions. Cut again, and change the cart on both sides.</p>
   {:else if board.phase === "found"}
     <h2 class="breaks"><bdi>{board.finder}</bdi> found the conflict</h2>
-    <p>Neither side saw the other’s changes, so the nodes kept {board.cart.length} siblings. Who merges them?</p>
+    <p>These versions are concurrent, so the nodes kept them as siblings. Who merges them?</p>
   {:else}
     <h2 class="breaks"><bdi>{board.merger}</bdi> merged the siblings</h2>
     <p class="breaks"><bdi>{board.finder}</bdi> found the conflict. Did a book that you removed come back?</p>

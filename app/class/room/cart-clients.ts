@@ -86,7 +86,7 @@ export class CartClients {
     } else if (versions.length > 1) {
       const written = request.do === "read" ? "" : " Your change was not written. Merge them first.";
       this.#finish(client, `Your read returned ${versions.length} siblings.${written}`);
-      this.#room.onNews(client.node, `read the siblings ${read}`);
+      this.#room.onNews(client.node, `read ${versions.length} siblings`);
     } else if (request.do === "read") {
       this.#finish(client, `You read ${read}.`);
       this.#room.onNews(client.node, `read ${read}`);
