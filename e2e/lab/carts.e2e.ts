@@ -49,6 +49,8 @@ test("the story ends in two versions, each strategy shows its outcome, and a cho
     document.querySelector<HTMLElement>("[data-testid=lab-carts-finish]")!.click();
   });
   await expect(page.getByTestId("lab-cart-siblings").locator("mark")).toHaveText(["Emma", "Ulysses"]);
+  // The phone removed Emma, but never saw Ulysses.
+  await expect(page.getByTestId("lab-cart-siblings").locator("del")).toHaveText(["Emma, removed"]);
   await expect(found()).toHaveAttribute("data-found", "2");
   expect(await onDisks()).toEqual(["dune:1", "dune:1 emma:1 ulysses:1"]);
   expect(await itemsOf("last-write-wins")).toBe("dune:1");

@@ -66,7 +66,7 @@ test("each token is drawn for its owner, and the walk of a key is its preference
       .evaluateAll((all) => all.map((arc) => arc.getAttribute("data-owner")));
     expect(arcs).toEqual(owners.filter((owner, i) => owner !== owners[i - 1]));
     const walk = await page.locator("[data-testid=lab-walk] tbody tr td:nth-child(2)").allInnerTexts();
-    expect(walk).toEqual([...list.owners, ...list.fallbacks].map((node) => names.get(node)));
+    expect(walk).toEqual([...list.owners, ...list.fallbacks].map((node) => names.get(node)!.toUpperCase()));
     for (const [place, node] of [...list.owners, ...list.fallbacks].entries())
       await expect(page.locator(`[data-node="${names.get(node)!}"]`)).toHaveAccessibleName(
         new RegExp(`number ${place + 1} of the walk`),

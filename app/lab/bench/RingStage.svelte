@@ -123,7 +123,11 @@
       width: Math.max(0, ...all.map(({ words }) => tagWidth(words))),
       height: TAG_STEP * all.length,
     }));
-    const centres = tagPlaces(above.map(([id]) => places.get(id)!), sizes, radius + 7);
+    const centres = tagPlaces(
+      above.map(([id]) => places.get(id)!),
+      sizes,
+      radius + 7,
+    );
     return new Map(above.map(([id], i) => [id, { ...centres[i]!, ...sizes[i]! }]));
   });
   const drawn = $derived(

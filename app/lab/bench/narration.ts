@@ -43,7 +43,10 @@ export function latestEvent({ trace }: LabWorld, key: string): TraceRecord | und
 export function worldWords(label: string, nodes: LabWorld["nodes"]): string {
   const named = withNodeLabels(label, nodes);
   const side = (names: string): string => listed(names.split(" "));
-  const text = named.replace(/^cut (.+) ([|>]) (.+)/, (_, from: string, way: string, to: string) => `cut ${side(from)} ${way} ${side(to)}`);
+  const text = named.replace(
+    /^cut (.+) ([|>]) (.+)/,
+    (_, from: string, way: string, to: string) => `cut ${side(from)} ${way} ${side(to)}`,
+  );
   const plain = PLAIN.find(([terse]) => terse.test(text));
   const words = plain === undefined ? text : text.replace(...plain);
   return `${words.charAt(0).toUpperCase()}${words.slice(1)}.`;
@@ -51,14 +54,16 @@ export function worldWords(label: string, nodes: LabWorld["nodes"]): string {
 
 export function eventWords(world: LabWorld, record: TraceRecord, valueWords = shortValue): string {
   const { event, label, request } = record;
-  const nameOf = (node: string | undefined): string => nodeLabel(world.nodes.find(({ id }) => id === node)?.name ?? "?");
+  const nameOf = (node: string | undefined): string =>
+    nodeLabel(world.nodes.find(({ id }) => id === node)?.name ?? "?");
   const quoted = (value: string | undefined): string => {
     const words = value === undefined ? "deleted" : valueWords(value);
     return words === shortValue("") ? words : `“${words}”`;
   };
   const name = nameOf(record.node);
   if (event.what === "called") return `${name} asks the ${event.act.store} to ${callWords(event.act)}.`;
-  if (event.what === "call-answered") return `The ${event.act.store} replies to ${name}. ${answerWords(event.act, event)}`;
+  if (event.what === "call-answered")
+    return `The ${event.act.store} replies to ${name}. ${answerWords(event.act, event)}`;
   if (event.what === "asked") {
     const value = event.write?.value;
     const does =

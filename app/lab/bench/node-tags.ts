@@ -62,8 +62,8 @@ export function tagsOf(node: LabNode, world: LabWorld, key: string, drawing: Dra
   const tag = (kind: Tag["kind"], words: string | false | undefined): Tag[] => (words ? [{ kind, words }] : []);
   return [
     ...tag("note", node.isServer && "server"),
-    ...(values.length > 2 || new Set(values).size < values.length ? [`${values.length} versions`] : values).flatMap((words) =>
-      tag(values.length > 1 ? "sibling" : "copy", words),
+    ...(values.length > 2 || new Set(values).size < values.length ? [`${values.length} versions`] : values).flatMap(
+      (words) => tag(values.length > 1 ? "sibling" : "copy", words),
     ),
     ...tag("hint", targets.length > 0 && `hint for ${targets.join(", ")}`),
     ...tag("seat", seatWords(node, world)),

@@ -11,8 +11,8 @@ export interface Size {
 type Box = Point & Size;
 
 /** In turns from straight down. Below the node is preferred, then above it, and beside it last. */
-const DIRECTIONS = Array.from({ length: 48 }, (_, i) => i / 48).sort(
-  (a, b) => Math.round(100 * (Math.sin(2 * Math.PI * a) ** 2 - Math.sin(2 * Math.PI * b) ** 2)),
+const DIRECTIONS = Array.from({ length: 48 }, (_, i) => i / 48).sort((a, b) =>
+  Math.round(100 * (Math.sin(2 * Math.PI * a) ** 2 - Math.sin(2 * Math.PI * b) ** 2)),
 );
 
 export function tagWidth(words: string): number {

@@ -13,7 +13,7 @@
   {#each books as id (id)}
     {@const copies = items.get(id)}
     {#if copies === undefined}
-      <del><span class="unseen">removed: </span>{titleOf(id)}</del>
+      <del>{titleOf(id)}<span class="unseen">, removed</span></del>
     {:else}
       {@const words = quantitiesWords(new Map([[id, copies]]))}
       {#if others.some((other) => other.get(id) !== copies)}<mark>{words}</mark>{:else}<span>{words}</span>{/if}

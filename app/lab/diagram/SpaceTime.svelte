@@ -48,7 +48,7 @@
 
 {#if history.every((step) => step.is === "fault")}
   <p class="soft breaks">
-    Nobody has read or written <code>{session.key}</code> yet. Press a node on the ring and choose “Write here”.
+    No read or write of <code>{session.key}</code> has been recorded yet. Press a node on the ring and choose “Write here”.
   </p>
 {:else}
   <div class="snug" data-testid="space-time">
