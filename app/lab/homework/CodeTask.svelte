@@ -6,7 +6,7 @@
   import type { Student } from "./hand-in.ts";
   import { type Homework, fragmentOfPage, seedOf } from "./homework.ts";
   import Page from "./Page.svelte";
-  import { Drafts, isUnsaved } from "./saved.ts";
+  import { Drafts, isUnsaved } from "./saved.svelte.ts";
   import { taskTitle } from "./tasks.ts";
   import TaskSteps from "./TaskSteps.svelte";
   import UnsavedWarning from "./UnsavedWarning.svelte";
@@ -19,12 +19,10 @@
   const first = saved !== undefined && "source" in saved.answer ? saved.answer.source : undefined;
   let latest = first;
   let isSolved = $state(saved?.isSolved === true);
-  let warns = $state(isUnsaved());
 
   function save(source: string | undefined, passed: boolean): void {
     [latest, isSolved] = [source, passed];
     if (source !== undefined) drafts.save({ task, answer: { source }, isSolved });
-    warns = isUnsaved();
   }
 </script>
 
@@ -33,12 +31,12 @@
   kicker="Task {homework.tasks.indexOf(task) + 1} of {homework.tasks.length} · {student.name}"
   up={{ href: fragmentOfPage("/do", homework), words: homework.title }}
 >
-  {#if warns}<UnsavedWarning />{/if}
+  {#if isUnsaved()}<UnsavedWarning />{/if}
   <ExerciseWork
     id={task}
     seed={seedOf(homework, student.number)}
     source={first}
-    onSource={(source) => save(source, false)}
+    onSource={(source: string) => save(source, false)}
     onVerdict={({ outcome }) => save(latest, outcome === "passed")}
   />
   <div class="row">

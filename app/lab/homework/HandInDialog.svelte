@@ -17,7 +17,13 @@
   }
 </script>
 
-<dialog class="card" aria-labelledby="hand-in" bind:this={dialog} {onclose} {@attach (it) => it.showModal()}>
+<dialog
+  class="card"
+  aria-labelledby="hand-in"
+  bind:this={dialog}
+  {onclose}
+  {@attach (element: HTMLDialogElement) => element.showModal()}
+>
   <section class="stack breaks">
     <div class="spread">
       <div>

@@ -5,13 +5,13 @@
   import { randomHex } from "../../state/hash.ts";
   import { type Homework, TEXT_LENGTH_MAX, fragmentOfPage, idOf, labelOf, lockOf } from "./homework.ts";
   import Page from "./Page.svelte";
-  import { ownHomework } from "./saved.ts";
+  import { ownHomework } from "./saved.svelte.ts";
   import { TASK_KINDS } from "./tasks.ts";
 
   /** `template` fills in the form, to set the same tasks for another group. */
   let { template }: { template: Homework | undefined } = $props();
 
-  const earlier = ownHomework();
+  const earlier = $derived(ownHomework());
   let title = $state(untrack(() => template?.title) ?? "");
   let group = $state("");
   const chosen = $state(Object.fromEntries(untrack(() => template?.tasks ?? []).map((id) => [id, true])));
@@ -79,7 +79,7 @@
       {:else}<span class="soft">{count(tasks.length, "task")} chosen. Each is worth one point.</span>{/if}
     </div>
   </form>
-  <p class="small soft">To mark homework that was created in another browser, open its marking link here.</p>
+  <p class="small soft">To mark homework that was created in another browser, open its marking link in this one.</p>
 </Page>
 
 <style>

@@ -5,7 +5,7 @@
   import { decodeHomework, fragmentOfPage, lockOf } from "./homework.ts";
   import HomeworkList from "./HomeworkList.svelte";
   import Page from "./Page.svelte";
-  import { isUnsaved, markingKeyOf, saveOwnHomework } from "./saved.ts";
+  import { isUnsaved, loaded, markingKeyOf, saveOwnHomework } from "./saved.svelte.ts";
   import StudentPages from "./StudentPages.svelte";
 
   let { rest }: { rest: string } = $props();
@@ -19,16 +19,28 @@
   const decoded = decodeHomework(fields.get("set") ?? "");
   const homework = "problem" in decoded ? undefined : decoded;
 
-  const linkedKey = /^\w+/.exec(fields.get("key") ?? "")?.[0];
-  const markingKey =
-    homework && [linkedKey, markingKeyOf(homework)].find((key) => key && lockOf(key) === homework.lock);
-  if (path === "/mark" && homework && markingKey) saveOwnHomework(homework, markingKey);
-  // The key leaves the address bar once it is stored, so that it is not projected or sent to students by mistake.
-  const hidesKey = path === "/mark" && markingKey !== undefined && linkedKey !== undefined && !isUnsaved();
-  if (hidesKey) location.replace(fragmentOfPage("/mark", homework));
+  let isReady = $state(false);
+  let markingKey = $state<string>();
+
+  async function open(): Promise<void> {
+    await loaded;
+    if (path === "/mark" && homework !== undefined) {
+      const linkedKey = /^\w+/.exec(fields.get("key") ?? "")?.[0];
+      markingKey = [linkedKey, markingKeyOf(homework)].find((key) => key && lockOf(key) === homework.lock);
+      if (markingKey !== undefined && linkedKey !== undefined) {
+        await saveOwnHomework(homework, markingKey);
+        // The stored key leaves the address bar, so that it is not projected or sent to students by mistake.
+        if (!isUnsaved()) return location.replace(fragmentOfPage("/mark", homework));
+      }
+    }
+    isReady = true;
+  }
+  void open();
 </script>
 
-{#if path === "" || path === "/"}
+{#if !isReady}
+  <p class="article" role="status">Opening the homework…</p>
+{:else if path === "" || path === "/"}
   <HomeworkList template={homework} />
 {:else if path === "/run"}
   <Loaded code={replay()} props={{ fields }} waiting="Replaying the run…" {failed} />
@@ -46,6 +58,6 @@
     </p>
     <p><a class="button" href={fragmentOfPage("/do", decoded)}>Do this homework as a student</a></p>
   </Page>
-{:else if !hidesKey}
+{:else}
   <Loaded code={marking()} props={{ homework: decoded, markingKey }} waiting="Opening the hand-ins…" {failed} />
 {/if}

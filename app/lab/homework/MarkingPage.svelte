@@ -9,7 +9,7 @@
   import Page from "./Page.svelte";
   import { csvRowsOf } from "./results.ts";
   import ResultsTable from "./ResultsTable.svelte";
-  import { isUnsaved, removeOwnHomework } from "./saved.ts";
+  import { isUnsaved, removeOwnHomework } from "./saved.svelte.ts";
   import { taskTitle } from "./tasks.ts";
 
   let { homework, markingKey }: { homework: Homework; markingKey: string } = $props();
@@ -47,12 +47,12 @@
     const question = `Delete “${labelOf(homework)}” and its ${count(rows.length, "row")} from this browser?`;
     if (!confirm(`${question} You will need the marking link to open it again.`)) return;
     await book.removeAll();
-    removeOwnHomework(homework);
+    await removeOwnHomework(homework);
     location.replace(fragmentOfPage(""));
   }
 </script>
 
-<svelte:window ondragover={(event) => event.preventDefault()} ondrop={drop} />
+<svelte:window ondragover={(event: DragEvent) => event.preventDefault()} ondrop={drop} />
 
 <Page title={labelOf(homework)} up={{ href: fragmentOfPage(""), words: "All homework" }}>
   {#if book.isUnsaved || isUnsaved()}

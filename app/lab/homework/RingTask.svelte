@@ -8,7 +8,7 @@
   import type { Student } from "./hand-in.ts";
   import { type Homework, seedOf } from "./homework.ts";
   import RingTaskCard from "./RingTaskCard.svelte";
-  import { Drafts } from "./saved.ts";
+  import { Drafts } from "./saved.svelte.ts";
 
   const props: { homework: Homework; student: Student; task: string } = $props();
   const { homework, student, task } = untrack(() => props);

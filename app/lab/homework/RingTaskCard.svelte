@@ -3,7 +3,7 @@
   choices. A run that reaches the goal is replaced only by another one that does, so further experiments cost nothing.
 -->
 <script lang="ts">
-  import { untrack } from "svelte";
+  import { onMount, untrack } from "svelte";
   import { encodeRun } from "../../../src/lab/time/run-link.ts";
   import { LabError } from "../../../src/lab/worlds/world.ts";
   import type { Posed } from "../assignments/assignment.ts";
@@ -12,7 +12,7 @@
   import type { LabSession } from "../session.svelte.ts";
   import type { Student } from "./hand-in.ts";
   import type { Homework } from "./homework.ts";
-  import { type Draft, Drafts, isUnsaved } from "./saved.ts";
+  import { Drafts, isUnsaved } from "./saved.svelte.ts";
   import { taskTitle } from "./tasks.ts";
   import TaskSteps from "./TaskSteps.svelte";
   import UnsavedWarning from "./UnsavedWarning.svelte";
@@ -22,25 +22,23 @@
 
   const drafts = new Drafts(homework, student);
   const setupActs = posed.before.filter((move) => move.do !== "wait").length;
-  let draft = $state.raw(drafts.get(task));
+  const draft = $derived(drafts.get(task));
   const chosen = $derived(draft !== undefined && "choices" in draft.answer ? draft.answer.choices : []);
-  const warns = $derived((void draft, isUnsaved()));
   const isComplete = $derived(chosen.length > 0 || draft?.isSolved === true);
 
-  function save(next: Draft | undefined): void {
-    if (next === undefined) drafts.remove(task);
-    else drafts.save(next);
-    draft = next;
-  }
+  // A session that is opened from a saved run stays paused after an action. A prepared one plays it, as a new task does.
+  onMount(() => session.prepare({ key: posed.key, before: [], rounds: [] }, 0));
+
   function choose(choices: readonly string[]): void {
-    save(choices.length === 0 ? undefined : { task, answer: { choices: [...choices] } });
+    if (choices.length === 0) drafts.remove(task);
+    else drafts.save({ task, answer: { choices: [...choices] } });
   }
   function saveRun(): void {
     const link = session.link!;
     if (link.run.acts.length <= setupActs) return;
     const { done } = judgeRun(posed, link, () => session.scene.world);
     try {
-      if (done || !drafts.get(task)?.isSolved) save({ task, answer: { run: encodeRun(link) }, isSolved: done });
+      if (done || !draft?.isSolved) drafts.save({ task, answer: { run: encodeRun(link) }, isSolved: done });
     } catch (error) {
       // A run that is too long for a link is also too long to count, which the task's state already says.
       if (!(error instanceof LabError)) throw error;
@@ -60,7 +58,7 @@
     <h2 id="task-title">{taskTitle(task)}</h2>
   </div>
   <TaskInput {session} {posed} bind:chosen={() => chosen, choose} />
-  {#if warns}<UnsavedWarning />{/if}
+  {#if isUnsaved()}<UnsavedWarning />{/if}
   <p class="small" class:soft={!isComplete} role="status" data-testid="homework-saved">
     {#if draft?.isSolved}<strong>✓ Solved.</strong> The run that reached the goal is in your hand-in.
     {:else if posed.task.by === "doing"}Your run goes into your hand-in as you work.

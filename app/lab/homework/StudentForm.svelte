@@ -4,7 +4,7 @@
   import type { Student } from "./hand-in.ts";
   import { type Homework, TEXT_LENGTH_MAX, labelOf, normalNumber } from "./homework.ts";
   import Page from "./Page.svelte";
-  import { studentsOf } from "./saved.ts";
+  import { studentsOf } from "./saved.svelte.ts";
 
   let { homework, choose }: { homework: Homework; choose: (student: Student) => void } = $props();
 
@@ -30,7 +30,7 @@
     <div class="row">
       {#each known as student (student.number)}
         <button class="breaks" class:primary={known.length === 1} onclick={() => choose(student)}>
-          Continue as <bdi>{student.name}</bdi>, {student.number}
+          Continue as <bdi>{student.name}</bdi> ({student.number})
         </button>
       {/each}
     </div>

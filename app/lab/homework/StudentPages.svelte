@@ -5,7 +5,7 @@
   import { isExerciseId } from "../exercises/titles.ts";
   import type { Student } from "./hand-in.ts";
   import type { Homework } from "./homework.ts";
-  import { chooseStudent, chosenStudent } from "./saved.ts";
+  import { chooseStudent, chosenStudent } from "./saved.svelte.ts";
   import StudentForm from "./StudentForm.svelte";
   import TaskList from "./TaskList.svelte";
 

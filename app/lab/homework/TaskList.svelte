@@ -5,14 +5,13 @@
   import { type Student, writeHandIn } from "./hand-in.ts";
   import { type Homework, fileNameOf, fragmentOfPage, labelOf } from "./homework.ts";
   import Page from "./Page.svelte";
-  import { type Draft, Drafts, isUnsaved, removeStudent } from "./saved.ts";
+  import { type Draft, Drafts, isUnsaved, removeStudent } from "./saved.svelte.ts";
   import { taskTitle } from "./tasks.ts";
   import UnsavedWarning from "./UnsavedWarning.svelte";
 
   let { homework, student, leave }: { homework: Homework; student: Student; leave: () => void } = $props();
 
-  const read = (): Draft[] => homework.tasks.flatMap((task) => new Drafts(homework, student).get(task) ?? []);
-  let drafts = $state.raw(read());
+  const drafts = $derived(homework.tasks.flatMap((task) => new Drafts(homework, student).get(task) ?? []));
   let downloaded = $state("");
 
   function stateOf(draft: Draft | undefined): string {
@@ -21,7 +20,7 @@
     return draft.isSolved ? "✓ Solved" : "In progress";
   }
   function handIn(): string {
-    return writeHandIn(homework, student, Object.fromEntries(read().map(({ task, answer }) => [task, answer])));
+    return writeHandIn(homework, student, Object.fromEntries(drafts.map(({ task, answer }) => [task, answer])));
   }
   function download(): void {
     downloaded = fileNameOf(["hand-in", student.number, homework.title], "txt");
@@ -33,9 +32,6 @@
     leave();
   }
 </script>
-
-<!-- A task may be open in another tab. -->
-<svelte:window onstorage={() => (drafts = read())} />
 
 <Page title={labelOf(homework)} kicker="Homework" width="narrow">
   <div class="row breaks">
@@ -69,10 +65,7 @@
       {#if downloaded !== ""}Now send {downloaded} from your downloads. If you change an answer, download it again.{/if}
     </p>
   </section>
-  <p class="row small soft">
-    On a shared computer?
-    <button class="plain danger" onclick={remove}>Delete my work from this browser</button>
-  </p>
+  <p><button class="danger small" onclick={remove}>Delete my work from this browser</button></p>
 </Page>
 
 <style>

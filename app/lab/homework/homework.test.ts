@@ -128,10 +128,10 @@ describe("marking", () => {
       [runFor("stale-read", seedOf(homework, "2")), /different cluster/],
       [{ run: encodeRun({ run: { ...run, options }, position }) }, /different cluster/],
       [{ run: own.run.slice(0, -5) }, /not a valid run/],
-      [{ choices: ["done"] }, /not an answer to this task/],
+      [{ choices: ["done"] }, /wrong kind of answer/],
     ] as [Answer, RegExp][])
       expect(mark("stale-read", answer)).toMatchObject({ points: 0, summary: expect.stringMatching(reason) as string });
-    expect(mark("stale-read", runFor("stale-read", seed, false)).points).toBe(0);
+    expect(mark("stale-read", runFor("stale-read", seed, false))).toMatchObject({ points: 0, isNoted: false });
   });
 
   test("leaves the total empty if the lecturer's page could not mark an answer", () => {

@@ -24,7 +24,7 @@ export interface MarkRequest {
   readonly answer: Answer;
 }
 
-export const WRONG_KIND: Mark = { points: 0, summary: "Edited: this is not an answer to this task.", isNoted: true };
+export const WRONG_KIND: Mark = { points: 0, summary: "The hand-in has the wrong kind of answer.", isNoted: true };
 
 export function markAssignment({ task, seed, answer }: MarkRequest): Mark {
   const posed = assignmentNamed(task)!.pose(seed);
@@ -42,9 +42,9 @@ export function markAssignment({ task, seed, answer }: MarkRequest): Mark {
   if (!("run" in answer)) return WRONG_KIND;
   try {
     const { done, summary } = markRun(posed, decodeRun(answer.run));
-    return { ...asked, points: done ? 1 : 0, summary, isNoted: !done };
+    return { ...asked, points: done ? 1 : 0, summary, isNoted: summary.startsWith("This run does not count") };
   } catch (error) {
     if (!(error instanceof LabError)) throw error;
-    return { points: 0, summary: "Edited: this is not a valid run.", isNoted: true };
+    return { points: 0, summary: "The answer is not a valid run.", isNoted: true };
   }
 }
