@@ -41,6 +41,7 @@ import {
   defaultRoomLimits,
 } from "./rooms/admission.ts";
 import { Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
+import { JoinCodes } from "./http/join-codes.ts";
 import { type Routes, answer } from "./http/routes.ts";
 import { answerText, isDemo, requestedPath } from "./http/static-files.ts";
 import { acceptTls } from "./http/tls-port.ts";
@@ -189,6 +190,7 @@ async function startHttp(
   const site = folder === undefined ? undefined : { folder, dataFolder, isDemo: isDemo(folder), spa };
   const routes: Routes = {
     site,
+    joinCodes: site?.isDemo === true ? new JoinCodes() : undefined,
     health: options.health,
     base: baseOf(options),
     network: () => addressesOf(http, options).network,

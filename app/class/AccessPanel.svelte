@@ -1,11 +1,13 @@
-<!-- Lets the teacher remove a pupil and copy the teacher's link. The link is never shown, as the page is projected. -->
+<!-- Lets the teacher remove a student and copy the teacher's link. The link is never shown, as the page is projected. -->
 <script lang="ts">
   import { type Invite, linkOf } from "../shared/invite.ts";
   import { count, listed } from "../shared/words.ts";
   import type { ClassAccess } from "./class-access.svelte.ts";
+  import type { Group } from "./groups.ts";
   import type { ListedPupil } from "./teacher-state.svelte.ts";
 
-  let { access, pupils, invite }: { access: ClassAccess; pupils: readonly ListedPupil[]; invite: Invite } = $props();
+  type Props = { access: ClassAccess; pupils: readonly ListedPupil[]; groups: readonly Group[]; invite: Invite };
+  let { access, pupils, groups, invite }: Props = $props();
 
   let chosen = $state("");
   let told = $state("");
@@ -24,7 +26,7 @@
 
   async function copy(): Promise<void> {
     told = await navigator.clipboard.writeText(linkOf({ ...invite, projected: false })).then(
-      () => "Copied. This link gives full control of the class, so keep it from your pupils.",
+      () => "Copied. This link gives full control of the class, so keep it from your students.",
       () => "The browser does not let this page copy.",
     );
   }
@@ -34,22 +36,28 @@
   <h2 id="access-title">Access</h2>
   {#if withSecret > 0}
     <details class="card heed small" data-testid="teach-old-links">
-      <summary>{count(withSecret, "pupil")} joined by an older link. Why does that matter?</summary>
+      <summary>{count(withSecret, "student")} joined by an older link. Why does that matter?</summary>
       <p>That link contains the secret. Whoever has it can read and change everything, and cannot be removed.</p>
       <p>For private answers, start a new class, or restart the server once with <code>--new-secret</code>.</p>
     </details>
   {/if}
   <label>
-    Remove a pupil
+    Remove a student
     <select bind:value={chosen} data-testid="teach-whom">
       <option value="">Choose a name</option>
-      {#each guests as { id, name } (id)}<option value={id}>{name}</option>{/each}
+      {#each groups as group (group.id)}
+        <optgroup label={group.name}>
+          {#each guests.filter((guest) => guest.group === group.id) as { id, name } (id)}<option value={id}>
+              {name}
+            </option>{/each}
+        </optgroup>
+      {/each}
     </select>
   </label>
   {#if person !== undefined}
     <p class="small breaks">
       The browser used by <bdi>{names}</bdi> can never join this class again. The answers stay.
-      {#if !access.link.isEnded}Also close the class to newcomers, or the pupil can return in another browser.{/if}
+      {#if !access.link.isEnded}Also close the class to newcomers, or the student can return in another browser.{/if}
     </p>
     <div>
       <button class="danger" data-testid="teach-remove" disabled={access.isBusy} onclick={remove}>

@@ -1,10 +1,10 @@
-<!-- Every answer with the pupil's name, for the teacher only. Collapsed by default, because the page is projected. -->
+<!-- Every answer of a group with the student's name. Collapsed by default, because the page is projected. -->
 <script lang="ts">
   import Table from "../components/Table.svelte";
+  import { type Question, ballotOf, isCorrect, markingOf, tasksByPopularity } from "./marking.ts";
   import type { ListedPupil } from "./teacher-state.svelte.ts";
-  import { markingOf, tasksByPopularity } from "./tasks.ts";
 
-  let { pupils }: { pupils: readonly ListedPupil[] } = $props();
+  let { pupils, group }: { pupils: readonly ListedPupil[]; group: string } = $props();
 
   /** Marking a task runs a simulation, so a record with hundreds of invented tasks must not be marked all at once. */
   const TASKS_AT_ONCE = 50;
@@ -14,32 +14,42 @@
 
   const tasks = $derived(tasksByPopularity(pupils));
   const shown = $derived(new Set(tasks.slice(0, tasksMax)));
+
+  function marked(question: Question, answer: readonly string[] | undefined): string {
+    if (answer === undefined) return "not recorded";
+    return `${isCorrect(question, answer) ? "✓" : "✗"} ${question.said(answer)}`;
+  }
 </script>
 
-<details class="card" bind:open>
-  <summary data-testid="teach-by-name">All answers by name (not for the wall)</summary>
+<details bind:open>
+  <summary data-testid="teach-by-name">{open ? "Hide" : "Show"} all answers by name (not for the projector)</summary>
   {#if open}
     <Table
-      label="Answers of the class"
-      caption="Each pupil’s last answer to each task"
-      columns={["Pupil", "Task", "Answer", "Right?"]}
+      label="Answers of {group}"
+      columns={["Student", "Task", "First answer", "Last answer"]}
       data-testid="teach-answers"
     >
-      {#each pupils as { id, name, answers } (id)}
-        {#each answers.filter(({ task }) => shown.has(task)) as { task, answer, tries } (task)}
-          {@const { title, questions, right } = markingOf(task)}
-          <tr data-right={right?.is(answer)} data-tries={tries}>
-            <th scope="row"><bdi>{name}</bdi></th>
-            <td>{title}</td>
-            <td>{questions.flatMap((question) => question.said(answer) ?? []).join("; ")}</td>
-            <td>
-              {#if right === undefined}a prediction
-              {:else}{right.is(answer) ? "✓ right" : `✗ right is: ${right.words}`}{tries > 1
-                  ? ` (try ${tries})`
-                  : ""}{/if}
-            </td>
-          </tr>
+      {#each pupils as pupil (pupil.id)}
+        {#each pupil.answers.filter(({ task }) => shown.has(task)) as { task, tries } (task)}
+          {@const { title, questions } = markingOf(task)}
+          {#each questions as question, round (round)}
+            {@const ballot = ballotOf(pupil, task, round)}
+            {#if ballot !== undefined}
+              <tr data-right={isCorrect(question, ballot.last)} data-tries={tries}>
+                <th scope="row"><bdi>{pupil.name}</bdi></th>
+                <td>
+                  {title}{questions.length > 1 ? `, question ${round + 1}` : ""}
+                  {question.isSelfReported ? "(self-reported)" : ""}
+                </td>
+                <td>{marked(question, ballot.first)}</td>
+                <td>{marked(question, ballot.last)}</td>
+              </tr>
+            {/if}
+          {/each}
         {/each}
+        {#if pupil.answers.length === 0}
+          <tr><th scope="row"><bdi>{pupil.name}</bdi></th><td colspan="3" class="soft">No answers</td></tr>
+        {/if}
       {/each}
     </Table>
     {#if tasks.length > tasksMax}

@@ -1,4 +1,4 @@
-<!-- The landing page of a class link. A pupil enters a name or picks one that this browser remembers. -->
+<!-- The landing page of a class link. A student enters a name or picks one that this browser remembers. -->
 <script lang="ts">
   import Bookshelf from "../components/Bookshelf.svelte";
   import type { Invite } from "../shared/invite.ts";
@@ -10,6 +10,7 @@
 
   let all = $state.raw<readonly Seat[]>([]);
   const known = $derived(all.filter((seat) => seat.invite.cluster === invite.cluster));
+  const hasGroups = $derived(new Set(known.map(({ group }) => group?.id)).size > 1);
   void knownSeats().then((seats) => (all = seats));
 </script>
 
@@ -24,14 +25,14 @@
     <div class="snug">
       {#each known as seat, i (seat.pupil.id)}
         <button class="breaks" class:primary={i === 0} data-testid="pupil-continue" onclick={() => sit(seat)}>
-          Continue as {seat.pupil.name}
+          Continue as {seat.pupil.name}{#if hasGroups && seat.group}, {seat.group.name}{/if}
         </button>
       {/each}
     </div>
   {/if}
   {#if invite.grant !== undefined && known.length >= PUPILS_PER_BROWSER_MAX}
     <p class="card heed">
-      This browser has no room for another pupil. Use another device, or press “Forget” on <a href="#/">
+      This browser has no room for another student. Use another device, or press “Forget” on <a href="#/">
         the start page
       </a>.
     </p>
@@ -40,7 +41,7 @@
       label={known.length > 0 ? "Somebody else? Your name" : "Your name"}
       action="Join"
       primary={known.length === 0}
-      named={(name: string) => sit(newSeat(invite, name))}
+      named={(name: string, number: string) => sit(newSeat(invite, name, number))}
     />
   {/if}
   <p class="soft">

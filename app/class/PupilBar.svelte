@@ -1,4 +1,4 @@
-<!-- The class bar above each of a pupil's pages: name, current task, and delivery status of the answer. -->
+<!-- The class bar above each of a student's pages: name, current task, and delivery status of the answer. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import type { Store } from "../../src/api.ts";
@@ -15,11 +15,11 @@
   import { connectPupil } from "./pupil-line.ts";
   import { PupilState } from "./pupil-state.svelte.ts";
   import { CALL_MS } from "./roll-call.ts";
-  import { type Seat, keepSeat, knownSeats } from "./seats.ts";
+  import { type Seat, keepSeat, knownSeats, seatInGroup } from "./seats.ts";
   import StopNotice from "./StopNotice.svelte";
 
-  type Props = { openStore: OpenStore; seat: Seat; hash: string; left: () => void };
-  let { openStore, seat: first, hash, left }: Props = $props();
+  type Props = { openStore: OpenStore; seat: Seat; hash: string; left: () => void; sit: (seat: Seat) => void };
+  let { openStore, seat: first, hash, left, sit }: Props = $props();
 
   let seat = untrack(() => first);
   const shop = fragmentOf(seat.invite);
@@ -28,10 +28,11 @@
   let visibility = $state(document.visibilityState);
   let store = $state.raw<Store>();
   let trouble = $state("");
+  let isFull = $state(false);
   let showsMore = $state(false);
 
   const notice = $derived(accessNotice(me.guest, PUPIL));
-  const task = $derived(me.now?.on);
+  const task = $derived(me.otherGroup === undefined ? me.now?.on : undefined);
   const isHeldBack = $derived(me.guest !== undefined && me.now?.frozen === true && me.backlog === "waiting");
   const delivery = $derived(me.backlog ?? me.deliveryOf(task?.place ?? ""));
   const isThere = $derived(task === undefined ? hash.startsWith("#/shop") : fragmentBig(hash, false) === task.place);
@@ -69,23 +70,31 @@
     left();
   }
 
-  function rename(name: string): void {
-    me.rename(name, "");
+  async function joinGroup(): Promise<void> {
+    const other = await seatInGroup(seat, me.otherGroup!);
+    isFull = other === undefined;
+    if (other === undefined || stop.signal.aborted) return;
+    stop.abort();
+    sit(other);
+  }
+
+  function rename(name: string, number: string): void {
+    me.rename(name, number);
     showsMore = false;
   }
 
-  // The notice is at the top of the page, where a pupil who is working further down would miss it.
-  const isRefused = $derived(notice !== undefined);
+  // The notice is at the top of the page, where a student who is working further down would miss it.
+  const isRefused = $derived(notice !== undefined || me.otherGroup !== undefined);
   $effect(() => {
     if (isRefused) scrollTo(0, 0);
   });
 
-  // Open a new task once, in the visible tab. After that, the pupil is free to navigate elsewhere.
+  // Open a new task once, in the visible tab. After that, the student is free to navigate elsewhere.
   $effect(() => {
     const place = task?.place ?? "";
     // A teacher's page that has not loaded the class state yet sends roll calls with sequence number 0.
     if (me.now === undefined || (me.now.n === 0 && seat.followed !== undefined)) return;
-    if (visibility !== "visible" || place === seat.followed) return;
+    if (visibility !== "visible" || place === seat.followed || me.otherGroup !== undefined) return;
     const leads = seat.followed !== undefined;
     keep({ followed: place });
     if (!leads) return;
@@ -113,6 +122,7 @@
   <div class="line">
     <p class="small" role="status">
       {#if notice !== undefined}Not connected to the class.
+      {:else if me.otherGroup !== undefined}Your group’s session has ended.
       {:else if isHeldBack}Your answer is sent when your teacher continues the class.
       {:else if me.now === undefined && trouble !== ""}{trouble}
       {:else if me.backlog !== undefined}{DELIVERY_WORDS[me.backlog]}
@@ -122,7 +132,7 @@
       {:else if task === undefined}You are in the class. Tasks open here by themselves.
       {:else}Your task: <strong>{task.title}</strong>{/if}
     </p>
-    {#if me.now !== undefined && !isThere && notice === undefined}
+    {#if me.now !== undefined && !isThere && !isRefused}
       <a class="alone small" href={task?.place ?? shop} data-testid="pupil-on">
         To the {task === undefined ? "shop" : "task"}
       </a>
@@ -131,12 +141,24 @@
       {me.name}
     </button>
   </div>
-  {#if notice !== undefined}<div class="notice"><NoAccess {notice} /></div>{/if}
+  {#if notice !== undefined}<div class="notice"><NoAccess {notice} /></div>
+  {:else if me.otherGroup !== undefined}
+    <div class="notice card heed snug" data-testid="pupil-other-group">
+      <p class="breaks">
+        Your teacher is now teaching <strong><bdi>{me.otherGroup.name}</bdi></strong>. Your earlier answers are saved.
+        New answers count only if you join this group.
+      </p>
+      <button class="primary breaks" onclick={joinGroup}>Join it as {me.pupil.name}</button>
+      {#if isFull}<p class="bad" role="alert">
+          This browser has no room for another student. Use another browser or device.
+        </p>{/if}
+    </div>
+  {/if}
   <!-- The shop shows its own copy of this notice. -->
   <div hidden={hash.startsWith("#/shop")}><NewerVersion {store} /></div>
   {#if showsMore}
     <div class="more snug">
-      <NameForm label="Another name" action="Change my name" primary={false} named={rename} />
+      <NameForm label="Your name" action="Save" primary={false} known={me.pupil} named={rename} />
       <div class="spread">
         <a class="alone" href={shop} data-testid="pupil-shop" onclick={() => (showsMore = false)}>Open the shop</a>
         <button class="plain" data-testid="pupil-leave" onclick={leave}>Leave the class</button>
@@ -146,7 +168,7 @@
   {/if}
 </section>
 
-<StopNotice stopped={me.now?.frozen === true && notice === undefined} isTeacherAway={me.isTeacherAway} />
+<StopNotice stopped={me.now?.frozen === true && !isRefused} isTeacherAway={me.isTeacherAway} />
 
 <style>
   section {

@@ -1,6 +1,6 @@
 <!--
-  Covers a pupil's page while the teacher has paused the class. It closes nothing, preserves typed text, and restores
-  the keyboard focus afterwards. The lock itself is in the pupils' role (`shared/roles.ts`).
+  Covers a student's page while the teacher has paused the class. It closes nothing, preserves typed text, and restores
+  the keyboard focus afterwards. The lock itself is in the students' role (`shared/roles.ts`).
 -->
 <script lang="ts">
   let { stopped, isTeacherAway }: { stopped: boolean; isTeacherAway: boolean } = $props();

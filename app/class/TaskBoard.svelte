@@ -1,101 +1,141 @@
-<!-- The current task and the teacher's controls. Answers stay hidden until revealed, and are shown without names. -->
+<!--
+  The current task in big type: one round at a time, beside its ring. The votes appear when the teacher shows them, and
+  the right answer when the teacher reveals it. The parent creates a new board for each task.
+-->
 <script lang="ts">
-  import { fragmentBig } from "../lab/place.ts";
+  import { untrack } from "svelte";
+  import { ballotOf, isCorrect, markingOf } from "./marking.ts";
   import type { Pupil } from "./pupil.ts";
-  import { type Task, markingOf, tally } from "./tasks.ts";
+  import TaskRing from "./TaskRing.svelte";
   import type { TeacherState } from "./teacher-state.svelte.ts";
+  import VoteTally from "./VoteTally.svelte";
 
-  interface Props {
-    room: TeacherState;
-    pupils: readonly Pupil[];
-    next: Task | undefined;
-    set: (task: Task | undefined) => Promise<void>;
-    /** The address of the shop. */
-    shop: string;
-    /** Whether members refuse changes to answers. */
-    isLocked: boolean;
-  }
-  let { room, pupils, next, set, shop, isLocked }: Props = $props();
+  type Props = { room: TeacherState; pupils: readonly Pupil[]; place: string; round: number };
+  let { room, pupils, place, round = $bindable() }: Props = $props();
 
-  let uncovered = $state<string>();
-  const { on, frozen } = $derived(room.now);
-  const marking = $derived(on && markingOf(on.place));
-  const shows = $derived(on !== undefined && uncovered === on.place);
-  const given = $derived(pupils.flatMap(({ answers }) => answers.filter(({ task }) => task === on?.place)));
+  const { questions, discuss } = untrack(() => markingOf(place));
+  const hasRing = untrack(() => /^#\/lab\/(lesson|assignment)\//.test(place));
 
-  /** A double click must not skip a task. */
-  function goOn(event: MouseEvent): void {
-    if (event.detail < 2) void set(next);
+  /** The round whose votes are shown. */
+  let uncovered = $state<number>();
+
+  const question = $derived(questions[round]!);
+  const isRevealed = $derived(round < room.revealed);
+  const showsVotes = $derived(isRevealed || uncovered === round || question.isSelfReported);
+  const ballots = $derived(pupils.flatMap((pupil) => ballotOf(pupil, place, round) ?? []));
+  const found = (vote: "first" | "last") => ballots.filter((ballot) => isCorrect(question, ballot[vote])).length;
+
+  function step(): void {
+    if (!isRevealed) void room.setHold({ place, revealed: round + 1 });
+    else round++;
   }
 </script>
 
-<section class="card stack" class:heed={frozen} aria-labelledby="task-title">
-  <div class="row spread">
-    <h2 id="task-title" data-testid="teach-on">{frozen ? "Stopped" : "Now"}: {on?.title ?? "The shop"}</h2>
-    <a href={on === undefined ? shop : fragmentBig(on.place, true)} target="_blank" rel="noopener">
-      Open it in a new tab
-    </a>
-  </div>
-  <div class="row">
-    {#if next !== undefined || on !== undefined}
-      <button class="primary" data-testid="teach-next" onclick={goOn}>
-        {next === undefined ? "Finish in the shop" : `Next: ${next.title}`}
-      </button>
-    {/if}
-    <button data-testid="teach-freeze" onclick={() => room.set({ frozen: !frozen })}>
-      {frozen ? "Continue the class" : "Stop the class"}
-    </button>
-    {#if on !== undefined}
-      <button data-testid="teach-show" onclick={() => (uncovered = shows ? undefined : on.place)}>
-        {shows ? "Hide" : "Show"} the answers
-      </button>
-    {/if}
-  </div>
-  {#if marking === undefined}<p>Scan the code, type your name, and put a book into your cart.</p>
-  {:else if !shows}<p>{marking.questions[0]?.words}</p>{/if}
-  {#if frozen && isLocked}<p data-testid="teach-locked">Answers are locked until you continue.</p>{/if}
-  {#if room.failed}
-    <p class="bad" role="alert">Your last change could not be saved, so pupils may not have it. Try again.</p>
-  {/if}
-  {#if room.conflict}
-    <p class="heed card small" data-testid="teach-siblings">
-      Two pages changed this class at the same time. The later change counts, and your next one replaces both.
-    </p>
-  {/if}
-  {#if shows && marking !== undefined}
-    {#each marking.questions as question, i (i)}
-      <p>{question.words}</p>
-      <ul class="tight" data-testid="teach-tally">
-        {#each tally( question, given.map(({ answer }) => answer) ) as [said, times] (said)}
-          <li class="spread" style:--share="{(100 * times) / given.length}%">
-            <span>{said}</span> <strong>{times}</strong>
-          </li>
-        {:else}
-          <li>No answers yet.</li>
-        {/each}
+<div class="board" class:alone={!hasRing}>
+  {#if hasRing}{#key round}<TaskRing {place} {round} {isRevealed} />{/key}{/if}
+  <section class="card snug" aria-label="The question">
+    <p class="question" class:known={isRevealed} data-testid="teach-question">{question.words}</p>
+    {#if showsVotes}
+      <VoteTally {question} {ballots} {isRevealed} />
+    {:else if question.offered.length > 0}
+      <ul class="row">
+        {#each question.offered as words (words)}<li>{words}</li>{/each}
       </ul>
-    {/each}
-    {#if marking.right !== undefined}
-      {@const right = given.filter(({ answer }) => marking.right?.is(answer))}
-      <p data-testid="teach-right">
-        <strong>The right answer: {marking.right.words}.</strong>
-        {right.length} of {given.length} found it, {right.filter(({ tries }) => tries === 1).length} at the first try.
-        {marking.right.why}
-      </p>
     {/if}
-  {/if}
-</section>
+    {#if question.isSelfReported}
+      <p class="soft note">Self-reported: each student’s own page checks the work. Homework is checked by your page.</p>
+    {:else if showsVotes && !isRevealed && room.hold.isOn}
+      <p><strong>Convince someone who voted differently, then vote again.</strong></p>
+    {/if}
+    {#if isRevealed}
+      <p class="note" data-testid="teach-right">
+        <strong>{found("first")} of {ballots.length} were right at first, {found("last")} in the end.</strong>
+        {question.solution().why}
+      </p>
+      {#if discuss !== undefined && round === questions.length - 1}
+        <p class="discuss" data-testid="teach-discuss"><strong>Discuss:</strong> {discuss}</p>
+      {/if}
+    {/if}
+    <div class="row note controls">
+      {#if hasRing && (!isRevealed || round < questions.length - 1)}
+        <button class="primary" data-testid="teach-step" onclick={(event) => event.detail < 2 && step()}>
+          {isRevealed ? "Next question" : "Reveal the answer"}
+        </button>
+      {/if}
+      {#if !isRevealed && !question.isSelfReported}
+        <button data-testid="teach-show" onclick={() => (uncovered = showsVotes ? undefined : round)}>
+          {showsVotes ? "Hide" : "Show"} the votes
+        </button>
+      {/if}
+      {#if questions.length > 1}
+        <div class="row rounds" role="group" aria-label="Questions of this lesson">
+          {#each questions.keys() as i (i)}
+            <button aria-label="Question {i + 1}" aria-pressed={i === round} onclick={() => (round = i)}>
+              {i + 1}
+            </button>
+          {/each}
+        </div>
+      {/if}
+    </div>
+  </section>
+</div>
 
 <style>
-  button {
-    min-height: max(var(--touch), 2.5em);
+  .board {
+    display: grid;
+    grid-template-columns: minmax(0, 2fr) minmax(0, 3fr);
+    gap: var(--gap);
   }
-  a {
-    font-size: 0.85em;
+  section {
+    display: flex;
+    flex-direction: column;
+  }
+  .question {
+    font-size: 1.35em;
+    font-weight: 600;
+    line-height: 1.25;
+  }
+  .known {
+    font-size: 1em;
   }
   li {
-    gap: var(--gap);
-    padding-bottom: 0.6em;
-    background: linear-gradient(var(--act), var(--act)) 0 100% / var(--share, 0) 0.5em no-repeat;
+    padding: 0.3em 0.8em;
+    border: 1px solid var(--line);
+    border-radius: var(--round);
+    font-size: 1.1em;
+  }
+  .note {
+    font-size: max(0.85em, var(--small));
+    line-height: 1.35;
+  }
+  .discuss {
+    padding: 0.3em 0.7em;
+    border-left: 4px solid var(--heed);
+    background: var(--heed-paper);
+    line-height: 1.3;
+  }
+  .controls {
+    margin-top: auto;
+  }
+  .rounds {
+    margin-left: auto;
+  }
+  [aria-pressed="true"] {
+    border: 2px solid var(--act);
+    color: var(--act);
+  }
+  .board.alone {
+    display: block;
+  }
+  @media (max-width: 50rem) {
+    .board {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    section {
+      order: -1;
+    }
+    .question {
+      font-size: 1.1em;
+    }
   }
 </style>

@@ -1,7 +1,6 @@
 <!-- Lets the teacher pick a task other than the next one in the lesson plan. -->
 <script lang="ts">
-  import { assignmentNamed } from "../lab/assignments/index.ts";
-  import { fragmentOfPlace } from "../lab/place.ts";
+  import { labPlaceIn } from "../lab/place.ts";
   import { TASK_GROUPS, type Task, taskNamed } from "./tasks.ts";
 
   let { set }: { set: (task: Task | undefined) => Promise<void> } = $props();
@@ -9,9 +8,11 @@
   let chosen = $state("");
   let seed = $state(1);
 
+  const place = $derived(labPlaceIn(taskNamed(chosen)?.place ?? ""));
+
   function onsubmit(event: SubmitEvent): void {
     event.preventDefault();
-    void set(taskNamed(chosen, seed));
+    void set(taskNamed(chosen, place?.page === "assignment" ? seed : 1));
     scrollTo(0, 0);
   }
 </script>
@@ -28,13 +29,13 @@
       {/each}
     </select>
   </label>
-  {#if assignmentNamed(chosen) !== undefined}
-    {@const href = fragmentOfPlace({ page: "assignment", id: chosen, seed: 1, answers: true })}
+  {#if place?.page === "exercise"}
+    <p class="small soft">Students need a keyboard. Their own pages report whether the check has passed.</p>
+  {:else if place?.page === "assignment"}
     <label>
       Number (each is another question)
       <input type="number" required min="0" max="9999" bind:value={seed} data-testid="teach-seed" />
     </label>
-    <a {href} target="_blank" rel="noopener">The questions and their solutions</a>
   {/if}
   <div><button data-testid="teach-put-on">Give it to the class</button></div>
 </form>

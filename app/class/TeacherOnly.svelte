@@ -15,7 +15,7 @@
   </p>
   <div class="row">
     {#if invite !== undefined}<a class="button" href={fragmentOf({ ...invite, class: "pupil" })}>
-        Join as a pupil
+        Join as a student
       </a>{/if}
     <a class="button plain" href="#/">To the start page</a>
   </div>

@@ -1,9 +1,10 @@
-<!-- The teacher's page, designed for a projector. It runs its own node, so the class continues without the server. -->
+<!--
+  The teacher's page. Its first screen is the projector view, which follows the current task; the settings and results
+  are below. The page runs its own node, so the class continues without the server.
+-->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
-  import LocalAddress from "../components/LocalAddress.svelte";
   import NewerVersion from "../components/NewerVersion.svelte";
-  import QrCode from "../components/QrCode.svelte";
   import { unconfirmedWords } from "../shared/access-words.ts";
   import { type Invite, fragmentOf, guestInvite } from "../shared/invite.ts";
   import { CatalogueState } from "../state/catalogue.svelte.ts";
@@ -13,16 +14,22 @@
   import { RareBookState } from "../state/rare-book.svelte.ts";
   import { errorWords, isServer, openingWords } from "../shared/words.ts";
   import AccessPanel from "./AccessPanel.svelte";
-  import AllAnswers from "./AllAnswers.svelte";
   import { ClassAccess } from "./class-access.svelte.ts";
+  import GroupsPanel from "./GroupsPanel.svelte";
+  import JoinCard from "./JoinCard.svelte";
+  import JoinPanel from "./JoinPanel.svelte";
+  import { markingOf, tasksByPopularity } from "./marking.ts";
   import { CALL_MS } from "./roll-call.ts";
   import RoomBoard from "./room/RoomBoard.svelte";
   import Roster from "./Roster.svelte";
+  import { shortCode } from "./short-code.svelte.ts";
+  import TaskBar from "./TaskBar.svelte";
   import TaskBoard from "./TaskBoard.svelte";
   import TaskChooser from "./TaskChooser.svelte";
   import { PLANS, type Task, taskNamed } from "./tasks.ts";
   import { type Taught, taught, taughtClasses } from "./taught.ts";
   import { TeacherState } from "./teacher-state.svelte.ts";
+  import TourBoard from "./TourBoard.svelte";
 
   let given: { openStore: OpenStore; invite: Invite } = $props();
 
@@ -38,15 +45,32 @@
   let access = $state.raw<ClassAccess>();
   let room = $state.raw<TeacherState>();
   let fullCode: HTMLDialogElement | undefined = $state();
-  let showsWayBack = $state(false);
+  let wall: HTMLElement | undefined = $state();
+  let fullScreen = $state<Element | null>(null);
   let showsFullCode = $state(false);
 
   const link = $derived(access?.link.current);
   const forPupils: Invite | undefined = $derived(link && { ...guestInvite(invite, link.grant), class: "pupil" });
+  const code = shortCode(invite, () => link?.grant);
+  const shortAddress = $derived(new URL("join", address.chosen ?? location.href).href.replace("http://", ""));
+  const place = $derived(room?.now.on?.place);
+  const rounds = $derived(place === undefined ? 0 : markingOf(place).questions.length);
+  /** The round on the projector. Each task starts at its first round that is not revealed yet. */
+  let round = $derived(
+    (void place,
+    Math.max(
+      0,
+      Math.min(
+        untrack(() => room?.revealed ?? 0),
+        rounds - 1,
+      ),
+    )),
+  );
   const accessError = $derived(access?.failure ?? access?.fault);
   const plan = $derived((PLANS[own.minutes] ?? []).flatMap((id) => taskNamed(id) ?? []));
-  const next = $derived(plan.find(({ place }) => !own.had.includes(place) && place !== room?.now.on?.place));
-  const pupils = $derived((room?.pupils ?? []).filter(({ id, isRemoved }) => !isRemoved && !own.unlisted.includes(id)));
+  const next = $derived(plan.find((task) => !own.had.includes(task.place) && task.place !== place));
+  const pupils = $derived((room?.pupils ?? []).filter(({ isRemoved }) => !isRemoved));
+  const here = $derived(pupils.filter(({ id }) => room?.present.includes(id)).length);
   const hasKeeper = $derived(cluster.nodes.some((node) => isServer(node) && node.capacity > 0));
   const isClosed = $derived(cluster.phase === "open" && cluster.status?.state === "closed");
 
@@ -73,7 +97,7 @@
     room = opened;
     untrack(() => {
       access = new ClassAccess(store, stop.signal);
-      // Pupils can neither write the catalogue nor create the rare book's table, so this page does both for them.
+      // Students can neither write the catalogue nor create the rare book's table, so this page does both for them.
       void new CatalogueState(store, disk, stop.signal).open();
       void new RareBookState(store, invite.cluster, stop.signal).follow();
     });
@@ -84,9 +108,12 @@
     };
   });
 
+  // Earlier releases only hid the students of a previous group. They become a group of their own.
   $effect(() => {
-    const unlisted = own.unlisted.filter((id) => room?.present.includes(id) !== true);
-    if (unlisted.length < own.unlisted.length) keep({ unlisted });
+    if (own.unlisted.length === 0 || room?.list !== "live") return;
+    const earlier = room.pupils.filter(({ id }) => own.unlisted.includes(id));
+    keep({ unlisted: [] });
+    if (earlier.length > 0) void room.startGroup(`Group ${room.groups.length + 1}`, earlier);
   });
 
   function keep(change: Partial<Taught>): void {
@@ -100,177 +127,187 @@
     if (isSaved === true && on !== undefined && !own.had.includes(on.place)) keep({ had: [...own.had, on.place] });
   }
 
-  function startOver(): void {
-    keep({ had: [], unlisted: room?.pupils.map(({ id }) => id) ?? [] });
+  /** A group that is taught again continues the plan with the tasks that it has not answered. */
+  function onGroupSwitched(): void {
+    keep({ had: tasksByPopularity(pupils) });
     void set(undefined);
+    scrollTo(0, 0);
   }
 
   function enlarge(): void {
     showsFullCode = true;
     fullCode?.showModal();
   }
+
+  function toggleFullScreen(): void {
+    // If the browser refuses, the view still fills the window.
+    (fullScreen ? document.exitFullscreen() : wall!.requestFullscreen()).catch(() => undefined);
+  }
 </script>
 
 <svelte:head><title>Your class · Tabring</title></svelte:head>
+<svelte:document bind:fullscreenElement={fullScreen} />
 
-<main class="stack" data-testid="teach-panel">
-  <header class="row">
-    <h1>Your class</h1>
-    <p class="soft">
-      {#if room !== undefined}Keep this tab open. Answers are saved {hasKeeper
-          ? "on the server"
-          : "in the tabs that store the data, such as this one"}.{/if}
-    </p>
-    <a class="brand alone" href="#/" target="_blank" rel="noopener">Tabring</a>
-  </header>
-  <NewerVersion store={cluster.store} />
+{#snippet codes()}
+  <JoinCard link={forPupils && address.chosen && address.linkOf(forPupils)} address={shortAddress} code={code.text} />
+{/snippet}
 
-  {#if room?.now.on?.place === "#/lab/room" && cluster.store !== undefined}
-    {@const students = pupils.map(({ id, person, name }) => ({ id, person, name, here: room!.present.includes(id) }))}
-    <RoomBoard store={cluster.store} group={room.groups[0].id} {students} />
-  {/if}
-
-  <div class="wall">
-    <section class="snug join" aria-label="Joining">
-      {#if forPupils !== undefined}
-        {#if address.chosen !== undefined}
-          <QrCode text={address.linkOf(forPupils)} label="The link for your class" />
-        {:else if invite.sameBrowser}
-          <p class="card heed">
-            This class has no server, so only tabs of this browser can join. For phones, run <code>npm start</code>.
-          </p>
-        {/if}
-        <LocalAddress {address} />
-        <div class="row">
-          {#if address.chosen !== undefined}<button data-testid="teach-enlarge" onclick={enlarge}>
-              Enlarge the code
-            </button>{/if}
-          <a class="button plain" href={fragmentOf(forPupils)} target="_blank" rel="noopener">Try it as a pupil</a>
-          <button data-testid="teach-close-link" disabled={access?.isBusy} onclick={() => access?.closeLink()}>
-            Close to newcomers
-          </button>
-        </div>
-      {:else if access?.link.isEnded}
-        <div class="card stack" role="status" data-testid="teach-closed">
-          <h2>Closed to newcomers</h2>
-          <p>Pupils who have joined stay in the class, and can come back in the same browser.</p>
-          <button data-testid="teach-open-link" disabled={access.isBusy} onclick={() => access?.openLink()}>
-            Open with a new code
-          </button>
-          {#if address.chosen !== undefined}
-            <!-- Pupils may have joined by different links. The start page knows which one each browser has. -->
-            <details bind:open={showsWayBack}>
-              <summary data-testid="teach-way-back">A code for coming back</summary>
-              {#if showsWayBack}<QrCode text={address.chosen} label="The start page" />{/if}
-              <p>Scan it, and press “Back to your class”.</p>
-            </details>
-          {/if}
-        </div>
-      {:else if access !== undefined}
-        <p class="card" role="status">Preparing the code…</p>
+<main data-testid="teach-panel">
+  <div class="wall" bind:this={wall} data-testid="teach-wall">
+    <header class="row">
+      <h1 class="breaks">
+        Your class{#if room !== undefined}: <bdi>{room.groups[0].name}</bdi>{/if}
+      </h1>
+      {#if place !== undefined && code.text !== undefined}
+        <p class="breaks" data-testid="teach-join-line">Join at {shortAddress} with <strong>{code.text}</strong></p>
       {/if}
-    </section>
-
-    <div class="stack">
-      {#if cluster.phase === "failed" || isClosed}
-        <div class="card fault stack" role="alert">
-          <p>{isClosed ? cluster.status?.reason : openingWords(cluster.error)}</p>
-          <div><button class="primary" onclick={() => cluster.open()}>Open the class again</button></div>
-        </div>
-      {:else if room === undefined}
-        <p class="card" role="status">Opening your class… {cluster.status?.reason}</p>
-      {:else}
-        <TaskBoard {room} {pupils} {next} {set} {shop} isLocked={access?.isLocked === true} />
-        {#if accessError !== undefined}
-          <p class="card fault" role="alert" data-testid="teach-access-error">
-            The pupils’ access could not be updated. {errorWords(accessError)}
-          </p>
-        {/if}
-        <p class="small optional" role="status">{unconfirmedWords(access?.unconfirmed ?? 0)}</p>
-        <Roster {room} {pupils} />
-        {#if !hasKeeper && room.present.length >= CROWD}<p class="card heed">
-            One tab serves at most 48 phones. For more, open the link “Teach a class” that the server prints.
-          </p>{/if}
+      {#if forPupils !== undefined && address.chosen !== undefined}
+        <button class="plain" data-testid="teach-enlarge" onclick={enlarge}>Enlarge the code</button>
       {/if}
-    </div>
+      {#if document.fullscreenEnabled}
+        <button class="plain" data-testid="teach-project" onclick={toggleFullScreen}>
+          {fullScreen ? "Leave full screen" : "Projector view"}
+        </button>
+      {/if}
+      <a class="brand alone" href="#/" target="_blank" rel="noopener">Tabring</a>
+    </header>
+    <NewerVersion store={cluster.store} />
+
+    {#if cluster.phase === "failed" || isClosed}
+      <div class="card fault stack" role="alert">
+        <p>{isClosed ? cluster.status?.reason : openingWords(cluster.error)}</p>
+        <div><button class="primary" onclick={() => cluster.open()}>Open the class again</button></div>
+      </div>
+    {:else if room === undefined || access === undefined}
+      <p class="card" role="status">Opening your class… {cluster.status?.reason}</p>
+    {:else}
+      <TaskBar {room} {next} {set} {shop} isLocked={access.isLocked} />
+      {#if accessError !== undefined}
+        <p class="card fault" role="alert" data-testid="teach-access-error">
+          The students’ access could not be updated. {errorWords(accessError)}
+        </p>
+      {/if}
+      <p class="small optional" role="status">{unconfirmedWords(access.unconfirmed)}</p>
+      <div class="stage" class:joining={place === undefined}>
+        {#if place === undefined}
+          <JoinPanel {access} {address} invite={forPupils} {codes} />
+        {:else if place === "#/lab/room"}
+          {@const students = pupils.map(({ id, person, name }) => ({
+            id,
+            person,
+            name,
+            here: room!.present.includes(id),
+          }))}
+          <RoomBoard store={cluster.store!} group={room.groups[0].id} {students} />
+        {:else if rounds > 0}
+          {#key place}<TaskBoard {room} {pupils} {place} bind:round />{/key}
+        {:else if place === "#/lab"}
+          <TourBoard />
+        {/if}
+        <div class="stack">
+          {#if place === undefined}<p>Join, type your name, and put a book into your cart.</p>{/if}
+          <Roster {room} {pupils} place={rounds > 0 ? place : undefined} {round} />
+          {#if !hasKeeper && room.present.length >= CROWD}<p class="card heed">
+              One tab serves at most 48 phones. For more, open the link “Teach a class” that the server prints.
+            </p>{/if}
+        </div>
+      </div>
+    {/if}
   </div>
 
-  {#if room !== undefined}
-    <div class="tiles" style:--tile="20rem">
-      <section class="card stack" aria-labelledby="plan-title">
-        <h2 id="plan-title">Lesson plan</h2>
-        <div class="row">
-          {#each Object.keys(PLANS).map(Number) as minutes (minutes)}
-            <label class="check">
-              <input
-                type="radio"
-                name="plan"
-                checked={own.minutes === minutes}
-                onchange={() => keep({ minutes })}
-              />{minutes} minutes
-            </label>
-          {/each}
-        </div>
-        <ol>
-          {#each plan as task (task.place)}
-            <li aria-current={task.place === room.now.on?.place ? "step" : undefined}>
-              {task.title}
-              {own.had.includes(task.place) ? "✓" : ""}
-            </li>
-          {/each}
-        </ol>
-        <div><button data-testid="teach-start-over" onclick={startOver}>Start over with a new group</button></div>
-        <p class="small soft">The plan begins again, and pupils who are away leave the list. All answers stay.</p>
-      </section>
-      <section class="card stack" aria-labelledby="other-title">
-        <h2 id="other-title">Something else</h2>
-        <TaskChooser {set} />
-      </section>
-      {#if access !== undefined}<AccessPanel {access} pupils={room.pupils} {invite} />{/if}
+  {#if room !== undefined && access !== undefined}
+    <div class="desk stack">
+      <p class="soft">
+        Keep this tab open. Answers are saved {hasKeeper
+          ? "on the server"
+          : "in the tabs that store the data, such as this one"}.
+      </p>
+      <div class="tiles" style:--tile="18rem">
+        <section class="card stack" aria-labelledby="plan-title">
+          <h2 id="plan-title">Lesson plan</h2>
+          <div class="row">
+            {#each Object.keys(PLANS).map(Number) as minutes (minutes)}
+              <label class="check">
+                <input
+                  type="radio"
+                  name="plan"
+                  checked={own.minutes === minutes}
+                  onchange={() => keep({ minutes })}
+                />{minutes} minutes
+              </label>
+            {/each}
+          </div>
+          <ol>
+            {#each plan as task (task.place)}
+              <li aria-current={task.place === place ? "step" : undefined}>
+                {task.title}
+                {own.had.includes(task.place) ? "✓" : ""}
+              </li>
+            {/each}
+          </ol>
+        </section>
+        <section class="card stack" aria-labelledby="other-title">
+          <h2 id="other-title">Something else</h2>
+          <TaskChooser {set} />
+          <a class="alone" href="#/lab/homework" target="_blank" rel="noopener">Set homework</a>
+        </section>
+        <AccessPanel {access} pupils={room.everyone} groups={room.groups} {invite} />
+        {#if place !== undefined}<JoinPanel {access} {address} invite={forPupils} {codes} />{/if}
+      </div>
+      <GroupsPanel {room} switched={onGroupSwitched} />
     </div>
-    <AllAnswers pupils={room.pupils} />
   {/if}
 </main>
 
 <dialog bind:this={fullCode} aria-label="The code for joining" onclose={() => (showsFullCode = false)}>
-  {#if showsFullCode && forPupils !== undefined}<QrCode
-      text={address.linkOf(forPupils)}
-      label="The link for your class"
-    />{/if}
-  <form method="dialog" class="stack">
-    <h2>Scan to join</h2>
-    <p class="lead">{room?.present.length ?? 0} here</p>
+  {#if showsFullCode}{@render codes()}{/if}
+  <form method="dialog" class="row spread">
+    <p class="lead">{here} here</p>
     <button class="primary">Close</button>
   </form>
 </dialog>
 
 <style>
-  main {
+  .wall {
     /* Scale the text with the screen width. */
-    --text: clamp(1rem, 1.4vw, 2rem);
-    --title: calc(1.5 * var(--text));
-    --code: 100%;
-    padding: var(--gap-s) max(var(--gap), 2vw) var(--gap-l);
-    grid-template-columns: minmax(0, 1fr);
+    --text: clamp(1rem, 1.55vw, 2.25rem);
+    --title: calc(1.35 * var(--text));
+    --code: min(31vw, 58vh);
+    display: flex;
+    flex-direction: column;
+    gap: var(--gap-s);
+    min-height: 100vh;
+    padding: 0 max(var(--gap), 2vw) var(--gap);
+    background: var(--paper);
+    color: var(--ink);
     font-size: var(--text);
+  }
+  .wall:fullscreen {
+    overflow-y: auto;
   }
   header {
     gap: 0 var(--gap);
-    justify-content: space-between;
-    align-items: baseline;
-  }
-  header p {
-    flex: 1 1 14rem;
-    font-size: 0.85em;
+    border-bottom: 1px solid var(--line);
+    font-size: max(0.75em, var(--small));
   }
   h1 {
-    font-size: var(--title);
+    margin-right: auto;
+    font-size: var(--text);
   }
-  .wall {
+  .stage {
     display: grid;
-    grid-template-columns: min(34%, 66vh) minmax(0, 1fr);
-    gap: max(var(--gap), 2vw);
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--gap-s) max(var(--gap), 2vw);
+  }
+  .joining {
+    grid-template-columns: minmax(0, 2fr) minmax(0, 1fr);
     align-items: start;
+  }
+  .desk {
+    --code: 10rem;
+    grid-template-columns: minmax(0, 1fr);
+    padding: var(--gap) max(var(--gap), 2vw) var(--gap-l);
+    border-top: 1px solid var(--line);
   }
   ol {
     padding-left: 2em;
@@ -280,16 +317,16 @@
     font-weight: 600;
   }
   dialog[open] {
-    --code: 100%;
+    --code: min(48vw, 78vh);
     display: grid;
-    grid-template-columns: min(70vw, 86vh) auto;
-    place-content: center;
-    align-items: center;
-    gap: var(--gap-l);
+    grid-template-columns: minmax(0, 1fr);
+    align-content: center;
+    gap: var(--gap);
     width: 100vw;
     height: 100dvh;
     max-width: none;
     max-height: none;
+    padding-inline: max(var(--gap), 3vw);
     border: 0;
     background: var(--paper);
     color: var(--ink);
@@ -297,11 +334,10 @@
   @media (max-width: 50rem) {
     .wall,
     dialog[open] {
-      grid-template-columns: minmax(0, 1fr);
+      --code: 22rem;
     }
-    header p,
-    .join {
-      order: 1;
+    .joining {
+      grid-template-columns: minmax(0, 1fr);
     }
   }
 </style>

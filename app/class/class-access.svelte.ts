@@ -1,4 +1,4 @@
-/** The teacher's control over who is in the class: the class link, the pupils' role, and the removal of pupils. */
+/** The teacher's control over who is in the class: the class link, the students' role, and the removal of students. */
 
 import type { Store } from "../../src/api.ts";
 import { type AccessCalls, accessCallsOf } from "../../src/bindings/access-relay.ts";
@@ -13,7 +13,7 @@ export class ClassAccess {
   readonly link: GuestLink;
   readonly #access: AccessCalls;
   readonly #buckets: ClassBuckets;
-  /** The class state for which this page last set the pupils' role. */
+  /** The class state for which this page last set the students' role. */
   #applied: ClassNow | undefined = $state.raw();
 
   /** Why the role or the link could not be updated. The page keeps trying. */
@@ -38,7 +38,7 @@ export class ClassAccess {
     return this.#applied?.frozen === true;
   }
 
-  /** Pupils who have joined stay in the class, and can come back by the same link. */
+  /** Students who have joined stay in the class, and can come back by the same link. */
   closeLink(): Promise<void> {
     return this.#attempt(async () => {
       this.unconfirmed = await this.link.end({ keepGuests: true });

@@ -7,7 +7,8 @@ import { DAY_MS, GuestLink } from "../state/guest-link.svelte.ts";
 import { ClassAccess } from "./class-access.svelte.ts";
 import { PupilState } from "./pupil-state.svelte.ts";
 import type { Pupil } from "./pupil.ts";
-import { markingOf, taskNamed, tasksByPopularity } from "./tasks.ts";
+import { markingOf, tasksByPopularity } from "./marking.ts";
+import { taskNamed } from "./tasks.ts";
 import { TeacherState } from "./teacher-state.svelte.ts";
 
 const TASK = "#/lab/assignment/owners?seed=1";
@@ -51,7 +52,7 @@ async function classroom() {
   return { cluster, teacher, access, signal, until, attend, listed, phone: () => cluster.add({ grant }) };
 }
 
-test("a copied id or an invalid record does not affect other pupils, and two pupils can share a browser", async () => {
+test("a copied id or an invalid record does not affect other students, and two students can share a browser", async () => {
   const { until, attend, listed, phone } = await classroom();
   const [tablet, other] = [await phone(), await phone()];
   await other.put(`answers/${other.status.person!}`, Uint8Array.of(255));
@@ -62,7 +63,7 @@ test("a copied id or an invalid record does not affect other pupils, and two pup
   expect(listed()).toEqual(["Ada: a", "Ben: b", "Eve: z"]);
 });
 
-test("a pupil who moves from an older link to a guest link is listed once", async () => {
+test("a student who moves from an older link to a guest link is listed once", async () => {
   const { cluster, until, attend, listed, phone } = await classroom();
   await cluster.stores[0]!.bucket("pupils").put("a", pupilOf("a", "Ada"));
   const ada = attend(await phone(), pupilOf("a", "Ada"));
@@ -131,7 +132,7 @@ test("members do not relay the access calls of a guest, even if its role allows 
   expect((await member.roles()).map(({ name }) => name)).toEqual(["by-teacher", PUPIL, "talker"]);
 });
 
-test("the projected tally never shows text that a pupil sent", () => {
+test("the projected tally never shows text that a student sent", () => {
   const said = (id: string) => markingOf(taskNamed(id)!.place).questions[0]!.said(["constructor"]);
   expect(["cart", "make-versions", "owners"].map(said)).toEqual(["no prediction", "not done", "none of them"]);
 });

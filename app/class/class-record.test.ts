@@ -43,7 +43,7 @@ test("of concurrent class states, the one with the highest number wins in any or
   );
 });
 
-test("merging answer lists in any order keeps each pupil's latest answer to each assignment", () => {
+test("merging answer lists in any order keeps each student's latest answer to each assignment", () => {
   fc.assert(
     fc.property(fc.array(fc.array(answer, { maxLength: 4 }), { minLength: 1, maxLength: 3 }), (lists) => {
       const all = allAnswers(lists);

@@ -5,12 +5,12 @@
  * - `class/hold`: which results of the current task the teacher holds back. It is a key of its own because earlier
  *   releases reject unknown fields in `class/now`.
  * - `groups/ID`: the name, date and students of one group (`groups.ts`).
- * - `answers/PERSON`: the names and answers (`pupil.ts`) of the pupils who use one browser. Usually that is one pupil.
+ * - `answers/PERSON`: the names and answers (`pupil.ts`) of the students who use one browser. Usually that is one student.
  * - `class/removed`: the persons that the teacher has removed.
- * - `pupils/ID`: one pupil who has joined by an older link, which contains the secret.
+ * - `pupils/ID`: one student who has joined by an older link, which contains the secret.
  * - `class/answers`: a single list of all answers, written by pages from the first release. Current code only reads it.
  *
- * A pupil can read `class/now` and `class/hold`, and write only its own record (`shared/roles.ts`). Members do not check what a record
+ * A student can read `class/now` and `class/hold`, and write only its own record (`shared/roles.ts`). Members do not check what a record
  * contains, so it is validated here.
  */
 
@@ -87,7 +87,7 @@ const answerSchema = v.strictObject({
   assignment: v.pipe(v.string(), v.regex(/^[a-z-]{1,40}$/)),
   seed: number,
   answer: v.pipe(v.array(v.pipe(v.string(), v.maxLength(20))), v.maxLength(40)),
-  /** How many answers this pupil has given, this one included. */
+  /** How many answers this student has given, this one included. */
   n: number,
 });
 
@@ -134,7 +134,7 @@ export function mergePupils(versions: readonly (readonly Pupil[])[]): readonly P
   return ids.map((id) => mergePupil(all.filter((pupil) => pupil.id === id)));
 }
 
-/** An invalid version counts as empty, so it cannot hide its siblings, and the pupil's next write replaces it. */
+/** An invalid version counts as empty, so it cannot hide its siblings, and the student's next write replaces it. */
 const personCodec: Codec<readonly Pupil[]> = {
   encode: (pupils) => pupilsCodec.encode(pupils),
   decode: (bytes) => {
@@ -161,14 +161,14 @@ function keyOf({ pupil, assignment, seed }: Answer): string {
   return `${pupil} ${assignment} ${seed}`;
 }
 
-/** Merges the lists and keeps each pupil's latest answer to each assignment. */
+/** Merges the lists and keeps each student's latest answer to each assignment. */
 export const allAnswers: Reconcile<readonly Answer[]> = (lists) => {
   const latest = new Map<string, Answer>();
   for (const answer of lists.flat()) latest.set(keyOf(answer), later(latest.get(keyOf(answer)) ?? answer, answer));
   return [...latest.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)).slice(0, ANSWERS_MAX);
 };
 
-/** Converts the first release's list, which identifies pupils by name only. Each answer becomes a pupil version. */
+/** Converts the first release's list, which identifies students by name only. Each answer becomes a student version. */
 export function pupilsInList(answers: readonly Answer[]): Pupil[] {
   return answers.map(({ pupil, assignment, seed, answer, n }) => {
     const task = fragmentOfPlace({ page: "assignment", id: assignment, seed, answers: false });

@@ -2,12 +2,15 @@ import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../../src/api.ts";
 import { testCluster } from "../../src/testing.ts";
+import { desk } from "./desk.svelte.ts";
 import { PupilState, type PupilWork } from "./pupil-state.svelte.ts";
 import { type Pupil, answered, mergePupil, nameIn, toldApart } from "./pupil.ts";
 import { CALL_MS, SILENT_CALLS_MAX } from "./roll-call.ts";
+import { taskNamed } from "./tasks.ts";
 import { TeacherState } from "./teacher-state.svelte.ts";
 
 const TASK = "#/lab/assignment/owners?seed=1";
+const LESSON = "#/lab/lesson/quorums";
 const ADA: Pupil = { id: "a", name: "Ada", stamp: 1, answers: [] };
 
 test("names are taken as people type them, but not without a letter", () => {
@@ -16,12 +19,12 @@ test("names are taken as people type them, but not without a letter", () => {
   for (const name of ["", " \u200b", "?!", "a".repeat(41)]) expect(nameIn(name)).toBeUndefined();
 });
 
-test("pupils with one name are numbered in the order in which they took it", () => {
+test("students with one name are numbered in the order in which they took it", () => {
   const pupils = ["Ada", "Ada (2)", "ada"].map((name, stamp) => ({ ...ADA, id: `${stamp}`, name, stamp }));
   expect(toldApart(pupils.reverse()).map(({ name }) => name)).toEqual(["Ada", "Ada (2)", "ada (3)"]);
 });
 
-test("versions of a pupil merge to the last one, in any order and with a clock that goes back", () => {
+test("versions of a student merge to the last one, in any order and with a clock that goes back", () => {
   const step = fc.tuple(fc.constantFrom("x", "y"), fc.subarray(["a", "b"]), fc.nat(9));
   const clock = vi.spyOn(Date, "now");
   fc.assert(
@@ -110,3 +113,62 @@ test("the teacher sees the task and the answers that the first release has store
   expect(teacher.now).toEqual(now);
   expect(teacher.pupils).toMatchObject([{ name: "ben", answers: [{ task: TASK, answer: ["c"] }] }]);
 });
+
+test("a held result stays held through a reload and a stop, and is released round by round", async () => {
+  const { phone, open, teach, until } = await classroom();
+  const [teacher, ada] = [teach(), open(phone)];
+  await teacher.setHold({ isOn: true });
+  await teacher.give({ place: LESSON, title: "Quorums" });
+  await teacher.set({ frozen: true });
+  await until(teacher, () => ada.now?.frozen === true);
+  desk.pupil = open(phone);
+  const held = () => [desk.holds(LESSON, 0), desk.holds(LESSON, 1), desk.holds(TASK, 0)];
+  expect(desk.pupil.now).toBeUndefined();
+  expect(held()).toEqual([true, true, false]);
+  await teacher.setHold({ revealed: 1 });
+  await until(teacher, () => !held()[0]);
+  expect(held()).toEqual([false, true, false]);
+  await teacher.give({ place: TASK, title: "Owners" });
+  await until(teacher, () => held()[2]!);
+  expect(held()).toEqual([false, false, true]);
+});
+
+test("a second group starts empty, and the first one keeps its students and answers", async () => {
+  const { cluster, phone, open, teach, until } = await classroom();
+  const [teacher, ada] = [teach(), open(phone)];
+  ada.answer(TASK, ["b"]);
+  await until(teacher, () => ada.deliveryOf(TASK) === "arrived");
+  await teacher.startGroup("Tuesday");
+  expect(teacher.pupils).toEqual([]);
+  await until(teacher, () => ada.otherGroup?.name === "Tuesday");
+  ada.answer(TASK, ["c"]);
+  await cluster.stores[1]!.bucket("pupils").put("b", { ...ADA, id: "b", stamp: 2 });
+  const tomorrow = teach();
+  await until(tomorrow, () => tomorrow.everyone.length === 2 && tomorrow.groups.length === 2);
+  const record = () => tomorrow.groups.map((group) => [group.name, tomorrow.studentsOf(group)]);
+  const first = ["Group 1", [{ id: "a", name: "Ada", answers: [{ answer: ["b"] }] }]];
+  const second = ["Tuesday", [{ id: "b", name: "Ada", answers: [] }]];
+  expect(record()).toMatchObject([second, first]);
+  await tomorrow.teachGroup(tomorrow.groups[1]!);
+  expect(record()).toMatchObject([first, second]);
+  await until(tomorrow, () => ada.otherGroup === undefined);
+});
+
+test.each(["room", "counter"])(
+  "the task %s is stored and announced in a form that earlier releases accept",
+  async (id) => {
+    const { phone, open, teach, until } = await classroom();
+    const [teacher, ada, on] = [teach(), open(phone), taskNamed(id)!];
+    let announced: unknown;
+    phone.channel<{ now?: unknown }>("class").on(({ now }) => (announced = now ?? announced));
+    await teacher.give(on);
+    await until(teacher, () => ada.now?.on !== undefined && announced !== undefined);
+    expect(ada.now?.on).toEqual(on);
+    const released = {
+      n: teacher.now.n,
+      frozen: false,
+      on: { place: expect.stringMatching(/^#\/lab\/lessons\?/) as string, title: `Reload this page for: ${on.title}` },
+    };
+    expect([announced, (await phone.bucket("class").get("now")).value]).toEqual([released, released]);
+  },
+);

@@ -1,6 +1,6 @@
 /**
- * Connects a pupil's page to the class through a light client, which is shared with the shop on the same page. As an
- * exercise, a pupil may disconnect that client in the shop. A second client then keeps the class connected.
+ * Connects a student's page to the class through a light client, which is shared with the shop on the same page. As an
+ * exercise, a student may disconnect that client in the shop. A second client then keeps the class connected.
  */
 
 import type { Store } from "../../src/api.ts";

@@ -1,5 +1,5 @@
 /**
- * A pupil's side of a class. An answer is first saved on the device, then written to the store repeatedly until the
+ * A student's side of a class. An answer is first saved on the device, then written to the store repeatedly until the
  * teacher's page confirms that it has read the answer.
  *
  * States of an answer: waiting (only this device has it), stored (a node has it), arrived (the teacher's page has it).
@@ -48,7 +48,7 @@ export class PupilState {
   /** The current state of the class; undefined until it has been received. */
   now: ClassNow | undefined = $state.raw();
 
-  /** The members' decision about this pupil's link. Undefined for an older link, which contains the secret. */
+  /** The members' decision about this student's link. Undefined for an older link, which contains the secret. */
   guest: GuestStatus | undefined = $state.raw();
 
   constructor({ pupil, confirmed, hold, group }: PupilWork, keep: (work: PupilWork) => void) {
@@ -60,7 +60,7 @@ export class PupilState {
     return this.#work.pupil;
   }
 
-  /** The pupil's name as it appears in the teacher's list. */
+  /** The student's name as it appears in the teacher's list. */
   get name(): string {
     return this.#nameInList ?? this.pupil.name;
   }
@@ -71,9 +71,10 @@ export class PupilState {
     return group !== undefined && group.id !== this.#taught?.id ? this.#taught : undefined;
   }
 
-  /** Undefined once the class has moved on to another task. */
+  /** Undefined once the class has moved on to another task or group. */
   get hold(): Hold | undefined {
     const { hold } = this.#work;
+    if (this.otherGroup !== undefined) return undefined;
     return this.now === undefined || this.now.on?.place === hold?.place ? hold : undefined;
   }
 
@@ -108,7 +109,7 @@ export class PupilState {
     this.take({ ...this.pupil, name, number, stamp: nextStamp(this.pupil) });
   }
 
-  /** Merges in another version of this pupil's record, and sends the record if it changed. */
+  /** Merges in another version of this student's record, and sends the record if it changed. */
   take(version: Pupil): void {
     if (this.#change({ pupil: mergePupil([this.pupil, version]) })) for (const send of this.#senders) void send();
   }
@@ -164,7 +165,7 @@ export class PupilState {
     void send().then(() => say({ kind: "here", id, wantsReceipt: true }));
   }
 
-  /** Returns the pupil as a node has stored it. A write in this device's outbox has not reached the class yet. */
+  /** Returns the student as a node has stored it. A write in this device's outbox has not reached the class yet. */
   async #write(store: Store, { pupils, persons }: ClassBuckets, signal: AbortSignal): Promise<Pupil | undefined> {
     const [{ person }, { id }] = [store.status, this.pupil];
     const options = { signal, timeoutMs: TIMEOUT_MS };

@@ -1,12 +1,12 @@
 /**
- * A pupil's name and answers. Each change has a timestamp (its stamp), and merging keeps the later change. The record
+ * A student's name and answers. Each change has a timestamp (its stamp), and merging keeps the later change. The record
  * can therefore be sent any number of times, in any order and from any tab, and each answer still counts once.
  */
 
 export const NAME_LENGTH_MAX = 40;
-/** Beyond this, a pupil's oldest answers are dropped. */
+/** Beyond this, a student's oldest answers are dropped. */
 export const TASKS_MAX = 500;
-/** How many pupils of one class can share a browser, such as that of a school's tablet. */
+/** How many students of one class can share a browser, such as that of a school's tablet. */
 export const PUPILS_PER_BROWSER_MAX = 20;
 
 /** What a student answered in one round. A lesson has one or more rounds, and every other task has one. */
@@ -29,7 +29,7 @@ export interface PupilAnswer {
 }
 
 export interface Pupil {
-  /** Randomly generated, so that two pupils with the same name remain distinct. */
+  /** Randomly generated, so that two students with the same name remain distinct. */
   readonly id: string;
   readonly name: string;
   /** When the name was last changed. */
@@ -89,7 +89,7 @@ function mergeAnswer(earlier: PupilAnswer, later: PupilAnswer): PupilAnswer {
   return { ...later, first };
 }
 
-/** Merges one or more versions of one pupil. */
+/** Merges one or more versions of one student. */
 export function mergePupil(versions: readonly Pupil[]): Pupil {
   const named = versions.map(({ id, name, stamp }) => ({ id, name, stamp })).sort(inOrder);
   // Pages of earlier releases drop the number when they rewrite a record.
@@ -115,7 +115,7 @@ export function answered(pupil: Pupil, task: string, given: readonly string[]): 
   return mergePupil([pupil, { ...pupil, answers: [next] }]);
 }
 
-/** Sorts pupils by name and numbers duplicates: the second "Ada" becomes "Ada (2)". */
+/** Sorts students by name and numbers duplicates: the second "Ada" becomes "Ada (2)". */
 export function toldApart<Each extends Pupil>(pupils: readonly Each[]): Each[] {
   const taken = new Set<string>();
   return [...pupils]

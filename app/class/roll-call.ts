@@ -1,10 +1,10 @@
 /**
- * The roll call protocol between the teacher's page and the pupils' pages. The teacher calls every few seconds, each
- * pupil replies, and the teacher sends a receipt for what it has read from the store. Any message may be lost, because
+ * The roll call protocol between the teacher's page and the students' pages. The teacher calls every few seconds, each
+ * student replies, and the teacher sends a receipt for what it has read from the store. Any message may be lost, because
  * the next call repeats the exchange. `tabring/presence` is not used because it would notify every phone about every
  * other, which is too expensive in a lecture hall.
  *
- * Guests have one channel for each direction. Pupils with an older link, which contains the secret, use a third channel
+ * Guests have one channel for each direction. Students with an older link, which contains the secret, use a third channel
  * in both directions, as pages of earlier releases do.
  */
 
@@ -76,7 +76,7 @@ function sender(store: Store, name: string, signal: AbortSignal): Say {
     try {
       channel.send(message, to === undefined ? undefined : [to]);
     } catch (error) {
-      // Too many messages at once, the pupil's access has ended, or the store has closed.
+      // Too many messages at once, the student's access has ended, or the store has closed.
       if (!(error instanceof TabringError)) throw error;
     }
   };

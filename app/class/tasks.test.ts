@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { lessons } from "../lab/lessons/index.ts";
-import { PLANS, markingOf, tally, taskNamed } from "./tasks.ts";
+import { PLANS, TASK_GROUPS, taskNamed } from "./tasks.ts";
 
 const guide = readFileSync(new URL("../../docs/teaching.md", import.meta.url), "utf8");
 
@@ -12,12 +11,9 @@ test.each(Object.entries(PLANS))("the guide's plan for %s minutes adds up and ma
   expect(rows.flatMap((row) => row[2] ?? [])).toEqual(ids.map((id) => taskNamed(id)?.title));
 });
 
-test("predictions are counted question by question, without pupils who have not come so far", () => {
-  const { id, rounds } = lessons.find((lesson) => lesson.rounds.length > 1)!;
-  const [choice, words] = Object.entries(rounds[1]!.choices)[0]!;
-  const question = markingOf(taskNamed(id)!.place).questions[1]!;
-  expect(Object.fromEntries(tally(question, [["", ""], [""], ["", choice], ["", choice]]))).toEqual({
-    [words]: 2,
-    "no prediction": 1,
-  });
+test("every task in the chooser has its own place and the title that the chooser shows", () => {
+  const offered = Object.values(TASK_GROUPS).flat();
+  const tasks = offered.map(({ id }) => taskNamed(id));
+  expect(tasks.map((task) => task?.title)).toEqual(offered.map(({ title }) => title));
+  expect(new Set(tasks.map((task) => task?.place)).size).toBe(offered.length);
 });

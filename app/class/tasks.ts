@@ -1,12 +1,9 @@
-/** The tasks that a teacher can set, their order in the lesson plans of `docs/teaching.md`, and their marking. */
+/** The tasks that a teacher can give, and the lesson plans of docs/teaching.md. */
 
-import { type Assignment, answerTo, answerWords, isRight } from "../lab/assignments/assignment.ts";
 import { assignmentNamed, assignments } from "../lab/assignments/index.ts";
 import { EXERCISE_TITLES, isExerciseId } from "../lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../lab/lessons/index.ts";
-import type { Lesson } from "../lab/lessons/lesson.ts";
-import { fragmentOfPlace, labPlaceIn } from "../lab/place.ts";
-import type { ListedPupil } from "./teacher-state.svelte.ts";
+import { type LabPlace, fragmentOfPlace } from "../lab/place.ts";
 
 export interface Task {
   /** Its address in the lab. */
@@ -14,106 +11,46 @@ export interface Task {
   readonly title: string;
 }
 
-/** The ids of lessons and assignments, by the minutes that they fill. Each plan starts in the shop. */
+/** The ids of tasks, by the minutes that they fill. Each plan starts in the shop, while students join. */
 // prettier-ignore
 export const PLANS: Readonly<Record<number, readonly string[]>> = {
-  20: ["hinted-handoff", "hint-keeper", "cart"],
-  30: ["cart", "last-ticket", "sleeping-leader"],
-  45: ["partitioning", "owners", "quorums", "hinted-handoff", "hint-keeper", "vector-clocks", "cart"],
-  90: [
-    "partitioning", "owners", "gossip", "quorums", "acknowledged", "hinted-handoff", "hint-keeper", "read-repair",
-    "vector-clocks", "versions-found", "make-versions", "cart", "last-write-wins",
-  ],
+  20: ["tour", "cart"],
+  30: ["last-ticket", "sleeping-leader"],
+  45: ["tour", "owners", "stale-read", "room"],
+  90: ["tour", "owners", "hinted-handoff", "stale-read", "assignment/stale-read", "room", "merge-carts"],
 };
 
-const ROOM = { id: "room", title: "The room is the ring" };
+const TITLES = { tour: "The tour", room: "The room is the ring" };
 
-/** `seed` is the number of an assignment. */
-export function taskNamed(id: string, seed = 1): Task | undefined {
-  if (id === ROOM.id) return { place: fragmentOfPlace({ page: "room" }), title: ROOM.title };
-  if (isExerciseId(id)) return { place: fragmentOfPlace({ page: "exercise", id, seed }), title: EXERCISE_TITLES[id] };
-  const [lesson, assignment] = [lessonNamed(id), assignmentNamed(id)];
-  if (lesson !== undefined) return { place: fragmentOfPlace({ page: "lesson", id }), title: lesson.title };
-  if (assignment === undefined) return undefined;
-  const place = fragmentOfPlace({ page: "assignment", id, seed, answers: false });
-  return { place, title: seed === 1 ? assignment.title : `${assignment.title} (number ${seed})` };
+/** The title of a place that is a task; otherwise undefined. */
+export function titleAt(place: LabPlace): string | undefined {
+  if (place.page === "tour" || place.page === "room") return TITLES[place.page];
+  if (place.page === "lesson") return lessonNamed(place.id)?.title;
+  if (place.page !== "assignment" && place.page !== "exercise") return undefined;
+  const { page, id, seed } = place;
+  const title = page === "assignment" ? assignmentNamed(id)?.title : isExerciseId(id) ? EXERCISE_TITLES[id] : undefined;
+  return title === undefined || seed === 1 ? title : `${title} (number ${seed})`;
 }
 
-export const TASK_GROUPS = { "The whole class": [ROOM], Lessons: lessons, Assignments: assignments } as const;
-
-export interface Question {
-  readonly words: string;
-  /**
-   * Describes this question's part of an answer to the task; undefined if it has not been answered yet. The result is
-   * projected, so for a known task it never contains text that the pupil sent.
-   */
-  said(answer: readonly string[]): string | undefined;
+/** `seed` is the number of an assignment or exercise. */
+export function taskNamed(name: string, seed = 1): Task | undefined {
+  const id = name.replace("assignment/", "");
+  const places: LabPlace[] = [
+    name === "tour" || name === "room" ? { page: name } : { page: "lesson", id: name },
+    { page: "assignment", id, seed, answers: false },
+    { page: "exercise", id, seed },
+  ];
+  const place = places.find((each) => titleAt(each) !== undefined);
+  return place && { place: fragmentOfPlace(place), title: titleAt(place)! };
 }
 
-export interface Marking {
-  readonly title: string;
-  readonly questions: readonly Question[];
-  /** Predictions in a lesson are not marked. */
-  readonly right?: { readonly words: string; readonly why: string; is(answer: readonly string[]): boolean };
-}
+const listOf = (titles: Readonly<Record<string, string>>) =>
+  Object.entries(titles).map(([id, title]) => ({ id, title }));
 
-/** Cached, because marking an assignment runs a cluster simulation. */
-const markings = new Map<string, Marking>();
-
-export function markingOf(task: string): Marking {
-  const marking = markings.get(task) ?? newMarking(task);
-  markings.set(task, marking);
-  return marking;
-}
-
-function newMarking(task: string): Marking {
-  const place = labPlaceIn(task);
-  const lesson = place?.page === "lesson" ? lessonNamed(place.id) : undefined;
-  if (lesson !== undefined) return lessonMarking(lesson);
-  if (place?.page === "room") return { title: ROOM.title, questions: [] };
-  if (place?.page === "assignment") {
-    const assignment = assignmentNamed(place.id);
-    if (assignment !== undefined) return assignmentMarking(assignment, place.seed);
-  }
-  return { title: task, questions: [{ words: "This page does not know the task.", said: (all) => all.join(", ") }] };
-}
-
-function lessonMarking({ title, rounds }: Lesson): Marking {
-  const questions = rounds.map(({ question, choices }, i): Question => ({
-    words: question,
-    said: (answer) =>
-      answer[i] === undefined
-        ? undefined
-        : (Object.entries(choices).find(([id]) => id === answer[i])?.[1] ?? "no prediction"),
-  }));
-  return { title, questions };
-}
-
-function assignmentMarking(assignment: Assignment, seed: number): Marking {
-  const posed = assignment.pose(seed);
-  const isDoing = posed.task.by === "doing";
-  const right = isDoing ? ["done"] : answerTo(posed);
-  const said = (answer: readonly string[]): string =>
-    isDoing ? (answer[0] === "done" ? "done" : "not done") : answerWords(posed, answer);
-  return {
-    title: taskNamed(assignment.id, seed)!.title,
-    questions: [{ words: posed.question, said }],
-    right: { words: answerWords(posed, right), why: posed.why, is: (answer) => isRight(answer, right) },
-  };
-}
-
-/** All answered tasks, ordered by the number of persons who answered them. */
-export function tasksByPopularity(pupils: readonly ListedPupil[]): string[] {
-  const persons = new Map<string, Set<string>>();
-  for (const { id, person = id, answers } of pupils)
-    for (const { task } of answers) persons.set(task, (persons.get(task) ?? new Set<string>()).add(person));
-  return [...persons].sort((a, b) => b[1].size - a[1].size).map(([task]) => task);
-}
-
-/** Counts how often each answer was given, most frequent first. */
-export function tally(question: Question, answers: readonly (readonly string[])[]): [said: string, times: number][] {
-  const times = new Map<string, number>();
-  for (const said of answers.flatMap((answer) => question.said(answer) ?? []))
-    times.set(said, (times.get(said) ?? 0) + 1);
-  return [...times].sort((a, b) => b[1] - a[1]);
-}
+export const TASK_GROUPS = {
+  Together: listOf(TITLES),
+  Lessons: lessons,
+  // An assignment that has the id of a lesson needs a prefix.
+  Assignments: assignments.map(({ id, title }) => ({ id: lessonNamed(id) ? `assignment/${id}` : id, title })),
+  "Code exercises": listOf(EXERCISE_TITLES),
+} as const;

@@ -10,7 +10,7 @@ export interface Taught {
   readonly minutes: number;
   /** The lab addresses of the tasks that have already been set. */
   readonly had: readonly string[];
-  /** The ids of pupils who are listed only while they are present. */
+  /** The ids of the students of previous groups, as earlier releases recorded them. */
   readonly unlisted: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** The teacher's side of a class: the current task, the pupils and their stored answers, and who is present. */
+/** The teacher's side of a class: the current task, the students and their stored answers, and who is present. */
 
 import type { Store } from "../../src/api.ts";
 import { generateLetters } from "../shared/invite.ts";
@@ -19,12 +19,12 @@ import { type Group, firstGroup, mergeGroup } from "./groups.ts";
 import { type Pupil, mergePupil, stampsOf, toldApart } from "./pupil.ts";
 import { type RollMessage, SILENT_CALLS_MAX, type Say, leadRollCall } from "./roll-call.ts";
 
-/** The receipts for one page between two calls, so that no pupil can use up the rate limit of the teacher's channel. */
+/** The receipts for one page between two calls, so that no student can use up the rate limit of the teacher's channel. */
 const RECEIPTS_MAX = 4;
 
 /** A guest's `id` is prefixed with its person, so a guest that copies a classmate's id is still listed separately. */
 export interface ListedPupil extends Pupil {
-  /** Undefined if the pupil has joined with the secret. */
+  /** Undefined if the student has joined with the secret. */
   readonly person?: string;
   readonly isRemoved?: boolean;
   /** The id of the student's group. */
@@ -32,7 +32,7 @@ export interface ListedPupil extends Pupil {
 }
 
 interface PupilPage {
-  /** The pupil's id as the page reported it, and as it is listed. */
+  /** The student's id as the page reported it, and as it is listed. */
   readonly ownId: string;
   readonly id: string;
   receipts: number;
@@ -44,9 +44,9 @@ interface PupilPage {
 export class TeacherState {
   readonly #buckets: ClassBuckets;
   readonly #say: Say;
-  /** The pupils who joined with the secret, by id. Versions are merged, so a stale copy never removes an answer. */
+  /** The students who joined with the secret, by id. Versions are merged, so a stale copy never removes an answer. */
   readonly #read = new Map<string, Pupil>();
-  /** The pupils who joined as guests, by person. */
+  /** The students who joined as guests, by person. */
   readonly #persons = new Map<string, readonly Pupil[]>();
   readonly #removed = new Set<string>();
   /** By node. */
@@ -63,7 +63,7 @@ export class TeacherState {
   groups: readonly [Group, ...Group[]] = $state.raw([firstGroup([])]);
   /** The students of all groups, sorted by name. Duplicate names are numbered within a group. */
   everyone: readonly ListedPupil[] = $state.raw([]);
-  /** The ids of the pupils whose pages answer. */
+  /** The ids of the students whose pages answer. */
   present: readonly string[] = $state.raw([]);
   list: "loading" | "live" | "offline" = $state("loading");
   /** The last change could not be saved on any node. */
@@ -104,6 +104,11 @@ export class TeacherState {
   /** The students of the group that is being taught. */
   get pupils(): readonly ListedPupil[] {
     return this.studentsOf(this.groups[0]);
+  }
+
+  /** How many rounds of the current task the teacher has revealed. */
+  get revealed(): number {
+    return this.hold.place === this.now.on?.place ? this.hold.revealed : 0;
   }
 
   studentsOf({ id }: Group): readonly ListedPupil[] {
@@ -163,7 +168,7 @@ export class TeacherState {
     const next = (known: ClassNow | undefined): ClassNow => {
       const before = latestNow([this.now, known ?? NOTHING_ON]);
       const { on, frozen } = { ...before, ...change };
-      // Using the time orders this state after any that pupils have seen, even if its replicas are unreachable.
+      // Using the time orders this state after any that students have seen, even if its replicas are unreachable.
       return { n: Math.max(before.n + 1, Date.now()), frozen, ...(on !== undefined && { on }) };
     };
     return this.#save(async () => {
@@ -219,8 +224,8 @@ export class TeacherState {
     const guests: ListedPupil[] = [];
     for (const [person, pupils] of this.#persons)
       for (const own of pupils) {
-        // A pupil who has moved from an older link to a guest link is listed once. Guests cannot learn the random ids
-        // of other pupils, but they could guess the ids of the first release, which are derived from names.
+        // A student who has moved from an older link to a guest link is listed once. Guests cannot learn the random ids
+        // of other students, but they could guess the ids of the first release, which are derived from names.
         const earlier = own.id.includes(" ") ? undefined : others.get(own.id);
         if (earlier !== undefined) others.delete(own.id);
         const pupil = earlier === undefined ? own : mergePupil([earlier, own]);
@@ -239,7 +244,7 @@ export class TeacherState {
     for (const [node, page] of this.#pages) this.#confirm(node, page);
   }
 
-  /** Sends a receipt. If the store has lost a pupil's record, the empty receipt makes the pupil write it again. */
+  /** Sends a receipt. If the store has lost a student's record, the empty receipt makes the student write it again. */
   #confirm(node: string, page: PupilPage): void {
     if (this.list === "loading" || page.receipts >= RECEIPTS_MAX) return;
     const listed = this.everyone.find(({ id }) => id === page.id);

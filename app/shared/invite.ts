@@ -4,9 +4,9 @@
  * - `&cart=<id>`: opens a shared cart
  * - `&light`: the tab joins as a light client
  * - `&same-browser`: the cluster has no server
- * - `&class` or `&teach`: the tab belongs to a pupil or to the teacher of a class
+ * - `&class` or `&teach`: the tab belongs to a student or to the teacher of a class
  *
- * A guest link has `grant=` instead of `secret=`. It opens a class as a pupil or, with `&view`, one cart read-only.
+ * A guest link has `grant=` instead of `secret=`. It opens a class as a student or, with `&view`, one cart read-only.
  *
  * Everything is in the URL fragment, which browsers never send to the server, so only the page sees the secret. The
  * fragment stays in the address bar, so a reload opens the same cluster. The exception is a teacher's pages, which are

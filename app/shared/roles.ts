@@ -6,11 +6,11 @@ import { ROOM_ACCESS } from "../class/room/room-access.ts";
 export const PUPIL = "pupil";
 export const CART_VIEWER = "cart-viewer";
 
-/** The roll call has a channel for each direction, so a pupil can neither speak as the teacher nor hear classmates. */
+/** The roll call has a channel for each direction, so a student can neither speak as the teacher nor hear classmates. */
 export const TO_PUPILS = "class/to-pupils";
 export const TO_TEACHER = "class/to-teacher";
 
-/** The id prefix of the carts that pupils open by name. They cannot open any other cart except their own. */
+/** The id prefix of the carts that students open by name. They cannot open any other cart except their own. */
 export const CLASS_CARTS = "class/";
 
 const SHOP_CHANNELS = ["rare-books", "hint-news", "shop-build"];

@@ -17,19 +17,29 @@ export function storeOptionsOf({ cluster, secret, grant, sameBrowser }: Invite) 
   return { cluster, secret, seeds, ...(grant !== undefined && { grant }) };
 }
 
-/** Returns an empty string if the server does not respond. A static file server lacks this path or returns a page. */
-async function ask(path: string): Promise<string> {
+/** The status is 0 if the server does not respond. */
+async function request(path: string, init: RequestInit): Promise<{ readonly status: number; readonly text: string }> {
   // Safari before 16 has no `AbortSignal.timeout`.
   const waiting = new AbortController();
   const timer = setTimeout(() => waiting.abort(), ANSWER_MS);
   try {
-    const response = await fetch(path, { cache: "no-store", signal: waiting.signal });
-    return response.ok || response.status === 503 ? (await response.text()).trim() : "";
+    const response = await fetch(path, { ...init, cache: "no-store", signal: waiting.signal });
+    return { status: response.status, text: (await response.text()).trim() };
   } catch {
-    return "";
+    return { status: 0, text: "" };
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Returns an empty string if the server does not respond. A static file server lacks this path or returns a page. */
+async function ask(path: string): Promise<string> {
+  const { status, text } = await request(path, {});
+  return status === 200 || status === 503 ? text : "";
+}
+
+export function post(path: string, body: object): ReturnType<typeof request> {
+  return request(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
 }
 
 /** Whether the server responds. It can still connect tabs even if its own node is unhealthy. */

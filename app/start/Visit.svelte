@@ -1,6 +1,6 @@
 <!--
   The pages that depend on an invite: the start page, the shop, a shared cart, joining a class, and the teacher's page.
-  A pupil's bar stays above all of them, and above the lab.
+  A student's bar stays above all of them, and above the lab.
 -->
 <script lang="ts">
   import { type Seat, keepTabSeat, seatOfLesson, sitDown } from "../class/seats.ts";
@@ -18,6 +18,7 @@
   const shop = () => import("../shop/Shop.svelte");
   const cartView = () => import("../shop/CartView.svelte");
   const joinPage = () => import("../class/JoinPage.svelte");
+  const codePage = () => import("../class/CodePage.svelte");
   const pupilBar = () => import("../class/PupilBar.svelte");
   const teacherPage = () => import("../class/TeacherPage.svelte");
 
@@ -33,7 +34,7 @@
   const fault = $derived(reading !== undefined && "fault" in reading ? reading.fault : undefined);
   const seat = $derived(held !== undefined && fits(held) ? held : undefined);
   const joins = $derived(invite?.class === "pupil" && seat === undefined);
-  /** A pupil's node that stores data for others must keep running during a task, so its shop is only hidden. */
+  /** A student's node that stores data for others must keep running during a task, so its shop is only hidden. */
   const member = $derived(seat !== undefined && !isLight(seat.invite) ? seat.invite : undefined);
   const shopInvite = $derived(joins || invite?.view || invite?.class === "teacher" ? undefined : (invite ?? member));
   /** The cart in the link only decides how a visit starts. It does not reopen a shop that is open. */
@@ -55,6 +56,10 @@
 
   function open(next: Invite): void {
     location.hash = teaches(next) ? secrets.conceal(next) : fragmentOf(next);
+  }
+
+  function sit(next: Seat): void {
+    held = sitDown(next, invite?.class === "pupil" ? invite : seat!.invite);
   }
 
   function left(): void {
@@ -90,7 +95,7 @@
 <svelte:document onvisibilitychange={findSeat} />
 
 {#if seat !== undefined}
-  {#key seat}<Loaded code={pupilBar()} props={{ openStore, seat, hash, left }} {failed} />{/key}
+  {#key seat}<Loaded code={pupilBar()} props={{ openStore, seat, hash, left, sit }} {failed} />{/key}
 {/if}
 {#if projected !== undefined && invite === undefined}
   {#if secrets.hasLoaded(projected)}<TeacherOnly {invite} />{/if}
@@ -108,7 +113,9 @@
     <Loaded code={teacherPage()} props={{ openStore, invite }} waiting="Opening your class…" {failed} />
   {/key}
 {:else if invite !== undefined && joins}
-  <Loaded code={joinPage()} props={{ invite, sit: (one: Seat) => (held = sitDown(one, invite)) }} {failed} />
+  <Loaded code={joinPage()} props={{ invite, sit }} {failed} />
+{:else if /^#\/join\/?$/i.test(hash)}
+  <Loaded code={codePage()} props={{ open }} {failed} />
 {:else if invite === undefined && !inLab}
   <Loaded code={start()} props={{ open, fault }} {failed} />
 {/if}

@@ -127,8 +127,8 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
     teacher = await teacher.context().newPage();
     await teacher.goto(room.here);
     await teacher.getByTestId("continue-class").click();
-    await teacher.getByTestId("teach-show").click();
-    await expect(teacher.getByTestId("teach-right")).toContainText(`${PHONES - 1} of ${PHONES} found it`);
+    await teacher.getByTestId("teach-step").click();
+    await expect(teacher.getByTestId("teach-right")).toContainText(`${PHONES - 1} of ${PHONES} were right at first`);
     if (FULL) await inspect(teacher, "answers");
     const back = await ada.context().newPage();
     await back.goto(link);
@@ -147,7 +147,7 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
     const second = await ada.context().newPage();
     await second.goto(`${room.forPhones}#/lab/lessons`);
     await stopAndContinue(teacher, [second]);
-    await teacher.getByTestId("teach-next").click();
+    await give(teacher, "partitioning");
     const lesson = second.getByTestId("lesson");
     await expect(lesson).toHaveAttribute("data-lesson", "partitioning");
     await lesson.getByRole("button", { name: "Start" }).click();

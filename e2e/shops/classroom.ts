@@ -90,8 +90,9 @@ export class Classroom {
   }
 }
 
-export async function join(page: Page, link: string, name: string): Promise<void> {
+export async function join(page: Page, link: string, name: string, number?: string): Promise<void> {
   await page.goto(link);
+  if (number !== undefined) await page.getByTestId("pupil-number").fill(number);
   await page.getByTestId("pupil-name").fill(name);
   await page.keyboard.press("Enter");
   await expect(page.getByTestId("pupil")).toContainText("You are in the class");

@@ -200,7 +200,7 @@ test("a teacher on plain HTTP keeps one link, closes it and removes a pupil, and
   const ada = await pupil(link, "Ada");
   const { cluster, secret } = room.server.invite;
   const old = await pupil(`${room.forPhones}#/shop?cluster=${cluster}&secret=${secret}&light&class`, "Olga");
-  await expect(teacher.getByTestId("teach-old-links")).toContainText("1 pupil");
+  await expect(teacher.getByTestId("teach-old-links")).toContainText("1 student");
 
   await teacher.getByTestId("teach-close-link").click();
   await expect(teacher.getByTestId("teach-closed")).toBeVisible();
@@ -331,7 +331,7 @@ if (FULL) {
     await teacher.getByTestId("add-to-cart").first().waitFor();
     await teacher.getByTestId("home").click();
     await teacher.getByRole("button", { name: "Teach with" }).click();
-    const ada = await follow(teacher, "Try it as a pupil");
+    const ada = await follow(teacher, "Try it as a student");
     await ada.getByTestId("pupil-name").fill("Ada");
     await ada.keyboard.press("Enter");
     await personOf(ada);

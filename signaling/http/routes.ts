@@ -1,11 +1,13 @@
 /**
  * Handles all requests except WebSocket upgrades. `health` and `addresses` are served under every directory that has no
- * file of that name, because a page looks for its server relative to its own URL. No response contains the secret.
+ * file of that name, because a page looks for its server relative to its own URL. So is `join` in the demo.
+ * No response contains the secret.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { isLoopback } from "../../src/wire/signaling-news.ts";
 import { HEALTH_TEXTS, type Health } from "./health.ts";
+import type { JoinCodes } from "./join-codes.ts";
 import { type Site, answerText, requestedPath, serveFallback, serveStatic } from "./static-files.ts";
 
 export interface Routes {
@@ -14,6 +16,8 @@ export interface Routes {
   readonly base: string;
   /** Returns the addresses at which other devices can currently reach the server. */
   readonly network: () => readonly string[];
+  /** Only a server of the demo has short codes. */
+  readonly joinCodes?: JoinCodes | undefined;
   readonly health?: (() => Health) | undefined;
 }
 
@@ -25,6 +29,8 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   const { url = "/", method } = request;
   const path = requestedPath(url);
   if (path === "/health") return answerHealth(routes, response);
+  const joinCodes = path?.endsWith("/join") === true ? routes.joinCodes : undefined;
+  if (joinCodes !== undefined && method === "POST") return joinCodes.answer(request, response);
   if (method !== "GET" && method !== "HEAD")
     return answerText(response, 405, "Only GET and HEAD are supported.", { Allow: "GET, HEAD" });
   if (path === undefined) return answerText(response, 400, "The URL is malformed.");
@@ -32,6 +38,7 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   if (site !== undefined)
     for (const each of new Set([path, within])) if (await serveStatic(site, each, request, response)) return;
   if (path.endsWith("/health")) return answerHealth(routes, response);
+  if (joinCodes !== undefined) return answerText(response, 302, "Redirecting.", { Location: "./#/join" });
   if (path.endsWith("/addresses")) {
     const folder = within
       .split("/")
