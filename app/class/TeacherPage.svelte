@@ -45,8 +45,8 @@
   let access = $state.raw<ClassAccess>();
   let room = $state.raw<TeacherState>();
   let fullCode: HTMLDialogElement | undefined = $state();
-  let wall: HTMLElement | undefined = $state();
-  let fullScreen = $state<Element | null>(null);
+  /** Hides the settings and the results by name, so that scrolling cannot put them on the projector. */
+  let isProjecting = $state(false);
   let showsFullCode = $state(false);
 
   const link = $derived(access?.link.current);
@@ -138,22 +138,16 @@
     showsFullCode = true;
     fullCode?.showModal();
   }
-
-  function toggleFullScreen(): void {
-    // If the browser refuses, the view still fills the window.
-    (fullScreen ? document.exitFullscreen() : wall!.requestFullscreen()).catch(() => undefined);
-  }
 </script>
 
 <svelte:head><title>Your class · Tabring</title></svelte:head>
-<svelte:document bind:fullscreenElement={fullScreen} />
 
 {#snippet codes()}
   <JoinCard link={forPupils && address.chosen && address.linkOf(forPupils)} address={shortAddress} code={code.text} />
 {/snippet}
 
 <main data-testid="teach-panel">
-  <div class="wall" bind:this={wall} data-testid="teach-wall">
+  <div class="wall" data-testid="teach-wall">
     <header class="row">
       <h1 class="breaks">
         Your class{#if room !== undefined}: <bdi>{room.groups[0].name}</bdi>{/if}
@@ -164,11 +158,9 @@
       {#if forPupils !== undefined && address.chosen !== undefined}
         <button class="plain" data-testid="teach-enlarge" onclick={enlarge}>Enlarge the code</button>
       {/if}
-      {#if document.fullscreenEnabled}
-        <button class="plain" data-testid="teach-project" onclick={toggleFullScreen}>
-          {fullScreen ? "Leave full screen" : "Projector view"}
-        </button>
-      {/if}
+      <button class="plain" data-testid="teach-project" onclick={() => (isProjecting = !isProjecting)}>
+        {isProjecting ? "Show settings" : "Projector view"}
+      </button>
       <a class="brand alone" href="#/" target="_blank" rel="noopener">Tabring</a>
     </header>
     <NewerVersion store={cluster.store} />
@@ -216,7 +208,7 @@
   </div>
 
   {#if room !== undefined && access !== undefined}
-    <div class="desk stack">
+    <div class="desk" class:stack={!isProjecting} hidden={isProjecting}>
       <p class="soft">
         Keep this tab open. Answers are saved {hasKeeper
           ? "on the server"
@@ -278,12 +270,7 @@
     gap: var(--gap-s);
     min-height: 100vh;
     padding: 0 max(var(--gap), 2vw) var(--gap);
-    background: var(--paper);
-    color: var(--ink);
     font-size: var(--text);
-  }
-  .wall:fullscreen {
-    overflow-y: auto;
   }
   header {
     gap: 0 var(--gap);
