@@ -115,13 +115,13 @@ test("the teacher sees the task and the answers that the first release has store
 });
 
 test("a held result stays held through a reload and a stop, and is released round by round", async () => {
-  const { phone, open, teach, until } = await classroom();
+  const { cluster, phone, open, teach, until } = await classroom();
   const [teacher, ada] = [teach(), open(phone)];
   await teacher.setHold({ isOn: true });
   await teacher.give({ place: LESSON, title: "Quorums" });
   await teacher.set({ frozen: true });
   await until(teacher, () => ada.now?.frozen === true);
-  desk.pupil = open(phone);
+  desk.pupil = open(await cluster.restart(2));
   const held = () => [desk.holds(LESSON, 0), desk.holds(LESSON, 1), desk.holds(TASK, 0)];
   expect(desk.pupil.now).toBeUndefined();
   expect(held()).toEqual([true, true, false]);

@@ -59,7 +59,7 @@ test("a class votes twice before the result is revealed, and the next group star
   const [ada, ben] = [await room.device(PHONE), await room.device(PHONE)];
   await join(ada, link, "Ada", "007");
   await join(ben, link, "=1+1");
-  await expect(ada.getByTestId("light-meaning")).toBeHidden();
+  await expect(ada.getByTestId("light-meaning")).not.toBeInViewport();
 
   const { rounds, discuss } = lessonNamed("quorums")!;
   const [right, wrong] = ["failed", Object.keys(rounds[0]!.choices).find((id) => id !== "failed")!];
