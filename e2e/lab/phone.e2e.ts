@@ -191,7 +191,7 @@ test("a lesson is below the ring, goes back by touch, and has the panels in a sh
   await assertPhone(page, "question");
   await page.locator("[data-choice=yes]").tap();
   await page.getByTestId("lab-finish").tap();
-  await expect(page.locator("[data-tags=e]")).toHaveText("hint for c");
+  await expect(page.locator("[data-tags=e]")).toHaveText("hint for C");
   await assertPhone(page, "outcome");
   await page.getByRole("button", { name: "Panels" }).tap();
   await expect(page.getByTestId("lab-hints")).toHaveAttribute("data-count", "1");

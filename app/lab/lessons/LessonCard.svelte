@@ -140,7 +140,6 @@
   data-testid="lesson"
   data-lesson={lesson.id}
   data-step={round === undefined ? "over" : step}
-  data-held={isHeld}
   bind:this={card}
 >
   <div class="tight" class:known={step !== "intro" && round !== undefined}>
