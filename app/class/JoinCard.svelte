@@ -16,7 +16,7 @@
   {#if code !== undefined}
     <p class="tight">
       <span class="soft">{link === undefined ? "Open" : "Scan the code, or open"}</span>
-      <strong class="address breaks" data-testid="teach-address">{address}</strong>
+      <strong class="address breaks" data-testid="teach-address">{address.replace(/\/join$/, "")}<wbr />/join</strong>
       <span class="soft">and type</span>
       <strong class="code" data-testid="teach-code">{code}</strong>
     </p>

@@ -9,7 +9,7 @@
   const rows = $derived.by(() => {
     const all = tally(question, ballots);
     const isListed = right === undefined || all.some(({ said }) => said === right);
-    return isListed ? all : [...all, { said: right!, first: 0, last: 0 }];
+    return isListed ? all : [...all, { said: right, first: 0, last: 0 }];
   });
   const noun = $derived(question.isSelfReported ? "try" : "vote");
 </script>

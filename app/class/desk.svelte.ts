@@ -1,8 +1,8 @@
 /** Receives answers from lessons and assignments. Outside a class there is no recipient and no class code is loaded. */
 
 import type { Store } from "../../src/api.ts";
-import type { Delivery, PupilState } from "./pupil-state.svelte.ts";
-import { tabSeat } from "./seat-trace.ts";
+import type { Delivery, PupilState, PupilWork } from "./pupil-state.svelte.ts";
+import { tabEntry } from "./seat-trace.ts";
 
 export const DELIVERY_WORDS: Readonly<Record<Delivery, string>> = {
   waiting: "Your answer has not arrived yet. This device keeps sending it.",
@@ -27,7 +27,7 @@ class Desk {
 
   /** Whether the teacher holds back the result of this round, counted from 0. An assignment has one round. */
   holds(place: string, round: number): boolean {
-    const { hold } = this.pupil ?? tabSeat() ?? {};
+    const { hold } = this.pupil ?? (tabEntry() as PupilWork | undefined) ?? {};
     return hold?.isOn === true && hold.place === place && round >= hold.revealed;
   }
 

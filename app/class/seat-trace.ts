@@ -1,13 +1,12 @@
 /** Detects whether this browser has ever joined a class, so that other browsers need not load the class code. */
 
-import type { Seat } from "./seats.ts";
-
 /** The name of the database and of the tab's entry in `seats.ts`. */
 export const SEATS = "tabring-pupil";
 
-export function tabSeat(): Seat | undefined {
+/** This tab's seat, as `seats.ts` has saved it. */
+export function tabEntry(): unknown {
   try {
-    return (JSON.parse(sessionStorage.getItem(SEATS) ?? "null") as Seat | null) ?? undefined;
+    return (JSON.parse(sessionStorage.getItem(SEATS) ?? "null") as unknown) ?? undefined;
   } catch {
     return undefined; // storage is blocked
   }

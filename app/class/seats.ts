@@ -10,7 +10,7 @@ import { rememberTabFact } from "../shared/remembered.ts";
 import type { GroupLabel } from "./groups.ts";
 import type { PupilWork } from "./pupil-state.svelte.ts";
 import { PUPILS_PER_BROWSER_MAX, mergePupil } from "./pupil.ts";
-import { SEATS, hasSeats } from "./seat-trace.ts";
+import { SEATS, hasSeats, tabEntry } from "./seat-trace.ts";
 import { taughtClasses } from "./taught.ts";
 
 /** For this long after a student was last seen, new tabs in the same browser also join the class. */
@@ -53,6 +53,10 @@ export function sitDown(known: Seat, invite: Invite): Seat {
   rememberTabFact(invite.cluster, "shared-cart", invite.cart);
   keepSeat(seat, known);
   return seat;
+}
+
+export function tabSeat(): Seat | undefined {
+  return tabEntry() as Seat | undefined;
 }
 
 export function keepTabSeat(seat: Seat | undefined): void {

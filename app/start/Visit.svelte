@@ -3,8 +3,7 @@
   A student's bar stays above all of them, and above the lab.
 -->
 <script lang="ts">
-  import { type Seat, keepTabSeat, seatOfLesson, sitDown } from "../class/seats.ts";
-  import { tabSeat } from "../class/seat-trace.ts";
+  import { type Seat, keepTabSeat, seatOfLesson, sitDown, tabSeat } from "../class/seats.ts";
   import { TeacherSecrets } from "../class/teacher-secrets.svelte.ts";
   import TeacherOnly from "../class/TeacherOnly.svelte";
   import Loaded from "../components/Loaded.svelte";

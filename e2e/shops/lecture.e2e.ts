@@ -65,7 +65,6 @@ test("a class votes twice before the result is revealed, and the next group star
   const [right, wrong] = ["failed", Object.keys(rounds[0]!.choices).find((id) => id !== "failed")!];
   const card = ada.getByTestId("lesson");
   const vote = async (choice: string): Promise<void> => {
-    if ((await card.getAttribute("data-step")) === "intro") await card.getByRole("button", { name: "Start" }).click();
     await card.locator(`[data-choice="${choice}"]`).click();
     await hasArrived(ada);
   };
@@ -77,11 +76,13 @@ test("a class votes twice before the result is revealed, and the next group star
   await expect(teacher.getByTestId("teach-ring")).toBeInViewport({ ratio: 1 });
   await expect(teacher.getByTestId("qr")).not.toBeInViewport();
   await inspect(teacher, "question");
+  await card.getByRole("button", { name: "Start" }).click();
   await vote(wrong);
   await teacher.getByTestId("teach-show").click();
   await expect(votesFor(wrong)).toHaveText(["1", "1"]);
   await ada.reload();
-  await expect(card.locator(`[data-choice="${wrong}"]`)).toBeVisible();
+  await card.getByRole("button", { name: "Start" }).click();
+  await expect(card).toContainText(/vote is in/i);
   await vote(right);
   await expect(votesFor(right)).toHaveText(["0", "1"]);
   await expect(votesFor(wrong)).toHaveText(["1", "0"]);
