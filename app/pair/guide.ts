@@ -45,7 +45,7 @@ const remove = (node: NodeName, book: Book): Offer => ({
 const cutOff = (node: NodeName): Offer => ({ label: `Cut ${node} off`, action: { kind: "cut", links: linksOf(node) } });
 const HEAL: Offer = { label: "Heal the network", action: { kind: "heal", links: LINKS } };
 
-export const FIRST_STEP: Step = {
+const FIRST_STEP: Step = {
   stage: "Cut",
   title: "One cart, three copies",
   text: "Each node stores a copy of one shopping cart and sends changes to the others. What if the network fails?",
@@ -71,7 +71,7 @@ function connectedStep({ cuts, merge }: ClusterState, cart: Cart): Step {
   if (cuts[0] !== undefined) {
     const [a, b] = endsOf(cuts[0]);
     const third = NODES.find((node) => node !== a && node !== b)!;
-    const text = `${a} and ${b} have no link, but their writes still meet at ${third}. A second cut splits the network.`;
+    const text = `${a} and ${b} have no link, but writes still pass through ${third}. It takes a second cut.`;
     return { stage: "Cut", title: "One cut is not enough", text, next: cutOff(b) };
   }
   if (merge === undefined) return FIRST_STEP;
@@ -134,7 +134,7 @@ function outcomeStep(merge: Merge): Step {
       stage: "came-back",
       title: `The removed ${isOne ? "book" : "books"} came back`,
       text:
-        `The paper’s merge keeps every book from every version. It cannot tell “removed” from “not added yet”, so ` +
+        `The paper’s merge keeps the books of all versions. It cannot tell “removed” from “not added yet”, so ` +
         `${titlesOf(books)} ${isOne ? "is" : "are"} back. Amazon preferred that to losing an addition.`,
       next: { label: "Redo it, respecting removals", action: { kind: "merge-again", merge } },
     };
