@@ -6,12 +6,18 @@
   import RingStage from "../lab/bench/RingStage.svelte";
   import { lessonNamed } from "../lab/lessons/index.ts";
   import { pictureOf } from "../lab/lessons/lesson.ts";
+  import LessonFigure from "../lab/lessons/LessonFigure.svelte";
   import { labPlaceIn } from "../lab/place.ts";
   import { LabSession } from "../lab/session.svelte.ts";
 
   let { place, round, isRevealed }: { place: string; round: number; isRevealed: boolean } = $props();
 
-  const { session, moves, picture } = untrack(staged);
+  let hasBegun = $state(false);
+  const { session, moves, picture, asked } = untrack(staged);
+  const figure = $derived.by(() => {
+    const { world } = session.scene;
+    return (hasBegun && !session.performing ? asked?.observe(world).figure : undefined) ?? asked?.figure?.(world);
+  });
   onDestroy(() => session.pause());
 
   function staged() {
@@ -22,6 +28,7 @@
       return {
         session: LabSession.forLesson({ ...posed, rounds: [] }, 0, Calls),
         moves: posed.task.moves,
+        asked: undefined,
         picture: (isAsking: boolean) => ({ key, drawing: { without: isAsking ? without : undefined, valueWords } }),
       };
     }
@@ -29,6 +36,7 @@
     return {
       session: LabSession.forLesson(lesson, round, Calls),
       moves: lesson.rounds[round]!.moves,
+      asked: lesson.rounds[round],
       picture: (isAsking: boolean) => pictureOf(lesson, round, isAsking),
     };
   }
@@ -38,12 +46,14 @@
     session.key = key;
     session.drawing = drawing;
     if (isRevealed) untrack(() => session.show(moves));
+    hasBegun = isRevealed;
   });
 </script>
 
 <section class="card lab" aria-label="The ring" data-testid="teach-ring">
   <!-- The ring is a picture here: changing it would make it disagree with the question. -->
   <div inert><RingStage {session} shelf={false} pressed={() => undefined} /></div>
+  {#if figure !== undefined}<LessonFigure {figure} />{/if}
   {#if session.performing}
     <div class="caption">
       <p role="status">{session.stoppedAt}</p>
@@ -63,6 +73,9 @@
   }
   section:has(.caption) {
     --ring: max(14rem, 100vh - 23rem);
+  }
+  section:has(:global(figure)) {
+    --ring: max(14rem, 100vh - 30rem);
   }
   .caption {
     display: flex;

@@ -25,6 +25,9 @@ class Desk {
     return { store, id: person === undefined ? pupil.pupil.id : `${person}/${pupil.pupil.id}`, name: pupil.name };
   }
 
+  /** Identifies the student at this page, even before the class code has loaded. Undefined outside a class. */
+  readonly seatId = $derived((this.pupil ?? (tabEntry() as PupilWork | undefined))?.pupil.id);
+
   /** Whether the teacher holds back the result of this round, counted from 0. An assignment has one round. */
   holds(place: string, round: number): boolean {
     const { hold } = this.pupil ?? (tabEntry() as PupilWork | undefined) ?? {};

@@ -93,6 +93,9 @@ test("a class votes twice before the result is revealed, and the next group star
   await teacher.getByTestId("teach-step").click();
   await expect(teacher.locator("[data-right] th")).toContainText(rounds[0]!.choices[right]!);
   await expect(card).toHaveAttribute("data-step", /do|compare/);
+  await card.getByTestId("lab-finish").click();
+  await card.getByTestId("lab-next").click();
+  await expect(card).toContainText(rounds[1]!.question.slice(0, 16));
   await teacher.getByRole("button", { name: "Next question" }).click();
   await expect(teacher.getByTestId("teach-question")).toHaveText(rounds[1]!.question);
   await expect(teacher.getByTestId("teach-tally")).toBeHidden();
@@ -107,6 +110,7 @@ test("a class votes twice before the result is revealed, and the next group star
   await inspect(ada, "other-group");
   await ada.getByRole("button", { name: "Join it as Ada" }).click();
   await expect(teacher.getByTestId("teach-roster").locator("li")).toHaveText(["Ada"]);
+  await expect(card, "the next group's student starts the lesson afresh").toHaveAttribute("data-step", "intro");
   await teacher.getByTestId("teach-next").click();
   await expect(ada).toHaveURL(/#\/lab$/);
   await give(teacher, "counter");

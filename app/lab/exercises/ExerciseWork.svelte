@@ -50,7 +50,7 @@
       const verdict = await checkSource(id, submitted, seed, mine.signal, (words) => (progress = words));
       if (mine.signal.aborted) return;
       checked = { source: submitted, verdict };
-      onVerdict?.(verdict);
+      if (submitted === source) onVerdict?.(verdict);
     } catch (error) {
       if (mine.signal.aborted) return;
       trouble = error instanceof Error ? error.message : String(error);

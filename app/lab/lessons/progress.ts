@@ -1,8 +1,12 @@
 /**
  * A student's progress and predictions in each lesson, saved in this browser. A prediction is the id of a choice, or an
  * empty string if the student asked to see the result without predicting.
+ *
+ * In a class, each student has progress of their own. Otherwise a shared tablet, or a lesson done at home, would skip
+ * the rounds on which the class votes.
  */
 
+import { desk } from "../../class/desk.svelte.ts";
 import { KeptMap } from "../../shared/kept-map.ts";
 
 /** By lesson id: the first prediction of each finished round. Its length is where the lesson resumes. */
@@ -16,12 +20,16 @@ export interface Predictions {
 
 const kept = new KeptMap<readonly string[]>("tabring-lab", "lessons");
 
+const ownPrefix = (): string => (desk.seatId === undefined ? "" : `${desk.seatId}:`);
+
 export async function keptProgress(): Promise<Progress> {
-  return Object.fromEntries(await kept.all());
+  const prefix = ownPrefix();
+  const own = (await kept.all()).filter(([name]) => name.startsWith(prefix));
+  return Object.fromEntries(own.map(([name, predictions]) => [name.slice(prefix.length), predictions]));
 }
 
 export function keepRounds(lesson: string, first: readonly string[]): Promise<void> {
-  return kept.keep(lesson, first);
+  return kept.keep(ownPrefix() + lesson, first);
 }
 
 /** Earlier releases saved only the finished rounds, whose predictions then count as both first and last. */
@@ -34,7 +42,8 @@ export async function keptPredictions(lesson: string): Promise<Predictions> {
 }
 
 export async function keepPredictions(lesson: string, { first, last }: Predictions): Promise<void> {
-  await Promise.all([kept.keep(`${lesson}/first`, first), kept.keep(`${lesson}/last`, last)]);
+  const name = ownPrefix() + lesson;
+  await Promise.all([kept.keep(`${name}/first`, first), kept.keep(`${name}/last`, last)]);
 }
 
 /** Records a prediction for a round. It never replaces the first one, which was made without knowing the result. */

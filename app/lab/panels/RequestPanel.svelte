@@ -82,8 +82,9 @@
               {value ?? "a delete"}
             </span>{/each}{/if}
       {/if}
-    {:else}failed ({story.outcome}) after {spanWords(story.answeredAt - story.askedAt)}. It may have taken effect at
-      some nodes.{/if}
+    {:else}failed ({story.outcome}) after {spanWords(story.answeredAt - story.askedAt)}.
+      {#if story.operation === "put"}It may have taken effect at some nodes.{/if}
+    {/if}
   </p>
 
   <ol class="legs" data-testid="lab-waterfall">
