@@ -201,6 +201,9 @@
     display: flex;
     gap: var(--gap-s);
   }
+  .items .numbers {
+    flex: none;
+  }
   .outcome {
     grid-template-rows: auto auto 1fr auto;
   }
