@@ -106,6 +106,7 @@
   .half {
     stroke: var(--side, var(--soft));
     stroke-width: 5;
+    stroke-linecap: butt;
     opacity: 0.45;
   }
   .crack {
