@@ -51,6 +51,7 @@ function sayWhere(server: TabringServer, pages: string | undefined, { keep, http
       ? "The server keeps the data, even when all tabs are closed."
       : "The tabs keep the data. With --keep, the server keeps it too.",
   );
+  if (pages !== undefined && isDemo(pages)) say(`New here? Start with three nodes in one page: ${address.href}#/try`);
   say("Open the invite link in several tabs. Ctrl-C stops the server; the tabs keep working without it.");
 }
 

@@ -1,4 +1,4 @@
-<!-- Lets the teacher remove a student and copy the teacher's link. The link is never shown, as the page is projected. -->
+<!-- Lets the teacher remove a student and copy the teacher's link. The projected page never shows that link. -->
 <script lang="ts">
   import { type Invite, linkOf } from "../shared/invite.ts";
   import { count, listed } from "../shared/words.ts";

@@ -1,4 +1,4 @@
-<!-- The two ways into a class, for the projector: the QR code for phones, and the address and short code for laptops. -->
+<!-- The two ways into a class, for the projector: the QR code for phones, and the short code for laptops. -->
 <script lang="ts">
   import QrCode from "../components/QrCode.svelte";
 

@@ -52,7 +52,7 @@ async function classroom() {
   return { cluster, teacher, access, signal, until, attend, listed, phone: () => cluster.add({ grant }) };
 }
 
-test("a copied id or an invalid record does not affect other students, and two students can share a browser", async () => {
+test("a copied id or an invalid record does not affect other students, and two can share a browser", async () => {
   const { until, attend, listed, phone } = await classroom();
   const [tablet, other] = [await phone(), await phone()];
   await other.put(`answers/${other.status.person!}`, Uint8Array.of(255));

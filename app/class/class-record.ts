@@ -5,13 +5,13 @@
  * - `class/hold`: which results of the current task the teacher holds back. It is a key of its own because earlier
  *   releases reject unknown fields in `class/now`.
  * - `groups/ID`: the name, date and students of one group (`groups.ts`).
- * - `answers/PERSON`: the names and answers (`pupil.ts`) of the students who use one browser. Usually that is one student.
+ * - `answers/PERSON`: the names and answers (`pupil.ts`) of the students who use one browser. Usually there is one.
  * - `class/removed`: the persons that the teacher has removed.
  * - `pupils/ID`: one student who has joined by an older link, which contains the secret.
  * - `class/answers`: a single list of all answers, written by pages from the first release. Current code only reads it.
  *
- * A student can read `class/now` and `class/hold`, and write only its own record (`shared/roles.ts`). Members do not check what a record
- * contains, so it is validated here.
+ * A student can read `class/now` and `class/hold`, and write only its own record (`shared/roles.ts`).
+ * Members do not check what a record contains, so it is validated here.
  */
 
 import * as v from "valibot";
@@ -52,7 +52,7 @@ const storedNowSchema = v.strictObject({
   ),
 });
 
-/** Earlier releases reject a state with a place that they do not know, so such a place travels inside one that they do. */
+/** Earlier releases reject a state with an unknown place, so a new place travels inside one that they know. */
 const WRAPPED = { place: "#/lab/lessons?task=", title: "Reload this page for: " };
 
 /** The state in the form in which it is stored and sent. */

@@ -45,5 +45,5 @@ export async function findClass(typed: string): Promise<Invite | string> {
   const { success, output } = v.safeParse(linkSchema, text);
   const invite = success ? parseInvite(fragmentOf({ ...output, secret: "", class: "pupil" })) : undefined;
   if (invite?.grant !== undefined) return invite;
-  return "No class server answers at this address. Check your connection, and open the address on your teacher’s screen.";
+  return "No class server answers at this address. Check your connection and the address on your teacher’s screen.";
 }

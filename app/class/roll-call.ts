@@ -1,11 +1,11 @@
 /**
  * The roll call protocol between the teacher's page and the students' pages. The teacher calls every few seconds, each
- * student replies, and the teacher sends a receipt for what it has read from the store. Any message may be lost, because
+ * student replies, and the teacher sends a receipt for what it has read from the store. Any message may be lost, as
  * the next call repeats the exchange. `tabring/presence` is not used because it would notify every phone about every
  * other, which is too expensive in a lecture hall.
  *
- * Guests have one channel for each direction. Students with an older link, which contains the secret, use a third channel
- * in both directions, as pages of earlier releases do.
+ * Guests have one channel for each direction. Students with an older link, which contains the secret, use a third
+ * channel in both directions, as pages of earlier releases do.
  */
 
 import * as v from "valibot";

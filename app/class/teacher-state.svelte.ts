@@ -19,7 +19,7 @@ import { type Group, firstGroup, mergeGroup } from "./groups.ts";
 import { type Pupil, mergePupil, stampsOf, toldApart } from "./pupil.ts";
 import { type RollMessage, SILENT_CALLS_MAX, type Say, leadRollCall } from "./roll-call.ts";
 
-/** The receipts for one page between two calls, so that no student can use up the rate limit of the teacher's channel. */
+/** The receipts for one page between two calls, so that no student can use up the teacher's rate limit. */
 const RECEIPTS_MAX = 4;
 
 /** A guest's `id` is prefixed with its person, so a guest that copies a classmate's id is still listed separately. */

@@ -6,7 +6,7 @@ import { ROOM_ACCESS } from "../class/room/room-access.ts";
 export const PUPIL = "pupil";
 export const CART_VIEWER = "cart-viewer";
 
-/** The roll call has a channel for each direction, so a student can neither speak as the teacher nor hear classmates. */
+/** The roll call has a channel per direction, so a student can neither speak as the teacher nor hear classmates. */
 export const TO_PUPILS = "class/to-pupils";
 export const TO_TEACHER = "class/to-teacher";
 

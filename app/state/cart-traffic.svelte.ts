@@ -57,8 +57,7 @@ export class CartTraffic {
           show(event.from, self, event.message);
         for (const effect of effects)
           if (effect.kind === "send" && carriesWrite(effect.message, key)) show(self, effect.to, effect.message);
-          else if (effect.kind === "note" && effect.note.what === "minted" && effect.note.key === key)
-            show(self, self);
+          else if (effect.kind === "note" && effect.note.what === "minted" && effect.note.key === key) show(self, self);
       },
       stored: () => undefined,
     });

@@ -1,4 +1,4 @@
-/** Tests the code exercises in a browser: the editor, the sandbox and its limits, and the replay of a counterexample. */
+/** Tests the code exercises in a browser: the editor, the sandbox, and the replay of a counterexample. */
 
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -183,7 +183,7 @@ for (const scheme of ["http", "https"])
     await teacher.getByTestId("teach-whom").selectOption({ label: name });
     await teacher.getByTestId("teach-remove").click();
     await eve.waitForFunction(() => window.tabring!.store.status.guest?.access === "revoked");
-    await expect(teacher.getByTestId("teach-roster").locator("li")).toHaveText("✓ Ada");
+    await expect(teacher.getByTestId("teach-roster").locator("li")).toHaveText(["✓ Ada"]);
     expect(await overheard.jsonValue()).toEqual([]);
     for (const page of [teacher, ada]) await expect(page.getByTestId("newer-version")).toBeHidden();
     expect(JSON.stringify(await ada.context().storageState({ indexedDB: true }))).not.toContain(

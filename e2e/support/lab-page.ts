@@ -133,7 +133,7 @@ async function forget(context: BrowserContext, address: string): Promise<void> {
 
 /** The labels of the panels in each group. */
 export const PLACES = {
-  Data: ["Key", "Request", "Versions", "Carts", "Side by side"],
+  Data: ["Key", "Request", "Versions", "Space-time", "Carts", "Side by side"],
   Faults: ["Node", "World", "Messages"],
   Repair: ["Hints", "Trees", "Gossip"],
   Tuning: ["Plan", "Placements", "Quorum"],

@@ -5,7 +5,7 @@
  * of both. So it is the same after a restart although nothing is stored on disk, and a student who knows the code and
  * the link can neither withdraw it nor register another link under it.
  *
- * A code has 40 bits. Client addresses are hashed into a fixed number of sources, each with an allowance of wrong codes,
+ * A code has 40 bits. Client addresses are hashed into a fixed number of sources, each with a limit on wrong codes,
  * so even an attacker with many addresses gets 128 guesses a second: over a century for an even chance at one class.
  */
 

@@ -7,20 +7,17 @@
  */
 
 import type { Key, Millis, NodeId } from "../../../src/core/protocol/identifiers.ts";
-import { type DvvSet, EMPTY, sync } from "../../../src/core/replica/dvvset.ts";
-import { partitionOfKey } from "../../../src/core/ring/address.ts";
-import { TOKEN_PLACES } from "../../../src/core/ring/placement.ts";
+import type { DvvSet } from "../../../src/core/replica/dvvset.ts";
 import { textOf } from "../../../src/lab/trace/tracer.ts";
+import { mergedCopies, walkDistance } from "../../../src/lab/views/key-copies.ts";
 import type { PutContext } from "../../../src/lab/worlds/actions.ts";
 import { defaultLabOptions } from "../../../src/lab/worlds/options.ts";
 import { SimulatedWorld } from "../../../src/lab/worlds/simulated-world.ts";
-import type { RecordsOfKey, TraceEvent, TraceRecord } from "../../../src/lab/worlds/world.ts";
+import type { TraceEvent, TraceRecord } from "../../../src/lab/worlds/world.ts";
 import type { Version } from "./room-messages.ts";
 
 const CART_KEY = "carts/class" as Key;
 const PARTITIONS = 16;
-/** The walk for the cart's owners begins at the end of the cart's partition. */
-const CART_PLACE = ((partitionOfKey(CART_KEY, PARTITIONS) + 1) * TOKEN_PLACES) / PARTITIONS;
 const STEP_MS: Millis = 20;
 /** A hop stays in `hops` for this long, which is enough for the projector to show it in slow motion. */
 const HOP_KEPT_MS: Millis = 2_500;
@@ -114,9 +111,9 @@ export class CartCluster {
       return {
         node,
         // A node that is still joining has no token yet.
-        distance: token === undefined ? TOKEN_PLACES : (token - CART_PLACE + TOKEN_PLACES) % TOKEN_PLACES,
+        distance: walkDistance(CART_KEY, PARTITIONS, token),
         isOwner: world.preferenceListAt(id, CART_KEY)?.owners.includes(id) === true,
-        versions: versionsIn(setsIn(records).reduce(sync, EMPTY)),
+        versions: versionsIn(mergedCopies([records])),
         hintsFor: records.hints.map(({ target }) => this.#names.get(target)!),
       };
     });
@@ -126,7 +123,7 @@ export class CartCluster {
   /** The versions on any disk that no other version replaces. More than one means that there is a conflict to find. */
   siblings(): Version[] {
     const records = [...this.#names.keys()].map((id) => this.#world.recordsOf(id, CART_KEY));
-    return versionsIn(records.flatMap(setsIn).reduce(sync, EMPTY));
+    return versionsIn(mergedCopies(records));
   }
 
   #onRecord({ node: id, at, event }: TraceRecord): void {
@@ -144,10 +141,6 @@ export class CartCluster {
       this.hops = [...this.hops, { id: event.flight, at, from: node, to, leg, isBlocked }];
     }
   }
-}
-
-function setsIn({ record = EMPTY, hints }: RecordsOfKey): DvvSet[] {
-  return [record, ...hints.map(({ set }) => set)];
 }
 
 function versionsIn({ siblings }: DvvSet): Version[] {

@@ -77,7 +77,7 @@ test("a student cannot act as a classmate, and invalid requests are ignored", as
   expect(news()).toEqual(["Ben added Emma (V1)"]);
 });
 
-test("a late student gets a node, a reloaded page keeps its node, and a removed student loses name and control", async () => {
+test("a late student gets a node, a reloaded page keeps it, and a removed student loses control", async () => {
   const { students, host, ada, open, join, until, news } = await classroom();
   ada.remote.ask({ do: "add", book: "Emma" });
   const late = await join("Cem");

@@ -60,6 +60,8 @@ export interface Progress {
   readonly hint?: string;
   /** The number of faults that the student has caused, in a task that counts them. */
   readonly faults?: number;
+  /** True if the run breaks the rules, and was therefore not judged. */
+  readonly isRejected?: boolean;
 }
 
 export interface Assignment {

@@ -1,6 +1,7 @@
 /** Extracts the reads and writes of one key from a world's trace. Positions are trace record numbers. */
 
-import { type Dot, covers } from "../../../src/core/replica/dvvset.ts";
+import type { Dot } from "../../../src/core/replica/dvvset.ts";
+import { hasSeen } from "../../../src/lab/views/key-copies.ts";
 import type { LabWorld, TraceEvent } from "../../../src/lab/worlds/world.ts";
 import { nodeLabel } from "../node-label.ts";
 
@@ -47,7 +48,7 @@ export function historyOf(world: LabWorld, key: string): { reads: readonly Read[
 
 /** Whether the writer of `later` had seen `earlier`, so that it overwrites or deletes that version on purpose. */
 export function replaces(later: Write, earlier: Write): boolean {
-  return later.began > earlier.began && earlier.dots.some((dot) => covers(later.context, dot));
+  return later.began > earlier.began && hasSeen(later.context, earlier.dots);
 }
 
 /** A value for a sentence. It is shortened, because the student chose it. */

@@ -72,6 +72,7 @@ export function judgeRun(posed: Posed, link: RunLink, worldOf: () => LabWorld): 
 function rejected(reason: string): Progress {
   return {
     done: false,
+    isRejected: true,
     summary: `This run does not count. ${reason}`,
     hint: "Press “Start again” for a fresh cluster.",
   };

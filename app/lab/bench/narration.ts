@@ -71,8 +71,8 @@ export function eventWords(world: LabWorld, record: TraceRecord, valueWords = sh
     return `${name} ${does}, and is waiting for answers.`;
   }
   if (event.what !== "answered") return worldWords(label, world.nodes);
-  if (event.outcome !== "ok")
-    return `The request at ${name} failed${event.outcome === "quorum" ? ": too few nodes answered" : ""} (${event.outcome}).`;
+  if (event.outcome === "quorum") return `The request at ${name} failed: too few nodes answered.`;
+  if (event.outcome !== "ok") return `The request at ${name} failed (${event.outcome}).`;
   const by = listed(event.report?.answered.map(nameOf) ?? []) || "enough nodes";
   const asked = world.trace.findLast((each) => each.request === request && each.event.what === "asked")?.event;
   if (asked?.what === "asked" && asked.operation === "put") return `The write at ${name} is saved: ${by} confirmed it.`;

@@ -1,4 +1,4 @@
-<!-- The drawn part of the space-time diagram: the nodes' lines, with requests, messages, stored versions and faults. -->
+<!-- The drawn part of the space-time diagram: the nodes' lines, with requests, messages, versions and faults. -->
 <script lang="ts">
   import { type Arrow, type Diagram, FONT_SIZE, LINE_HEIGHT } from "./space-time-layout.ts";
 

@@ -60,7 +60,7 @@ const rules: HistoryRules<"write"> = {
 
 export const compareClocks: Exercise = {
   task: () => [
-    "Every version of a value carries a vector clock, which counts the writes of each node that the version includes. " +
+    "Every version of a value has a vector clock, which counts the writes of each node that the version includes. " +
       "`{ A: 2, B: 1 }` includes two writes at A and one at B. A node without writes is left out.",
     'Write `compare(a, b)`. Return `"before"` if `b` includes every write in `a` and more, `"after"` in the opposite ' +
       'case, `"equal"` if they include the same writes, and `"concurrent"` otherwise.',

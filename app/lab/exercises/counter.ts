@@ -59,7 +59,7 @@ function merge(counters) {
   return Math.max(...counters);
 }
 `,
-  hint: "Let each node change only its own entries. The larger of two entries is the newer one only if entries never shrink.",
+  hint: "Let each node change only its own entries. The larger entry is the newer one only if entries never shrink.",
   lesson:
     "This is a PN-counter. Its merge gives the same result in any order and however often a version is included, so " +
     "the nodes need no coordination.",

@@ -15,7 +15,7 @@ export const change = <What>(node: string, what: What): Step<What> => ({ do: "ch
 export const cut = (node: string): Step<never> => ({ do: "cut", node });
 export const healAndRead = (node: string): Step<never>[] => [{ do: "heal" }, { do: "read", node }];
 
-/** Histories of 4 to 12 steps, the shorter ones first. Each has a network partition, and ends with a heal and a read. */
+/** Histories of 4 to 12 steps, the shorter ones first. Each has a cut, and ends with a heal and a read. */
 export function randomHistories<What>(random: Prng, changes: readonly What[]): Step<What>[][] {
   const anyNode = (): string => random.pick(NODES)!;
   const anyChange = (): Step<What> => change(anyNode(), random.pick(changes)!);

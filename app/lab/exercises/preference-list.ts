@@ -61,7 +61,7 @@ function trial(capacities: readonly number[], n: number, seed: number): Trial {
 
 export const preferenceList: Exercise = {
   task: () => [
-    'The ring is divided into partitions. `ring` names the first owner of each, clockwise: `["A", "C", "C", "B", …]`. ' +
+    'The ring is divided into partitions. `ring` names the first owner of each, clockwise: `["A", "C", "C", …]`. ' +
       "A key's hash falls into the partition with the index `start`.",
     "Write `preferenceList(ring, start, n)`. It returns the `n` different nodes that store the key, in the order in " +
       "which a clockwise walk from that partition meets them. If the ring has fewer nodes, it returns all of them.",

@@ -118,26 +118,28 @@ function readAfterWrite(quorum: Quorum, { stalePercent }: Budget, seed: number):
     survey.wait(2 * LATE_MS);
     return isStale(survey, quorum.w, asked, `V${i + 2}`);
   });
-  if (100 * stale.length <= stalePercent * quorums.length) return undefined;
+  const percent = Math.round((100 * stale.length) / quorums.length);
+  if (percent <= stalePercent) return undefined;
   const recording = start(quorum, seed);
   isStale(recording, quorum.w, stale[0]!, "V2");
   return recording.failed(
     `The read is stale: it missed the acknowledged V2. That happened with ${stale.length} of the ${quorums.length} ` +
-      `possible read quorums (${Math.round((100 * stale.length) / quorums.length)}%), and the budget is ${stalePercent}%.`,
+      `possible read quorums (${percent}%), and the budget is ${stalePercent}%.`,
   );
 }
 
 export const chooseQuorum: Exercise = {
   task(seed) {
     const { stalePercent, downForWrites, downForReads } = budgetOf(seed);
+    const allowed = stalePercent === 0 ? "None" : `At most ${stalePercent}%`;
     return [
-      "A shop keeps its prices on five nodes. Each key has N copies, a write waits for W acknowledgements, and a read " +
+      "A shop keeps prices on five nodes. Each key has N copies, a write waits for W acknowledgements, and a read " +
         "waits for R replies. Other nodes stand in for owners that are down. Let `choose()` return settings that " +
         "meet this budget:",
       `1. Writes must succeed with any ${count(downForWrites, "node")} down.`,
       `2. Reads must return an earlier write with any ${count(downForReads, "node")} down.`,
-      "3. With all nodes up, a write may be acknowledged while only W copies have it. A read then hears from any R of " +
-        `the N copies. ${stalePercent === 0 ? "None" : `At most ${stalePercent}%`} of these read quorums may miss the write.`,
+      "3. With all nodes up, a write may be acknowledged while only W copies have it. A read then asks any R of " +
+        `the N copies. ${allowed} of these read quorums may miss the write.`,
     ];
   },
   functions: ["choose"],
@@ -145,7 +147,7 @@ export const chooseQuorum: Exercise = {
   return { n: 3, r: 1, w: 1 };
 }
 `,
-  hint: "The two outages limit W and R from above, and N from below. Then count the read quorums that avoid all W copies.",
+  hint: "The two outages limit W and R from above, and N from below. Then count the read quorums that miss the write.",
   lesson:
     "Smaller quorums keep working through larger outages, and miss more writes. Overlapping quorums (R + W > N) " +
     "prevent stale reads only while no other node stands in for an owner.",

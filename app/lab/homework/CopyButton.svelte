@@ -1,4 +1,4 @@
-<!-- Copies a text. If the browser refuses, for example on plain HTTP, the text appears selected for copying by hand. -->
+<!-- Copies a text. If the browser refuses, as on plain HTTP, the text appears selected for copying by hand. -->
 <script lang="ts">
   let { text, words, primary = false }: { text: () => string; words: string; primary?: boolean } = $props();
 

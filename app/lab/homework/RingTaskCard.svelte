@@ -26,7 +26,7 @@
   const chosen = $derived(draft !== undefined && "choices" in draft.answer ? draft.answer.choices : []);
   const isComplete = $derived(chosen.length > 0 || draft?.isSolved === true);
 
-  // A session that is opened from a saved run stays paused after an action. A prepared one plays it, as a new task does.
+  // A session opened from a saved run stays paused after an action. A prepared one plays it, as a new task does.
   onMount(() => session.prepare({ key: posed.key, before: [], rounds: [] }, 0));
 
   function choose(choices: readonly string[]): void {

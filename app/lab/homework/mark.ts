@@ -41,8 +41,8 @@ export function markAssignment({ task, seed, answer }: MarkRequest): Mark {
   }
   if (!("run" in answer)) return WRONG_KIND;
   try {
-    const { done, summary } = markRun(posed, decodeRun(answer.run));
-    return { ...asked, points: done ? 1 : 0, summary, isNoted: summary.startsWith("This run does not count") };
+    const { done, summary, isRejected = false } = markRun(posed, decodeRun(answer.run));
+    return { ...asked, points: done ? 1 : 0, summary, isNoted: isRejected };
   } catch (error) {
     if (!(error instanceof LabError)) throw error;
     return { points: 0, summary: "The answer is not a valid run.", isNoted: true };

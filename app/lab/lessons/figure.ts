@@ -7,7 +7,7 @@ import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import type { Quantities } from "../../../src/reconcile/quantities.ts";
 import { observedOf, plainCart, titleOf, unionOf } from "../carts/cart-text.ts";
 import { nodeLabel } from "../node-label.ts";
-import { leaseWords } from "./lease.ts";
+import { leaseWords } from "../../../src/lab/views/lease.ts";
 
 type BookState = "in cart" | "added" | "removed" | "never seen" | "lost" | "came back";
 

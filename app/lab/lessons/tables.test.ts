@@ -8,7 +8,7 @@ import { versionsIn } from "../../../src/lab/views/version-graph.ts";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { Playback } from "../playback.ts";
 import { lessonNamed } from "./index.ts";
-import { leaseLeftMs } from "./lease.ts";
+import { leaseLeftMs } from "../../../src/lab/views/lease.ts";
 import type { Move } from "./lesson.ts";
 
 function begin(id: string) {

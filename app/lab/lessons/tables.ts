@@ -5,7 +5,7 @@ import type { CallAction } from "../../../src/lab/worlds/actions.ts";
 import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
 import { nodeLabel } from "../node-label.ts";
 import { logsFigure } from "./figure.ts";
-import { leaseLeftMs, leaseWords } from "./lease.ts";
+import { leaseLeftMs, leaseWords } from "../../../src/lab/views/lease.ts";
 import {
   type Lesson,
   type Move,

@@ -1,4 +1,4 @@
-/** A correct solution and typical wrong ones for each exercise. They are for tests, and not part of the demo's build. */
+/** A correct solution and typical wrong ones for each exercise. The demo's build does not contain them. */
 
 import { EXERCISES } from "../index.ts";
 import { BUDGETS } from "../quorum.ts";
@@ -29,7 +29,8 @@ const cart = (add: string, remove: string, isRemoved: string, from = "carts"): s
 const empty = () => ({ added: {}, removed: [] });
 const add = (cart, book, id) => ({ added: { ...cart.added, [id]: book }, removed: ${add} });
 const remove = (cart, book) => ({ ...cart, removed: [...cart.removed, ${remove}] });
-const books = ({ added, removed }) => [...new Set(Object.keys(added).filter((id) => !${isRemoved}).map((id) => added[id]))];
+const books = ({ added, removed }) =>
+  [...new Set(Object.keys(added).filter((id) => !${isRemoved}).map((id) => added[id]))];
 const merge = (carts) => ({
   added: Object.assign({}, ...${from}.map((cart) => cart.added)),
   removed: [...new Set(${from}.flatMap((cart) => cart.removed))],

@@ -3,9 +3,9 @@
  * out of date, so the countdown is computed from the messages that the leader sent and received.
  */
 
-import { defaultConfig } from "../../../src/core/protocol/config.ts";
-import type { Millis, NodeId } from "../../../src/core/protocol/identifiers.ts";
-import type { Flight, LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
+import { defaultConfig } from "../../core/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Flight, LabNode, LabWorld } from "../worlds/world.ts";
 
 /** When the leader sent the last heartbeat that this follower has acknowledged. */
 function confirmedAt(leader: NodeId, follower: NodeId, { flights }: LabWorld): Millis {
