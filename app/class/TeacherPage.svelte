@@ -108,12 +108,10 @@
     };
   });
 
-  // Earlier releases only hid the students of a previous group. They become a group of their own.
   $effect(() => {
     if (own.unlisted.length === 0 || room?.list !== "live") return;
-    const earlier = room.pupils.filter(({ id }) => own.unlisted.includes(id));
-    keep({ unlisted: [] });
-    if (earlier.length > 0) void room.startGroup(`Group ${room.groups.length + 1}`, earlier);
+    // The old list is cleared only once the group is saved.
+    void untrack(() => room?.adoptHidden(own.unlisted))?.then((isSaved) => isSaved && keep({ unlisted: [] }));
   });
 
   function keep(change: Partial<Taught>): void {

@@ -154,6 +154,19 @@ test("a second group starts empty, and the first one keeps its students and answ
   await until(tomorrow, () => ada.otherGroup === undefined);
 });
 
+test("students whom an earlier release hid become one group, however often that is repeated", async () => {
+  const { cluster, teach, until } = await classroom();
+  for (const id of ["a", "b"]) await cluster.stores[1]!.bucket("pupils").put(id, { ...ADA, id });
+  for (const teacher of [teach(), teach()]) {
+    await until(teacher, () => teacher.list === "live" && teacher.everyone.length === 2);
+    expect(await teacher.adoptHidden(["a"])).toBe(true);
+    expect(teacher.groups.map((group) => [group.name, teacher.studentsOf(group)])).toMatchObject([
+      ["Group 1", [{ id: "b", name: "Ada" }]],
+      ["Earlier groups", [{ id: "a", name: "Ada" }]],
+    ]);
+  }
+});
+
 test.each(["room", "counter"])(
   "the task %s is stored and announced in a form that earlier releases accept",
   async (id) => {

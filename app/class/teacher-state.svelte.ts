@@ -144,18 +144,31 @@ export class TeacherState {
     });
   }
 
-  /** Starts a new group. By default, everyone who is listed now stays in the present one. */
-  startGroup(name: string, staying = this.pupils): Promise<boolean> {
+  /** Starts a new group. Everyone who is listed now stays in the present one. */
+  startGroup(name: string): Promise<boolean> {
     const id = generateLetters(10);
-    return this.teachGroup({ id, name, namedAtMs: 0, startedAtMs: Date.now(), taughtAtMs: 0, students: [] }, staying);
+    return this.teachGroup({ id, name, namedAtMs: 0, startedAtMs: Date.now(), taughtAtMs: 0, students: [] });
   }
 
   /** Switches to a group, which students who join from now on belong to. */
-  teachGroup(group: Group, staying = this.pupils): Promise<boolean> {
-    const [present] = this.groups;
+  teachGroup(group: Group): Promise<boolean> {
+    const [[present], staying] = [this.groups, this.pupils];
     return this.#save(async () => {
       await this.#saveGroup({ ...present, students: staying.map(({ id }) => id) });
       await this.#saveGroup({ ...group, taughtAtMs: Math.max(present.taughtAtMs + 1, Date.now()) });
+    });
+  }
+
+  /**
+   * Earlier releases only hid the students of previous groups, by their ids. This makes them a group of their own. Both
+   * writes can be repeated, so an interrupted call is completed by the next.
+   */
+  adoptHidden(students: readonly string[]): Promise<boolean> {
+    const [present] = this.groups;
+    const earlier = { ...present, id: "earlier", name: "Earlier groups", taughtAtMs: -1, students: [...students] };
+    return this.#save(async () => {
+      await this.#saveGroup(present);
+      await this.#saveGroup(earlier);
     });
   }
 
