@@ -76,7 +76,7 @@ test.each([0, 777, 12_345])("the tour shows what it says if each step is read fo
     spread,
     spread,
     spread,
-    "a 4, c 3, d 4, e hint for c",
+    "a 4, c 3, d 4, e hint for C",
     "a 4, c 4, d 4",
   ]);
 });

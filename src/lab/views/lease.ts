@@ -9,8 +9,9 @@ import type { Flight, LabNode, LabWorld } from "../worlds/world.ts";
 
 /** When the leader sent the last heartbeat that this follower has acknowledged. */
 function confirmedAt(leader: NodeId, follower: NodeId, { flights }: LabWorld): Millis {
+  const newestFirst = [...flights].reverse();
   const last = (topic: Flight["topic"], from: NodeId, to: NodeId, arrivedBy: Millis) =>
-    flights.findLast(
+    newestFirst.find(
       (flight) =>
         flight.topic === topic &&
         flight.from === from &&
