@@ -43,6 +43,7 @@ import { addCourier } from "./couriers.ts";
 import { lightParts } from "./light-parts.ts";
 import { newCluster, parseSecret, random } from "./secret.ts";
 import { SharedStores, untilAborted } from "./shared-stores.ts";
+import { announce } from "./store-observers.ts";
 import type { StoreParts } from "../store/parts.ts";
 import type { TabringStore } from "../store.ts";
 
@@ -109,7 +110,7 @@ export async function openStore(
     ? { ...withDefaults, secret: await localSecret(cluster, () => withDefaults.secret) }
     : withDefaults;
   const name = JSON.stringify([cluster, full.secret, light, full.seal]);
-  return stores.open(name, () => openOwn(full, parameters), full.shared === true, signal);
+  return stores.open(name, () => openOwn(full, parameters).then(announce), full.shared === true, signal);
 }
 
 async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
@@ -119,7 +120,7 @@ async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
   signal?.throwIfAborted();
   const identifying = guestCode().then((code) => code.identifyGuest(options));
   const { name, open } = await untilAborted(identifying, signal);
-  return stores.open(name, open, shared, signal);
+  return stores.open(name, () => open().then(announce), shared, signal);
 }
 
 /** Throws if an option is out of range or contradicts another. Returns the parameters for creating the cluster. */

@@ -12,8 +12,14 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "README.md",
     ...docs("tutorial", "concurrent-writes", "shop", "lab", "exercises", "teaching", "homework", "comparison"),
   ],
-  Build: docs("api", "applications", "tables", "channels", "offline", "access", "sealed", "frameworks"),
-  Operate: [...docs("operations", "upgrades", "large-rings", "performance"), "SECURITY.md"],
+  Build: [
+    ...docs("api", "applications", "tables", "schemas", "files", "channels", "offline", "access", "sealed"),
+    ...docs("frameworks", "inspector", "playwright"),
+  ],
+  Operate: [
+    ...docs("operations", "deployment", "node", "cli", "upgrades", "large-rings", "performance"),
+    "SECURITY.md",
+  ],
   Reference: [...docs("guarantees", "errors", "reference"), "CHANGELOG.md"],
   Internals: [
     ...docs("design", "storage", "paper", "testing"),
