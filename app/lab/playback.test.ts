@@ -84,16 +84,16 @@ test.each([0, 777, 12_345])("the tour shows what it says if each step is read fo
 test("each action is told in everyday words", () => {
   const { time, perform } = visit(defaultLabOptions);
   const told: readonly (readonly [Move, RegExp])[] = [
-    [put("a", KEY, "milk", "none"), /^a writes “milk”, and is waiting/],
-    [wait(500), /^The write at a is saved: \w and \w confirmed/],
-    [get("b", KEY), /^b reads/],
-    [wait(500), /^b has read “milk”/],
-    [{ do: "crash", node: "e" }, /^e is switched off/],
-    [{ do: "restart", node: "e" }, /^e is switched on/],
+    [put("a", KEY, "milk", "none"), /^A writes “milk”, and is waiting/],
+    [wait(500), /^The write at A is saved: \w and \w confirmed/],
+    [get("b", KEY), /^B reads/],
+    [wait(500), /^B has read “milk”/],
+    [{ do: "crash", node: "e" }, /^E is switched off/],
+    [{ do: "restart", node: "e" }, /^E is switched on/],
     [{ do: "slow", node: "e", factor: 20 }, /20 times as long/],
-    [{ do: "gray", node: "e", byMs: undefined }, /^e answers only/],
-    [{ do: "cut", side: ["a"], other: ["b", "c", "d", "e"] }, /^The network is cut between a and b, c, d, e/],
-    [get("a", KEY), /^a reads/],
+    [{ do: "gray", node: "e", byMs: undefined }, /^E answers only/],
+    [{ do: "cut", side: ["a"], other: ["b", "c", "d", "e"] }, /^The network is cut, separating A from B, C, D and E/],
+    [get("a", KEY), /^A reads/],
     [wait(9_000), /too few answered/],
     [{ do: "heal" }, /whole again/],
   ];

@@ -106,12 +106,13 @@ export class ClusterState {
     try {
       const zone = this.#zone === undefined ? {} : { zone: this.#zone };
       const store = await this.#openStore({ ...storeOptionsOf(this.invite), ...zone, found, light, cache: true });
+      // The cluster has a database now, even if the visitor has already left. A guest link must not replace the secret
+      // of a teacher who tries it.
+      if (grant === undefined) void rememberInvite(this.invite);
       if (stop.signal.aborted) return void (await store.close());
       this.store = store;
       window.tabring = { store };
       this.phase = "open";
-      // A guest link must not replace the secret of a teacher who tries it.
-      if (grant === undefined) void rememberInvite(this.invite);
       this.#listen(store, stop.signal);
       await readyAtLast(store, stop.signal);
       if (!stop.signal.aborted) this.#isReady();

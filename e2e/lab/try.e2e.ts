@@ -135,6 +135,7 @@ test("the Enter key alone follows the guide to its end, which opens the shop in 
 
   // A visitor who comes from a shop returns to the same cluster.
   const shop = page.url();
+  await page.waitForFunction(() => window.tabring?.store.status.members === 1);
   await page.getByTestId("home").click();
   await expect(page.getByTestId("known-clusters").getByRole("button", { name: "Open" })).toBeVisible();
   await page.getByTestId("to-try").click();

@@ -191,7 +191,10 @@
   /** The position of the pointer in the coordinates of the drawing. */
   function pointOf(event: PointerEvent): Point | undefined {
     const matrix = svg?.getScreenCTM()?.inverse();
-    return matrix === undefined ? undefined : new DOMPoint(event.clientX, event.clientY).matrixTransform(matrix);
+    if (matrix === undefined) return undefined;
+    // A DOMPoint has no own properties, so it would lose its coordinates when it is spread.
+    const { x, y } = new DOMPoint(event.clientX, event.clientY).matrixTransform(matrix);
+    return { x, y };
   }
   function onpointerdown(event: PointerEvent, node: LabNode): void {
     const at = pointOf(event);
