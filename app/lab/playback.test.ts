@@ -94,7 +94,7 @@ test("each action is told in everyday words", () => {
     [{ do: "gray", node: "e", byMs: undefined }, /^E answers only/],
     [{ do: "cut", side: ["a"], other: ["b", "c", "d", "e"] }, /^The network is cut, separating A from B, C, D and E/],
     [get("a", KEY), /^A reads/],
-    [wait(9_000), /too few answered/],
+    [wait(9_000), /too few nodes answered/],
     [{ do: "heal" }, /whole again/],
   ];
   for (const [move, words] of told) {
