@@ -10,7 +10,7 @@ import type { Storage } from "../driver/ports.ts";
 import type { StoreParts } from "../store/parts.ts";
 import { random } from "./secret.ts";
 
-const NO_DISK: Storage = {
+export const NO_DISK: Storage = {
   open: () => Promise.resolve(),
   read: (reads) => Promise.resolve(reads.map(() => undefined)),
   commit: () => Promise.reject(new StorageError("A light client has no disk. Nothing was written.")),

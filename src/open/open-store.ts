@@ -78,6 +78,9 @@ export function takeReopener(cluster: string): Reopener | undefined {
  * Resolves when the storage is open and the node has started looking for its cluster. Use `ready()` to wait until the
  * node can serve requests.
  *
+ * In Node, it opens a light client or a guest that stores nothing, and resolves only when that is ready. It then also
+ * rejects like `ready()`, for example with a `NobodyThereError` if no server can be reached.
+ *
  * Rejects with:
  * - an `InvalidArgumentError`, `InvalidClusterOptionsError`, `InvalidClusterError` or `WrongSecretError` if an option
  *   is invalid;
@@ -99,11 +102,7 @@ export async function openStore(
   const withDefaults = isLocal
     ? { found: !light, shared: true, ...own, secret: newCluster().secret, seeds: [SAME_BROWSER] }
     : own;
-  if (parseSecret(withDefaults.secret) === undefined)
-    throw new WrongSecretError(
-      "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. " +
-        "Ask for the whole invite link again.",
-    );
+  assertSecret(withDefaults.secret);
   const parameters = parseParameters(withDefaults);
   assertPage();
   const full = isLocal
@@ -123,8 +122,16 @@ async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
   return stores.open(name, () => open().then(announce), shared, signal);
 }
 
+export function assertSecret(secret: string): void {
+  if (parseSecret(secret) === undefined)
+    throw new WrongSecretError(
+      "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. " +
+        "Ask for the whole invite link again.",
+    );
+}
+
 /** Throws if an option is out of range or contradicts another. Returns the parameters for creating the cluster. */
-function parseParameters(options: Omit<OpenStoreOptions, "secret">): ClusterParameters {
+export function parseParameters(options: Omit<OpenStoreOptions, "secret">): ClusterParameters {
   const { seeds } = options;
   const parameters = parametersFrom(options.quorum ?? {});
   const fault =

@@ -38,7 +38,7 @@ function digestOfSources() {
 
 /** Node can `require` ES modules, so thin wrappers suffice, and CommonJS and ESM share one copy of each class. */
 function writeCommonJs() {
-  for (const { require: target } of Object.values(manifest.exports)) {
+  for (const { require: target } of [...Object.values(manifest.exports), manifest.exports["."].node]) {
     if (target === undefined) continue;
     const from = `"./${posix.basename(target, ".cjs")}.js"`;
     const hasDefault = /^export default /m.test(read(target.replace(/cjs$/, "d.ts")));
@@ -103,11 +103,13 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   await unregister();
   const modules = await compile();
   const files = filesOf(modules);
-  // The clock of `memory-cluster` is exempt, because it is meant for tests in Node.
-  assertSupported(new Map([...files].filter(([path]) => /^src\/(?!driver\/leaping-clock)/.test(path))));
+  // The clock of `memory-cluster` is exempt, because it is meant for tests in Node, and so is the client for Node.
+  assertSupported(new Map([...files].filter(([path]) => /^src\/(?!driver\/leaping-clock|node\/)/.test(path))));
   for (const [path, text] of files) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
+  // Editors then show the same documentation of `openStore`, whichever condition TypeScript resolves.
+  write("dist/src/node/index.d.ts", 'export * from "../index.js";\n');
   writeCommonJs();
   writeDeepImports(DEEP);
   const whole = await bundle(["index"], { entryFileNames: "tabring.min.js", codeSplitting: false }, [

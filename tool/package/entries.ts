@@ -1,6 +1,6 @@
 /** The source files that applications can import from the package. */
 
-import { ENTRY_POINTS } from "./entry-points.ts";
+import { ENTRY_POINTS, NODE_ENTRY_POINTS } from "./entry-points.ts";
 
 /** The public modules of `src/reconcile`. A new file in that folder stays private until it is listed here. */
 const RECONCILERS = [
@@ -44,6 +44,7 @@ export const DEEP: Readonly<Record<string, readonly string[]>> = {
 
 export const ENTRIES: readonly string[] = [
   ...Object.values(ENTRY_POINTS),
+  ...Object.values(NODE_ENTRY_POINTS),
   ...Object.values(DEEP).flatMap((modules) => modules.map((module) => `src/${module}.ts`)),
   "signaling/main.ts",
 ];

@@ -15,3 +15,6 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "tabring/vite": "signaling/vite.ts",
   "tabring/playwright": "signaling/playwright.ts",
 };
+
+/** The entry points as Node resolves them. The main one has the same exports, but another `openStore`. */
+export const NODE_ENTRY_POINTS: Readonly<Record<string, string>> = { ...ENTRY_POINTS, tabring: "src/node/index.ts" };
