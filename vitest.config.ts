@@ -7,7 +7,7 @@ import { playwright } from "@vitest/browser-playwright";
 import { defineConfig } from "vitest/config";
 import type { BrowserConfigOptions } from "vitest/node";
 import { chromiumLaunch } from "./e2e/support/browser.ts";
-import { ENTRY_POINTS } from "./tool/package/entry-points.ts";
+import { ENTRY_POINTS, NODE_ENTRY_POINTS } from "./tool/package/entry-points.ts";
 import { pageSnippets } from "./tool/docs/page-snippets.ts";
 
 // Without this list, Vite discovers these packages during the first run on a machine, and reloads the page mid-test.
@@ -51,10 +51,11 @@ if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be 
 const omitted = process.env["TABRING_OMIT_SLOW"] === "1" ? ["src/paper/figures/**"] : [];
 
 /** The examples import the package by its name. */
-const ownPackage = Object.entries(ENTRY_POINTS).map(([name, path]) => ({
-  find: new RegExp(`^${name}$`),
-  replacement: fileURLToPath(new URL(path, import.meta.url)),
-}));
+const aliasesOf = (entries: typeof ENTRY_POINTS) =>
+  Object.entries(entries).map(([name, path]) => ({
+    find: new RegExp(`^${name}$`),
+    replacement: fileURLToPath(new URL(path, import.meta.url)),
+  }));
 const react18 = [{ find: /^(react|react-dom)(\/.*)?$/, replacement: "$1-18$2" }];
 
 export default defineConfig({
@@ -79,7 +80,7 @@ export default defineConfig({
       {
         extends: true,
         plugins: [svelte({ configFile: false }), pageSnippets("node")],
-        resolve: { alias: ownPackage },
+        resolve: { alias: aliasesOf(NODE_ENTRY_POINTS) },
         test: {
           name: "node",
           environment: "node",
@@ -102,7 +103,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        resolve: { alias: [...ownPackage, ...react18] },
+        resolve: { alias: [...aliasesOf(ENTRY_POINTS), ...react18] },
         optimizeDeps: {
           entries: ["src/bindings/react.test.ts", "src/bindings/react.browser.test.ts"],
           include: ["react/jsx-dev-runtime", "fast-check", "simple-peer/simplepeer.min.js"],

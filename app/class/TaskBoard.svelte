@@ -49,7 +49,9 @@
     {/if}
     {#if isRevealed}
       <p class="note" data-testid="teach-right">
-        <strong>{found("first")} of {ballots.length} were right at first, {found("last")} in the end.</strong>
+        {#if ballots.length > 0}
+          <strong>{found("first")} of {ballots.length} were right at first, {found("last")} in the end.</strong>
+        {/if}
         {question.solution().why}
       </p>
       {#if discuss !== undefined && round === questions.length - 1}

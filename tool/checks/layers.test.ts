@@ -36,7 +36,8 @@ const FORBIDDEN_IMPORTS: readonly { readonly from: string; readonly to: readonly
   { from: "src/reconcile/", to: ["src/core/"] },
   { from: "src/browser/", to: ["src/sim/", "src/paper/", "src/lab/"] },
   { from: "src/lab/", to: ["src/driver/", "src/browser/"] },
-  { from: "app/", to: ["signaling/", "e2e/"] },
+  { from: "app/", to: ["signaling/", "e2e/", "src/node/"] },
+  { from: "src/open/", to: ["src/node/"] },
   { from: "signaling/", to: ["app/", "e2e/"] },
 ];
 
@@ -89,6 +90,8 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/api.ts",
       "src/store.ts",
       "src/open/invite.ts",
+      "src/node/",
+      "src/store/expiry.ts",
       "src/bindings/access-relay.ts",
       "src/bindings/hint-news.ts",
     ],

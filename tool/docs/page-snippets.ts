@@ -13,7 +13,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import type { Plugin } from "vite";
-import { ENTRY_POINTS } from "../package/entry-points.ts";
+import { ENTRY_POINTS, NODE_ENTRY_POINTS } from "../package/entry-points.ts";
 
 export interface CodeBlock {
   /** The path from the repository root. */
@@ -127,7 +127,7 @@ export function pageSnippets(place: keyof typeof RUN): Plugin {
     name: "tabring:page-snippets",
     enforce: "pre",
     resolveId(id) {
-      if (Object.hasOwn(ENTRY_POINTS, id)) return ROOT + ENTRY_POINTS[id];
+      if (Object.hasOwn(ENTRY_POINTS, id)) return ROOT + (place === "node" ? NODE_ENTRY_POINTS : ENTRY_POINTS)[id];
       return id === LIST || id.startsWith(BLOCK) ? resolved(id) : undefined;
     },
     load(id) {
