@@ -12,7 +12,8 @@
  *
  * The client keeps links to at most `linksMax` members. Their order is derived from its id, so that many light clients
  * spread over the members. It closes links to other light clients, to nodes without a cluster, and to members whose
- * build does not support light clients.
+ * build does not support light clients. An export or a rewind reads from every member, so the limit is READING_LINKS_MAX
+ * while one runs.
  */
 
 import { AssertionError } from "../base/assert.ts";
@@ -22,6 +23,7 @@ import { dispatch, type Handlers } from "../base/dispatch.ts";
 import { Prng } from "../base/prng.ts";
 import type { OwnStanding } from "./access/own-standing.ts";
 import { isGuestId } from "./access/person.ts";
+import type { PartitionReader } from "./backup/partition-reader.ts";
 import { StatisticsRecorder } from "./statistics/statistics-recorder.ts";
 import { ClientRequests } from "./requests/client-requests.ts";
 import { type Answer, NO_ACCESS, NO_TABLES } from "./protocol/answer.ts";
@@ -51,6 +53,8 @@ import { ViewRefresh } from "./membership/view-refresh.ts";
 const REQUESTS_FROM = 2 ** 32;
 /** The delay before redialling a member whose build does not support light clients. */
 const OLDER_REDIAL_MS = 2_000;
+/** As many links as a transport allows. A light client has no routes, so it cannot read a larger ring in full. */
+const READING_LINKS_MAX = 64;
 
 function coordinatesNothing(): never {
   throw new AssertionError("a light client does not coordinate");
@@ -85,6 +89,8 @@ export class LightClient {
   tables: Tables | undefined;
   /** Undefined until the host calls `addAccess`. */
   access: OwnStanding | undefined;
+  /** Undefined until the host calls `addReader`. */
+  #reader: PartitionReader | undefined;
   #now: Millis = 0;
   #phase: NodePhase = "starting";
   #effects: Effect[] = [];
@@ -146,6 +152,15 @@ export class LightClient {
       versionWith: (peer: NodeId) => this.#sender.versionWith(peer),
     };
     this.tables ??= new TablesClass(this.#env, node, new Map());
+  }
+
+  /** The host calls this before the first `client-gather`. Further calls have no effect. */
+  addReader(Reader: typeof PartitionReader): void {
+    this.#reader ??= new Reader(
+      this.#env,
+      { onRequest: noDisk },
+      { gathered: (request, what) => this.#answer(request, { kind: "gathered", what }) },
+    );
   }
 
   /** A guest's host calls this before the first link comes up. */
@@ -233,6 +248,7 @@ export class LightClient {
       survey: this.#collector.memory,
       follower: this.#follower.memory,
       channels: this.#channels.memory,
+      reader: this.#reader?.memory,
       tables: this.tables?.memory,
       access: this.access?.memory,
     };
@@ -241,9 +257,13 @@ export class LightClient {
   #environment(): Environment {
     const now = () => this.#now;
     const ring = () => this.#refresh.ring;
+    const whileReading = { ...this.#config, linksMax: Math.max(this.#config.linksMax, READING_LINKS_MAX) };
+    const config = () => (this.#reader?.size ? whileReading : this.#config);
     return {
       self: this.#id,
-      config: this.#config,
+      get config() {
+        return config();
+      },
       random: this.#random,
       timers: this.#timers,
       get now() {
@@ -300,8 +320,10 @@ export class LightClient {
     },
     "change-membership": ({ request }) => this.#answer(request, { kind: "report-change", refusal: NOT_READY }),
     "change-access": ({ request }) => this.#answer(request, NO_ACCESS),
-    "client-gather": ({ request }) => this.#answer(request, NOTHING_GATHERED),
-    "client-gather-more": ({ request }) => this.#answer(request, NOTHING_GATHERED),
+    "client-gather": ({ request, wanted }) =>
+      this.#reader ? this.#reader.start(request, wanted) : this.#answer(request, NOTHING_GATHERED),
+    "client-gather-more": ({ request }) =>
+      this.#reader ? this.#reader.more(request) : this.#answer(request, NOTHING_GATHERED),
     "client-follow": (event) => this.#follower.start(event.request, event),
     "client-follow-more": ({ request }) => this.#follower.more(request),
     "client-table": ({ request }) => {
@@ -315,6 +337,7 @@ export class LightClient {
       this.#clients.onAbandoned(request);
       this.#collector.onAbandoned(request);
       this.#follower.onAbandoned(request);
+      this.#reader?.onAbandoned(request);
     },
     "message-received": ({ from, epoch, message }) => this.#onMessage(from, epoch, message),
     "peer-connected": ({ peer, protocol }) => {
@@ -363,6 +386,8 @@ export class LightClient {
         return this.#collector.onTimeout(request);
       case "follow":
         return this.#follower.onTimer();
+      case "gather":
+        return this.#reader?.onTimer();
       default:
       // Only members set the other timers.
     }
@@ -381,6 +406,10 @@ export class LightClient {
         break;
       case "coordinate-reply":
         this.#forwarding.onReply(from, message.request, message.result);
+        this.#refresh.onAnswered(from, message.ring);
+        break;
+      case "archive-page":
+        this.#reader?.onPage(from, message);
         this.#refresh.onAnswered(from, message.ring);
         break;
       case "statistics-reply":
@@ -448,6 +477,7 @@ export class LightClient {
     this.#refresh.onPeerDown(peer);
     this.#collector.onPeerDown(peer);
     this.#follower.onPeerDown(peer);
+    this.#reader?.onPeerDown(peer);
   }
 
   #candidates(): NodeId[] {
@@ -468,6 +498,7 @@ export class LightClient {
       .sort((a, b) => isOlder(a) - isOlder(b) || rank(a) - rank(b))
       .map(({ node }) => node);
     this.#follower.onRing();
+    this.#reader?.onRing();
     this.#note({ what: "view", members: members.length });
     this.#setPhase("light");
   }

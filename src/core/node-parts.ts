@@ -165,6 +165,7 @@ export class NodeParts {
     this.historyPruner = new HistoryPruner(env, this.history);
     this.pageServer = new PartitionReadServer(env, this.history, {
       answersFor: (partition) => this.eligibility.answersFor(partition),
+      isLight: (peer) => this.detector.isLight(peer),
       reply: (to, page, epoch) => {
         if (to === env.self) host.ownPage(page);
         else this.sender.send(to, page, "background", epoch);

@@ -329,7 +329,7 @@ export class Driver {
    * stop earlier. The caller passes in the reader class, so that applications that never need it do not load it.
    */
   async *gather(Reader: typeof PartitionReader, wanted: Gathering): AsyncGenerator<Gathered> {
-    if (this.#node instanceof MemberNode) this.#node.addReader(Reader);
+    this.#node?.addReader(Reader);
     const request = this.#callers.nextRequest();
     let event: CallerEvent = { kind: "client-gather", wanted };
     let isOver = false;

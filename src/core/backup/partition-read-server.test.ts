@@ -43,6 +43,7 @@ beforeEach(() => {
   given = [];
   const actions = {
     answersFor: (partition: Partition) => answers.has(partition),
+    isLight: () => false,
     reply: (to: NodeId, page: ArchivePage, epoch: Epoch) => given.push({ to, page, epoch }),
   };
   source = new PartitionReadServer(env, { coveredFrom: 77 }, actions);

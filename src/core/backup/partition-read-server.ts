@@ -26,6 +26,8 @@ const RECORDS_PER_PAGE_MAX = 256;
 export interface PartitionReadServerActions {
   /** Whether this node serves reads of the partition. */
   answersFor(partition: Partition): boolean;
+  /** Whether the peer is a light client. It has proved that it knows the secret, so it may read everything. */
+  isLight(peer: NodeId): boolean;
   /** `epoch` is the requester's epoch at the time of its request. The requester may be this node. */
   reply(to: NodeId, page: ArchivePage, epoch: Epoch): void;
 }
@@ -62,7 +64,7 @@ export class PartitionReadServer {
     const partitions = ring?.view.claims.length ?? 0;
     const willing =
       ring !== undefined &&
-      memberOf(ring.view, from) !== undefined &&
+      (memberOf(ring.view, from) !== undefined || this.#node.isLight(from)) &&
       asked.partition < partitions &&
       (asked.store !== "records" || this.#node.answersFor(asked.partition)) &&
       this.#pages.size < PAGES_MAX;

@@ -225,3 +225,26 @@ test("large values are exported in many chunks, and the export ends when the rea
   const { records } = await store!.verifyArchive(await exported(here, store!));
   expect(records).toBe(12);
 });
+
+test.for([3, 18])("a light client exports a ring of %i members, and restores it into another", async (members) => {
+  const [from, into] = [await cluster(members, "from"), await cluster(1, "into")];
+  await filled(from);
+  const [exporter, restorer] = [await from.open(100, true), await into.open(100, true)];
+  const archive = await exported(from, exporter, { w: 1 });
+  expect(await into.clock.during(restorer.restore(archive))).toMatchObject({ keys: 31, kept: 0 });
+  expect(await valuesOf(into, restorer, "carts/4")).toEqual(["another", "cart 4"]);
+  expect(await valuesOf(into, restorer, "carts/3")).toEqual([]);
+});
+
+test("a light client rewinds a bucket", async () => {
+  const of = await cluster(3, "shop", {}, { history: { carts: { keepMs: 3_600_000 } } });
+  const light = await of.open(100, true);
+  const carts = light.bucket<string>("carts");
+  await of.clock.during(carts.put("ada", "Emma"));
+  await of.clock.pass(1_000);
+  const before = of.clock.wall();
+  await of.clock.pass(1_000);
+  await of.clock.during(carts.put("ada", "Ulysses"));
+  expect(await of.clock.during(light.rewind("carts", before))).toMatchObject({ changed: 1 });
+  expect((await of.clock.during(carts.get("ada"))).value).toBe("Emma");
+});
