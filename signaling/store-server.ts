@@ -12,6 +12,7 @@ import { TabringStore } from "../src/store.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "./rooms/cluster-rooms.ts";
+import { recordAddress } from "./storage/address-file.ts";
 import { openDataFolder, rememberServers, renewIdentity } from "./storage/data-folder.ts";
 import { type Health, healthOf } from "./http/health.ts";
 import { iceServersOf, refreshIceServers } from "./rooms/ice-refresh.ts";
@@ -87,6 +88,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   try {
     const { storage, node, nodeKey, cluster, secret, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
+    await recordAddress(own, server);
     if (made !== undefined)
       await keepCertificate(dataFolder, made).catch((error: unknown) =>
         notice(`The certificate was not saved (${String(error)}). After a restart, browsers warn again.`),

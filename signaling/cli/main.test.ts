@@ -90,6 +90,7 @@ describe("a start that fails prints one line and exits with code 1", () => {
     await first.ended("SIGKILL");
     expect(await readdir(data)).toEqual([
       ".gitignore",
+      "tabring.address",
       "tabring.identity",
       "tabring.lock",
       "tabring.log",
