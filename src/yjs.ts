@@ -1,42 +1,35 @@
 /**
  * `tabring/yjs`: a Yjs provider. Each change travels by two paths. The store (`bindings/yjs/stored-document.ts`)
- * persists it and eventually delivers it to every page. A channel delivers it sooner, if the change fits into a message
- * and the message is not lost.
- *
- * A change goes through four states: unsaved, being saved, saved below quorum, and saved on a quorum.
- *
- * A guest's change can also be refused. Yjs cannot take a change back, and later changes depend on it, so it stays in
- * the page's document as unsaved. If the guest gains the right to edit, the provider saves the whole document.
+ * persists it and eventually delivers it to every page. A channel (`bindings/yjs/update-channel.ts`) delivers it
+ * sooner, if the change fits into a message and the message is not lost.
  */
 
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Channel, Live, Person, Store } from "./api.ts";
-import { AccessError, NotReadyError } from "./base/errors.ts";
-import type { Millis } from "./core/protocol/identifiers.ts";
-import { FUNCTION, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
+import type { Live, Person, Store } from "./api.ts";
+import { AccessError, NotReadyError, type TabringError } from "./base/errors.ts";
+import { FLAG, FUNCTION, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import { callAside } from "./driver/request-errors.ts";
 import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
-import { LiveSource, warnAside } from "./store/live.ts";
-import { intervalMs, trySend } from "./bindings/guest-traffic.ts";
-import { throttle } from "./bindings/throttle.ts";
-import { fromBase64, toBase64 } from "./bindings/yjs/base64.ts";
+import type { DocumentDeletedError } from "./bindings/yjs/deletion.ts";
+import type { OrphanedUpdates } from "./bindings/yjs/orphans.ts";
+import { PendingChanges } from "./bindings/yjs/pending-changes.ts";
+import { NAME } from "./bindings/yjs/pieces.ts";
+import { ProviderEmitter, type ProviderEvents, type ProviderStatus } from "./bindings/yjs/provider-events.ts";
+import { reportUnexpected } from "./bindings/yjs/retries.ts";
 import { SharedAwareness } from "./bindings/yjs/shared-awareness.ts";
-import { StoredDocument, reportUnexpected } from "./bindings/yjs/stored-document.ts";
-import { applyUntrusted, assertValidUpdate, mergeAll } from "./bindings/yjs/updates.ts";
+import { StoredDocument } from "./bindings/yjs/stored-document.ts";
+import { UpdateChannel } from "./bindings/yjs/update-channel.ts";
+import { applyUntrusted, mergeAll } from "./bindings/yjs/updates.ts";
 
-const SEND_MS: Millis = 25;
-const SAVE_MS: Millis = 200;
-/** How long a page waits for the author of a received change to store it, before the page stores the change itself. */
-const ADOPT_MS: Millis = 3_000;
-/** The largest update that fits into a channel message as base64. */
-const SENT_BYTES_MAX = 12_000;
+export { DocumentDeletedError, deleteDocument } from "./bindings/yjs/deletion.ts";
+export type { OrphanedUpdates, ProviderEvents, ProviderStatus };
 
 const NOTHING = "No provider was created.";
-const NAME = kind("a string of 1 to 128 characters", (name) => typeof name === "string" && /^.{1,128}$/s.test(name));
 const DOC = kind("a Y.Doc from the same copy of Yjs that Tabring imports", (doc) => doc instanceof Y.Doc);
 const OPTIONS = {
   awareness: kind("an Awareness from y-protocols", (given) => given instanceof Awareness),
+  connect: FLAG,
   onError: FUNCTION,
 };
 
@@ -44,11 +37,21 @@ const OPTIONS = {
 export interface ProviderOptions {
   /** The awareness to share. By default the provider creates one. */
   readonly awareness?: Awareness;
+  /** Pass false to load, save and share nothing until `connect()` is called. The default is true. */
+  readonly connect?: boolean | undefined;
   /**
-   * Called when a guest's changes start being refused, and when the guest loses its right to read the document. By
-   * default the error is logged. The provider resumes by itself if the right returns.
+   * Called when a guest's changes start being refused, and when the guest loses its right to read the document. The
+   * provider resumes by itself if the right returns. The event `connection-error` reports these errors and all others.
+   * An error that neither receives is logged.
    */
   readonly onError?: ((error: AccessError) => void) | undefined;
+}
+
+/** What exists only between `connect` and `disconnect`. */
+interface Connection {
+  readonly awareness: SharedAwareness;
+  readonly channel: UpdateChannel;
+  readonly closed: AbortController;
 }
 
 /**
@@ -72,94 +75,225 @@ export class TabringProvider {
   readonly doc: Y.Doc;
   /** Cursors and names, for an editor binding. It is the instance you passed, or else one created by the provider. */
   readonly awareness: Awareness;
+  /** The document's name in the store. */
+  readonly name: string;
   /**
-   * Resolves when the document has loaded everything that the reachable nodes have. Rejects with a `NotReadyError` if
-   * the provider is destroyed or its store closes first, and with an `AccessError` if a guest is refused.
+   * Resolves when the document has first loaded everything that the reachable nodes have. Rejects with a
+   * `NotReadyError` if the provider is destroyed or its store closes first, with an `AccessError` if a guest is
+   * refused, and with a `DocumentDeletedError` if this device's copy turns out to be deleted.
+   *
+   * In y-websocket, `synced` is a boolean. That boolean is `isSynced` here.
    */
   readonly synced: Promise<void>;
+  /** Like `synced`, but resolves with the provider, as in y-indexeddb. */
+  readonly whenSynced: Promise<this>;
   /** The number of this page's changes that have not reached a quorum of nodes yet. */
   readonly unspread: Live<number>;
-  readonly #count = new LiveSource(0, "live");
   readonly #store: Store;
   readonly #host: ExtensionHost;
-  readonly #name: string;
-  readonly #onError: (error: AccessError) => void;
-  readonly #shared: SharedAwareness;
+  readonly #onError: ProviderOptions["onError"];
+  readonly #events = new ProviderEmitter();
   readonly #stored: StoredDocument;
-  readonly #channel: Channel<string>;
+  readonly #pending: PendingChanges;
   readonly #ended = new AbortController();
-  readonly #sendSoon: () => void;
-  readonly #saveSoon: () => void;
-  readonly #unsent: Uint8Array[] = [];
-  readonly #unsaved: Uint8Array[] = [];
-  /** Updates that were made elsewhere, which the store may already have. */
-  readonly #foreign = new Set<Uint8Array>();
-  readonly #changes = { unsaved: 0, saving: 0, belowQuorum: 0 };
-  #saving: Promise<void> = Promise.resolve();
-  /** Whether the document has content that was refused, and has not been saved since. */
-  #hasRefused = false;
-  #hasReported = false;
+  #firstLoad!: { readonly resolve: () => void; readonly reject: (error: unknown) => void };
+  #connection: Connection | undefined;
+  #isDestroyed = false;
+  /** Whether the update that this provider is applying may release updates that waited for it. */
+  #mayRelease = false;
 
   constructor(store: Store, name: string, doc: Y.Doc, options?: ProviderOptions) {
     const host = extensionHost(store, "TabringProvider");
-    parseArgument("The document's name", name, NAME, NOTHING);
+    this.name = parseArgument("The document's name", name, NAME, NOTHING);
     this.doc = parseArgument("The document", doc, DOC, NOTHING);
-    const { awareness, onError } = parseOptions<ProviderOptions>("TabringProvider", options, OPTIONS, NOTHING);
-    const guest = host.guest();
-    const refusal = guest?.refusal("read-document", name);
-    if (refusal !== undefined) throw refusal;
+    const { awareness, connect, onError } = parseOptions<ProviderOptions>("TabringProvider", options, OPTIONS, NOTHING);
     const { signal: ended } = this.#ended;
     this.#store = store;
     this.#host = host;
-    this.#name = name;
-    this.#onError = onError ?? logRefusal;
-    this.#channel = store.channel(`$yjs/${name}`);
-    this.unspread = this.#count;
+    this.#onError = onError;
+    this.#assertUsable();
+    this.synced = new Promise((resolve, reject) => (this.#firstLoad = { resolve, reject }));
+    this.whenSynced = this.synced.then(() => this);
+    // Awaiting these promises is optional, so their rejections must not count as unhandled.
+    this.whenSynced.catch(reportUnexpected);
+    this.#stored = new StoredDocument(
+      store,
+      host,
+      { name, gc: doc.gc },
+      {
+        onUpdates: (updates, isUntrusted) => void this.#apply(updates, isUntrusted),
+        onProgress: () => {
+          this.#pending.review();
+          this.#announceSoon();
+        },
+        onDeleted: (error) => this.#onDeleted(error),
+        onOrphans: (orphans) => this.#onOrphans(orphans),
+        onStuck: this.#report,
+      },
+    );
+    this.#pending = new PendingChanges(store, host, {
+      name,
+      doc,
+      stored: this.#stored,
+      ended,
+      onRefused: this.#report,
+    });
+    this.unspread = this.#pending.count;
     this.awareness = awareness ?? new Awareness(doc);
-    this.#shared = new SharedAwareness(store, `$yjs/${name}`, this.awareness, this);
-    this.#sendSoon = throttle(
-      host,
-      () => intervalMs(host, SEND_MS),
-      () => this.#send(),
-    );
-    this.#saveSoon = throttle(
-      host,
-      () => intervalMs(host, SAVE_MS),
-      () => void this.flush().catch(reportUnexpected),
-    );
-    const before = doc.store.clients.size > 0 ? Y.encodeStateAsUpdate(doc) : undefined;
+    if (awareness === undefined) ended.addEventListener("abort", () => this.awareness.destroy());
+    if (doc.store.clients.size > 0) this.#pending.add(Y.encodeStateAsUpdate(doc), "import");
     doc.on("update", this.#onUpdate);
     doc.on("destroy", this.destroy);
-    this.#channel.on((text, _, author) => this.#onReceived(text, author !== undefined), { onError: this.#onError });
-    this.#stored = new StoredDocument(store, host, { name, gc: doc.gc, ended }, (...given) => this.#apply(...given));
-    this.synced = this.#stored.load();
-    const loaded = this.synced.catch(reportUnexpected);
-    if (before !== undefined) {
-      // Wait for the load, because only then is it known which of the existing content is new to the store.
-      this.#saving = loaded;
-      this.#onChange(before, false);
-    }
-    const unwatch = guest?.onChange(() => this.#saveSoon());
-    this.#stored.watchRefusals(() => {
-      this.#hasRefused = true;
-      this.#changes.unsaved ||= 1;
-      this.#show();
-      this.#saveSoon();
-    });
-    const uncount = store.unspread.subscribe(() => this.#show());
     host.over.addEventListener("abort", this.destroy, { signal: ended });
-    ended.addEventListener("abort", () => {
-      uncount();
-      unwatch?.();
-      this.#shared.stop();
-      if (awareness === undefined) this.awareness.destroy();
-    });
+    try {
+      if (connect !== false) this.connect();
+    } catch (error) {
+      this.destroy();
+      throw error;
+    }
+  }
+
+  /** Whether the provider exchanges changes with the cluster. The event `status` reports each change. */
+  get status(): ProviderStatus {
+    return this.#events.status;
+  }
+
+  /** Whether `status` is "connected". */
+  get connected(): boolean {
+    return this.status === "connected";
+  }
+
+  /** The name that y-websocket has for `connected`. */
+  get wsconnected(): boolean {
+    return this.connected;
+  }
+
+  /** Whether `status` is "connecting", as in y-websocket. */
+  get wsconnecting(): boolean {
+    return this.status === "connecting";
+  }
+
+  /** True from `connect()` until `disconnect()`, even while the store is offline. */
+  get shouldConnect(): boolean {
+    return this.#connection !== undefined;
+  }
+
+  /** Whether the provider is connected and has loaded all stored changes. The event `sync` reports each change. */
+  get isSynced(): boolean {
+    return this.#events.isSynced;
   }
 
   /**
+   * Adds a listener for one of the {@link ProviderEvents}. Throws an `InvalidArgumentError` for an unknown event.
+   *
+   * ```ts
+   * import * as Y from "yjs";
+   *
+   * const provider = new TabringProvider(store, "meeting", new Y.Doc());
+   * provider.on("status", ({ status }) => console.log(status));
+   * ```
+   */
+  on<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
+    this.#events.set("on", name, listener);
+  }
+
+  /**
+   * Adds a listener that is removed before its first call.
+   *
+   * ```ts
+   * import * as Y from "yjs";
+   *
+   * const provider = new TabringProvider(store, "meeting", new Y.Doc());
+   * provider.once("sync", () => console.log(provider.doc.getText("body").length));
+   * ```
+   */
+  once<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
+    this.#events.set("once", name, listener);
+  }
+
+  /**
+   * Removes a listener that was added with `on` or `once`.
+   *
+   * ```ts
+   * import * as Y from "yjs";
+   *
+   * const provider = new TabringProvider(store, "meeting", new Y.Doc());
+   * provider.on("sync", console.log);
+   * provider.off("sync", console.log);
+   * ```
+   */
+  off<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
+    this.#events.set("off", name, listener);
+  }
+
+  /**
+   * Starts or resumes syncing, and merges the changes that both sides have made meanwhile. Does nothing if
+   * `shouldConnect` is already true. Throws a `NotReadyError` after `destroy`, a `DocumentDeletedError` after the event
+   * `deleted`, and an `AccessError` if this guest may not read the document.
+   *
+   * ```ts
+   * import * as Y from "yjs";
+   *
+   * new TabringProvider(store, "meeting", new Y.Doc(), { connect: false }).connect();
+   * ```
+   */
+  readonly connect = (): void => {
+    if (this.#connection !== undefined) return;
+    if (this.#stored.deleted !== undefined) throw this.#stored.deleted;
+    this.#assertUsable();
+    const [store, host, { name }] = [this.#store, this.#host, this];
+    const awareness = new SharedAwareness(store, `$yjs/${name}`, this.awareness, this);
+    const channel = new UpdateChannel(store, host, {
+      name,
+      generation: () => this.#stored.generation,
+      onUpdate: (update, isUntrusted) => {
+        // Adopting an update that cannot be applied would make it part of this page's own piece.
+        if (this.#apply([update], isUntrusted)) this.#pending.add(update, "heard");
+      },
+      onError: this.#report,
+    });
+    const closed = new AbortController();
+    const { signal } = closed;
+    this.#connection = { awareness, channel, closed };
+    store.on("status", this.#announceSoon, { signal });
+    const unwatch = host.guest()?.onChange(this.#announceSoon);
+    signal.addEventListener("abort", () => unwatch?.());
+    this.#stored.follow(signal).then(this.#firstLoad.resolve, (error: unknown) => {
+      if (!signal.aborted) this.#firstLoad.reject(error);
+    });
+    // Loading calls the document's observers, which may have disconnected the provider.
+    if (signal.aborted) return;
+    this.#pending.resume();
+    if (!signal.aborted) this.#events.announce("connecting", false);
+    this.#announceSoon();
+  };
+
+  /**
+   * Stops sending and receiving, and withdraws this page's awareness state. Earlier changes are still saved. Later
+   * changes exist only in the `Y.Doc` until `connect()`, so a reload loses them. The store itself stays connected.
+   *
+   * ```ts
+   * import * as Y from "yjs";
+   *
+   * new TabringProvider(store, "meeting", new Y.Doc()).disconnect();
+   * ```
+   */
+  readonly disconnect = (): void => {
+    const connection = this.#connection;
+    if (connection === undefined) return;
+    this.#connection = undefined;
+    connection.closed.abort(new NotReadyError("The provider was disconnected."));
+    connection.channel.close();
+    this.#pending.pause();
+    connection.awareness.stop();
+    if (!this.shouldConnect) this.#events.announce("disconnected", false);
+  };
+
+  /**
    * Resolves when all changes so far are stored on at least one node, so that they survive a reload. Changes are also
-   * saved automatically, at most five times per second. Rejects with a `NotReadyError` if the store closes first,
-   * and with an `AccessError` while the document has changes that this guest may not save.
+   * saved automatically, at most five times per second. Rejects with a `NotReadyError` if the store closes first or
+   * changes wait for `connect()`, with an `AccessError` while the document has changes that this guest may not save,
+   * and with a `DocumentDeletedError` if the document was deleted.
    *
    * ```ts
    * import * as Y from "yjs";
@@ -170,11 +304,10 @@ export class TabringProvider {
    * ```
    */
   flush(): Promise<void> {
-    const retry = (error: unknown): Promise<void> => {
-      if (error instanceof AccessError) return this.#save();
-      throw error;
-    };
-    return (this.#saving = this.#saving.then(() => this.#save(), retry));
+    const flushed = this.#pending.flush();
+    // A caller may start a save without waiting for it. The events report why it failed.
+    flushed.catch(() => undefined);
+    return flushed;
   }
 
   /**
@@ -189,12 +322,14 @@ export class TabringProvider {
    * ```
    */
   authorOf(client: number): Person | undefined {
-    return client === this.awareness.clientID ? this.#host.guest()?.person : this.#shared.authorOf(client);
+    if (client === this.awareness.clientID) return this.#host.guest()?.person;
+    return this.#connection?.awareness.authorOf(client);
   }
 
   /**
-   * Stops the provider. Earlier changes are still saved as long as the store is open. This method is called
-   * automatically when the document is destroyed or the store closes. Calling it again has no effect.
+   * Stops the provider. Changes that were made while it was connected are still saved as long as the store is open.
+   * Edits that wait for `connect()` are not, which `connection-error` reports. This method is called automatically when
+   * the document is destroyed or the store closes. Calling it again has no effect.
    *
    * ```ts
    * import * as Y from "yjs";
@@ -203,121 +338,96 @@ export class TabringProvider {
    * ```
    */
   readonly destroy = (): void => {
-    if (this.#ended.signal.aborted) return;
-    this.#ended.abort(
-      new NotReadyError("The provider or its store was closed. Saved changes are safe. Create a new provider."),
-    );
+    if (this.#isDestroyed) return;
+    this.#isDestroyed = true;
     this.doc.off("update", this.#onUpdate);
     this.doc.off("destroy", this.destroy);
-    this.#channel.close();
-    if (this.#changes.unsaved === 0) this.#foreign.clear();
-    void this.flush()
-      .catch(reportUnexpected)
-      .finally(() => this.#count.end());
+    this.#firstLoad.reject(closedError());
+    this.disconnect();
+    this.#ended.abort();
+    if (this.#pending.hasHeldEdits && this.#stored.deleted === undefined)
+      this.#report(
+        new NotReadyError(
+          "The provider was destroyed while it was disconnected, so the edits since then were not saved. They are " +
+            "still in the Y.Doc. Create a new provider for it to save them.",
+        ),
+      );
   };
+
+  #assertUsable(): void {
+    if (this.#isDestroyed || this.#host.over.aborted) throw closedError();
+    const refusal = this.#host.guest()?.refusal("read-document", this.name);
+    if (refusal !== undefined) throw refusal;
+  }
 
   readonly #onUpdate = (update: Uint8Array, origin: unknown, _: Y.Doc, { local }: Y.Transaction): void => {
-    if (origin !== this) this.#onChange(update, local);
+    if (origin === this) {
+      // Another provider's update that lacked its dependencies takes effect within the transaction that brings them.
+      if (this.#mayRelease) this.#pending.add(update, "heard");
+      return;
+    }
+    // By convention, a provider passes itself or its connection as the origin.
+    const source = local ? "edit" : typeof origin === "object" && origin !== null ? "relayed" : "import";
+    if (this.#connection !== undefined)
+      for (const news of local ? [update] : this.#stored.lacking([update])) this.#connection.channel.send(news);
+    this.#pending.add(update, source);
   };
 
-  #onChange(update: Uint8Array, isLocal: boolean): void {
-    if (isLocal) this.#unsaved.push(update);
-    else this.#foreign.add(update);
-    this.#unsent.push(update);
-    this.#changes.unsaved++;
-    this.#show();
-    this.#sendSoon();
-    this.#saveSoon();
-  }
-
-  #onReceived(text: string, isUntrusted: boolean): void {
-    let update: Uint8Array;
-    try {
-      update = fromBase64(text);
-      assertValidUpdate(update);
-    } catch (error) {
-      return warnAside(`$yjs/${this.#name}: one message`, error);
-    }
-    // Adopting an update that cannot be applied would make it part of this page's own piece.
-    if (!this.#apply([update], isUntrusted)) return;
-    if (this.#foreign.size === 0) this.#adoptLater([update]);
-    this.#foreign.add(update);
-  }
-
-  /** Saves these updates later if the store still lacks them, because their author may close its page before saving. */
-  #adoptLater(updates: readonly Uint8Array[]): void {
-    this.#host.after(ADOPT_MS, () => {
-      const waiting = updates.filter((update) => this.#foreign.has(update));
-      if (waiting.length === 0) return;
-      if (this.#stored.lacking(waiting).length > 0) return this.#saveSoon();
-      for (const update of waiting) this.#foreign.delete(update);
-      this.#adoptLater([...this.#foreign]);
-    });
-  }
-
-  /** Returns false if applying a guest's update has failed. */
+  /** Returns false if the updates were not applied, or if applying a guest's update has failed. */
   #apply(updates: readonly Uint8Array[], isUntrusted: boolean): boolean {
-    if (this.#ended.signal.aborted) return true;
-    if (isUntrusted) return applyUntrusted(this.doc, updates, `$yjs/${this.#name}`, this);
+    if (this.#connection === undefined) return false;
+    this.#mayRelease = (this.doc.store.pendingStructs ?? this.doc.store.pendingDs) !== null;
+    if (isUntrusted) return applyUntrusted(this.doc, updates, `$yjs/${this.name}`, this);
     // The document's observers run within this call, and may throw.
     callAside(() => Y.applyUpdate(this.doc, mergeAll(updates), this));
     return true;
   }
 
-  #send(): void {
-    const update = mergeAll(this.#unsent.splice(0));
-    if (update.length > SENT_BYTES_MAX || this.#ended.signal.aborted) return;
-    // A change that exceeds a guest's limits arrives through the store, and saving reports a missing right.
-    trySend(() => this.#channel.send(toBase64(update)));
-  }
-
-  async #save(): Promise<void> {
-    const changes = this.#changes;
-    // A local change may depend on an update that arrived only by channel, and could never be applied without it.
-    const updates = [...this.#stored.lacking([...this.#foreign]), ...this.#unsaved.splice(0)];
-    this.#foreign.clear();
-    changes.saving = changes.unsaved;
-    changes.unsaved = 0;
-    const reached = await this.#add(updates).catch((error: unknown) => {
-      if (error instanceof AccessError) this.#onRefused(error);
-      throw error;
+  /** Waits for a microtask, so that listeners which are added right after the constructor miss nothing. */
+  readonly #announceSoon = (): void =>
+    queueMicrotask(() => {
+      if (this.#connection === undefined) return;
+      const { state, role, members, reachable } = this.#store.status;
+      const isLinked = role === "light" ? reachable > 0 : members === 1 || reachable > 1;
+      const isServed = state !== "starting" && state !== "waiting" && state !== "closed";
+      const mayRead = this.#host.guest()?.refusal("read-document", this.name) === undefined;
+      this.#events.announce(isLinked && isServed && mayRead ? "connected" : "connecting", this.#stored.isCurrent);
     });
-    if (!reached) changes.belowQuorum += changes.saving;
-    changes.saving = 0;
-    this.#show();
+
+  #onDeleted(error: DocumentDeletedError): void {
+    this.#firstLoad.reject(error);
+    this.disconnect();
+    // The application is told here and has these edits in its Y.Doc, so they need not stay in the store as orphans.
+    void this.#pending
+      .settled()
+      .then(() => this.#stored.withdraw())
+      .catch(reportUnexpected);
+    // A cached copy can be found deleted within the constructor, before any listener has been added.
+    queueMicrotask(() => this.#report(error, this.#events.emit("deleted", error)));
   }
 
-  /** Returns whether a quorum has the updates. */
-  async #add(updates: readonly Uint8Array[]): Promise<boolean> {
-    const isWhole = this.#hasRefused;
-    if (updates.length === 0 && !isWhole) return true;
-    const refusal = this.#host.guest()?.refusal("write-document", this.#name);
-    // A reader leaves the changes that it has only received to the pages that may save them.
-    if (refusal !== undefined && !isWhole && this.#changes.saving === 0) return true;
-    if (refusal !== undefined) throw refusal;
-    this.#hasRefused = false;
-    const stored = this.#stored;
-    const reached = await (isWhole ? stored.addWhole(Y.encodeStateAsUpdate(this.doc)) : stored.add(mergeAll(updates)));
-    this.#hasReported = false;
-    return reached;
+  #onOrphans(orphans: OrphanedUpdates): void {
+    if (this.#events.emit("orphaned", orphans)) return;
+    warn(
+      `the store has edits of the document ${JSON.stringify(this.name)} that arrived after it was deleted. They are ` +
+        "kept but not shown. Listen to the provider's event `orphaned` to apply or discard them.",
+    );
   }
 
-  #onRefused(error: AccessError): void {
-    this.#changes.unsaved += this.#changes.saving;
-    this.#changes.saving = 0;
-    this.#hasRefused = true;
-    if (!this.#hasReported) callAside(() => this.#onError(error));
-    this.#hasReported = true;
-  }
-
-  #show(): void {
-    const changes = this.#changes;
-    if (this.#store.unspread.current === 0) changes.belowQuorum = 0;
-    this.#count.set(changes.unsaved + changes.saving + changes.belowQuorum);
-  }
+  readonly #report = (error: TabringError, isHandled = false): void => {
+    const onError = this.#onError;
+    const isForOption = onError !== undefined && error instanceof AccessError;
+    if (isForOption) callAside(() => onError(error));
+    if (!this.#events.emit("connection-error", error) && !isForOption && !isHandled)
+      warn(`a document is not being synced. ${String(error)}`);
+  };
 }
 
-function logRefusal(error: AccessError): void {
-  // oxlint-disable-next-line no-console -- Without `onError`, a document would stop syncing for no visible reason.
-  console.warn(`Tabring: a document is not being synced. ${String(error)}`);
+function closedError(): NotReadyError {
+  return new NotReadyError("The provider or its store was closed. Saved changes are safe. Create a new provider.");
+}
+
+function warn(text: string): void {
+  // oxlint-disable-next-line no-console -- Without a listener, edits would go missing for no visible reason.
+  console.warn(`Tabring: ${text}`);
 }

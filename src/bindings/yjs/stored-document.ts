@@ -1,8 +1,8 @@
 /**
- * Stores a Yjs document as pieces. A piece is one update with a random id and a single writer, so saving needs no read
- * and never conflicts. The writer appends to its piece until the piece reaches PIECE_BYTES, and then starts another. An
+ * Loads and stores one generation of a Yjs document as pieces (`pieces.ts`). A piece has a single writer, so saving
+ * never conflicts. The writer appends to its piece until the piece reaches PIECE_BYTES, and then starts another. An
  * update larger than PART_BYTES, or than a guest's `valueBytes`, is split into parts, and is applied only when all
- * parts are present. Keys have the form `$yjs/"name"/id/part/parts`.
+ * parts are present.
  *
  * Compaction rewrites many pieces as one, without deleted content. It deletes the old pieces only after a quorum has
  * the new piece. Each delete uses the context of compaction's read, so anything appended to a piece since then
@@ -10,13 +10,28 @@
  */
 
 import * as Y from "yjs";
-import type { Bucket, BucketOptions, BucketPutResult, Context, Entry, Store } from "../../api.ts";
-import { bytesEqual } from "../../base/bytes.ts";
-import { AccessError, TabringError } from "../../base/errors.ts";
+import type { Bucket, BucketPutResult, Context, Store } from "../../api.ts";
+import type { TabringError } from "../../base/errors.ts";
 import { pause } from "../../store/buckets/kept-requests.ts";
-import { type Millis, SINGLE_USE } from "../../core/protocol/identifiers.ts";
+import { SINGLE_USE } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
 import { reportAside, warnAside } from "../../store/live.ts";
+import { DocumentDeletedError, removeKeys } from "./deletion.ts";
+import { missingFrom } from "./missing-content.ts";
+import { type OrphanedUpdates, Orphans } from "./orphans.ts";
+import {
+  PIECES,
+  type Part,
+  bytesOf,
+  generationOf,
+  joined,
+  latestGeneration,
+  mayBeFromGuest,
+  prefixOf,
+  suffixOf,
+  wholePieces,
+} from "./pieces.ts";
+import { reportUnexpected, retry } from "./retries.ts";
 import { applyUntrusted, assertValidUpdate, mergeAll } from "./updates.ts";
 
 const PIECE_BYTES = 8_192;
@@ -26,67 +41,108 @@ const CAUTIOUS_PART_BYTES = 8_192;
 /** Readers, including released builds, accept part counts of up to four digits. */
 const PARTS_MAX = 9_999;
 const COMPACT_FROM_PIECES = 32;
-const RETRY_MS: Millis = 1_000;
 
-type Part = Pick<Entry<Uint8Array>, "key" | "value" | "author" | "local"> & { readonly conflict?: boolean };
-type OnUpdates = (updates: readonly Uint8Array[], isUntrusted: boolean) => void;
-
-/** A value that was merged from siblings has no single author. */
-const mayBeFromGuest = ({ author, conflict }: Part): boolean => author !== undefined || conflict === true;
-
-const PIECES: BucketOptions<Uint8Array> = {
-  codec: { encode: (bytes) => bytes, decode: (bytes) => bytes },
-  // Restoring an archive can leave an earlier version of a piece as a sibling of the current version.
-  reconcile: (all) => (all.every((one) => bytesEqual(one, all[0]!)) ? all[0]! : Y.mergeUpdates([...all])),
-  policy: "siblings",
-  offline: "keep",
-};
+interface StoredDocumentListener {
+  /** Receives the stored content, and anything that others store later. */
+  onUpdates(updates: readonly Uint8Array[], isUntrusted: boolean): void;
+  /** `isCurrent` or the result of `lacking` may have changed. */
+  onProgress(): void;
+  onDeleted(error: DocumentDeletedError): void;
+  onOrphans(orphans: OrphanedUpdates): void;
+  /** A request has failed for a reason other than being offline, and is being retried. */
+  onStuck(error: TabringError): void;
+}
 
 export class StoredDocument {
+  /** The generation of the first content that was found. Nothing from another generation may enter the `Y.Doc`. */
+  generation: number | undefined;
+  /** Set once a later generation has been found. */
+  deleted: DocumentDeletedError | undefined;
+  /** Whether the reachable nodes have been read since the last call of `follow`. */
+  isLoaded = false;
+  /** Whether the document is being followed, and enough nodes reply to rule out missing pieces. */
+  isCurrent = false;
   readonly #store: Store;
   readonly #host: ExtensionHost;
   readonly #bucket: Bucket<Uint8Array>;
+  readonly #name: string;
   readonly #prefix: string;
-  readonly #ended: AbortSignal;
-  readonly #onUpdate: OnUpdates;
+  /** The start of the id of each piece that this object writes. */
+  readonly #writer: string;
+  readonly #listener: StoredDocumentListener;
+  readonly #orphans: Orphans;
+  #unfollowed = AbortSignal.abort();
+  #loading: Promise<unknown> = Promise.resolve();
+  #compacting: Promise<void> | undefined;
+  #hasWritten = false;
   /** The content that the store is known to have. */
   readonly #stored: Y.Doc;
-  readonly #applied = new WeakSet<Part>();
+  #applied = new WeakSet<Part>();
   /** The full keys of a guest's parts that the document contains, and that were last seen only on this device. */
   readonly #unconfirmed = new Map<string, "own" | "loaded">();
   /** The full keys of this page's parts that members have refused. */
   readonly #refused = new Set<string>();
   #pieces: readonly (readonly Part[])[] = [];
   #open: { readonly id: string; readonly update: Uint8Array; readonly context: Context } | undefined;
-  #isCompacting = false;
   /** Set if a piece could not be applied. `#stored` may then lack content, so compaction would lose it. */
   #isIncomplete = false;
 
-  /** `onUpdate` receives the stored content, and anything that others store later, until `ended` aborts. */
   constructor(
     store: Store,
     host: ExtensionHost,
-    { name, gc, ended }: { readonly name: string; readonly gc: boolean; readonly ended: AbortSignal },
-    onUpdate: OnUpdates,
+    { name, gc }: { readonly name: string; readonly gc: boolean },
+    listener: StoredDocumentListener,
   ) {
     this.#store = store;
     this.#host = host;
-    this.#prefix = `${JSON.stringify(name)}/`;
-    this.#ended = ended;
-    this.#onUpdate = onUpdate;
+    this.#name = name;
+    this.#prefix = prefixOf(name);
+    this.#writer = host.randomHex(6);
+    this.#listener = listener;
+    this.#orphans = new Orphans(store, host, name, (orphans) => listener.onOrphans(orphans));
     this.#stored = new Y.Doc({ gc });
     this.#bucket = store.bucket<Uint8Array>("$yjs", PIECES);
   }
 
-  /** Resolves when everything that the reachable nodes have has been passed to `onUpdate`. */
-  async load(): Promise<void> {
-    const stop = this.#bucket.live({ prefix: this.#prefix }).subscribe((parts) => this.#take(parts));
-    this.#ended.addEventListener("abort", stop);
-    await this.#retry(() => this.#takeAll(), this.#ended);
+  /** Follows the store until the signal aborts. Resolves when `onUpdates` has all that the reachable nodes have. */
+  async follow(until: AbortSignal): Promise<void> {
+    this.#unfollowed = until;
+    this.isLoaded = false;
+    // The listener ignores what a save or a compaction reads while the document is not followed.
+    this.#applied = new WeakSet();
+    const live = this.#bucket.live({ prefix: this.#prefix });
+    const onAbort = (): void => {
+      this.isCurrent = false;
+      this.#orphans.pause();
+    };
+    until.addEventListener("abort", onAbort);
+    const stop = live.subscribe((parts) => {
+      const isComplete = live.state === "live" && live.error === undefined;
+      this.#take(parts, isComplete);
+      if (until.aborted) return;
+      this.isCurrent = isComplete;
+      if (isComplete) this.#orphans.review(parts, this.generation!);
+      else this.#orphans.pause();
+      this.#listener.onProgress();
+    });
+    // The first call of the subscriber can already end the connection.
+    if (until.aborted) stop();
+    else until.addEventListener("abort", stop);
+    const loading = this.#load(until);
+    this.#loading = loading.catch(() => undefined);
+    await loading;
+    if (until.aborted) throw until.reason;
+    this.#listener.onProgress();
+  }
+
+  /** Resolves once `isLoaded` is true, even if the document is no longer followed. */
+  async loaded(): Promise<void> {
+    await this.#loading;
+    if (!this.isLoaded && this.deleted === undefined) await this.#load();
   }
 
   /** Calls the listener when members refuse content that had been saved in a guest's outbox. */
-  watchRefusals(listener: () => void): void {
+  watchRefusals(listener: () => void, until: AbortSignal): void {
     const stop = this.#store.refusedWrites.subscribe((writes) => {
       const keys = writes.map(({ key }) => key).filter((key) => this.#unconfirmed.has(key));
       for (const key of keys) {
@@ -95,7 +151,7 @@ export class StoredDocument {
       }
       if (keys.length > 0) listener();
     });
-    this.#ended.addEventListener("abort", stop);
+    until.addEventListener("abort", stop);
   }
 
   /** Like `add`, for the whole document. It makes this page's refused writes redundant, so they are discarded. */
@@ -112,10 +168,16 @@ export class StoredDocument {
 
   /** Returns the parts of the updates that the store is not known to have. */
   lacking(updates: readonly Uint8Array[]): Uint8Array[] {
-    if (updates.length === 0) return [];
-    const snapshot = Y.snapshot(this.#stored);
-    const vector = Y.encodeStateVector(this.#stored);
-    return updates.filter((one) => !Y.snapshotContainsUpdate(snapshot, one)).map((one) => Y.diffUpdate(one, vector));
+    return updates.flatMap((update) => missingFrom(this.#stored, update) ?? []);
+  }
+
+  /** Removes the pieces that this object wrote before it learned of the deletion. No `add` may be running. */
+  async withdraw(): Promise<void> {
+    await this.#compacting;
+    if (!this.#hasWritten) return;
+    const own = await this.#bucket.list({ prefix: this.#prefix + this.#writer });
+    const keys = own.map(({ key }) => key);
+    await removeKeys(this.#store, keys);
   }
 
   /** Stores an update, retrying as long as necessary. Returns whether a quorum has it. Calls must not overlap. */
@@ -125,17 +187,15 @@ export class StoredDocument {
     // Only a piece of one part can grow, because the number of parts is in its keys.
     const isOnePart = merged.length <= this.#partBytes;
     const open = isOnePart ? last : undefined;
-    const id = open?.id ?? this.#host.randomHex(12);
+    const id = open?.id ?? this.#newId();
     const update = open === undefined ? added : merged;
     const canGrow = update.length < Math.min(PIECE_BYTES, this.#partBytes);
     const { context, siblings, reached } = await this.#write(id, update, open?.context);
     this.#open = siblings === 1 && canGrow ? { id, update, context } : undefined;
-    if (!this.#isCompacting && this.#isWorthCompacting() && this.#isSafe(reached)) {
-      this.#isCompacting = true;
-      void this.#compact()
+    if (this.#compacting === undefined && this.#isWorthCompacting() && this.#isSafe(reached))
+      this.#compacting = this.#compact()
         .catch(reportUnexpected)
-        .finally(() => (this.#isCompacting = false));
-    }
+        .finally(() => (this.#compacting = undefined));
     return reached;
   }
 
@@ -149,12 +209,26 @@ export class StoredDocument {
       this.#unconfirmed.set(`$yjs/${key}`, source);
   }
 
-  async #takeAll(): Promise<void> {
-    this.#take(await this.#bucket.list({ prefix: this.#prefix, signal: this.#ended }));
+  #newId(): string {
+    return this.#writer + this.#host.randomHex(6);
   }
 
-  #take(parts: readonly Part[]): void {
-    this.#pieces = wholePieces(parts);
+  async #load(until?: AbortSignal): Promise<void> {
+    const list = () => this.#bucket.list({ prefix: this.#prefix, ...(until && { signal: until }) });
+    this.#take(await this.#retry(list, until), true);
+  }
+
+  /** `isAll` means that the reachable nodes have nothing else. */
+  #take(parts: readonly Part[], isAll: boolean): void {
+    if (this.deleted !== undefined || (parts.length === 0 && !isAll)) return;
+    const latest = latestGeneration(parts);
+    this.generation ??= latest;
+    if (latest > this.generation) {
+      this.deleted = new DocumentDeletedError(this.#name);
+      return this.#listener.onDeleted(this.deleted);
+    }
+    this.isLoaded ||= isAll;
+    this.#pieces = wholePieces(parts.filter(({ key }) => generationOf(key) === this.generation));
     const fresh = this.#pieces.filter((piece) => !piece.every((part) => this.#applied.has(part)));
     for (const part of fresh.flat()) this.#applied.add(part);
     for (const { key, local } of fresh.flat()) if (local) this.#noteUnconfirmed(key, "loaded");
@@ -183,7 +257,7 @@ export class StoredDocument {
     const batch = isUntrusted ? updates : [mergeAll(updates)];
     if (!isUntrusted) Y.applyUpdate(this.#stored, batch[0]!);
     else if (!applyUntrusted(this.#stored, batch, `$yjs/${this.#prefix}`)) this.#isIncomplete = true;
-    this.#onUpdate(batch, isUntrusted);
+    this.#listener.onUpdates(batch, isUntrusted);
     return valid;
   }
 
@@ -195,8 +269,10 @@ export class StoredDocument {
     for (let part = 0; part < parts; part++) {
       const bytes = update.subarray(part * partBytes, (part + 1) * partBytes);
       const options = { context, operation: this.#host.randomHex(12) + SINGLE_USE };
-      const key = `${this.#prefix}${id}/${part}/${parts}`;
+      const key = `${this.#prefix}${id}/${part}/${parts}${suffixOf(this.generation!)}`;
+      this.#hasWritten = true;
       this.#noteUnconfirmed(key, "own");
+      if (this.deleted !== undefined) throw this.deleted;
       const result = await this.#retry(() => this.#bucket.put(key, bytes, options));
       if (result.reached) this.#unconfirmed.delete(`$yjs/${key}`);
       results.push(result);
@@ -219,9 +295,10 @@ export class StoredDocument {
   }
 
   async #compact(): Promise<void> {
+    const unfollowed = this.#unfollowed;
     // Each writer waits a random time of up to five seconds, so that usually only one of them compacts.
-    await pause(this.#host, 20 * Number.parseInt(this.#host.randomHex(1), 16), this.#ended);
-    if (this.#ended.aborted || !this.#isWorthCompacting()) return;
+    await pause(this.#host, 20 * Number.parseInt(this.#host.randomHex(1), 16), unfollowed);
+    if (unfollowed.aborted || !this.#isWorthCompacting()) return;
     const read: (Part & { readonly context: Context })[] = [];
     for (const { key } of this.#pieces.flat()) {
       const { value, context, siblings } = await this.#bucket.get(key);
@@ -230,55 +307,12 @@ export class StoredDocument {
     }
     const replaced = this.#apply(wholePieces(read));
     if (replaced.length < 2 || this.#isIncomplete) return;
-    const { reached } = await this.#write(this.#host.randomHex(12), Y.encodeStateAsUpdate(this.#stored));
+    const { reached } = await this.#write(this.#newId(), Y.encodeStateAsUpdate(this.#stored));
     if (!this.#isSafe(reached)) return;
     for (const { key, context } of replaced.flat()) await this.#retry(() => this.#bucket.delete(key, { context }));
   }
 
-  /** Retries a request while no node accepts it: a light client is offline, the page is away, or the disk is full. */
-  async #retry<Result>(request: () => Promise<Result>, until = this.#host.over): Promise<Result> {
-    for (;;)
-      try {
-        return await request();
-      } catch (error) {
-        if (until.aborted || error instanceof AccessError || !(error instanceof TabringError)) throw error;
-        await pause(this.#host, RETRY_MS, until);
-      }
+  #retry<Result>(request: () => Promise<Result>, until?: AbortSignal): Promise<Result> {
+    return retry(this.#host, request, (error) => this.#listener.onStuck(error), until);
   }
-}
-
-/** Ignores Tabring's errors: background work fails when nodes are down or the store closes, and is redone later. */
-export function reportUnexpected(error: unknown): void {
-  if (!(error instanceof TabringError)) reportAside(error);
-}
-
-/** Returns the pieces whose parts are all present, each with its parts in order. */
-function wholePieces<Found extends Part>(found: readonly Found[]): Found[][] {
-  const byKey = new Map(found.map((part) => [part.key, part]));
-  return found.flatMap(({ key }) => {
-    const [, piece, parts] = /^(.*)\/0\/([1-9]\d{0,3})$/s.exec(key) ?? [];
-    if (piece === undefined) return [];
-    const all: Found[] = [];
-    // Stop at the first gap, because a guest can claim thousands of parts in each of many keys.
-    while (all.length < Number(parts)) {
-      const next = byKey.get(`${piece}/${all.length}/${parts}`);
-      if (next === undefined) return [];
-      all.push(next);
-    }
-    return [all];
-  });
-}
-
-function bytesOf(piece: readonly Part[]): number {
-  return piece.reduce((sum, { value }) => sum + value.length, 0);
-}
-
-function joined(piece: readonly Part[]): Uint8Array {
-  const update = new Uint8Array(bytesOf(piece));
-  let at = 0;
-  for (const { value } of piece) {
-    update.set(value, at);
-    at += value.length;
-  }
-  return update;
 }

@@ -1,0 +1,258 @@
+/**
+ * Decides when the changes of a document are saved. A change goes through four states: unsaved, being saved, saved
+ * below quorum, and saved on a quorum. While the provider is disconnected, new changes are held before the first state.
+ *
+ * A guest's change can also be refused. Yjs cannot take a change back, and later changes depend on it, so it stays in
+ * the page's document as unsaved. If the guest gains the right to edit, the whole document is saved.
+ */
+
+import * as Y from "yjs";
+import type { Store } from "../../api.ts";
+import { AccessError, NotReadyError } from "../../base/errors.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { ExtensionHost } from "../../store/extension-host.ts";
+import { LiveSource } from "../../store/live.ts";
+import { intervalMs } from "../guest-traffic.ts";
+import { throttle } from "../throttle.ts";
+import { reportUnexpected } from "./retries.ts";
+import type { StoredDocument } from "./stored-document.ts";
+import { mergeAll } from "./updates.ts";
+
+const SAVE_MS: Millis = 200;
+/** How long a page waits for the author of a received change to store it, before the page stores the change itself. */
+const ADOPT_MS: Millis = 3_000;
+/** Beyond this number, the held updates of one source are merged into one. */
+const HELD_MAX = 1_024;
+
+/**
+ * Where a change comes from. The store may already have any change that is not an "edit".
+ *
+ * - "edit": it was made in this page.
+ * - "import": the application applied it, or the document had it before the provider was created.
+ * - "relayed": another provider applied it. Every page with that provider gets it, and its author usually saves it.
+ * - "heard": it came through this provider's channel. It is like "relayed", but is not counted as this page's change.
+ */
+export type Source = "edit" | "import" | "relayed" | "heard";
+
+interface Subject {
+  readonly name: string;
+  readonly doc: Y.Doc;
+  readonly stored: StoredDocument;
+  readonly ended: AbortSignal;
+  readonly onRefused: (error: AccessError) => void;
+}
+
+export class PendingChanges {
+  readonly count = new LiveSource(0, "live");
+  readonly #store: Store;
+  readonly #host: ExtensionHost;
+  readonly #subject: Subject;
+  readonly #saveSoon: () => void;
+  readonly #edits: Uint8Array[] = [];
+  /** Updates that were made elsewhere, until the store has them. */
+  readonly #foreign = new Map<Uint8Array, Source>();
+  readonly #held = new Map<Source, { updates: Uint8Array[]; count: number }>();
+  readonly #changes = { unsaved: 0, saving: 0, belowQuorum: 0 };
+  #saving: Promise<void> = Promise.resolve();
+  #isPaused = true;
+  #connections = 0;
+  #cancelAdoption: (() => void) | undefined;
+  /** Whether the document has content that was refused, and has not been saved since. */
+  #hasRefused = false;
+  #hasReported = false;
+
+  constructor(store: Store, host: ExtensionHost, subject: Subject) {
+    this.#store = store;
+    this.#host = host;
+    this.#subject = subject;
+    this.#saveSoon = throttle(
+      host,
+      () => intervalMs(host, SAVE_MS),
+      () => void (this.#isPaused || this.#enqueue().catch(reportUnexpected)),
+    );
+    const unwatch = host.guest()?.onChange(() => this.#saveSoon());
+    subject.stored.watchRefusals(() => {
+      this.#hasRefused = true;
+      this.#changes.unsaved ||= 1;
+      this.#show();
+      this.#saveSoon();
+    }, subject.ended);
+    const uncount = store.unspread.subscribe(() => this.#show());
+    subject.ended.addEventListener("abort", () => {
+      uncount();
+      unwatch?.();
+      void this.settled().then(() => this.count.end());
+    });
+  }
+
+  /** Whether this page has edited the document since saving was paused. */
+  get hasHeldEdits(): boolean {
+    return this.#held.has("edit");
+  }
+
+  add(update: Uint8Array, source: Source): void {
+    if (this.#isPaused) this.#hold(update, source);
+    else this.#accept(update, source, 1);
+    this.#show();
+  }
+
+  /** Saves the changes so far, and holds all later ones until `resume`. */
+  pause(): void {
+    if (this.#isPaused) return;
+    this.#isPaused = true;
+    this.#cancelAdoption?.();
+    this.#cancelAdoption = undefined;
+    if (this.#changes.unsaved + this.#relayed > 0) void this.#enqueue().catch(reportUnexpected);
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#connections++;
+    for (const [source, { updates, count }] of this.#held)
+      this.#accept(mergeAll(updates), source, source === "edit" ? count : 1);
+    this.#held.clear();
+    this.#adoptLater();
+    if (this.#hasRefused) this.#saveSoon();
+    this.#show();
+  }
+
+  /** Forgets the foreign updates that the store has by now. */
+  review(): void {
+    const { stored } = this.#subject;
+    for (const [update, source] of this.#foreign)
+      if (stored.lacking([update]).length === 0) {
+        this.#foreign.delete(update);
+        if (source === "import") this.#changes.unsaved--;
+      }
+    this.#show();
+  }
+
+  async flush(): Promise<void> {
+    const { stored, ended } = this.#subject;
+    const isHolding = this.#held.size > 0;
+    // While paused, nobody watches the store, so the updates that were only heard would be stored a second time.
+    await (this.#isPaused && !this.#hasRefused ? this.#saving : this.#enqueue());
+    if (stored.deleted !== undefined) throw stored.deleted;
+    if (!isHolding) return;
+    throw new NotReadyError(
+      `The provider is ${ended.aborted ? "destroyed" : "disconnected"}, so its latest changes were not saved. They ` +
+        `are still in the Y.Doc. ${ended.aborted ? "Create a new provider for it" : "Call connect()"} to save them.`,
+    );
+  }
+
+  /** Resolves when the saves that have been started are over, however they end. */
+  settled(): Promise<void> {
+    return this.#saving.catch(() => undefined);
+  }
+
+  get #relayed(): number {
+    let count = 0;
+    for (const source of this.#foreign.values()) if (source === "relayed") count++;
+    return count;
+  }
+
+  #hold(update: Uint8Array, source: Source): void {
+    if (source !== "edit" && this.#subject.stored.lacking([update]).length === 0) return;
+    const held = this.#held.get(source) ?? { updates: [], count: 0 };
+    this.#held.set(source, held);
+    held.count++;
+    if (held.updates.push(update) > HELD_MAX) held.updates = [mergeAll(held.updates)];
+  }
+
+  #accept(update: Uint8Array, source: Source, count: number): void {
+    if (source === "edit") this.#edits.push(update);
+    else if (this.#subject.stored.lacking([update]).length > 0) this.#foreign.set(update, source);
+    else return;
+    if (source === "relayed" || source === "heard") return this.#adoptLater();
+    this.#changes.unsaved += count;
+    this.#saveSoon();
+  }
+
+  /** Saves the foreign updates later if the store still lacks them, because their author may close its page first. */
+  #adoptLater(): void {
+    if (this.#cancelAdoption !== undefined || this.#foreign.size === 0) return;
+    const waiting = [...this.#foreign.keys()];
+    // The random part lets one page store an update before the other pages that have it decide to.
+    const waitMs = ADOPT_MS + 3 * Number.parseInt(this.#host.randomHex(1), 16);
+    this.#cancelAdoption = this.#host.after(waitMs, () => {
+      this.#cancelAdoption = undefined;
+      if (waiting.some((update) => this.#foreign.has(update))) this.#saveSoon();
+      else this.#adoptLater();
+    });
+  }
+
+  #enqueue(): Promise<void> {
+    const retry = (error: unknown): Promise<void> => {
+      if (error instanceof AccessError) return this.#save();
+      throw error;
+    };
+    return (this.#saving = this.#saving.then(() => this.#save(), retry));
+  }
+
+  async #save(): Promise<void> {
+    const [changes, { stored }] = [this.#changes, this.#subject];
+    try {
+      if (this.#needsLoad) await stored.loaded();
+      if (stored.deleted !== undefined) throw stored.deleted;
+      // A local change may depend on an update that the store lacks, and could never be applied without it.
+      const updates = [...stored.lacking([...this.#foreign.keys()]), ...this.#edits.splice(0)];
+      changes.saving = changes.unsaved + this.#relayed;
+      changes.unsaved = 0;
+      this.#foreign.clear();
+      const reached = await this.#write(updates);
+      if (stored.deleted !== undefined) throw stored.deleted;
+      if (!reached) changes.belowQuorum += changes.saving;
+    } catch (error) {
+      changes.unsaved += changes.saving;
+      if (error instanceof AccessError) this.#onRefused(error);
+      throw error;
+    } finally {
+      changes.saving = 0;
+      this.#show();
+    }
+  }
+
+  /**
+   * Only a load shows which foreign updates are new to the store, and whether the document was deleted. Edits of a
+   * cached copy do not wait for the first load, because it takes seconds on a device that is offline.
+   */
+  get #needsLoad(): boolean {
+    const { isLoaded, generation } = this.#subject.stored;
+    if (isLoaded || (this.#edits.length + this.#foreign.size === 0 && !this.#hasRefused)) return false;
+    return generation === undefined || this.#foreign.size > 0 || this.#connections > 1;
+  }
+
+  /** Returns whether a quorum has the updates. */
+  async #write(updates: readonly Uint8Array[]): Promise<boolean> {
+    const { name, doc, stored } = this.#subject;
+    const isWhole = this.#hasRefused;
+    if (updates.length === 0 && !isWhole) return true;
+    const refusal = this.#host.guest()?.refusal("write-document", name);
+    // A reader leaves the changes that it has only received to the pages that may save them.
+    if (refusal !== undefined && !isWhole && this.#changes.saving === 0) return true;
+    if (refusal !== undefined) throw refusal;
+    // The whole document would include the held changes, so it waits for `resume`.
+    if (isWhole && this.#held.size > 0) {
+      this.#changes.unsaved += this.#changes.saving;
+      this.#changes.saving = 0;
+      return true;
+    }
+    this.#hasRefused = false;
+    const reached = await (isWhole ? stored.addWhole(Y.encodeStateAsUpdate(doc)) : stored.add(mergeAll(updates)));
+    this.#hasReported = false;
+    return reached;
+  }
+
+  #onRefused(error: AccessError): void {
+    this.#hasRefused = true;
+    if (!this.#hasReported) this.#subject.onRefused(error);
+    this.#hasReported = true;
+  }
+
+  #show(): void {
+    const changes = this.#changes;
+    if (this.#store.unspread.current === 0 && this.#subject.stored.deleted === undefined) changes.belowQuorum = 0;
+    const held = [...this.#held.values()].reduce((sum, { count }) => sum + count, 0);
+    this.count.set(held + changes.unsaved + this.#relayed + changes.saving + changes.belowQuorum);
+  }
+}
