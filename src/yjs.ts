@@ -239,7 +239,7 @@ export class TabringProvider {
    */
   readonly connect = (): void => {
     if (this.#connection !== undefined) return;
-    if (this.#stored.deleted !== undefined) throw this.#stored.deleted;
+    this.#stored.assertExists();
     this.#assertUsable();
     const [store, host, { name }] = [this.#store, this.#host, this];
     const awareness = new SharedAwareness(store, `$yjs/${name}`, this.awareness, this);

@@ -46,7 +46,7 @@ test("two editors share text and cursors, merge after a disconnect, and keep the
   const errors: Error[] = [];
   for (const [name, page] of Object.entries({ Ada: ada, Bob: bob })) {
     page.on("pageerror", (error) => errors.push(error));
-    await page.goto(inviteLink(server.invite!, `http://localhost:${server.port}/?name=${name}`));
+    await page.goto(inviteLink(server.invite, new URL(`?name=${name}`, server.address).href).href);
     await expect(page).toHaveTitle("connected");
   }
 

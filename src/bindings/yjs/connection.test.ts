@@ -26,7 +26,7 @@ test.each([1, 2])("events follow the network, in the order of y-websocket (store
   await ada.flush();
   const provider = new TabringProvider(cluster.stores[index]!, "notes", new Y.Doc());
   const [events, seen, removed] = [record(provider), vi.fn(), vi.fn()];
-  provider.once("synced", (isSynced) => seen(isSynced, textOf(provider)));
+  provider.once("synced", (isSynced) => void seen(isSynced, textOf(provider)));
   provider.on("sync", removed);
   provider.off("sync", removed);
   expect(provider).toMatchObject({ status: "connecting", wsconnecting: true, shouldConnect: true, isSynced: false });
@@ -47,7 +47,8 @@ test.each([1, 2])("events follow the network, in the order of y-websocket (store
 test("a disconnected provider exchanges neither edits nor awareness, and connect() merges both sides", async () => {
   const { cluster, a, b } = await twoMembers();
   const [ada, bob] = [await opened(a), await opened(b)];
-  const names = () => [ada, bob].map(({ awareness }) => [...awareness.getStates().values()].map(({ name }) => name));
+  const names = () =>
+    [ada, bob].map(({ awareness }) => [...awareness.getStates().values()].map(({ name }) => String(name)));
   ada.awareness.setLocalState({ name: "Ada" });
   bob.awareness.setLocalState({ name: "Bob" });
   type(ada, "1");

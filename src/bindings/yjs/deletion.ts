@@ -104,7 +104,7 @@ async function allKeys(store: Store, name: string, outcome: string): Promise<rea
     .catch((error: unknown) => {
       throw error instanceof IncompleteListError ? incomplete(error.unreached) : error;
     });
-  if (!found.complete) throw incomplete(found.unreached);
+  if (!found.complete) throw incomplete(found.unreached ?? []);
   return found;
 }
 

@@ -132,7 +132,7 @@ export class PendingChanges {
     const isHolding = this.#held.size > 0;
     // While paused, nobody watches the store, so the updates that were only heard would be stored a second time.
     await (this.#isPaused && !this.#hasRefused ? this.#saving : this.#enqueue());
-    if (stored.deleted !== undefined) throw stored.deleted;
+    stored.assertExists();
     if (!isHolding) return;
     throw new NotReadyError(
       `The provider is ${ended.aborted ? "destroyed" : "disconnected"}, so its latest changes were not saved. They ` +
@@ -193,14 +193,14 @@ export class PendingChanges {
     const [changes, { stored }] = [this.#changes, this.#subject];
     try {
       if (this.#needsLoad) await stored.loaded();
-      if (stored.deleted !== undefined) throw stored.deleted;
+      stored.assertExists();
       // A local change may depend on an update that the store lacks, and could never be applied without it.
       const updates = [...stored.lacking([...this.#foreign.keys()]), ...this.#edits.splice(0)];
       changes.saving = changes.unsaved + this.#relayed;
       changes.unsaved = 0;
       this.#foreign.clear();
       const reached = await this.#write(updates);
-      if (stored.deleted !== undefined) throw stored.deleted;
+      stored.assertExists();
       if (!reached) changes.belowQuorum += changes.saving;
     } catch (error) {
       changes.unsaved += changes.saving;

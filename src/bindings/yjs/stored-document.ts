@@ -141,6 +141,10 @@ export class StoredDocument {
     if (!this.isLoaded && this.deleted === undefined) await this.#load();
   }
 
+  assertExists(): void {
+    if (this.deleted !== undefined) throw this.deleted;
+  }
+
   /** Calls the listener when members refuse content that had been saved in a guest's outbox. */
   watchRefusals(listener: () => void, until: AbortSignal): void {
     const stop = this.#store.refusedWrites.subscribe((writes) => {
@@ -272,7 +276,7 @@ export class StoredDocument {
       const key = `${this.#prefix}${id}/${part}/${parts}${suffixOf(this.generation!)}`;
       this.#hasWritten = true;
       this.#noteUnconfirmed(key, "own");
-      if (this.deleted !== undefined) throw this.deleted;
+      this.assertExists();
       const result = await this.#retry(() => this.#bucket.put(key, bytes, options));
       if (result.reached) this.#unconfirmed.delete(`$yjs/${key}`);
       results.push(result);
