@@ -1,6 +1,7 @@
 /** A page with CodeMirror on the Yjs provider. The manual quotes it. */
 
-import { EditorView } from "@codemirror/view";
+import { standardKeymap } from "@codemirror/commands";
+import { EditorView, keymap } from "@codemirror/view";
 import { yCollab } from "y-codemirror.next";
 import * as Y from "yjs";
 import { openStore, parseInvite } from "../../src/index.ts";
@@ -12,7 +13,7 @@ const store = await openStore(parseInvite(location.href)!);
 const provider = new TabringProvider(store, "minutes", new Y.Doc());
 provider.awareness.setLocalStateField("user", { name, color: "#1a6fb0" });
 const text = provider.doc.getText("body");
-const extensions = [yCollab(text, provider.awareness)];
+const extensions = [keymap.of(standardKeymap), yCollab(text, provider.awareness)];
 new EditorView({ doc: text.toJSON(), extensions, parent: document.body });
 provider.on("status", ({ status }) => (document.title = status));
 

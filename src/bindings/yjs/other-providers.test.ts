@@ -43,6 +43,8 @@ test.each(ORDERS)("of a copy that another provider loads %s, only what is new is
     await cluster.pass(5_000);
     expect(provider.unspread.current).toBe(0);
     provider.destroy();
+    // The store follows a list for some seconds longer, so that an immediate visit would have nothing to load.
+    await cluster.pass(5_000);
     return writes.splice(0);
   };
   expect(await visit()).toEqual([]);
