@@ -1,3 +1,44 @@
-/** The entry point `tabring/files`. */
+/** `tabring/files`: Blobs of up to 100 MiB, stored in verified chunks. `files/formats.ts` describes what is stored. */
 
-export {};
+import type { Store } from "./api.ts";
+import { ANY, FLAG, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
+import type { Files, FilesOptions } from "./files/file-api.ts";
+import { FileBucket } from "./files/file-bucket.ts";
+import { fileCalls } from "./files/file-calls.ts";
+import { extensionHost } from "./store/extension-host.ts";
+
+export type * from "./files/file-api.ts";
+export * from "./files/file-errors.ts";
+
+const NOTHING = "Nothing was sent.";
+const NAME = kind('a string of 1 to 64 characters without "/"', (name) => {
+  return typeof name === "string" && /^[^/]{1,64}$/.test(name);
+});
+/** The bucket validates the seal, without quoting it. */
+const OPTIONS = { seal: ANY, sealedAs: ANY, autoCollect: FLAG };
+
+/** One entry for each bucket of files that the application uses, until its store is dropped. */
+const opened = new WeakMap<Store, Map<string, Files>>();
+
+/**
+ * Returns the files of a bucket. Use the bucket for nothing else. Calls with the same arguments return the same object.
+ * Throws an `InvalidArgumentError` if an argument is invalid.
+ *
+ * ```ts
+ * const photos = files(store, "photos");
+ * await photos.put("notes.txt", new Blob(["hello"], { type: "text/plain" }));
+ * console.log(await (await photos.get("notes.txt"))?.text());
+ * ```
+ */
+export function files(store: Store, bucket: string, options?: FilesOptions): Files {
+  const host = extensionHost(store, "files");
+  const name = parseArgument<string>("The bucket's name", bucket, NAME, NOTHING);
+  const { autoCollect = true, ...given } = parseOptions<FilesOptions>("files", options, OPTIONS, NOTHING, "refused");
+  // The bucket rejects an explicit undefined, so that a missing key never results in plaintext.
+  const sealing = "seal" in (options ?? {}) ? { seal: undefined, ...given } : given;
+  const key = JSON.stringify([name, autoCollect, "seal" in sealing, given]);
+  const known = opened.get(store) ?? new Map<string, Files>();
+  opened.set(store, known);
+  if (!known.has(key)) known.set(key, fileCalls(new FileBucket(store, host, name, sealing), autoCollect));
+  return known.get(key)!;
+}

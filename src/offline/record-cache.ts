@@ -64,7 +64,8 @@ export class RecordCache {
   /** Replaces the key's record. An empty record removes the key. */
   set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false } = {}): void {
     const before = this.#records.get(key);
-    if (set.siblings.length === 0) return this.#remove(key);
+    // A few photos from `tabring/files` would evict everything else.
+    if (set.siblings.length === 0 || key.includes("/$chunks/")) return this.#remove(key);
     const wall = this.#wall();
     const isSaved = before !== undefined && equal(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
     const usedAt = isSaved ? before.usedAt : wall;

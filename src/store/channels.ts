@@ -67,6 +67,7 @@ export class StoreChannels {
     this.#host = host;
     this.extensionHost = {
       now: () => host.parts().clock.now(),
+      wall: host.wall,
       after: (ms, callback) => host.parts().clock.after(ms, callback),
       randomHex: (bytes) => toHex(host.parts().random(bytes)),
       guest: () => host.guest(),

@@ -15,6 +15,7 @@ export const CHANGE_INTENT = Symbol.for("tabring.change-intent");
 
 export interface ExtensionHost {
   now(): Millis;
+  wall(): Millis;
   after(ms: Millis, callback: () => void): () => void;
   randomHex(bytes: number): string;
   /** Undefined unless the store is a guest. */

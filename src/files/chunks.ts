@@ -1,0 +1,111 @@
+/** Hashes, writes, reads and removes single chunks. */
+
+import { sha256 } from "@noble/hashes/sha2.js";
+import type { Bucket, Context } from "../api.ts";
+import { bytesEqual, toHex } from "../base/bytes.ts";
+import { type FileBucket, codeOf } from "./file-bucket.ts";
+import { type Content, chunkCount } from "./formats.ts";
+import { forEachChunk } from "./transfer-slots.ts";
+
+export const HASH_BYTES = 32;
+/** A chunk may wait behind the other chunks in flight, on a link as slow as a phone's. */
+const CHUNK_TIMEOUT_MS = 20_000;
+
+export type Bytes = Uint8Array<ArrayBuffer>;
+
+/** One upload of one name. */
+export interface Upload extends Content {
+  readonly name: string;
+  readonly id: string;
+}
+
+/** What a read found. `chunk` is a value that matches its own hash, if there is one. */
+export interface Found {
+  readonly chunk: Bytes | undefined;
+  readonly isCorrupt: boolean;
+  readonly context?: Context;
+}
+
+export async function hashOf(bytes: Bytes): Promise<Uint8Array> {
+  // Pages on plain HTTP have no `crypto.subtle`, which is several times faster.
+  const subtle = (globalThis.crypto as Partial<Crypto> | undefined)?.subtle;
+  return subtle === undefined ? sha256(bytes) : new Uint8Array(await subtle.digest("SHA-256", bytes));
+}
+
+export async function digestOf(hashes: Bytes): Promise<string> {
+  return toHex(await hashOf(hashes));
+}
+
+const keyOf = ({ name, id }: Upload, index: number): string => `$chunks/${name}/${id}/${index}`;
+
+export class Chunks {
+  readonly #bucket: FileBucket;
+  readonly #values: Record<"keep" | "fail", Bucket<Uint8Array>>;
+
+  constructor(bucket: FileBucket) {
+    this.#bucket = bucket;
+    this.#values = bucket.open<Uint8Array>({ encode: (bytes) => bytes, decode: (bytes) => bytes }, ([first]) => first!);
+  }
+
+  /** Reads from as many nodes as the quorum asks for and are reachable. One copy is enough, because it has a hash. */
+  read(upload: Upload, index: number, signal: AbortSignal | undefined): Promise<Found> {
+    const options = { r: this.#bucket.quorum("r").possible, timeoutMs: CHUNK_TIMEOUT_MS, ...(signal && { signal }) };
+    return found(this.#values.fail.get(keyOf(upload, index), options));
+  }
+
+  /** Also finds a chunk that is still in this device's outbox. */
+  readWithOutbox(upload: Upload, index: number, signal: AbortSignal | undefined): Promise<Found> {
+    return found(this.#values.keep.get(keyOf(upload, index), { ...(signal && { signal }) }));
+  }
+
+  /** Stores a chunk on the reachable nodes, never in the outbox. Returns whether it reached its quorum. */
+  async write(upload: Upload, index: number, chunk: Uint8Array, context: Context | undefined): Promise<boolean> {
+    const { wanted, possible: w } = this.#bucket.quorum("w");
+    const options = { w, context, timeoutMs: CHUNK_TIMEOUT_MS };
+    const { report } = await this.#values.fail.put(keyOf(upload, index), chunk, options);
+    return report.answered.length >= wanted;
+  }
+
+  /** Stores a chunk in the outbox if no node replies. Returns whether it reached its quorum. */
+  async queue(upload: Upload, index: number, chunk: Uint8Array): Promise<boolean> {
+    return (await this.#values.keep.put(keyOf(upload, index), chunk)).reached;
+  }
+
+  /** Replaces a chunk in the outbox with its deletion, which frees the room. */
+  async unqueue(upload: Upload, index: number): Promise<void> {
+    await this.#values.keep.delete(keyOf(upload, index));
+  }
+
+  /** Deletes the chunks that reads find, and returns their size. It does not unseal them, so altered ones go too. */
+  async remove(upload: Upload, signal?: AbortSignal): Promise<number> {
+    const bucket = this.#bucket;
+    const options = { timeoutMs: CHUNK_TIMEOUT_MS };
+    let bytes = 0;
+    await forEachChunk(chunkCount(upload), async (index) => {
+      const key = `${bucket.name}/${keyOf(upload, index)}`;
+      const remove = async (): Promise<void> => {
+        const { values, context } = await bucket.store.get(key, options);
+        if (values.length === 0) return;
+        await bucket.store.delete(key, { ...options, context, policy: "siblings" });
+        bytes += Math.min(upload.chunkBytes, upload.size - index * upload.chunkBytes);
+      };
+      await bucket.retrying(() => bucket.slots.run(remove), signal, 0);
+    });
+    return bytes;
+  }
+}
+
+/** A retry or a restore can leave a chunk with siblings. Any one that matches its hash will do. */
+async function found(reading: Promise<{ values: readonly Uint8Array[]; context: Context }>): Promise<Found> {
+  try {
+    const { values, context } = await reading;
+    for (const chunk of values as Bytes[])
+      if (bytesEqual(await hashOf(chunk.subarray(HASH_BYTES)), chunk.subarray(0, HASH_BYTES)))
+        return { chunk, isCorrupt: false, context };
+    return { chunk: undefined, isCorrupt: values.length > 0, context };
+  } catch (error) {
+    // The manifest was unsealed with the same key, so the key is right and the chunk is not.
+    if (codeOf(error) === "seal") return { chunk: undefined, isCorrupt: true };
+    throw error;
+  }
+}

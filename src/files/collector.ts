@@ -1,0 +1,184 @@
+/**
+ * Removes the chunks that no file needs. A manifest that cannot be seen may be behind a network partition, on a dormant
+ * member or in an outbox, so its absence proves nothing. An upload is retired only on one of two proofs:
+ *
+ * - Its name's clock covers the dots that its manifest had, and the manifest is not among the siblings.
+ * - It was closed before it was committed; see `upload-records.ts`.
+ *
+ * Clocks only decide when to look for a proof, and how long retired chunks are kept for downloads, exports and restores
+ * that are in progress.
+ */
+
+import type { Millis } from "../core/protocol/identifiers.ts";
+import type { Chunks, Upload } from "./chunks.ts";
+import { download } from "./download.ts";
+import type { CollectOptions, CollectReport } from "./file-api.ts";
+import { type Current, type FileBucket, codeOf } from "./file-bucket.ts";
+import type { UploadRecord } from "./formats.ts";
+import { type UploadRecords, isCommitted } from "./upload-records.ts";
+
+const RETAIN_MS: Millis = 600_000;
+const ABANDONED_MS: Millis = 86_400_000;
+const FIRST_PASS_MS: Millis = 30_000;
+const PASS_MS: Millis = 3_600_000;
+const PAGE_KEYS = 1_000;
+/** Further uploads are left to the next full pass. */
+const FOLLOWED_MAX = 1_000;
+
+type Outcome = "used" | "waiting" | "undecided" | { readonly bytes: number };
+
+export class Collector {
+  readonly #bucket: FileBucket;
+  readonly #chunks: Chunks;
+  readonly #records: UploadRecords;
+  readonly #isAutomatic: boolean;
+  #followed = 0;
+
+  constructor(bucket: FileBucket, chunks: Chunks, records: UploadRecords, isAutomatic: boolean) {
+    this.#bucket = bucket;
+    this.#chunks = chunks;
+    this.#records = records;
+    this.#isAutomatic = isAutomatic;
+    if (isAutomatic) void this.#runPasses();
+  }
+
+  async collect(options: CollectOptions): Promise<CollectReport> {
+    const { prefix = "", signal } = options;
+    const report = { collected: 0, bytes: 0, waiting: 0, undecided: 0 };
+    const used = await this.#usedIds(prefix, signal);
+    for await (const upload of this.#records.list(prefix, "fail", signal)) {
+      signal?.throwIfAborted();
+      const { dots, retiredAt } = upload.record;
+      if (used.has(upload.id) && dots.length > 0 && retiredAt === 0) continue;
+      const outcome = await this.#review(upload, options).catch((error: unknown) => {
+        // One guest's value under another key must not stop the collection of all later names.
+        if (codeOf(error) === "seal") return "undecided" as const;
+        throw error;
+      });
+      if (typeof outcome === "object") {
+        report.collected++;
+        report.bytes += outcome.bytes;
+      } else if (outcome !== "used") report[outcome]++;
+    }
+    return report;
+  }
+
+  /** Removes an upload that this store has given up, in the background. */
+  discard(upload: Upload): void {
+    if (!this.#isAutomatic) return void this.#records.note(upload, () => ({}));
+    // A note closes the record even offline, so that the next pass need not wait a day.
+    void this.#records.note(upload, () => ({})).then(() => this.#follow(upload, 0));
+  }
+
+  /** Removes a version that this store has replaced or deleted, in the background. */
+  onReplaced(upload: Upload): void {
+    if (this.#isAutomatic) void this.#follow(upload, RETAIN_MS);
+  }
+
+  async #follow(upload: Upload, retainMs: Millis): Promise<void> {
+    if (this.#followed >= FOLLOWED_MAX) return;
+    this.#followed++;
+    const review = () => this.#review(upload, { retainMs }).catch(() => "waiting");
+    if ((await review()) === "waiting") await this.#bucket.pause(RETAIN_MS + 1_000).then(review);
+    this.#followed--;
+  }
+
+  /** Failures are not reported: being offline is normal, and the next pass repeats the work. */
+  async #runPasses(): Promise<void> {
+    const bucket = this.#bucket;
+    await bucket.pause(FIRST_PASS_MS);
+    while (!bucket.host.over.aborted) {
+      let isDone = true;
+      for (const prefix of this.#writablePrefixes()) {
+        const report = await this.collect({ prefix }).catch(() => undefined);
+        isDone &&= report?.waiting === 0;
+      }
+      await bucket.pause(isDone ? PASS_MS : RETAIN_MS + 1_000);
+    }
+  }
+
+  /** A guest collects only the folders that it may write. */
+  #writablePrefixes(): string[] {
+    const { host, store, name } = this.#bucket;
+    const guest = host.guest();
+    if (guest === undefined) return [""];
+    const folders = (guest.rights?.allowed("write") ?? []).map((pattern) => pattern.split("/").slice(2).join("/"));
+    const mayWrite = (folder: string) => store.can("write", `${name}/uploads/${folder}name/id`);
+    return [...new Set(folders)].filter((folder) => /^$|\/$/.test(folder) && !folder.includes("*") && mayWrite(folder));
+  }
+
+  /** The ids of the files without siblings. This only saves reads: `#review` does not rely on it. */
+  async #usedIds(prefix: string, signal: AbortSignal | undefined): Promise<Set<string>> {
+    const ids = new Set<string>();
+    const options = { prefix: `files/${prefix}`, limit: PAGE_KEYS, ...(signal && { signal }) };
+    for (let after: string | undefined; ;) {
+      const page = await this.#bucket.manifests.fail.list({ ...options, ...(after !== undefined && { after }) });
+      for (const { value } of page) if (value !== null) ids.add(value.id);
+      if (page.length < PAGE_KEYS) return ids;
+      after = page.at(-1)!.key;
+    }
+  }
+
+  async #review(upload: Upload, options: CollectOptions): Promise<Outcome> {
+    const { retainMs = RETAIN_MS, signal } = options;
+    const { host, store } = this.#bucket;
+    let got = await this.#records.read(upload);
+    if (!got.value) return "used";
+    let current = await this.#bucket.current(upload.name, "fail", signal);
+    if (await this.#isUsed(upload, current)) return "used";
+    // A value that this release cannot decode may refer to the chunks.
+    if (current.versions.length < current.values.length) return "undecided";
+    if (got.value.retiredAt === 0) {
+      const obstacle = await this.#obstacle(upload, got.value, current, options);
+      if (obstacle !== undefined) return obstacle;
+      await this.#records.note(upload, () => ({ retiredAt: Math.round(host.wall()) }));
+      if (retainMs > 0) return "waiting";
+      got = await this.#records.read(upload);
+      current = await this.#bucket.current(upload.name, "fail", signal);
+      if (await this.#isUsed(upload, current)) return "used";
+    } else if (retainMs > 0 && Math.abs(host.wall() - got.value.retiredAt) < retainMs) return "waiting";
+    // An absent member may have chunks that a read would miss, or a manifest that a restore has brought back.
+    const { reachable, members } = store.status;
+    if (reachable < members) return "waiting";
+    const bytes = await this.#chunks.remove(upload, signal);
+    await this.#records.remove(upload, got);
+    return { bytes };
+  }
+
+  /** Also corrects the record of a file that a restore has brought back. */
+  async #isUsed({ name, id }: Upload, { versions }: Current): Promise<boolean> {
+    const version = versions.find(({ manifest }) => manifest.id === id);
+    if (version !== undefined) await this.#records.notePublished(name, version);
+    return version !== undefined;
+  }
+
+  /** Returns undefined if there is a proof that no file needs the upload. */
+  async #obstacle(
+    upload: Upload,
+    record: UploadRecord,
+    current: Current,
+    { abandonedAfterMs = ABANDONED_MS, force = false, signal }: CollectOptions,
+  ): Promise<"waiting" | "undecided" | undefined> {
+    const covers = ([actor, counter]: readonly [string, number]) =>
+      current.clock.some((dot) => dot.actor === actor && dot.counter >= counter);
+    if (record.dots.length > 0 && record.dots.every(covers))
+      return force || (await this.#haveArrived(upload.name, current, signal)) ? undefined : "undecided";
+    // A start in the future counts as old too, or an upload from a wrong clock could stay for years.
+    const isOld = Math.abs(this.#bucket.host.wall() - record.startedAt) >= abandonedAfterMs;
+    const isGivenUp = record.closed && !isCommitted(record);
+    if (!isOld && !isGivenUp) return "waiting";
+    return (await this.#records.close(upload)) || (force && isOld) ? undefined : "undecided";
+  }
+
+  /** A replaced file is kept until a successor that was written offline has arrived completely. */
+  async #haveArrived(name: string, { versions }: Current, signal: AbortSignal | undefined): Promise<boolean> {
+    try {
+      for (const { manifest } of versions)
+        if (manifest.offline) await download(this.#bucket, this.#chunks, name, manifest, { ...(signal && { signal }) });
+      return true;
+    } catch (error) {
+      if (codeOf(error) === "missing-chunk" || codeOf(error) === "corrupt-chunk") return false;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,116 @@
+/** The bucket of one `files` object: its keys, its manifests, and the quorums and retries of its requests. */
+
+import type { Bucket, BucketGetResult, BucketOptions, Codec, ReadSibling, Store } from "../api.ts";
+import type { Millis } from "../core/protocol/identifiers.ts";
+import type { ExtensionHost } from "../store/extension-host.ts";
+import { MANIFEST, type Manifest, newestFirst } from "./formats.ts";
+import { TransferSlots } from "./transfer-slots.ts";
+
+/** A request is retried for this long. Rate limits get longer, because they pass for certain. */
+const STALLED_MS: Millis = 30_000;
+const THROTTLED_MS: Millis = 300_000;
+const RETRY_MS: Millis = 250;
+
+export type Sealing = Pick<BucketOptions<unknown>, "seal" | "sealedAs">;
+
+/** One of the manifests that a name has. */
+export interface Version {
+  readonly manifest: Manifest;
+  readonly sibling: ReadSibling;
+}
+
+/** The result of reading a name. `versions` is sorted newest first, and omits values that are not manifests. */
+export type Current = BucketGetResult<Manifest | null> & { readonly versions: readonly Version[] };
+
+const slotsOfStores = new WeakMap<ExtensionHost, TransferSlots>();
+
+/** Errors are compared by code, because the store may come from another bundle. */
+export function codeOf(error: unknown): unknown {
+  return (error as { readonly code?: unknown } | undefined)?.code;
+}
+
+/** Whether a request failed only because nodes did not reply. A full disk does not count. */
+export function isAbsence(error: unknown): boolean {
+  if (codeOf(error) === "quorum") return (error as { readonly refused: readonly string[] }).refused.length === 0;
+  return codeOf(error) === "not-ready" || codeOf(error) === "timed-out";
+}
+
+export class FileBucket {
+  readonly store: Store;
+  readonly host: ExtensionHost;
+  readonly name: string;
+  readonly slots: TransferSlots;
+  readonly manifests: Record<"keep" | "fail", Bucket<Manifest | null>>;
+  readonly #sealing: Sealing;
+
+  constructor(store: Store, host: ExtensionHost, name: string, sealing: Sealing) {
+    this.store = store;
+    this.host = host;
+    this.name = name;
+    this.#sealing = sealing;
+    this.slots = slotsOfStores.get(host) ?? new TransferSlots();
+    slotsOfStores.set(host, this.slots);
+    this.manifests = this.open(MANIFEST, () => null);
+  }
+
+  /** Opens the bucket twice: with and without the device's cache and outbox. */
+  open<Value>(
+    codec: Codec<Value>,
+    reconcile: NonNullable<BucketOptions<Value>["reconcile"]>,
+  ): Record<"keep" | "fail", Bucket<Value>> {
+    // Last-write-wins from `setBucket` would drop a concurrent file, or a commit that a collector must see.
+    const options = { ...this.#sealing, codec, reconcile, policy: "siblings" } as const;
+    const open = (offline: "keep" | "fail") => this.store.bucket(this.name, { ...options, offline });
+    return { keep: open("keep"), fail: open("fail") };
+  }
+
+  async current(name: string, offline: "keep" | "fail", signal?: AbortSignal): Promise<Current> {
+    const read = () => this.manifests[offline].get(`files/${name}`, { ...(signal && { signal }) });
+    const got = await this.retrying(read, signal, 0);
+    const live = got.siblings.filter(({ value }) => value !== null);
+    const versions = got.values.flatMap((manifest, i) => (manifest === null ? [] : [{ manifest, sibling: live[i]! }]));
+    return { ...got, versions: versions.sort((a, b) => newestFirst(a.manifest, b.manifest)) };
+  }
+
+  /** True if no node, not even this one, would receive a request. */
+  get isCutOff(): boolean {
+    const { role, reachable } = this.store.status;
+    return role === "light" && reachable === 0;
+  }
+
+  /** The bucket's quorum, and the part of it that the reachable nodes can supply. */
+  quorum(kind: "r" | "w"): { readonly wanted: number; readonly possible: number } {
+    const { parameters, reachable } = this.store.status;
+    const settings = this.store.buckets().find(({ name }) => name === this.name)?.properties;
+    const wanted = settings?.[kind] ?? parameters?.[kind] ?? 1;
+    return { wanted, possible: Math.max(1, Math.min(wanted, reachable)) };
+  }
+
+  /** Retries a request while the store is overloaded or rate-limited, and for `absentMs` while nodes do not reply. */
+  async retrying<Result>(request: () => Promise<Result>, signal?: AbortSignal, absentMs = STALLED_MS): Promise<Result> {
+    for (const startedAt = this.host.now(); ; await this.pause(RETRY_MS, signal))
+      try {
+        signal?.throwIfAborted();
+        return await request();
+      } catch (error) {
+        signal?.throwIfAborted();
+        const limitMs = codeOf(error) === "overloaded" ? THROTTLED_MS : isAbsence(error) ? absentMs : 0;
+        if (this.host.over.aborted || this.host.now() - startedAt >= limitMs) throw error;
+      }
+  }
+
+  /** Waits for `ms`, or until the signal aborts or the store closes. */
+  pause(ms: Millis, signal?: AbortSignal): Promise<void> {
+    const signals = signal === undefined ? [this.host.over] : [this.host.over, signal];
+    if (signals.some(({ aborted }) => aborted)) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = (): void => {
+        cancel();
+        for (const each of signals) each.removeEventListener("abort", end);
+        resolve();
+      };
+      const cancel = this.host.after(ms, end);
+      for (const each of signals) each.addEventListener("abort", end);
+    });
+  }
+}
