@@ -165,7 +165,8 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
       });
     },
 
-    list: async (given) => lists.list(parseOptions("list", given, { ...WINDOW, ...STOPPABLE }, NOTHING, "refused")),
+    list: async (given) =>
+      lists.list(parseOptions<ListOptions & Stoppable>("list", given, { ...WINDOW, ...STOPPABLE }, NOTHING, "refused")),
 
     live: ((given: unknown) =>
       typeof given === "string"

@@ -9,7 +9,8 @@ export class FileTooLargeError extends TabringError {
   constructor(file: string, bytes: number, bytesMax: number, advice: string) {
     super(
       "file-too-large",
-      `The file ${JSON.stringify(file)} has ${bytes} bytes, over the limit of ${bytesMax}. It was not stored. ${advice}`,
+      `The file ${JSON.stringify(file)} has ${bytes} bytes, over the limit of ${bytesMax}. ` +
+        `It was not stored. ${advice}`,
     );
     this.bytesMax = bytesMax;
   }

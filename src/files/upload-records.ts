@@ -11,7 +11,7 @@
  * Several writers may resume one upload, but at most one commits it. Any other starts again under a new id.
  */
 
-import type { Bucket, BucketGetResult, RequestReport } from "../api.ts";
+import type { Bucket, BucketGetResult } from "../api.ts";
 import type { Upload } from "./chunks.ts";
 import { type FileBucket, type Version, isAbsence } from "./file-bucket.ts";
 import { RECORD, type UploadRecord, contentOf, isUploadId, mergeRecords } from "./formats.ts";
@@ -177,7 +177,7 @@ export class UploadRecords {
   }
 
   /** Makes a request that waits for all reachable holders, and for one less after each failure. */
-  #atAll<Result extends { report: RequestReport }>(upload: Upload, request: (nodes: number) => Promise<Result>) {
+  #atAll<Result>(upload: Upload, request: (nodes: number) => Promise<Result>) {
     const { store } = this.#bucket;
     let most = store.status.parameters?.n ?? 1;
     return this.#bucket.retrying(async () => {
