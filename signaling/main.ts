@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 /**
  * The `tabring` command. Starts the server with the flags defined in `cli/settings.ts`, and prints its address, who can
- * reach it, and the invite link. The link contains the secret, which is shown nowhere else.
+ * reach it, and the invite link. The link contains the secret, which is shown nowhere else. With a subcommand, such as
+ * `tabring export`, it is a client instead; see `commands/command-line.ts`.
  */
 
 import { createRequire } from "node:module";
@@ -12,6 +13,7 @@ import { serveAccessCalls } from "../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../src/bindings/hint-news.ts";
 import { inviteLink } from "../src/open/invite.ts";
 import { inviteLines, linkAt } from "./cli/invite-lines.ts";
+import { COMMANDS_HELP, findCommand, runAndExit } from "./commands/command-line.ts";
 import { signalAddressOf } from "./http/listening.ts";
 import { isFolder } from "./server-options.ts";
 import { HELP, type Settings, settingsFrom } from "./cli/settings.ts";
@@ -57,7 +59,10 @@ function sayWhere(server: TabringServer, pages: string | undefined, { keep, http
 
 async function main(): Promise<void> {
   const args = process.argv.slice(2);
-  if (args.includes("--help") || args.includes("-h")) return say(HELP);
+  const command = findCommand(args);
+  if (command !== undefined && command.name !== "help") return runAndExit(command);
+  if (command !== undefined || args.includes("--help") || args.includes("-h"))
+    return say(`${HELP}\n\n${COMMANDS_HELP}`);
   if (args.includes("--version") || args.includes("-v"))
     return say((createRequire(import.meta.url)("tabring/package.json") as { version: string }).version);
   const settings = settingsFrom(args);

@@ -4,7 +4,7 @@
  * way: an open store reconnects for as long as it is open.
  */
 
-import type { Store } from "../api.ts";
+import type { Store, StoreStatus } from "../api.ts";
 import { NobodyThereError, WrongSecretError } from "../base/errors.ts";
 import { worthGreeting } from "../browser/light-ids.ts";
 import type { StoreTransport } from "../store/parts.ts";
@@ -34,25 +34,32 @@ export class FirstContact {
   /** Opens the store, and resolves when it is ready. The caller closes the store after a rejection. */
   async make(store: Store, transport: StoreTransport, open: () => Promise<void>): Promise<void> {
     this.#transport = transport;
+    const over = new AbortController();
     const stop = store.on("refused", ({ error, peer }) => {
       // Any tab may have a mistyped link, but the cluster's only server knows the secret.
       if (error instanceof WrongSecretError && peer === transport.seedNode && this.#seeds.size === 1)
         this.#failed.abort(wrongSecret());
     });
+    const hasNoTabs = () => worthGreeting(store.status.node, [...(transport.present ?? [])]).length === 0;
     const timer = setTimeout(() => {
-      const { seedState, seedNode, present = [] } = transport;
-      if (seedState === "connected" && !seedNode && worthGreeting(store.status.node, [...present]).length === 0)
+      if (transport.seedState === "connected" && transport.seedNode === undefined && hasNoTabs())
         this.#failed.abort(nobodyThere(noMember(store.status.cluster)));
     }, EMPTY_ROOM_MS);
     try {
       await open();
-      await store.ready({ signal: this.#failed.signal });
+      await new Promise<void>((resolve, reject) => {
+        // `ready` would wait four seconds for a node with data, although the server is the only node there is.
+        const onStatus = ({ state, members }: StoreStatus) => state === "alone" && !members && hasNoTabs() && resolve();
+        store.on("status", onStatus, { signal: over.signal });
+        store.ready({ signal: AbortSignal.any([this.#failed.signal, over.signal]) }).then(resolve, reject);
+      });
     } catch (error) {
       if (!(error instanceof NobodyThereError) || this.#failed.signal.aborted) throw error;
       throw nobodyThere(error.message.replace(/ This node keeps looking.*/, ""));
     } finally {
       clearTimeout(timer);
       stop();
+      over.abort();
     }
   }
 

@@ -30,6 +30,11 @@ const FAULTS: Readonly<Record<SealError["reason"], readonly [what: string, remed
   unsealed: ["is not sealed", "Read it through a bucket without `seal`"],
 };
 
+/** Whether the bytes begin like a sealed value, whatever its key. */
+export function isSealed(bytes: Uint8Array): boolean {
+  return bytesEqual(bytes.subarray(0, MAGIC.length), MAGIC);
+}
+
 export class ValueCipher {
   readonly #cluster: string;
   readonly #bucket: string | undefined;
@@ -58,8 +63,8 @@ export class ValueCipher {
 
   /** Returns the plaintext in a new buffer, or throws a `SealError`. */
   open(address: string, sealed: Uint8Array): Uint8Array {
-    const startsWith = (start: Uint8Array) => bytesEqual(sealed.subarray(0, start.length), start);
-    if (!startsWith(this.#header)) throw sealError(address, startsWith(MAGIC) ? "wrong-key" : "unsealed");
+    if (!bytesEqual(sealed.subarray(0, this.#header.length), this.#header))
+      throw sealError(address, isSealed(sealed) ? "wrong-key" : "unsealed");
     const body = sealed.subarray(this.#header.length);
     try {
       const cipher = xchacha20poly1305(this.#cipherKey, body.subarray(0, NONCE_BYTES), this.#associated(address));
