@@ -7,7 +7,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Store } from "../../src/api.ts";
 import type { Call } from "./command.ts";
 import { CommandFailure, exitOf } from "./exit-codes.ts";
-import { counted } from "./printable.ts";
 
 export const RETRY_MS = 250;
 /** Links through the server take a few round trips. A member that needs longer is probably gone. */
@@ -42,19 +41,15 @@ export async function linksSettled(store: Store, { timeoutMs, signal }: Call): P
     await sleep(POLL_MS, undefined, { signal });
 }
 
-/** Whether all data is in closed tabs. The server then answers for the ring, and finds nothing. */
+/** Whether all members with data are dormant. The server then answers for the ring, and finds nothing. */
 export function isDataAway({ status }: Store): boolean {
   return status.members === 0 && status.dormant > 0;
 }
 
-export function dataAway({ status }: Store): string {
-  return (
-    `No node that holds data is online: the server keeps none, and the data is in ${counted(status.dormant, "closed tab")}. ` +
-    "Open one of them, and start the server with --keep so that this does not recur."
-  );
-}
+export const DATA_AWAY =
+  "No node that holds data is online. Open a tab that has the data; a server with --keep would not depend on one.";
 
 /** Call this after a read, which has brought the store's view up to date. A missing key would be a false answer. */
 export function assertDataOnline(store: Store): void {
-  if (isDataAway(store)) throw new CommandFailure("unreachable", `${dataAway(store)} Nothing was changed.`);
+  if (isDataAway(store)) throw new CommandFailure("unreachable", `${DATA_AWAY} Nothing was changed.`);
 }

@@ -1,4 +1,4 @@
-/** Runs the subcommands of `tabring`, which are clients of a cluster. Without a subcommand, `main.ts` starts a server. */
+/** Runs the subcommands of `tabring`, which are clients of a cluster. Without one, `main.ts` starts a server. */
 
 import { constants } from "node:os";
 import type { Store } from "../../src/api.ts";

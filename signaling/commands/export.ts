@@ -5,7 +5,7 @@ import { IncompleteGatheringError } from "../../src/base/errors.ts";
 import { verifyArchive } from "../../src/store/backup/archive.ts";
 import { ArchiveDraft } from "./archive-files.ts";
 import { bucketNamed, usageFailure } from "./arguments.ts";
-import { dataAway, isDataAway, linksSettled } from "./cluster-waits.ts";
+import { DATA_AWAY, isDataAway, linksSettled } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
 import { counted, shownName, shownSize } from "./printable.ts";
@@ -20,8 +20,8 @@ export const NO_TABLES = "An archive has no tables, roles or bucket settings.";
 export const exportArchive: Command = {
   summary: "write all buckets to an archive (tables are not included)",
   operands: ["FILE"],
-  details: `Writes all buckets to FILE, or with "-" to standard output. FILE appears, or replaces an earlier archive, only when
-it is complete and verified. It is not encrypted, and only its owner can read it.
+  details: `Writes all buckets to FILE, or with "-" to standard output. FILE appears, or replaces an earlier archive,
+only when it is complete and verified. It is not encrypted, and only its owner can read it.
 ${NO_TABLES}
 
   tabring export backup.tabring
@@ -46,7 +46,7 @@ ${NO_TABLES}
       const dormant: number[] = [];
       const chunks = chunksOf(store, call, bucket, dormant);
       const archive = await (draft?.fill(chunks, signal) ?? verifyArchive(() => printed(call, chunks), signal));
-      const gaps = gapsIn(archive, dormant) ?? (isDataAway(store) ? dataAway(store) : undefined);
+      const gaps = gapsIn(archive, dormant) ?? (isDataAway(store) ? DATA_AWAY : undefined);
       if (gaps !== undefined && !("allow-incomplete" in call.flags)) throw noArchive(gaps);
       if (bucket !== undefined && archive.records === 0 && gaps === undefined)
         throw new CommandFailure("notFound", `The bucket ${shownName(bucket)} has no keys. No archive was saved.`);
@@ -64,7 +64,7 @@ ${NO_TABLES}
 async function* chunksOf(store: Store, call: Call, bucket: string | undefined, dormant: number[]) {
   const { timeoutMs, terminal, signal } = call;
   const isLenient = "allow-incomplete" in call.flags;
-  if (isDataAway(store) && !isLenient) throw noArchive(dataAway(store));
+  if (isDataAway(store) && !isLenient) throw noArchive(DATA_AWAY);
   let progress = "Exporting: waiting for the members";
   // A timer, because a partition that waits for an absent member reports nothing.
   const timer = setInterval(() => terminal.progress(progress), 100);
@@ -76,11 +76,14 @@ async function* chunksOf(store: Store, call: Call, bucket: string | undefined, d
       signal,
       onProgress({ partitions, of, records, bytes, dormant: { length } }) {
         dormant[partitions - 1] = length;
-        progress = `Exporting: ${Math.floor((100 * partitions) / of)}%, ${counted(records, "record")}, ${shownSize(bytes)}`;
+        const percent = Math.floor((100 * partitions) / of);
+        progress = `Exporting: ${percent}%, ${counted(records, "record")}, ${shownSize(bytes)}`;
       },
     });
   } catch (error) {
-    throw error instanceof IncompleteGatheringError ? noArchive(unanswered(error.unread)) : error;
+    if (!(error instanceof IncompleteGatheringError)) throw error;
+    const { reachable, seed } = store.status;
+    throw noArchive(reachable === 0 && seed === "connected" ? DATA_AWAY : unanswered(error.unread));
   } finally {
     clearInterval(timer);
   }
@@ -103,7 +106,7 @@ function gapsIn({ parts, parameters }: ArchiveManifestInfo, dormant: readonly nu
 
 function unanswered(nodes: readonly string[]): string {
   const names = nodes.map((node) => node.slice(0, 6)).join(", ");
-  return `Acknowledged writes may be missing, because these members did not answer or run an earlier release: ${names}.`;
+  return `Acknowledged writes may be missing, because these members are absent or run an earlier release: ${names}.`;
 }
 
 function noArchive(why: string): CommandFailure {

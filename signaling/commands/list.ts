@@ -15,8 +15,8 @@ const PAGE_KEYS = 1_000;
 export const list: Command = {
   summary: "list the buckets, or a bucket's keys and values",
   operands: ["[BUCKET[/PREFIX]]"],
-  details: `Without an argument, lists the buckets that hold data. Otherwise prints a line with the key, a tab and the value
-for each key, and for each sibling of a conflict. Tables are not listed. Exits with 7 if keys may be missing.
+  details: `Without an argument, lists the buckets that hold data. Otherwise prints a line with the key, a tab and
+the value for each key, and for each sibling of a conflict. Tables are not listed. Exits with 7 if keys may be missing.
 
   tabring list notes/2026-
   tabring list cards --json | jq .value.title`,
@@ -32,7 +32,7 @@ for each key, and for each sibling of a conflict. Tables are not listed. Exits w
     if (!isComplete)
       throw new CommandFailure(
         "incomplete",
-        "The list may be incomplete or stale, because too few nodes replied. Retry, or open the tabs that hold the data.",
+        "The list may be incomplete or stale: too few nodes replied. Retry, or open the tabs that hold the data.",
       );
   },
 };

@@ -28,8 +28,8 @@ const REPLACING: Flags = {
 export const put: Command = {
   summary: "write a value",
   operands: ["BUCKET/KEY", "[VALUE]"],
-  details: `Replaces the key's value. VALUE is JSON, as in a bucket with default options. Without VALUE, or with "-", it is
-read from standard input. Exits with 4 if the key has siblings, before or after the write.
+  details: `Replaces the key's value. VALUE is JSON, as in a bucket with default options. Without VALUE, or with "-",
+it is read from standard input. Exits with 4 if the key has siblings, before or after the write.
 
   tabring put cards/7 '{"title": "Buy milk"}'
   tabring put notes/today --text 'buy milk'
@@ -72,33 +72,30 @@ read from standard input. Exits with 4 if the key has siblings, before or after 
 export const remove: Command = {
   summary: "delete a key",
   operands: ["BUCKET/KEY"],
-  details: `Deletes the key's value. Exits with 3 if it has none, and with 4 if it has siblings, before or after the delete.
+  details: `Deletes the key's value. Exits with 3 if it has none, and with 4 if it has siblings,
+before or after the delete.
 
   tabring delete notes/today`,
   flags: REPLACING,
   async run(call) {
     assertOneOf(call.flags, "force", "context");
     const store = await call.connect();
-    const { key, context, versions, isRead } = await prepare(store, call);
-    if (!isRead && context === undefined)
-      throw new CommandFailure("refused", `A delete must read ${shownName(key)} first, but this guest may not.`);
-    if (isRead && versions.length === 0) throw notFound(key);
+    const { key, context, versions } = await prepare(store, call);
+    if (versions.length === 0) throw notFound(key);
     await write(store, call, key, null, { context });
   },
 };
 
 /** Reads the key, and returns the context of the versions to replace. */
 async function prepare(store: Store, call: Call) {
-  const { operands, flags } = call;
+  const { flags } = call;
   const given = flags["context"] === undefined ? undefined : new Uint8Array(Buffer.from(flags["context"], "base64url"));
-  // A guest's role may allow writes without reads, as for a suggestion box.
-  if (!store.can("read", operands[0]!)) return { key: operands[0]!, context: given, versions: [], isRead: false };
   const { key, got } = await readKey(store, call);
   const versions = versionsOf(got);
   assertDataOnline(store);
   if (versions.length > 1 && given === undefined && !("force" in flags))
     throw conflict(key, versions, 'Nothing was changed. See them with "tabring get", and replace them with --force.');
-  return { key, context: given ?? got.context, versions, isRead: true };
+  return { key, context: given ?? got.context, versions };
 }
 
 async function write(store: Store, call: Call, key: string, value: Uint8Array | null, options: PutOptions) {
@@ -107,8 +104,7 @@ async function write(store: Store, call: Call, key: string, value: Uint8Array | 
   const { siblings, report } = await retrying(call, (limits) =>
     value === null ? store.delete(key, { ...all, ...limits }) : store.put(key, value, { ...all, ...limits }),
   );
-  const mayConflict = siblings > 1 && store.can("read", key);
-  const versions = mayConflict ? versionsOf(await retrying(call, (limits) => store.get(key, limits))) : [];
+  const versions = siblings > 1 ? versionsOf(await retrying(call, (limits) => store.get(key, limits))) : [];
   const hasConflict = versions.length > (value === null ? 0 : 1);
   if (call.isJson) await call.terminal.json({ key, copies: report.answered.length, conflict: hasConflict });
   if (hasConflict)

@@ -17,8 +17,9 @@ const NAMED_KEYS_MAX = 20;
 export const restore: Command = {
   summary: "write the keys of an archive into the cluster",
   operands: ["FILE"],
-  details: `Verifies the archive in FILE, or with "-" on standard input, and then writes its keys. It is safe to run again.
+  details: `Verifies the archive in FILE, or with "-" on standard input, and then writes its keys.
 Deleted keys come back. A key that now has another value keeps it, and the exit code is 4 unless --existing is given.
+It is safe to run again.
 ${NO_TABLES}
 
   tabring restore backup.tabring

@@ -1,7 +1,7 @@
 /** `tabring status`: the cluster as a client sees it. */
 
 import type { NodeInfo } from "../../src/api.ts";
-import { dataAway, isDataAway, linksSettled } from "./cluster-waits.ts";
+import { DATA_AWAY, linksSettled } from "./cluster-waits.ts";
 import type { Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
 import { harmless, shownName, shownTime } from "./printable.ts";
@@ -41,8 +41,7 @@ export const status: Command = {
       const heads = ["NODE", "KIND", "STATE", "PARTITIONS", "LAST CONTACT", "LABEL"];
       await call.terminal.lines([...columns(facts), "", ...columns([heads, ...rows])]);
     }
-    if (isDataAway(store)) throw new CommandFailure("unreachable", dataAway(store));
-    if (members > 0 && reachable === 0) throw new CommandFailure("unreachable", reason);
+    if (reachable === 0 && members + dormant > 0) throw new CommandFailure("unreachable", DATA_AWAY);
   },
 };
 

@@ -3,7 +3,7 @@
 import type { Entry, Store } from "../../src/api.ts";
 import { WrongSecretError } from "../../src/base/errors.ts";
 import { type Values, splitPath, versionsOfEntry, viewsOf } from "./bucket-entries.ts";
-import { dataAway, isDataAway } from "./cluster-waits.ts";
+import { DATA_AWAY, isDataAway } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { readKey } from "./get.ts";
 import { jsonLine } from "./printable.ts";
@@ -15,8 +15,8 @@ type Change = readonly [key: string, versions: readonly Version[]];
 export const watch: Command = {
   summary: "print a key or a bucket, then each change",
   operands: ["BUCKET[/KEY]"],
-  details: `Prints the current values as "tabring list" does, then each change, until it is interrupted. It reconnects by
-itself. Rapid changes of one key may be printed as one.
+  details: `Prints the current values as "tabring list" does, then each change, until it is interrupted. It
+reconnects by itself. Rapid changes of one key may be printed as one.
 
   tabring watch notes/today
   tabring watch notes/2026- --prefix --json`,
@@ -56,11 +56,7 @@ function reportConnection(store: Store, { terminal }: Call, refused: AbortContro
     const { state, members, reachable, guest } = store.status;
     if (state === "closed" || guest?.access === "revoked" || guest?.access === "expired") return;
     const isCutOff = !isLinked() || (members > 0 && reachable === 0);
-    const now = isCutOff
-      ? "The cluster is unreachable; reconnecting."
-      : isDataAway(store)
-        ? dataAway(store)
-        : undefined;
+    const now = isCutOff ? "The cluster is unreachable; reconnecting." : isDataAway(store) ? DATA_AWAY : undefined;
     if (now !== trouble) terminal.note(now ?? "The cluster is reachable again.");
     trouble = now;
   };

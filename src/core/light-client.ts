@@ -12,8 +12,8 @@
  *
  * The client keeps links to at most `linksMax` members. Their order is derived from its id, so that many light clients
  * spread over the members. It closes links to other light clients, to nodes without a cluster, and to members whose
- * build does not support light clients. An export or a rewind reads from every member, so the limit is READING_LINKS_MAX
- * while one runs.
+ * build does not support light clients. An export or a rewind reads from every member, so the limit is
+ * READING_LINKS_MAX while one runs.
  */
 
 import { AssertionError } from "../base/assert.ts";
