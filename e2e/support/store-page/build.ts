@@ -1,6 +1,6 @@
 /**
- * Assembles the pages that the tests open in one folder: the built demo, and this folder's page under `store/`.
- * Playwright runs this once before all tests.
+ * Assembles the pages that the tests open in one folder: the built demo, this folder's page under `store/`, and
+ * the notes page under `notes/`. Playwright runs this once before all tests.
  */
 
 import { existsSync } from "node:fs";
@@ -18,11 +18,12 @@ export default async function buildTestPages(): Promise<void> {
   await cp(DEMO, TEST_PAGES, { recursive: true });
   await writeFile(join(TEST_PAGES, "empty.html"), '<!doctype html><link rel="icon" href="data:,">');
   const { build } = await import("vite");
-  await build({
-    root: fileURLToPath(new URL(".", import.meta.url)),
-    base: "./",
-    configFile: false,
-    logLevel: "error",
-    build: { outDir: join(TEST_PAGES, "store"), target: "es2022", modulePreload: { polyfill: false } },
-  });
+  for (const name of ["store", "notes"])
+    await build({
+      root: fileURLToPath(new URL(`../${name}-page`, import.meta.url)),
+      base: "./",
+      configFile: false,
+      logLevel: "error",
+      build: { outDir: join(TEST_PAGES, name), target: "es2022", modulePreload: { polyfill: false } },
+    });
 }
