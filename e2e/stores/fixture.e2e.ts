@@ -25,7 +25,9 @@ test("an offline device exchanges nothing, also after a reload and in a new tab"
   await addNote(ada.page, "inside");
   await addNote(bob.page, "outside");
   await tabring.converged([bob, tabring.server]);
-  expect([await linksOf(ada), await ada.page.evaluate(() => navigator.onLine)]).toEqual([[], false]);
+  // The store learns of a closed channel only when the browser has finished closing it.
+  await expect.poll(() => linksOf(ada)).toEqual([]);
+  expect(await ada.page.evaluate(() => navigator.onLine)).toBe(false);
   await ada.page.reload();
   const second = await ada.newTab();
   await expectNotes([ada.page, second], ["inside"]);
@@ -70,4 +72,21 @@ test("a frozen, crashed or closed device returns with its disk", async ({ tabrin
   await expectNotes([ada.page, phone.page, guest.page], ["crashed", "frozen"]);
   await ada.reopen();
   expect(await ada.evaluate((store) => store.status.node)).toBe(node);
+});
+
+test("a partition keeps its sides apart, whichever side has the server", async ({ tabring }) => {
+  const [ada, bob] = [await tabring.device("ada"), await tabring.device("bob")];
+  await tabring.converged();
+  for (const [near, far] of [
+    [ada, bob],
+    [bob, ada],
+  ] as const) {
+    await tabring.partition([near, tabring.server], [far]);
+    await addNote(near.page, near.name);
+    await tabring.converged([near, tabring.server]);
+    expect(await isOnDisk(far, near.name)).toBe(false);
+  }
+  await tabring.heal();
+  await tabring.converged();
+  await expectNotes([ada.page, bob.page], ["ada", "bob"]);
 });
