@@ -71,7 +71,8 @@ test.each([false, true])("a suspended upload survives its collection (partitione
   await cluster.pass(60_000);
   expect(await at(1).collect(NOW)).toMatchObject({ collected: 1 });
   resume();
-  await put;
+  // The wait for witnesses is not a store call, so the clock does not skip it by itself.
+  await Promise.all([put, cluster.pass(20_000)]);
   cluster.heal();
   await cluster.pass(120_000);
   await expectFile(at(2).get("x"));
@@ -113,4 +114,18 @@ test("a guest puts a sealed file offline, and a read-only guest gets it", async 
   await expectFile(reader.get(name));
   expect((await reader.list())[0]).toMatchObject({ name, author: writer.status.person });
   await expect(reader.put("y", BLOB)).rejects.toMatchObject({ code: "access" });
+});
+
+test("a collector that is cut off from a finished upload keeps its chunks", async () => {
+  cluster = await testCluster(5, { n: 5, w: 4 });
+  const { put, resume } = await suspendedPut();
+  // With w = 4 these two can list, so only the witnesses stop them from retiring the upload.
+  cluster.cut([1, 3]);
+  await cluster.pass(20_000);
+  resume();
+  await put;
+  expect(await at(1).collect(NOW)).toMatchObject({ collected: 0, undecided: 1 });
+  cluster.heal();
+  await cluster.pass(60_000);
+  await expectFile(at(2).get("x"));
 });
