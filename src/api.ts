@@ -28,7 +28,7 @@ import type {
   RewindPreview,
   RewindReport,
 } from "./api/backups.ts";
-import type { Bucket, BucketEntry, BucketOptions, BucketSettings, RefusedWrite } from "./api/buckets.ts";
+import type { Bucket, BucketEntry, BucketOptions, BucketSettings, Codec, RefusedWrite } from "./api/buckets.ts";
 import type { Channel } from "./api/channels.ts";
 import type { StoreEvents } from "./api/events.ts";
 import type { FaultControls } from "./api/faults.ts";
@@ -37,6 +37,7 @@ import type { Live } from "./api/live.ts";
 import type { MembershipPlan, NodeInfo, OperatorChange } from "./api/membership.ts";
 import type { Invite } from "./api/open-store-options.ts";
 import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } from "./api/requests.ts";
+import type { SchemaOptions } from "./api/schemas.ts";
 import type { Canary, ClusterStatistics } from "./api/statistics.ts";
 import type { StoreStatus } from "./api/status.ts";
 import type {
@@ -57,6 +58,7 @@ import type { StatisticsFigures } from "./core/statistics/statistics.ts";
 export type * from "./api/access.ts";
 export type * from "./api/backups.ts";
 export type * from "./api/buckets.ts";
+export type * from "./api/bulk.ts";
 export type * from "./api/channels.ts";
 export type * from "./api/events.ts";
 export type * from "./api/faults.ts";
@@ -65,6 +67,7 @@ export type * from "./api/live.ts";
 export type * from "./api/membership.ts";
 export type * from "./api/open-store-options.ts";
 export type * from "./api/requests.ts";
+export type * from "./api/schemas.ts";
 export type * from "./api/statistics.ts";
 export type * from "./api/status.ts";
 export type * from "./api/tables.ts";
@@ -109,6 +112,22 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult>;
+  /**
+   * Returns a bucket whose values are validated by a Standard Schema, from which it also takes its types. Writes of an
+   * invalid value reject with a `SchemaError`. So does `get` for an invalid stored value, which lists only report.
+   *
+   * ```ts
+   * import { z } from "zod";
+   *
+   * const cards = store.bucket("cards", { schema: z.object({ title: z.string() }) });
+   * await cards.put("1", { title: "Book the hall" });
+   * ```
+   */
+  bucket<Value, Input = Value>(
+    name: string,
+    options: SchemaOptions<Input, Value> &
+      Partial<Omit<BucketOptions<NoInfer<Value>>, keyof SchemaOptions | "codec">> & { readonly codec?: Codec<unknown> },
+  ): Bucket<Value, Input>;
   /**
    * Returns a typed view of the keys that start with `name/`. By default, values are stored as JSON and a read returns
    * the newest value. See {@link BucketOptions} for the alternatives.
@@ -255,12 +274,17 @@ export interface Store extends AsyncDisposable {
    * Returns a table that was created with `setTable` on any node. Unlike a bucket, a table has a single history, so it
    * supports conditional writes. In exchange, it works only where a majority of its votes can be reached.
    *
+   * With a `schema`, the returned object validates the items that it writes and reads, and takes its types from it.
+   *
    * ```ts
    * const users = store.table<{ name: string; born: number }>("users");
    * const { written } = await users.put({ name: "ada", born: 1815 }, { if: "absent" });
    * ```
    */
-  table<Item extends object = Record<string, unknown>>(name: string): Table<Item>;
+  table<Item extends object = Record<string, unknown>, Input extends object = Item>(
+    name: string,
+    options?: SchemaOptions<Input, Item>,
+  ): Table<Item, Input>;
   /**
    * Atomically writes 1 to 32 distinct items in any tables, and returns a result for each. Either all writes are
    * applied or none is. Rejects with the same errors as the methods of {@link Table}.

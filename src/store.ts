@@ -308,7 +308,7 @@ export class TabringStore implements Store {
   personOf: Store["personOf"] = personOf;
 
   setTable: Store["setTable"] = (...given) => this.#tables.call("setTable", ...given);
-  table: Store["table"] = (name) => this.#tables.table(name) as never;
+  table: Store["table"] = (name, options) => this.#tables.table(name, options) as never;
   transact: Store["transact"] = (...given) => this.#tables.call("transact", ...given);
   together: Store["together"] = (...given) => this.#tables.call("together", ...given);
   leftBehind: Store["leftBehind"] = (options) => this.#tables.call("leftBehind", options);

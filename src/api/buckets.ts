@@ -3,8 +3,10 @@
 import type { AccessError } from "../base/errors.ts";
 import type { Person } from "../core/access/person.ts";
 import type { BucketEntry, BucketPolicy } from "../core/membership/buckets.ts";
-import type { ListOptions, Listing, LiveList, LiveValue } from "./live.ts";
+import type { BulkEntry, BulkOptions, ClearOptions, ClearResult } from "./bulk.ts";
+import type { ListOptions, Listing, LiveList, LiveValue, UnreadableEntry } from "./live.ts";
 import type { GetOptions, GetResult, PutOptions, PutResult } from "./requests.ts";
+import type { Schema } from "./schemas.ts";
 
 export type { BucketEntry, BucketPolicy };
 
@@ -36,6 +38,16 @@ export interface BucketOptions<Value> {
    * from `setBucket` applies: either the newest value by wall clock, or the result of the named merge.
    */
   readonly reconcile?: (siblings: Siblings<Value>) => Value;
+  /** Validates the values; see {@link SchemaOptions.schema}. It does not change the defaults of other options. */
+  readonly schema?: Schema<unknown, Value>;
+  /** Converts old values when they are read; see {@link SchemaOptions.upgrade}. */
+  upgrade?(this: void, stored: unknown): unknown;
+  /**
+   * What `list` does with a value that cannot be decoded, validated or merged. A guest's value is always reported.
+   * - "throw" (the default without a `schema`): reject with that value's error.
+   * - "report" (the default with a `schema`): omit the entry, and name it in the listing's `unreadable`.
+   */
+  readonly unreadable?: "throw" | "report";
   /**
    * The default `r` for requests through this object. Like `w`, `pr`, `pw`, `dw` and `policy` here, it overrides the
    * setting from `setBucket`.
@@ -156,6 +168,8 @@ export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
    * means only that the device knows of none; the key may still exist in the cluster.
    */
   readonly local?: true;
+  /** Set only by `getMany`: why the stored value cannot be read. `value` is then undefined. */
+  readonly error?: Error;
 }
 
 /** The result of a write to a bucket. */
@@ -218,7 +232,7 @@ export interface RefusedWrite {
  * await notes.put("today", "buy milk");
  * ```
  */
-export interface Bucket<Value> {
+export interface Bucket<Value, Input = Value> {
   /**
    * Reads a key. Rejects with a `QuorumError` if too few nodes reply, with an `UnknownMergeError` if there are siblings
    * and no way to merge them, and with any error that the codec throws.
@@ -236,7 +250,7 @@ export interface Bucket<Value> {
    * await notes.put("today", "buy tea");
    * ```
    */
-  put(key: string, value: Value, options?: PutOptions): Promise<BucketPutResult>;
+  put(key: string, value: Input, options?: PutOptions): Promise<BucketPutResult>;
   /**
    * Deletes a key. Without a `context`, removes all values that a read finds now. With a `context`, removes only the
    * values seen by the read that returned the context. Rejects like `get` and `put`.
@@ -255,7 +269,7 @@ export interface Bucket<Value> {
    * await notes.create("welcome", "Tap here to write");
    * ```
    */
-  create(key: string, value: Value, options?: PutOptions): Promise<BucketPutResult & { readonly created: boolean }>;
+  create(key: string, value: Input, options?: PutOptions): Promise<BucketPutResult & { readonly created: boolean }>;
   /**
    * Reads the value, passes it to `change` (undefined if there is none), and writes the result with the context of the
    * read. The value keeps its expiry time unless you pass `expiresMs`.
@@ -272,14 +286,60 @@ export interface Bucket<Value> {
    */
   update(
     key: string,
-    change: (value: Value | undefined) => Value,
+    change: (value: Value | undefined) => Input,
     options?: PutOptions & GetOptions,
   ): Promise<{ value: Value; result: BucketPutResult }>;
+  /**
+   * Reads many keys, and returns a result like that of `get` for each, in the same order. The reads are not a snapshot.
+   * A value that cannot be read does not reject the call: its result has an `error`, and `unreadable` lists its key.
+   * Otherwise rejects like `get`. An explicit `timeoutMs` limits the whole call.
+   *
+   * ```ts
+   * const texts = (await notes.getMany(["today", "tomorrow"])).map(({ value }) => value);
+   * ```
+   */
+  getMany(
+    keys: Iterable<string> & object,
+    options?: GetOptions,
+  ): Promise<BucketGetResult<Value>[] & { readonly unreadable: readonly UnreadableEntry[] }>;
+  /**
+   * Writes many values, and returns a result for each, in the same order. If a key occurs twice, only its last value is
+   * written. All entries are validated first, so an invalid one rejects like `put` before anything is written.
+   *
+   * The call is not atomic. If a write fails, the signal aborts or the time runs out, it rejects with a
+   * `BulkWriteError`, which lists the keys that were written, were not written, and may have been written.
+   *
+   * ```ts
+   * await notes.putMany(Object.entries({ today: "buy tea", tomorrow: "buy milk" }));
+   * ```
+   */
+  putMany(entries: Iterable<BulkEntry<Input>>, options?: BulkOptions): Promise<BucketPutResult[]>;
+  /**
+   * Deletes many keys as `delete` does, and returns a result for each, in the same order. Rejects like `putMany`.
+   *
+   * ```ts
+   * await notes.deleteMany(["today", "tomorrow"]);
+   * ```
+   */
+  deleteMany(keys: Iterable<string> & object, options?: Omit<BulkOptions, "expiresMs">): Promise<BucketPutResult[]>;
+  /**
+   * Lists the bucket's keys, or those with a prefix, and deletes the versions that it found, including values that
+   * cannot be decoded or unsealed. Versions that are written meanwhile are not removed.
+   *
+   * Rejects with an `IncompleteListError`, and deletes nothing, if too few nodes reply to list every key. Otherwise
+   * rejects like `putMany`.
+   *
+   * ```ts
+   * const { deleted } = await notes.clear({ prefix: "2025-" });
+   * ```
+   */
+  clear(options?: ClearOptions): Promise<ClearResult>;
   /**
    * Lists the bucket's current entries, sorted by key. Rejects with an `IncompleteListError` if too few nodes reply,
    * unless `offline` is "keep". In that case it returns the available entries, with `complete` set to false.
    *
-   * A guest's value that cannot be decoded or merged is listed in `unreadable`. Any other such value rejects the call.
+   * A guest's value that cannot be decoded or merged is listed in `unreadable`. Any other such value rejects the call,
+   * unless the bucket has a `schema` or `unreadable: "report"`.
    *
    * ```ts
    * for (const { key, value } of await notes.list({ prefix: "2026-" })) console.log(key, value);

@@ -46,7 +46,7 @@ export interface LiveList<Value> extends Live<readonly Entry<Value>[]> {
   readonly unreadable?: readonly UnreadableEntry[];
 }
 
-/** A key whose value cannot be unsealed, decoded or merged. */
+/** A key whose value cannot be unsealed, decoded, validated or merged. */
 export interface UnreadableEntry {
   readonly key: string;
   /** What reading the value threw. */
@@ -84,7 +84,7 @@ export interface Listing<Value> extends ReadonlyArray<Entry<Value>> {
   readonly complete?: boolean;
   /** The required nodes that did not reply, as far as they are known. Empty if the list is complete. */
   readonly unreached?: readonly string[];
-  /** The keys that are omitted because a guest wrote a value that cannot be read. */
+  /** The keys that are omitted because their values cannot be read; see `BucketOptions.unreadable`. */
   readonly unreadable?: readonly UnreadableEntry[];
 }
 

@@ -1,5 +1,6 @@
 /** Types for tables, which offer one history, conditional writes and transactions. See `docs/tables.md`. */
 
+import type { SchemaError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type {
   KeyPart,
@@ -129,12 +130,16 @@ export interface Written<Item> extends Got<Item> {
   readonly written: boolean;
   /** True if this write's own condition failed. In a transaction, it is set only for the first such write. */
   readonly refused: boolean;
+  /** Set if the current item does not match the table's schema. `item` is then undefined although it exists. */
+  readonly error?: SchemaError;
 }
 
 /** One page of results from {@link Table.query}. */
 export interface Page<Item> {
   /** The items in order of their sort keys, read from one consistent snapshot. */
   readonly items: Item[];
+  /** With a schema: an error for each item that is omitted because it is invalid. Its `value` is the stored item. */
+  readonly unreadable?: readonly SchemaError[];
   /** Pass this as the `after` option to get the next page. Undefined on the last page. */
   readonly next: string | undefined;
   /** Pass this as the `since` option of `changes` to receive every change made after this page was read. */
@@ -157,6 +162,8 @@ export interface TableChange<Item> {
   readonly key: Partial<Item>;
   /** The new item, or undefined if the item was deleted or has expired. */
   readonly item: Item | undefined;
+  /** Set if the new item does not match the table's schema. `item` is then undefined although it exists. */
+  readonly error?: SchemaError;
   /** The version of this change. All changes of one transaction share a version. */
   readonly version: number;
   /** Pass this as the `since` option, on any node, to resume after this change. */
@@ -171,7 +178,7 @@ export interface TableChange<Item> {
  * if the table has not been created, and with an `InvalidTableRequestError` if the request does not match the table's
  * settings. A failed condition is not an error: the result has `written: false`.
  */
-export interface Table<Item = Record<string, unknown>> {
+export interface Table<Item = Record<string, unknown>, Input = Item> {
   /** The table's name. */
   readonly name: string;
   /**
@@ -189,7 +196,7 @@ export interface Table<Item = Record<string, unknown>> {
    * const { written } = await store.table("users").put({ name: "ada", born: 1815 }, { if: "absent" });
    * ```
    */
-  put(item: Item, options?: WriteOptions<Item>): Promise<Written<Item>>;
+  put(item: Input, options?: WriteOptions<Item>): Promise<Written<Item>>;
   /**
    * Atomically changes attributes of an item. Creates the item if it does not exist, unless a condition prevents that.
    *
@@ -197,7 +204,7 @@ export interface Table<Item = Record<string, unknown>> {
    * await store.table("stock").update({ isbn: "1" }, { add: { left: -1 } }, { if: { left: { atLeast: 1 } } });
    * ```
    */
-  update(key: Partial<Item>, change: Change<Item>, options?: WriteOptions<Item>): Promise<Written<Item>>;
+  update(key: Partial<Item>, change: Change<Input>, options?: WriteOptions<Item>): Promise<Written<Item>>;
   /**
    * Deletes an item. Deleting an item that does not exist is not an error.
    *

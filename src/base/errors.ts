@@ -370,6 +370,57 @@ export class OutboxFullError extends TabringError {
   }
 }
 
+/** One reason why a value does not match a schema, as the validator reported it. */
+export interface SchemaIssue {
+  readonly message: string;
+  /** Where in the value the issue is. */
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/** A value that was being written, or a stored value that was read, does not match the schema. Nothing was changed. */
+export class SchemaError extends TabringError {
+  /** The validator's issues. */
+  declare readonly issues: readonly SchemaIssue[];
+  /** "write" if the caller's value was rejected, and "read" if the stored value is invalid. */
+  declare readonly during: "read" | "write";
+  /** The invalid value. */
+  declare readonly value: unknown;
+  constructor(subject: string, issues: readonly SchemaIssue[], during: "read" | "write", value: unknown) {
+    const shown = issues.slice(0, 3).map(({ path = [], message }) => {
+      const place = Array.from(path, (step) => String(typeof step === "object" ? step.key : step)).join(".");
+      return (place && `${place}: `) + message;
+    });
+    super(
+      "schema",
+      `The ${during === "read" ? "stored" : "new"} value of ${subject} does not match the schema ` +
+        `(${shown.join("; ")}). Nothing was changed. ` +
+        (during === "read" ? "Convert it with `upgrade`, overwrite it or delete it." : "Correct the value."),
+    );
+    Object.assign(this, { issues, during, value });
+  }
+}
+
+/** A `putMany`, `deleteMany` or `clear` stopped before it had written every key. Completed writes are not undone. */
+export class BulkWriteError extends TabringError {
+  /** The keys that were written or deleted, in the order of the call. */
+  declare readonly written: readonly string[];
+  /** The keys that were certainly left unchanged. */
+  declare readonly unwritten: readonly string[];
+  /** The keys whose write failed or was abandoned, but may still take effect. */
+  declare readonly uncertain: readonly string[];
+  /** The first error, or the reason of the aborted signal. */
+  declare readonly cause: unknown;
+  constructor(keys: Pick<BulkWriteError, "written" | "unwritten" | "uncertain">, cause: unknown) {
+    super(
+      "bulk-write",
+      `The call stopped with ${keys.written.length} keys written, ${keys.unwritten.length} unwritten and ` +
+        `${keys.uncertain.length} uncertain. Retry the keys in \`unwritten\` and \`uncertain\`. ` +
+        `The first failure was: ${String(cause)}`,
+    );
+    Object.assign(this, keys, { cause });
+  }
+}
+
 /** Local storage failed: the disk is full, the database is closed or a record is corrupt. Acknowledged data is safe. */
 export class StorageError extends TabringError {
   constructor(message: string) {
@@ -527,11 +578,11 @@ export class ChangedArchiveError extends ArchiveError {
 export class IncompleteListError extends TabringError {
   /** The required nodes that did not reply, as far as they are known. */
   readonly unreached: readonly string[];
-  constructor(bucket: string, unreached: readonly string[] = []) {
+  constructor(bucket: string, unreached: readonly string[] = [], option = '`offline: "keep"`') {
     super(
       "incomplete-list",
       `Too few nodes replied to list all keys of ${bucket}. Nothing was changed and all data is safe. ` +
-        `Open the tabs or devices that hold the data, or set \`offline: "keep"\` to accept a partial list.`,
+        `Open the tabs or devices that hold the data, or set ${option} to accept a partial list.`,
     );
     this.unreached = unreached;
   }

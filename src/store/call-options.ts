@@ -33,6 +33,7 @@ import {
   warnIgnored,
 } from "../driver/arguments.ts";
 import { exactJson } from "./json.ts";
+import { SCHEMA_OPTIONS, type Validator, validatorOf } from "./schema.ts";
 
 /** The options of get, put and delete together: `update` passes the same object to both, and callers may too. */
 export type RequestOptions = GetOptions & PutOptions & { readonly intervalMs?: number };
@@ -40,7 +41,7 @@ export type RequestOptions = GetOptions & PutOptions & { readonly intervalMs?: n
 /** Each call validates the quorums itself. */
 const QUORUMS = { r: ANY, w: ANY, pr: ANY, pw: ANY, dw: ANY };
 const POLICY = oneOf("siblings", "last-write-wins");
-const REQUEST: Kinds<RequestOptions> = {
+export const REQUEST: Kinds<RequestOptions> = {
   ...QUORUMS,
   context: ANY,
   operation: ANY,
@@ -127,6 +128,8 @@ export const CODEC = kind("an object with the functions `encode` and `decode`, s
 const BUCKET: Kinds<BucketOptions<unknown>> = {
   codec: CODEC,
   reconcile: FUNCTION,
+  ...SCHEMA_OPTIONS,
+  unreadable: oneOf("throw", "report"),
   ...QUORUMS,
   policy: POLICY,
   conflicts: oneOf("throw", "newest"),
@@ -145,6 +148,7 @@ export type ChosenOptions<Value> = BucketOptions<Value> &
   Required<Pick<BucketOptions<Value>, "codec" | keyof typeof STRICT>> & {
     /** Whether a delete without a context reads the key first. Only an explicit `overwrites: "nothing"` prevents it. */
     readonly deletesAll: boolean;
+    readonly validator: Validator | undefined;
   };
 
 export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | undefined): ChosenOptions<Value> {
@@ -165,11 +169,13 @@ export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | unde
   const { codec } = options;
   const deletesAll = options.overwrites !== "nothing";
   return {
+    unreadable: options.schema ? "report" : "throw",
     ...(codec === undefined ? FRIENDLY : STRICT),
     ...options,
     sealedAs,
     codec: codec ?? exactJson(),
     deletesAll,
+    validator: validatorOf(options),
   };
 }
 

@@ -47,7 +47,22 @@ export class BucketLists<Value> {
   }
 
   async list(given: unknown): Promise<Listing<Value>> {
-    const { signal, ...options } = listOptions("list", given);
+    return this.#list(listOptions("list", given), (shown, unreadable) => this.#listEntry(shown, unreadable));
+  }
+
+  /** Lists the keys that have a value in any sibling, without decoding it. */
+  stored(prefix: string, signal: AbortSignal | undefined): Promise<Listing<Shown>> {
+    return this.#list({ prefix, ...(signal && { signal }) }, (shown) =>
+      shown.versions.some(({ value }) => value !== null)
+        ? { key: shown.address.slice(this.#name.length + 1), value: shown, at: 0, conflict: false }
+        : undefined,
+    );
+  }
+
+  async #list<Listed>(
+    { signal, ...options }: ListOptions & { readonly signal?: AbortSignal },
+    entryOf: (shown: Shown, unreadable: UnreadableEntry[]) => Entry<Listed> | undefined,
+  ): Promise<Listing<Listed>> {
     const { seal } = this.#versions;
     // Wait in the same way as writes do, so that the list includes the writes that were started before it.
     if (seal) await within(this.#host, undefined, seal.load(), "its code to load");
@@ -74,7 +89,7 @@ export class BucketLists<Value> {
         if (state === "offline" && !isKept) throw new IncompleteListError(this.#name, unreached);
         for (const window of windows) window.expire();
         const unreadable: UnreadableEntry[] = [];
-        const entries = this.#page(keys, options, (shown) => this.#listEntry(shown, unreadable));
+        const entries = this.#page(keys, options, (shown) => entryOf(shown, unreadable));
         const isWhole = entries.length === options.limit || cutShort === undefined;
         if (isWhole || cutShort.isStuck) {
           const failure = sealFailure(entries, unreadable, options);
@@ -205,8 +220,8 @@ export class BucketLists<Value> {
     return reverse === true ? wanted.reverse() : wanted;
   }
 
-  #page(keys: ListedKeys, options: ListOptions, entryOf: (shown: Shown) => Entry<Value> | undefined): Entry<Value>[] {
-    const entries: Entry<Value>[] = [];
+  #page<Listed>(keys: ListedKeys, options: ListOptions, entryOf: (shown: Shown) => Listed | undefined): Listed[] {
+    const entries: Listed[] = [];
     for (const address of this.#wanted(keys.addresses(), options)) {
       const entry = entryOf(keys.shown(address)!);
       if (entry !== undefined && entries.push(entry) === options.limit) break;
@@ -251,7 +266,7 @@ export class BucketLists<Value> {
       } catch (error) {
         this.#entries.set(shown, undefined);
         this.#failures.set(shown, this.#unreadable(shown, error));
-        if (hasGuestValue(shown.versions) || error instanceof SealError) warnAside(shown.address, error);
+        if (this.#tolerates(shown) || error instanceof SealError) warnAside(shown.address, error);
         else reportAside(error);
       }
     const failure = this.#failures.get(shown);
@@ -260,17 +275,23 @@ export class BucketLists<Value> {
   }
 
   /** Guests can write any bytes, so their values must not be able to make a whole list fail. */
+  #tolerates({ versions }: Shown): boolean {
+    return this.#options.unreadable === "report" || hasGuestValue(versions);
+  }
+
   #listEntry(shown: Shown, unreadable: UnreadableEntry[]): Entry<Value> | undefined {
     try {
       return this.#read(shown);
     } catch (error) {
-      if (!hasGuestValue(shown.versions)) throw error;
+      if (!this.#tolerates(shown)) throw error;
       unreadable.push(this.#unreadable(shown, error));
       return undefined;
     }
   }
 
-  #unreadable({ address }: Shown, error: unknown): UnreadableEntry {
+  #unreadable({ address, clock }: Shown, error: unknown): UnreadableEntry {
+    // The caller learns of this value, so its next put must replace it. A sealed bucket's put checks the seal first.
+    if (this.#options.unreadable === "report" && clock.length > 0) this.#host.seen.add(address, clock);
     return { key: address.slice(this.#name.length + 1), error: error as Error };
   }
 

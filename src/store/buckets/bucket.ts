@@ -3,7 +3,7 @@
  * context of earlier reads to its writes. The options are documented in `api/buckets.ts`.
  */
 
-import type { Bucket, BucketOptions, BucketPutResult, Context, GetResult } from "../../api.ts";
+import type { Bucket, BucketGetResult, BucketOptions, BucketPutResult, Context, GetResult } from "../../api.ts";
 import { AccessError, OperationReusedError, QuorumError, TooManySiblingsError } from "../../base/errors.ts";
 import { type RequestCall, type RequestOptions, bucketOptions, requestOptions } from "../call-options.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
@@ -12,18 +12,23 @@ import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Clock, descends, joinClocks } from "../../core/replica/dvvset.ts";
 import { FUNCTION, TEXT, parseArgument } from "../../driver/arguments.ts";
 import { parseOperation, parseValue } from "../../driver/request.ts";
+import { asError } from "../../driver/request-errors.ts";
 import { within } from "../../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
 import { decodeContext, encodeContext } from "../../wire/context.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
 import { sealOf } from "./bucket-seal.ts";
+import { bulkCalls } from "./bulk-calls.ts";
 import { type Kept, REQUEST_MS, endOf } from "./kept-requests.ts";
 import { type KeyForms, formsOf } from "./key-forms.ts";
 import { type BucketSteps, type Write, create, update } from "./read-modify-write.ts";
 import type { ReadOptions, Timed, WriteOptions } from "./request-host.ts";
 import { VersionReader } from "./versions.ts";
 import { type OnFound, watchKey } from "./watch.ts";
+
+/** With `reportsError`, a read returns the error of an unreadable value instead of throwing it. */
+type Read = ReadOptions & { readonly reportsError?: true };
 
 /** See `Store.bucket`. */
 export function makeBucket<Value>(
@@ -34,12 +39,21 @@ export function makeBucket<Value>(
   parseArgument("The bucket's name", name, TEXT, "Nothing was sent.");
   const options = bucketOptions(given);
   const { codec, reconcile: _, conflicts: __, overwrites, deletesAll, offline, keys, ...others } = options;
-  const { seal: _key, sealedAs: _names, ...quorums } = others;
+  const {
+    seal: _key,
+    sealedAs: _names,
+    schema: _schema,
+    upgrade: _up,
+    unreadable: _un,
+    validator,
+    ...quorums
+  } = others;
   const seal = sealOf(host.cluster(), options);
   const versions = new VersionReader(host, name, options, seal);
   const lists = new BucketLists(host, name, options, versions);
   /** Copies the bytes, because the codec may reuse its buffer. */
-  const encode = (value: Value): Uint8Array => parseValue(codec.encode(value));
+  const encode = (address: Key, value: Value): Uint8Array =>
+    parseValue(codec.encode(validator ? (validator.write(address, value) as Value) : value));
   const sealed = (address: Key, bytes: Uint8Array): Uint8Array =>
     seal ? parseValue(seal.cipher!.seal(address, bytes)) : bytes;
 
@@ -83,23 +97,28 @@ export function makeBucket<Value>(
   const halved = (asked: ReadOptions): ReadOptions => ({ ...asked, endsAt: (host.now() + timed(asked).endsAt!) / 2 });
 
   /** An internal read. The caller does not see the result, so its versions are not marked as seen. */
-  const look = async (address: Key, asked: ReadOptions, needsValue = true): Promise<Kept<GetResult>> => {
+  const look = async (address: Key, asked: Read, needsValue = true): Promise<Kept<GetResult>> => {
     const all = { ...quorums, ...asked };
     const got =
       offline === "keep"
         ? await host.kept.get(address, all, needsValue)
         : { ...(await host.get(address, all)), reached: true };
     // This throws before a value that cannot be unsealed becomes part of any context.
-    if (seal) versions.unsealed(address, got.siblings);
+    if (seal && !asked.reportsError) versions.unsealed(address, got.siblings);
     return got;
   };
 
-  const read = async (address: Key, asked: ReadOptions, onFound?: OnFound) => {
+  const read = async (address: Key, asked: Read, onFound?: OnFound): Promise<BucketGetResult<Value>> => {
     // A bucket reports the expiry of the value that it returns, not the combined expiry of all siblings.
     const { expiresAt: _all, ...got } = await look(address, asked);
     if (overwrites === "seen") host.seen.add(address, clockOf(address, got.context));
     onFound?.(got.siblings);
-    return { ...got, ...versions.read(address, got.siblings) };
+    try {
+      return { ...got, ...versions.read(address, got.siblings) };
+    } catch (error) {
+      if (!asked.reportsError) throw error;
+      return { ...got, values: [], value: undefined, error: asError(error) };
+    }
   };
 
   /** With `offline: "keep"`, a write proceeds even if this read fails. It then becomes a sibling of existing values. */
@@ -244,7 +263,9 @@ export function makeBucket<Value>(
   const steps: BucketSteps<Value> = {
     host,
     versions,
-    encode: (address, value) => sealed(address, encode(value)),
+    encode: (address, value) => sealed(address, encode(address, value)),
+    shownAs: (address, value, bytes) =>
+      validator ? versions.read(address, [{ value: bytes, at: 0, operation: "" }]).value! : value,
     timesOfTry,
     look,
     read,
@@ -259,25 +280,39 @@ export function makeBucket<Value>(
     return read(forms.all.length === 1 ? forms.fresh : await addressOf(forms, asked, find), asked, onFound);
   };
 
+  const startGet = (all: KeyForms, asked: Read) =>
+    start("read", all, asked, async (forms) => {
+      // A read waits for the writes to this key that this store started earlier.
+      if (overwrites === "seen") await host.inTurn(forms.fresh, asked.endsAt, () => Promise.resolve());
+      return get(forms, asked);
+    });
+
+  const startPut = (all: KeyForms, bytes: Uint8Array | null, asked: WriteOptions) =>
+    start("write", all, asked, (forms) => put(forms, bytes, asked));
+
   return {
-    async get(key, given) {
-      const [all, asked] = [formsOf(name, key, keys), optionsOf("get", given)];
-      return start("read", all, asked, async (forms) => {
-        // A read waits for the writes to this key that this store started earlier.
-        if (overwrites === "seen") await host.inTurn(forms.fresh, asked.endsAt, () => Promise.resolve());
-        return get(forms, asked);
-      });
-    },
+    ...bulkCalls<Value>({
+      host,
+      name,
+      lists,
+      formsOf: (key) => formsOf(name, key, keys),
+      encode,
+      check: (all, bytes, asked) =>
+        start("write", all, asked, async ({ fresh }) =>
+          host.prepare(fresh, bytes && sealed(fresh, bytes), { ...quorums, ...asked }, { at: host.wall() }),
+        ),
+      put: startPut,
+      get: (all, asked) => startGet(all, { ...asked, reportsError: true }),
+    }),
+    get: async (key, given) => startGet(formsOf(name, key, keys), optionsOf("get", given)),
     async put(key, value, given) {
-      const [all, bytes, asked] = [formsOf(name, key, keys), encode(value), optionsOf("put", given)];
-      return start("write", all, asked, (forms) => put(forms, bytes, asked));
+      const all = formsOf(name, key, keys);
+      return startPut(all, encode(all.fresh, value), optionsOf("put", given));
     },
-    async delete(key, given) {
-      const [all, asked] = [formsOf(name, key, keys), optionsOf("delete", given)];
-      return start("write", all, asked, (forms) => put(forms, null, asked));
-    },
+    delete: async (key, given) => startPut(formsOf(name, key, keys), null, optionsOf("delete", given)),
     async create(key, value, given) {
-      const [all, bytes, asked] = [formsOf(name, key, keys), encode(value), optionsOf("create", given)];
+      const all = formsOf(name, key, keys);
+      const [bytes, asked] = [encode(all.fresh, value), optionsOf("create", given)];
       return start("write", all, asked, (forms) =>
         host.inTurn(forms.fresh, asked.endsAt, async () => {
           const address = await addressOf(forms, asked);

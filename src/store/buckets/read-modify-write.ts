@@ -30,6 +30,8 @@ export interface BucketSteps<Value> {
   readonly versions: VersionReader<Value>;
   /** Returns the bytes to store, which are sealed if the bucket is. */
   readonly encode: (address: Key, value: Value) => Uint8Array;
+  /** What a read returns for a value that was stored as these bytes. A schema may have changed the value. */
+  readonly shownAs: (address: Key, value: Value, bytes: Uint8Array) => Value;
   /** The read options and write deadline for one attempt. Without `timeoutMs`, each attempt gets the default. */
   readonly timesOfTry: (given: RequestOptions) => Timed & { readonly read: ReadOptions };
   readonly look: (address: Key, asked: ReadOptions) => Promise<Kept<GetResult>>;
@@ -68,7 +70,7 @@ export async function update<Value>(
     const make = versions.showsNewest && tries < CHANGES_MAX ? steps.writeFirst : steps.write;
     const writing = steps.showing(address, bytes, asked, () => make(address, bytes, asked));
     const result = await (named?.record(got, bytes, writing) ?? writing);
-    if (result !== undefined) return { value, result };
+    if (result !== undefined) return { value: steps.shownAs(address, value, bytes), result };
     await beforeNextTry(host, tries, given);
   }
 }

@@ -1,10 +1,10 @@
 /** Resolves the versions of a key into the single value that a bucket returns. */
 
-import type { BucketOptions, Codec, Merge, ReadSibling, Siblings } from "../../api.ts";
+import type { Codec, Merge, ReadSibling, Siblings } from "../../api.ts";
 import { bytesEqual, toHex, utf8Encode } from "../../base/bytes.ts";
 import { UnknownMergeError } from "../../base/errors.ts";
 import { md5Of } from "../../base/md5.ts";
-import { CODEC } from "../call-options.ts";
+import { CODEC, type ChosenOptions } from "../call-options.ts";
 import { type BucketPolicy, mergeNameOf } from "../../core/membership/buckets.ts";
 import { FUNCTION, parseArgument } from "../../driver/arguments.ts";
 import { expiryOf } from "../expiry.ts";
@@ -93,10 +93,10 @@ export interface MergeRules {
 export class VersionReader<Value> {
   readonly #rules: MergeRules;
   readonly #name: string;
-  readonly #options: BucketOptions<Value>;
+  readonly #options: ChosenOptions<Value>;
   readonly seal: BucketSeal | undefined;
 
-  constructor(rules: MergeRules, name: string, options: BucketOptions<Value>, seal: BucketSeal | undefined) {
+  constructor(rules: MergeRules, name: string, options: ChosenOptions<Value>, seal: BucketSeal | undefined) {
     this.seal = seal;
     this.#rules = rules;
     this.#name = name;
@@ -149,12 +149,19 @@ export class VersionReader<Value> {
 
   /** Decodes anew for each use, because reconcilers may modify the values. */
   #decoded(address: string, live: readonly Version[]): Value[] {
-    return this.unsealed(address, live).map((bytes) => this.#options.codec.decode(bytes));
+    return this.unsealed(address, live).map((bytes) => this.#decode(address, bytes));
+  }
+
+  /** Each sibling is upgraded and validated by itself, so that a reconciler sees only values of the current shape. */
+  #decode(address: string, bytes: Uint8Array): Value {
+    const { codec, validator } = this.#options;
+    const value = codec.decode(bytes);
+    return validator ? (validator.read(address, value) as Value) : value;
   }
 
   /** The bucket's own options take precedence over the policy from `setBucket`. */
   #merging(address: string): ((live: readonly Version[]) => Value) | "newest" | "last-write-wins" {
-    const { codec, policy, reconcile, conflicts } = this.#options;
+    const { policy, reconcile, conflicts } = this.#options;
     if (policy === "last-write-wins") return policy;
     const authorsOf = (live: readonly Version[]) => live.map(({ author }) => author);
     if (reconcile !== undefined) return (live) => reconcile(withAuthors(this.#decoded(address, live), authorsOf(live)));
@@ -163,7 +170,7 @@ export class VersionReader<Value> {
     const name = mergeNameOf(set);
     const merge = name === undefined ? undefined : this.#rules.mergeNamed(name);
     if (merge !== undefined)
-      return (live) => codec.decode(merge(withAuthors(this.unsealed(address, live), authorsOf(live))));
+      return (live) => this.#decode(address, merge(withAuthors(this.unsealed(address, live), authorsOf(live))));
     // Other stores rely on the named merge. Writing on top of the newest value alone would undo their changes.
     if (conflicts === "newest" && name === undefined) return "newest";
     return (live) => {

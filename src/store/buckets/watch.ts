@@ -4,7 +4,14 @@
  */
 
 import type { BucketGetResult } from "../../api.ts";
-import { NotReadyError, OverloadedError, QuorumError, StorageError, TabringError } from "../../base/errors.ts";
+import {
+  NotReadyError,
+  OverloadedError,
+  QuorumError,
+  SchemaError,
+  StorageError,
+  TabringError,
+} from "../../base/errors.ts";
 import type { RequestOptions } from "../call-options.ts";
 import { descends } from "../../core/replica/dvvset.ts";
 import { MILLIS_MAX } from "../../driver/arguments.ts";
@@ -44,10 +51,11 @@ export async function* watchKey<Value>(
       let isByGuest = false;
       const got = await get((versions) => (isByGuest = hasGuestValue(versions))).catch((error: unknown) => {
         if (isOver() || PASSING_ERRORS.some((kind) => error instanceof kind)) return undefined;
-        if (error instanceof TabringError) throw error;
-        // The codec or the reconciler threw. Keep watching, because the next write may fix the value.
+        const isInvalid = error instanceof SchemaError;
+        if (error instanceof TabringError && !isInvalid) throw error;
+        // The codec, the schema or the reconciler threw. Keep watching, because the next write may fix the value.
         if (String(error) === reported) return undefined;
-        if (isByGuest) warnAside(forms.fresh, error);
+        if (isByGuest || isInvalid) warnAside(forms.fresh, error);
         else reportAside(error);
         reported = String(error);
         return undefined;

@@ -5,11 +5,12 @@
 
 import type { Store } from "../../api.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
-import { MILLIS, isPlain, kind, parseArgument } from "../../driver/arguments.ts";
+import { MILLIS, isPlain, kind, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { loadedWithin } from "../../driver/time-limit.ts";
 import { isJson } from "../json.ts";
 import type { StoreHost } from "../parts.ts";
+import { SCHEMA_OPTIONS, type Validator, validatorOf } from "../schema.ts";
 import type { TableCalls } from "./table-calls.ts";
 
 const tableCode = onDemand("tables", () => import("./table-calls.ts"));
@@ -54,8 +55,12 @@ export class StoreTables {
     return (calls[name] as (...own: unknown[]) => Result)(...own);
   }
 
-  table(name: string): ReturnType<Store["table"]> {
+  table(name: string, given?: unknown): ReturnType<Store["table"]> {
     parseArgument("The name of a table", name, NAME, "Nothing was sent.");
+    // `names.map(store.table)` passes the index as the second argument.
+    const options = parseOptions("table", typeof given === "number" ? undefined : given, SCHEMA_OPTIONS);
+    const validator = validatorOf(options);
+    if (validator) return new StoreTable(name, this, validator) as never;
     if (!this.#tables.has(name)) this.#tables.set(name, new StoreTable(name, this));
     return this.#tables.get(name) as ReturnType<Store["table"]>;
   }
@@ -65,17 +70,19 @@ export class StoreTables {
 class StoreTable {
   readonly name: string;
   readonly owner: StoreTables;
+  readonly validator: Validator | undefined;
 
-  constructor(name: string, owner: StoreTables) {
+  constructor(name: string, owner: StoreTables, validator?: Validator) {
+    this.validator = validator;
     this.name = name;
     this.owner = owner;
     for (const call of ["get", "put", "update", "delete", "query"] as const)
-      Object.assign(this, { [call]: (...given: unknown[]) => owner.call(call, name, ...given) });
+      Object.assign(this, { [call]: (...given: unknown[]) => owner.call(call, this, ...given) });
   }
 
   changes(options: unknown): AsyncIterable<unknown> {
     // Start now, so that the feed includes the writes that follow this call. Any error is thrown in the loop.
-    const begun = this.owner.call<AsyncIterable<unknown>>("changes", this.name, options);
+    const begun = this.owner.call<AsyncIterable<unknown>>("changes", this, options);
     begun.catch(() => undefined);
     return (async function* () {
       yield* await begun;

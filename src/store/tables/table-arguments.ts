@@ -39,6 +39,7 @@ import {
   describeValue,
 } from "../../driver/arguments.ts";
 import { isJson } from "../json.ts";
+import { type TableHandle, itemToStore } from "./table-schema.ts";
 
 export const NOTHING = "Nothing was sent.";
 const ATTRIBUTE_LENGTH_MAX = 255;
@@ -233,16 +234,16 @@ function conditionOf(given: unknown): ItemWrite["condition"] {
 }
 
 export function writeOf(
-  table: string,
+  table: TableHandle,
   kind: ItemWrite["kind"],
   item: unknown,
   change: unknown,
   { if: condition, version }: Conditions,
 ): ItemWrite {
   const write: ItemWrite = {
-    table,
+    table: table.name,
     kind,
-    item: itemOf(kind === "put" ? "The item" : "The key", item),
+    item: kind === "put" ? itemOf("The item", itemToStore(table, item)) : itemOf("The key", item),
     change: kind === "update" ? changeOf(change) : undefined,
     condition: conditionOf(condition),
     version: version === undefined ? undefined : parseArgument("The `version`", version, WHOLE, NOTHING),
@@ -251,9 +252,9 @@ export function writeOf(
 }
 
 /** `owner` identifies this store's tables. A table from another store is rejected, as it may be in another cluster. */
-function nameOf(table: unknown, owner: object): string {
+function tableOf(table: unknown, owner: object): TableHandle {
   const own = kind("a table returned by this store's `table()`", (given) => isPlain(given) && given["owner"] === owner);
-  return parseArgument<{ name: string }>("The `table`", table, own, NOTHING).name;
+  return parseArgument("The `table`", table, own, NOTHING);
 }
 
 function stepsOf(call: string, given: unknown): unknown[] {
@@ -266,7 +267,7 @@ function stepsOf(call: string, given: unknown): unknown[] {
   );
 }
 
-export function writesOf(given: unknown, owner: object): ItemWrite[] {
+export function writesOf(given: unknown, owner: object): { table: TableHandle; write: ItemWrite }[] {
   return stepsOf("transact", given).map((each) => {
     const step = optionsOf<Partial<Record<keyof typeof STEP, unknown>>>("a write of transact", each, STEP);
     const [kind, second] = WRITE_KINDS.filter((name) => name in step);
@@ -277,14 +278,15 @@ export function writesOf(given: unknown, owner: object): ItemWrite[] {
       );
     if (kind === "check" && step.if === undefined && step.version === undefined)
       throw new InvalidArgumentError(`A \`check\` has nothing to check. ${NOTHING} Give it \`if\` or \`version\`.`);
-    return writeOf(nameOf(step.table, owner), kind, step[kind], step.change, step);
+    const table = tableOf(step.table, owner);
+    return { table, write: writeOf(table, kind, step[kind], step.change, step) };
   });
 }
 
-export function readsOf(given: unknown, owner: object): { table: string; key: Item }[] {
+export function readsOf(given: unknown, owner: object): { table: TableHandle; key: Item }[] {
   return stepsOf("together", given).map((each) => {
     const step = optionsOf<{ table?: unknown; get?: unknown }>("a read of together", each, { table: ANY, get: ANY });
-    return { table: nameOf(step.table, owner), key: itemOf("The key in `get`", step.get) };
+    return { table: tableOf(step.table, owner), key: itemOf("The key in `get`", step.get) };
   });
 }
 

@@ -22,6 +22,7 @@ import {
   cursorAt,
 } from "../../core/tables/table-request.ts";
 import { oneOf, parseArgument } from "../../driver/arguments.ts";
+import { within } from "../../driver/time-limit.ts";
 import type { StoreHost } from "../parts.ts";
 import { OperationIds } from "./operation-ids.ts";
 import { factsOf, recoveryPlan } from "./recovery-plan.ts";
@@ -44,6 +45,7 @@ import {
 } from "./table-arguments.ts";
 import { knownRefusal } from "./table-denials.ts";
 import { tableError } from "./table-errors.ts";
+import { type TableHandle, itemToStore, predicted, readItem } from "./table-schema.ts";
 
 /** How long one request waits for changes. */
 const CHANGES_WAIT_MS: Millis = 10_000;
@@ -54,11 +56,18 @@ const LOSS = oneOf("loss");
 
 type Outcome<Name> = Extract<TableResult, { outcome: Name }>;
 
+interface Step {
+  readonly table: TableHandle;
+  readonly write: ItemWrite;
+}
+
 export class TableCalls {
   readonly #host: StoreHost;
   readonly #over: AbortSignal;
   readonly #owner: { table(name: string): unknown };
   readonly #operations: OperationIds;
+  /** Set while updates are being validated. Later writes wait for it, so that writes are sent in call order. */
+  #validating: Promise<unknown> | undefined;
 
   /** `over` aborts when the store is closed permanently. */
   constructor(host: StoreHost, over: AbortSignal, owner: { table(name: string): unknown }) {
@@ -76,22 +85,25 @@ export class TableCalls {
     await this.#ask(ask, optionsOf("setTable", options, REQUEST));
   }
 
-  async get(table: string, key: unknown, given: unknown): Promise<Got<unknown>> {
-    const keys = [{ table, key: itemOf("The key", key) }];
+  async get(table: TableHandle, key: unknown, given: unknown): Promise<Got<unknown>> {
+    const keys = [{ table: table.name, key: itemOf("The key", key) }];
     const options = optionsOf("get", given, READ);
     const isEventual = options.reads === "eventual";
     const { items, report } = await this.#ask<"read">({ kind: "get", keys, isEventual }, options);
-    return gotOf(items[0], report);
+    return validOf(gotOf(table, items[0], report));
   }
 
   async together(reads: unknown, given: unknown): Promise<Got<unknown>[]> {
-    const ask = { kind: "get", keys: readsOf(reads, this.#owner), isEventual: false } as const;
+    const steps = readsOf(reads, this.#owner);
+    const keys = steps.map(({ table, key }) => ({ table: table.name, key }));
+    const ask = { kind: "get", keys, isEventual: false } as const;
     assertSendable(ask);
     const { items, report } = await this.#ask<"read">(ask, optionsOf("together", given, REQUEST));
-    return items.map((found) => gotOf(found, report));
+    return items.map((found, at) => validOf(gotOf(steps[at]!.table, found, report)));
   }
 
-  async query(table: string, partition: unknown, given: unknown): Promise<Page<unknown>> {
+  async query(handle: TableHandle, partition: unknown, given: unknown): Promise<Page<unknown>> {
+    const table = handle.name;
     const options = optionsOf("query", given, QUERY);
     const { from, to, after, reverse: isReverse = false, limit = PAGE_ITEMS_MAX } = options;
     const isEventual = options.reads === "eventual";
@@ -99,23 +111,25 @@ export class TableCalls {
       { kind: "query", table, partition: partitionOf(partition), from, to, isReverse, limit, after, isEventual },
       options,
     );
+    const read = items.map((found) => readItem(handle, found));
     return {
-      items: items.map(itemIn),
+      items: read.filter(({ error }) => !error).map(({ item }) => item),
+      ...(handle.validator && { unreadable: read.flatMap(({ error }) => error ?? []) }),
       next,
       cursor: cursorAt(report.era, report.index + 1),
       report: plainCopy(report),
     };
   }
 
-  put(table: string, item: unknown, options: unknown): Promise<Written<unknown>> {
+  put(table: TableHandle, item: unknown, options: unknown): Promise<Written<unknown>> {
     return this.#writeOne(table, "put", item, undefined, options);
   }
 
-  update(table: string, key: unknown, change: unknown, options: unknown): Promise<Written<unknown>> {
+  update(table: TableHandle, key: unknown, change: unknown, options: unknown): Promise<Written<unknown>> {
     return this.#writeOne(table, "update", key, change, options);
   }
 
-  delete(table: string, key: unknown, options: unknown): Promise<Written<unknown>> {
+  delete(table: TableHandle, key: unknown, options: unknown): Promise<Written<unknown>> {
     return this.#writeOne(table, "delete", key, undefined, options);
   }
 
@@ -123,12 +137,13 @@ export class TableCalls {
     return this.#write(writesOf(writes, this.#owner), optionsOf("transact", options, TRANSACT));
   }
 
-  changes(table: string, given: unknown): AsyncIterable<TableChange<unknown>> {
+  changes(handle: TableHandle, given: unknown): AsyncIterable<TableChange<unknown>> {
+    const table = handle.name;
     const { since, signal } = optionsOf("changes", given, CHANGES);
     // Send the first request now, not in the loop, so that the feed includes the writes that follow this call.
     const first = since === undefined ? this.#ask<"changes">({ kind: "changes", table }, { signal }) : undefined;
     first?.catch(() => undefined);
-    return this.#follow(table, since, first, signal);
+    return this.#follow(handle, since, first, signal);
   }
 
   async leftBehind(given: unknown): Promise<LeftItem[]> {
@@ -174,21 +189,49 @@ export class TableCalls {
     if (votes !== undefined) spares?.watch(votes);
   }
 
-  async #writeOne(table: string, kind: ItemWrite["kind"], item: unknown, change: unknown, given: unknown) {
+  async #writeOne(table: TableHandle, kind: ItemWrite["kind"], item: unknown, change: unknown, given: unknown) {
     const options = optionsOf(kind, given, WRITE);
-    return (await this.#write([writeOf(table, kind, item, change, options)], options))[0]!;
+    return (await this.#write([{ table, write: writeOf(table, kind, item, change, options) }], options))[0]!;
   }
 
   async #write(
-    writes: readonly ItemWrite[],
+    steps: readonly Step[],
     options: RequestOptions & { readonly operation?: unknown },
   ): Promise<Written<unknown>[]> {
-    const { failed, items, report } = await this.#writeOnce(writes, options, this.#endOf(options));
-    return writes.map((_, at) => ({
+    const end = this.#endOf(options);
+    const updates = steps.filter(({ table, write }) => table.validator && write.kind === "update");
+    const before = this.#validating;
+    if (updates.length > 0 || before) {
+      const { clock } = this.#host.parts();
+      const validated = Promise.all([
+        updates.length > 0 && this.#validateUpdates(updates, options, end),
+        before && within(clock, end, before, "an earlier update"),
+      ]);
+      const turn = Promise.allSettled([before, validated]).then(() => {
+        if (this.#validating === turn) this.#validating = undefined;
+      });
+      this.#validating = turn;
+      await validated;
+    }
+    const writes = steps.map(({ write }) => write);
+    const { failed, items, report } = await this.#writeOnce(writes, options, end);
+    return steps.map(({ table }, at) => ({
       written: failed === undefined,
       refused: failed === at,
-      ...gotOf(items[at], report),
+      ...gotOf(table, items[at], report),
     }));
+  }
+
+  /** Throws a `SchemaError` if an update would make its item invalid, as the item is now. */
+  async #validateUpdates(updates: readonly Step[], options: RequestOptions, end: Millis): Promise<void> {
+    const keys = updates.map(({ write }) => ({ table: write.table, key: write.item }));
+    const ask = { kind: "get", keys, isEventual: false } as const;
+    assertSendable(ask);
+    const { items } = await this.#ask<"read">(ask, options, end);
+    for (const [at, { table, write }] of updates.entries()) {
+      const item = predicted(write, items[at] ?? { version: 0 });
+      if (item !== undefined) itemToStore(table, item);
+    }
   }
 
   async #writeOnce(
@@ -274,7 +317,7 @@ export class TableCalls {
   }
 
   async *#follow(
-    table: string,
+    handle: TableHandle,
     since: string | undefined,
     first: Promise<Outcome<"changes">> | undefined,
     signal: AbortSignal | undefined,
@@ -283,7 +326,7 @@ export class TableCalls {
     for (let asked = first; !isOver(); asked = undefined) {
       let answer: Outcome<"changes">;
       try {
-        asked ??= this.#poll({ kind: "changes", table, since }, signal);
+        asked ??= this.#poll({ kind: "changes", table: handle.name, since }, signal);
         answer = await asked;
       } catch (error) {
         if (isOver()) return;
@@ -294,7 +337,8 @@ export class TableCalls {
       }
       for (const change of answer.changes) {
         if (isOver()) return;
-        yield { key: plainCopy(change.key), item: itemIn(change), version: change.version, cursor: change.cursor };
+        const { key, version, cursor } = change;
+        yield { key: plainCopy(key), ...readItem(handle, change), version, cursor };
       }
       since = answer.cursor;
     }
@@ -334,6 +378,12 @@ function itemIn({ text }: FoundItem): unknown {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-function gotOf(found: FoundItem = { version: 0 }, report: TableReport): Got<unknown> {
-  return { item: itemIn(found), version: found.version, report: plainCopy(report) };
+function gotOf(table: TableHandle, found: FoundItem = { version: 0 }, report: TableReport) {
+  return { ...readItem(table, found), version: found.version, report: plainCopy(report) };
+}
+
+/** An invalid item must not look like a missing one. */
+function validOf(got: ReturnType<typeof gotOf>): Got<unknown> {
+  if (got.error) throw got.error;
+  return got;
 }

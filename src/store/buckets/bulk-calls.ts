@@ -1,0 +1,175 @@
+/**
+ * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, at most REQUESTS_MAX at a time per call. They are
+ * not atomic. After a failure no further request starts, and the error gives the outcome for every key.
+ */
+
+import type { Bucket, BucketPutResult, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
+import { BulkWriteError, IncompleteListError, OverloadedError, TimedOutError } from "../../base/errors.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
+import { type Kinds, OBJECT, TEXT, kind, oneOf, parseArgument, parseOptions } from "../../driver/arguments.ts";
+import { within } from "../../driver/time-limit.ts";
+import { encodeContext } from "../../wire/context.ts";
+import { REQUEST, type RequestOptions } from "../call-options.ts";
+import type { BucketHost } from "./bucket-host.ts";
+import type { BucketLists } from "./bucket-lists.ts";
+import { endOf, pause } from "./kept-requests.ts";
+import type { KeyForms } from "./key-forms.ts";
+import type { Timed } from "./request-host.ts";
+
+const REQUESTS_MAX = 32;
+const OVERLOADED_PAUSE_MS = 250;
+const NOTHING = "Nothing was sent.";
+/** The codes of errors that are raised before a write is stored anywhere, and that have no `mayTakeEffect`. */
+const UNWRITTEN = /^(access|invalid-.*|overloaded|seal|too-many-siblings|value-too-large)$/;
+/** A string is iterable too, but its characters are not meant as keys. */
+const ITERABLE = kind("an array or another iterable", (given) => Symbol.iterator in Object(OBJECT.own(given, {})));
+
+type Asked = RequestOptions & Timed;
+
+interface Write {
+  readonly key: string;
+  readonly forms: KeyForms;
+  readonly bytes: Uint8Array | null;
+  readonly context?: Context | undefined;
+}
+
+/** The single-key operations that `bucket.ts` provides. */
+export interface BulkSteps<Value> {
+  readonly host: BucketHost;
+  readonly name: string;
+  readonly lists: BucketLists<Value>;
+  readonly formsOf: (key: unknown) => KeyForms;
+  readonly encode: (address: Key, value: Value) => Uint8Array;
+  /** Throws if the write would be rejected without being sent. */
+  readonly check: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => Promise<unknown>;
+  readonly put: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => Promise<BucketPutResult>;
+  /** Returns an unreadable value's error in the result. */
+  readonly get: (forms: KeyForms, asked: Asked) => ReturnType<Bucket<Value>["get"]>;
+}
+
+export function bulkCalls<Value>(
+  steps: BulkSteps<Value>,
+): Pick<Bucket<Value>, "getMany" | "putMany" | "deleteMany" | "clear"> {
+  const { host, formsOf } = steps;
+  const { context: _, operation: __, intervalMs: ___, ...putKinds } = REQUEST;
+  const { expiresMs: _expires, ...deleteKinds } = putKinds;
+  const { policy: _policy, ...kinds } = deleteKinds;
+
+  /** Unknown options are rejected: a `clear` that ignored a filter would delete too much. */
+  const optionsOf = <Options extends Asked>(call: string, given: unknown, known: object): Options => {
+    const asked = parseOptions(call, given, known as Kinds<Options>, NOTHING, "refused");
+    asked.signal?.throwIfAborted();
+    return asked.timeoutMs === undefined ? asked : { ...asked, endsAt: endOf(host, asked) };
+  };
+
+  const itemsOf = <Item>(call: string, given: Iterable<Item>): Item[] => [
+    ...parseArgument<Iterable<Item>>(`The first argument of ${call}`, given, ITERABLE, NOTHING),
+  ];
+
+  /** Resolves when all started requests have ended, with the errors in order of occurrence. */
+  const inParallel = async <Item>(
+    items: Iterable<Item>,
+    { signal, ...asked }: Asked,
+    request: (item: Item, asked: Asked) => Promise<unknown>,
+  ) => {
+    const errors: unknown[] = [];
+    const queue = [...items].reverse();
+    const work = async (own: AbortSignal): Promise<void> => {
+      while (queue.length > 0 && errors.length === 0) {
+        const [item, endsAt] = [queue.pop()!, endOf(host, asked)];
+        for (;;) {
+          signal?.throwIfAborted();
+          if (host.now() >= endsAt) throw new TimedOutError("earlier keys");
+          try {
+            await request(item, { ...asked, signal: own });
+            break;
+          } catch (error) {
+            if (!(error instanceof OverloadedError) || host.now() + OVERLOADED_PAUSE_MS >= endsAt) throw error;
+            await pause(host, OVERLOADED_PAUSE_MS, own);
+          }
+        }
+      }
+    };
+    // Each worker has its own signal, because Node warns of a leak when one signal has more than ten listeners.
+    const workers = Array.from({ length: REQUESTS_MAX }, () => new AbortController());
+    const abort = (): void => workers.forEach((worker) => worker.abort(signal!.reason));
+    signal?.addEventListener("abort", abort);
+    await Promise.all(workers.map((worker) => work(worker.signal).catch((error: unknown) => errors.push(error))));
+    signal?.removeEventListener("abort", abort);
+    return errors;
+  };
+
+  const writeAll = async (writes: readonly Write[], asked: Asked): Promise<BucketPutResult[]> => {
+    // The last write of a key wins. Writing the others too would leave siblings in a bucket that overwrites nothing.
+    const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
+    for (const { forms, bytes, context } of distinct.values()) await steps.check(forms, bytes, { ...asked, context });
+    const results = new Map<Key, BucketPutResult>();
+    const uncertain = new Set<Key>();
+    const errors = await inParallel(distinct.values(), asked, async ({ forms, bytes, context }, own) => {
+      try {
+        results.set(forms.fresh, await steps.put(forms, bytes, { ...own, context }));
+      } catch (error) {
+        const { code, mayTakeEffect = !UNWRITTEN.test(code!) } = Object(error) as Record<string, string | undefined>;
+        if (mayTakeEffect) uncertain.add(forms.fresh);
+        throw error;
+      }
+    });
+    if (errors.length === 0) return writes.map(({ forms }) => results.get(forms.fresh)!);
+    const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };
+    for (const [address, { key }] of distinct)
+      keys[results.has(address) ? "written" : uncertain.has(address) ? "uncertain" : "unwritten"].push(key);
+    throw new BulkWriteError(keys, errors[0]);
+  };
+
+  return {
+    async getMany(given, options) {
+      const asked = optionsOf("getMany", options, kinds);
+      const reads = itemsOf("getMany", given).map((key, at) => ({ key: String(key), forms: formsOf(key), at }));
+      const results: Awaited<ReturnType<typeof steps.get>>[] = [];
+      const errors = await inParallel(reads, asked, async ({ forms, at }, own) => {
+        results[at] = await steps.get(forms, own);
+      });
+      if (errors.length > 0) throw errors[0];
+      const unreadable = reads.flatMap(({ key, at }): UnreadableEntry[] => {
+        const { error } = results[at]!;
+        return error ? [{ key, error }] : [];
+      });
+      return Object.defineProperty(results, "unreadable", { value: unreadable }) as never;
+    },
+    async putMany(given, options) {
+      const asked = optionsOf("putMany", options, putKinds);
+      const writes = itemsOf("putMany", given).map((entry): Write => {
+        parseArgument("An entry of putMany", entry, OBJECT, NOTHING);
+        const { key, value, context } = "key" in entry ? entry : { key: entry[0], value: entry[1], context: undefined };
+        const forms = formsOf(key);
+        const own = context instanceof Uint8Array ? new Uint8Array(context) : context;
+        return { key: String(key), forms, bytes: steps.encode(forms.fresh, value), context: own };
+      });
+      return writeAll(writes, asked);
+    },
+    async deleteMany(given, options) {
+      const asked = optionsOf("deleteMany", options, deleteKinds);
+      const writes = itemsOf("deleteMany", given).map((key) => ({
+        key: String(key),
+        forms: formsOf(key),
+        bytes: null,
+      }));
+      return writeAll(writes, asked);
+    },
+    async clear(options) {
+      const known = { ...kinds, prefix: TEXT, incomplete: oneOf("refuse", "tell") };
+      const { prefix = "", incomplete, ...asked } = optionsOf<Asked & ClearOptions>("clear", options, known);
+      const listing = await within(host, asked.endsAt, steps.lists.stored(prefix, asked.signal), "the list of keys");
+      const complete = listing.complete!;
+      if (!complete && incomplete !== "tell")
+        throw new IncompleteListError(steps.name, listing.unreached, '`incomplete: "tell"`');
+      const writes = listing.map(({ key, value: { address, clock } }) => {
+        const context = encodeContext({ key: address, clock, first: host.self() });
+        return { key, forms: { all: [address], fresh: address }, bytes: null, context };
+      });
+      // Under last-write-wins, a delete would also remove what was written after the list.
+      const results = await writeAll(writes, { ...asked, policy: "siblings" });
+      return { deleted: writes.map(({ key }) => key), complete, reached: results.every(({ reached }) => reached) };
+    },
+  };
+}

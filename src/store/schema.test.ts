@@ -1,0 +1,173 @@
+/** Buckets and tables with schemas from Zod and Valibot. */
+
+import * as v from "valibot";
+import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
+import type { Bucket, Store, Table } from "../api.ts";
+import { add, counter, including, setOf } from "../crdt.ts";
+import { MemoryCluster } from "../memory-cluster.ts";
+import { newSealKey } from "../open/secret.ts";
+import { json } from "./json.ts";
+
+let cluster: MemoryCluster;
+let store: Store;
+let other: Store;
+beforeAll(async () => {
+  cluster = await MemoryCluster.of(2);
+  [store, other] = [cluster.stores[0]!, cluster.stores[1]!];
+}, 120_000);
+afterAll(() => cluster.close());
+const run = <Result>(result: Promise<Result>): Promise<Result> => cluster.clock.during(result);
+const failure = (call: Promise<unknown>) => run(call.catch((error: unknown) => error));
+const invalid = (during: string) => ({ name: "SchemaError", code: "schema", during });
+
+const ZOD = z.object({ title: z.string(), votes: z.number().min(0).default(0) });
+const VALIBOT = v.object({ title: v.string(), votes: v.optional(v.pipe(v.number(), v.minValue(0)), 0) });
+const upgrade = (old: unknown) => ({ title: (old as { name: string }).name });
+
+test("types are inferred from the schema", () => {
+  type Card = { title: string; votes: number };
+  type Input = { title: string; votes?: number | undefined };
+  expectTypeOf(store.bucket("a", { schema: ZOD, upgrade })).toEqualTypeOf<Bucket<Card, Input>>();
+  expectTypeOf(store.bucket("a", { schema: VALIBOT, codec: json() })).toEqualTypeOf<Bucket<Card, Input>>();
+  expectTypeOf(store.table("a", { schema: ZOD })).toEqualTypeOf<Table<Card, Input>>();
+  expectTypeOf(store.table("a", { schema: VALIBOT })).toEqualTypeOf<Table<Card, Input>>();
+  expectTypeOf(store.bucket<string>("a", { keys: "exact" })).toEqualTypeOf<Bucket<string>>();
+  expectTypeOf(store.table("a")).toEqualTypeOf<Table>();
+});
+
+describe.each([
+  ["zod", ZOD],
+  ["valibot", VALIBOT],
+] as const)("%s", (name, schema) => {
+  test.each([{}, { codec: json<never>() }, { seal: newSealKey() }])(
+    "invalid writes store nothing (%#)",
+    async (more) => {
+      const cards = store.bucket(`${name}-${Object.keys(more).join()}`, { ...(more as object), schema });
+      const bad = { title: "x", votes: -1 };
+      for (const call of [
+        () => cards.put("a", bad),
+        () => cards.create("a", bad),
+        () => cards.update("a", () => bad),
+        () => cards.putMany(Object.entries({ b: { title: "ok" }, a: bad })),
+      ]) {
+        const error = await failure(call());
+        expect(error).toMatchObject({ ...invalid("write"), issues: [{}] });
+        expect(String(error)).toMatch(/new value of .*\/a does not match the schema \(votes: /);
+      }
+      expect(await run(cards.list())).toEqual([]);
+      expect((await run(cards.update("a", () => ({ title: "x" })))).value).toEqual({ title: "x", votes: 0 });
+    },
+  );
+
+  test("old values are upgraded, and an invalid one is reported until it is overwritten", async () => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
+    onTestFinished(() => warn.mockRestore());
+    const cards = store.bucket(name, { schema, upgrade });
+    await run(cards.put("bad", { title: "at first valid" }));
+    await run(other.bucket(name).putMany(Object.entries({ bad: null, old: { name: "tea" } })));
+    const listing = await run(cards.list());
+    expect(listing).toMatchObject([{ key: "old", value: { title: "tea", votes: 0 } }]);
+    expect(listing.unreadable).toMatchObject([{ key: "bad", error: invalid("read") }]);
+    const live = cards.live();
+    onTestFinished(live.subscribe(() => undefined));
+    await cluster.clock.pass(1_000);
+    expect([live.current.length, live.unreadable]).toMatchObject([1, [{ key: "bad" }]]);
+    await run(cards.put("bad", { title: "repaired" }));
+    expect((await run(cards.get("bad"))).values).toEqual([{ title: "repaired", votes: 0 }]);
+    await run(other.bucket(name).put("worse", 7));
+    expect(await failure(cards.get("worse"))).toMatchObject({ ...invalid("read"), value: 7 });
+    expect((await run(cards.getMany(["worse", "old"]))).unreadable).toMatchObject([{ key: "worse" }]);
+  });
+
+  test("a table validates puts, updates and transactions, and reports invalid items", async () => {
+    await run(store.setTable(name, { partition: "title" }));
+    const [cards, raw] = [store.table(name, { schema }), store.table(name)];
+    const [key, less] = [{ title: "a" }, { add: { votes: -1 } }];
+    expect((await run(cards.put(key))).item).toEqual({ title: "a", votes: 0 });
+    for (const call of [
+      () => cards.put({ title: "a", votes: -1 }),
+      () => cards.update(key, less),
+      () => store.transact([{ table: cards, put: { title: "b", votes: -1 } }]),
+      () => store.transact([{ table: cards, update: key, change: less }]),
+    ])
+      expect(await failure(call())).toMatchObject(invalid("write"));
+    expect((await run(cards.update(key, less, { if: { votes: { atLeast: 1 } } }))).written).toBe(false);
+    await run(Promise.all([cards.update(key, { set: { votes: 1 } }), raw.put({ title: "a", votes: 2 })]));
+    const { items, cursor: since } = await run(cards.query("a"));
+    expect(items).toEqual([{ title: "a", votes: 2 }]);
+
+    await run(raw.put({ title: "a", votes: "many" }));
+    expect(await run(cards.query("a"))).toMatchObject({ items: [], unreadable: [{ value: { votes: "many" } }] });
+    expect(await failure(cards.get(key))).toMatchObject(invalid("read"));
+    expect(await failure(store.together([{ table: cards, get: key }]))).toMatchObject(invalid("read"));
+    expect((await run(cards.changes({ since })[Symbol.asyncIterator]().next())).value).toMatchObject({
+      error: invalid("read"),
+    });
+    expect(await run(cards.put(key, { if: "absent" }))).toMatchObject({ written: false, error: invalid("read") });
+    const lenient = store.table(name, { schema, upgrade: (old) => ({ ...(old as object), votes: 9 }) });
+    expect((await run(lenient.get(key))).item).toEqual({ title: "a", votes: 9 });
+    expect((await run(cards.delete(key))).written).toBe(true);
+  });
+});
+
+test("an older schema keeps the fields that a newer version added, at any depth", async () => {
+  const schema = z.object({ title: z.string(), tasks: z.array(z.object({ text: z.string() })) });
+  const newer = { title: "a", colour: "red", tasks: [{ text: "t", done: true }] };
+  await run(other.bucket("fields").put("a", newer));
+  await run(store.bucket("fields", { schema }).update("a", (card) => ({ ...card!, title: "b" })));
+  expect((await run(other.bucket("fields").get("a"))).value).toEqual({ ...newer, title: "b" });
+});
+
+test("a generated default is stored, and a transform is applied once", async () => {
+  let next = 0;
+  const ids = store.bucket("ids", { schema: z.object({ id: z.number().default(() => ++next) }) });
+  await run(ids.put("a", {}));
+  expect((await run(ids.getMany(["a", "a"]))).map(({ value }) => value)).toEqual([{ id: 1 }, { id: 1 }]);
+  const cents = store.bucket("cents", { schema: z.number().transform((euros) => euros * 100) });
+  await run(cents.put("a", 2));
+  expect((await run(cents.get("a"))).value).toBe(200);
+  const dates = store.bucket("dates", { schema: z.string().transform((text) => new Date(text)) });
+  expect((await run(dates.update("a", () => "2026-01-01"))).value).toEqual(new Date("2026-01-01"));
+});
+
+test("a transform that sorts does not mix the fields of elements", async () => {
+  const row = z.object({ n: z.number(), note: z.string().optional() });
+  const sorted = store.bucket("sorted", { schema: z.array(row).transform((rows) => rows.sort((a, b) => a.n - b.n)) });
+  await run(sorted.put("a", [{ n: 2, note: "two" }, { n: 1 }]));
+  expect((await run(sorted.get("a"))).value).toEqual([{ n: 1 }, { n: 2, note: "two" }]);
+});
+
+test("a reconciler receives siblings of different ages in the current shape", async () => {
+  const raw = other.bucket("ages", { codec: json() });
+  await run(Promise.all([raw.put("a", { name: "old" }), raw.put("a", { title: "new", votes: 2 })]));
+  const cards = store.bucket("ages", {
+    schema: ZOD,
+    upgrade,
+    reconcile: (all) => ({
+      title: all
+        .map(({ title }) => title)
+        .sort()
+        .join(),
+      votes: 0,
+    }),
+  });
+  expect((await run(cards.get("a"))).value?.title).toBe("new,old");
+});
+
+test("counters and sets keep their history under a schema", async () => {
+  const seats = store.bucket("seats", { ...counter(), schema: z.object({ total: z.number().max(2) }) });
+  for (const _ of [1, 2]) await run(seats.update("a", add(1)));
+  expect(await failure(seats.update("a", add(1)))).toMatchObject(invalid("write"));
+  const tags = store.bucket<ReadonlySet<string>>("tags", { ...setOf<string>(), schema: z.set(z.string()) });
+  for (const tag of ["a", "b"]) await run(tags.update("a", including(tag)));
+  expect((await run(tags.get("a"))).value).toEqual(new Set(["a", "b"]));
+});
+
+test("asynchronous validators, other objects, and `upgrade` without a schema are rejected", async () => {
+  const slow = store.bucket("slow", { schema: z.string().refine(() => Promise.resolve(true)) });
+  expect(String(await failure(slow.put("a", "x")))).toMatch(/^InvalidArgumentError: .* asynchronous/);
+  expect(() => store.bucket("a", { schema: {} as never })).toThrow("must be a Standard Schema");
+  expect(() => store.bucket("a", { upgrade })).toThrow("The `schema` for `upgrade` is undefined");
+  expect(() => store.table("a", { shema: ZOD } as never)).toThrow("Did you mean `schema`?");
+});
