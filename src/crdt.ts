@@ -1,17 +1,21 @@
 /**
- * `tabring/crdt`: counters and sets that many devices can change concurrently. Callers see a total or a plain Set. The
- * history needed for merging is kept in a side table, so only values created by this module can be stored.
+ * `tabring/crdt`: counters, sets and records that many devices can change concurrently. For counters and sets, callers
+ * see a total or a plain Set. The history needed for merging is kept in a side table, so only values created by this
+ * module can be stored. Records are in `bindings/records`.
  */
 
 import type { BucketOptions } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
-import { TabringError } from "./base/errors.ts";
+import { WrongKindError } from "./bindings/wrong-kind-error.ts";
 import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
 import { CHANGE_INTENT } from "./store/extension-host.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
 import { OwnActors } from "./reconcile/own-actors.ts";
 import * as counters from "./reconcile/up-down-counter.ts";
+
+export { WrongKindError };
+export { type Conflicts, conflictsOf, edited, record, resolving } from "./bindings/records/record.ts";
 
 /** A number that many devices can change concurrently. Change it with {@link add}. */
 export interface Counter {
@@ -21,26 +25,6 @@ export interface Counter {
 
 /** A function to pass to `update`. It works with any set whose items can be of type `Item`. */
 export type SetChange<Item> = <Present = never>(set: ReadonlySet<Present> | undefined) => ReadonlySet<Present | Item>;
-
-/**
- * A key in a bucket of counters or sets holds a different kind of value. The value was left unchanged.
- *
- * ```ts
- * import { WrongKindError, counter } from "tabring/crdt";
- *
- * const votes = store.bucket("votes", counter());
- * await votes.get("tea").catch((error: unknown) => console.log(error instanceof WrongKindError));
- * ```
- */
-export class WrongKindError extends TabringError {
-  constructor(wanted: string) {
-    super(
-      "wrong-kind",
-      `The stored value is not a ${wanted}. It was left unchanged. ` +
-        `Keep ${wanted}s in a separate bucket, or delete the key.`,
-    );
-  }
-}
 
 /** Describes one CRDT type, and maps each of its values to that value's history. */
 interface Mergeable<Value extends object, History> {

@@ -14,6 +14,7 @@ export { DepartedError, MembershipChangeError } from "./store/membership/operato
 export { SealError } from "./store/buckets/seal-error.ts";
 export { mergeOf } from "./store/buckets/versions.ts";
 export { DamagedInviteError, inviteLink, parseInvite } from "./open/invite.ts";
+export { type LiveQuery, type LiveQueryOptions, liveQuery } from "./bindings/live-query.ts";
 export { json } from "./store/json.ts";
 export { InvalidArgumentError } from "./driver/arguments.ts";
 export type { BucketProperties } from "./core/membership/buckets.ts";

@@ -20,6 +20,7 @@ import type {
   BucketPutResult,
   Entry,
   GuestStoreOptions,
+  KeyPart,
   ListOptions,
   Live,
   LiveValue,
@@ -27,12 +28,15 @@ import type {
   OpenStoreOptions,
   Store,
   StoreStatus,
+  Table,
 } from "./api.ts";
 import { type Edit, EditedValue } from "./bindings/edited-value.ts";
+import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./bindings/live-query.ts";
+import { liveStatus } from "./bindings/live-status.ts";
 import { WeakValues } from "./store/buckets/weak-values.ts";
 import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import { warnIgnored } from "./driver/invalid-argument.ts";
-import { LiveSource, reportAside } from "./store/live.ts";
+import { reportAside } from "./store/live.ts";
 import { openStore } from "./open/open-store.ts";
 
 export type { Edit };
@@ -154,6 +158,8 @@ export function useLive<Value>(live: Live<Value>): Value {
   parseArgument("The argument of useLive", live, LIVE, NOTHING);
   const [state, current] = [() => live.state, () => live.current];
   const [error, author] = [() => live.error, () => (live as Partial<LiveValue<Value>>).author];
+  const expiresAt = () => (live as Partial<LiveValue<Value>>).expiresAt;
+  useSyncExternalStore(live.subscribe, expiresAt, expiresAt);
   useSyncExternalStore(live.subscribe, state, state);
   useSyncExternalStore(live.subscribe, error, error);
   useSyncExternalStore(live.subscribe, author, author);
@@ -213,6 +219,32 @@ export function useList<Value>(bucket: string, options?: ListOptions): readonly 
   return useLive(useBucket<Value>(bucket).live(options));
 }
 
+/**
+ * Returns the items of a table that have this partition key, and re-renders the component when they change. The other
+ * fields are those of `liveQuery`. The arguments are compared by value, and a table by its name. Throws like `useStore`
+ * and `liveQuery`.
+ *
+ * ```ts
+ * import { useLiveQuery } from "tabring/react";
+ *
+ * function Seats({ show }: { show: string }) {
+ *   const { items, state, error } = useLiveQuery<{ seat: string }>("seats", show);
+ *   return error?.message ?? (state === "loading" ? "Loading …" : items.map(({ seat }) => seat).join());
+ * }
+ * ```
+ */
+export function useLiveQuery<Item = Record<string, unknown>>(
+  table: string | Pick<Table<Item>, "name" | "query" | "changes">,
+  partition: KeyPart,
+  options?: LiveQueryOptions,
+): { readonly items: readonly Item[] } & Pick<LiveQuery<Item>, "state" | "error" | "hasMore"> {
+  const store = useStore();
+  // A table with options may be a new object on every render.
+  const stable = useMemo(() => table, [store, typeof table === "string" ? table : table?.name]);
+  const live = liveQuery(store, stable, partition, options);
+  return { items: useLive(live), state: live.state, error: live.error, hasMore: live.hasMore };
+}
+
 function checkProps(props: TabringProviderProps): void {
   // Build plugins of monitoring and design tools add `data-` attributes to every component.
   const own = Object.fromEntries(Object.entries(props).filter(([name]) => !name.startsWith("data-")));
@@ -263,12 +295,5 @@ async function closeWhenSaved({ store, writes }: Provided): Promise<void> {
 }
 
 function provide(store: Store): Provided {
-  const show = (now: StoreStatus): void => {
-    if (JSON.stringify(now) !== JSON.stringify(status.current)) status.set(now);
-  };
-  const status: LiveSource<StoreStatus> = new LiveSource(store.status, "live", () => {
-    show(store.status);
-    return store.on("status", show);
-  });
-  return { store, status, values: new WeakValues(), writes: new Set() };
+  return { store, status: liveStatus(store), values: new WeakValues(), writes: new Set() };
 }

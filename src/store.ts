@@ -276,7 +276,12 @@ export class TabringStore implements Store {
   }
 
   bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value> {
-    if (options !== undefined) return makeBucket(this.#buckets, name, options);
+    const open = (given: typeof options) => makeBucket(this.#buckets, name, given);
+    // A value type with its own write path, such as `record()`, wraps the bucket, so only its users load that code.
+    const wrap = (options as Record<symbol, (...given: unknown[]) => unknown> | undefined)?.[
+      Symbol.for("tabring.wrap-bucket")
+    ];
+    if (options !== undefined) return (wrap?.(this, open, options) ?? open(options)) as Bucket<Value>;
     if (!this.#plainBuckets.has(name)) this.#plainBuckets.set(name, makeBucket(this.#buckets, name, undefined));
     return this.#plainBuckets.get(name) as Bucket<Value>;
   }

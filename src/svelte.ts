@@ -1,3 +1,120 @@
-/** The entry point `tabring/svelte`. */
+/**
+ * `tabring/svelte`: live values, the store's status and table queries as reactive objects for Svelte 5. An object is
+ * subscribed only while a template or an effect reads it, so it needs no cleanup and starts nothing on a server.
+ */
 
-export {};
+import { createSubscriber } from "svelte/reactivity";
+import type { KeyPart, Live, Store, StoreStatus, Table } from "./api.ts";
+import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./bindings/live-query.ts";
+import { liveStatus } from "./bindings/live-status.ts";
+import { InvalidArgumentError, isPlain, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
+import { extensionHost } from "./store/extension-host.ts";
+
+const NOTHING = "Nothing was subscribed.";
+const LIVE = kind(
+  "a live value, such as `bucket.live(key)`",
+  (given) => isPlain(given) && typeof given["subscribe"] === "function" && "current" in given,
+);
+
+const views = new WeakMap<object, object>();
+
+/**
+ * Returns a view of a live value whose properties are all reactive: `current`, `state`, `error`, and others such as
+ * `author` and `unreadable`. If the live value depends on props or state, put the call in `$derived`. Throws an
+ * `InvalidArgumentError` if the argument is not a live value.
+ *
+ * ```ts
+ * import { reactive } from "tabring/svelte";
+ *
+ * const note = reactive(store.bucket<string>("notes").live("today"));
+ * console.log(note.state === "loading" ? "Loading …" : note.current);
+ * ```
+ */
+export function reactive<Source extends Live<unknown>>(live: Source): Source {
+  rejectGetters("reactive", [live]);
+  parseArgument("The argument of reactive", live, LIVE, NOTHING);
+  rejectOptions("reactive", arguments[1]);
+  if (!views.has(live)) {
+    const view = viewOf(live);
+    views.set(live, view).set(view, view);
+  }
+  return views.get(live) as Source;
+}
+
+/**
+ * Returns an object whose reactive `current` property is the store's status. Throws an `InvalidArgumentError` if the
+ * argument is not a store.
+ *
+ * ```ts
+ * import { reactiveStatus } from "tabring/svelte";
+ *
+ * const status = reactiveStatus(store);
+ * console.log(status.current.reason);
+ * ```
+ */
+export function reactiveStatus(store: Store): { readonly current: StoreStatus } {
+  rejectGetters("reactiveStatus", [store]);
+  extensionHost(store, "reactiveStatus");
+  rejectOptions("reactiveStatus", arguments[1]);
+  const track = trackerOf(liveStatus(store));
+  return {
+    // Reads the store itself, so that the status is also current in an event handler while nothing renders it.
+    get current() {
+      track();
+      return store.status;
+    },
+  };
+}
+
+/**
+ * Returns the result of `liveQuery` with reactive `current`, `state`, `error` and `hasMore`. If an argument depends on
+ * props or state, put the call in `$derived`. Throws like `liveQuery`.
+ *
+ * ```ts
+ * import { reactiveQuery } from "tabring/svelte";
+ *
+ * const seats = reactiveQuery<{ seat: string }>(store, "seats", "hamlet");
+ * console.log(seats.error?.message ?? seats.current.map(({ seat }) => seat));
+ * ```
+ */
+export function reactiveQuery<Item = Record<string, unknown>>(
+  store: Store,
+  table: string | Pick<Table<Item>, "name" | "query" | "changes">,
+  partition: KeyPart,
+  options?: LiveQueryOptions,
+): LiveQuery<Item> {
+  rejectGetters("reactiveQuery", [store, table, partition, options]);
+  return reactive(liveQuery(store, table, partition, options));
+}
+
+function viewOf(live: Live<unknown>): object {
+  const track = trackerOf(live);
+  return new Proxy(live, {
+    get(target, name) {
+      // Getters and the iterator must run on the target, because they use private fields, which the proxy lacks.
+      if (name === Symbol.asyncIterator) return () => target[Symbol.asyncIterator]();
+      if (name !== "subscribe") track();
+      return Reflect.get(target, name, target) as unknown;
+    },
+  });
+}
+
+/** Returns a function that makes the running effect depend on the live value. */
+function trackerOf(live: Live<unknown>): () => void {
+  return createSubscriber((update) => {
+    // Skip the immediate call: it happens during a read, where Svelte forbids changes of state.
+    let isSubscribed = false;
+    const stop = live.subscribe(() => isSubscribed && update());
+    isSubscribed = true;
+    return stop;
+  });
+}
+
+/** Other Svelte libraries take reactive arguments as functions, so this mistake gets its own advice. */
+function rejectGetters(call: string, given: readonly unknown[]): void {
+  if (given.some((each) => typeof each === "function"))
+    throw new InvalidArgumentError(
+      `An argument of ${call} is a function. ${NOTHING} Pass the value itself, and write \`$derived(${call}(…))\` ` +
+        "to follow its changes.",
+    );
+}

@@ -1,0 +1,127 @@
+/**
+ * A bucket of records. Callers copy and rebuild plain objects freely, so a written value says nothing about its
+ * history. Each write is therefore an update that compares the new value with the record that it has read.
+ */
+
+import type { Bucket, BucketOptions, Codec } from "../../api.ts";
+import { FUNCTION, InvalidArgumentError, parseArgument } from "../../driver/arguments.ts";
+import { decodeJson } from "../../reconcile/canonical-json.ts";
+import { EMPTY_RECORD, type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
+import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
+import { CHANGE_INTENT } from "../../store/extension-host.ts";
+import { json } from "../../store/json.ts";
+import { WrongKindError } from "../wrong-kind-error.ts";
+import { LastViews } from "./last-views.ts";
+import {
+  NOTHING,
+  type View,
+  historyOf,
+  namesChanged,
+  textsOf,
+  viewOf,
+  viewOfTexts,
+  withHistory,
+  written,
+} from "./record-values.ts";
+
+export type Fields = Record<string, unknown>;
+type Options = Partial<BucketOptions<Fields>>;
+
+/** The property in which a change function says which fields it writes, and what their writer had seen. */
+export const FIELD_EDIT = Symbol.for("tabring.field-edit");
+
+export interface FieldEdit {
+  readonly names: readonly string[];
+  /** By default, the edit replaces all writes of its fields. */
+  readonly view?: View;
+}
+
+type Change = ((value: Fields | undefined) => Fields) & { [CHANGE_INTENT]?: unknown; [FIELD_EDIT]?: FieldEdit };
+
+const viewsOfStores = new WeakMap<object, LastViews>();
+
+const showRecord = (record: FieldRecord): Fields => withHistory(shownFields(record), record);
+
+export const RECORD_OPTIONS: BucketOptions<Fields> = {
+  ...codecOf(showRecord, () => false),
+  // Override any last-write-wins policy from `setBucket`, which would drop concurrent changes.
+  policy: "siblings",
+  overwrites: "seen",
+  offline: "keep",
+  keys: "composed",
+};
+
+/** A value that is not `isMerged`, such as that of `create`, is stored as plain JSON and gets its history when read. */
+function codecOf(show: (record: FieldRecord) => Fields, isMerged: (value: Fields) => boolean) {
+  const codec: Codec<Fields> = {
+    encode(value) {
+      if (isMerged(value)) return json().encode(recordToJson(historyOf(value)!));
+      textsOf("The record", value);
+      return json().encode(value);
+    },
+    decode(bytes) {
+      const record = recordFromJson(decodeJson(bytes, Infinity));
+      if (record === undefined) throw new WrongKindError("record");
+      return show(record);
+    },
+  };
+  return {
+    codec,
+    reconcile: (values: readonly Fields[]) => show(values.map((one) => historyOf(one)!).reduce(mergeRecords)),
+  };
+}
+
+/** `open` makes an ordinary bucket of this name in `store`. */
+export function recordBucket(
+  store: object,
+  open: (options: Options) => Bucket<Fields>,
+  given: Options,
+): Bucket<Fields> {
+  for (const name of ["codec", "reconcile", "policy"] as const)
+    if (given[name] !== RECORD_OPTIONS[name])
+      throw new InvalidArgumentError(`A bucket of records cannot have its own \`${name}\`. ${NOTHING} Omit it.`);
+  const views = viewsOfStores.get(store) ?? new LastViews();
+  viewsOfStores.set(store, views);
+  const remember = (record: FieldRecord): Fields => (views.add(viewOf(record)), showRecord(record));
+  const reader = open({ ...given, ...codecOf(remember, () => false) });
+  // A write reads through its own bucket, because the caller has not seen what that read finds.
+  const writer = open({ ...given, ...codecOf(showRecord, () => true) });
+
+  return {
+    ...reader,
+    async update(key, change: Change, options) {
+      parseArgument("The `change` argument of update", change, FUNCTION, NOTHING);
+      const apply = (stored: Fields | undefined): Fields => {
+        const record = historyOf(stored) ?? EMPTY_RECORD;
+        const texts = textsOf("The result of `change`", change(stored));
+        const current = viewOf(record);
+        const { names = namesChanged(current, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
+        return showRecord(written(record, view, texts, names));
+      };
+      const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
+      const { value, result } = await writer.update(key, Object.assign(apply, { [CHANGE_INTENT]: intent }), options);
+      return { value: remember(historyOf(value)!), result };
+    },
+    async put(key, value, options) {
+      if (options?.context !== undefined)
+        throw new InvalidArgumentError(
+          `A put of a record takes no \`context\`. ${NOTHING} Omit it, or call \`update(key, edited(shown, value))\`.`,
+        );
+      const texts = textsOf("The record", value);
+      let known: View | undefined;
+      const apply = (stored: Fields | undefined): Fields => {
+        const record = historyOf(stored) ?? EMPTY_RECORD;
+        const view = views.of(record) ?? viewOf(record);
+        const next = written(record, view, texts, namesChanged(view, texts));
+        // The caller knows its own value, but still not the writes of others that were merged with it.
+        const own = [...next.seen].filter(([actor, step]) => record.seen.get(actor) !== step);
+        known = viewOfTexts(texts, new Map([...view.seen!, ...own]));
+        return showRecord(next);
+      };
+      const intent = ["put", ...[...texts].flat()];
+      const { result } = await writer.update(key, Object.assign(apply, { [CHANGE_INTENT]: intent }), options);
+      if (known !== undefined) views.add(known);
+      return result;
+    },
+  };
+}

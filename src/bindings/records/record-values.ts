@@ -1,0 +1,85 @@
+/** Converts between records and the plain objects that callers see, and finds the fields that a caller has changed. */
+
+import { toHex } from "../../base/bytes.ts";
+import { InvalidArgumentError, isPlain, kind, parseArgument } from "../../driver/arguments.ts";
+import { type FieldChange, type FieldRecord, type Seen, changed, hasSeen } from "../../reconcile/field-record.ts";
+import { OwnActors } from "../../reconcile/own-actors.ts";
+import { HISTORY_FIELD, digestOf, laterThan } from "../../reconcile/record-format.ts";
+import { exactJson, isJson } from "../../store/json.ts";
+
+export const NOTHING = "Nothing was sent.";
+const RECORD = kind("a plain object", (given) => isPlain(given) && isJson(given));
+
+/** A registered symbol, because a value and the function that receives it may come from different bundles. */
+const HISTORY = Symbol.for("tabring.record-history");
+
+const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8))));
+
+/** The value of each field as JSON. */
+export type Texts = ReadonlyMap<string, string>;
+
+/** What a writer saw before it made its changes. */
+export interface View {
+  readonly digests: ReadonlyMap<string, string>;
+  /** Undefined if only a copy of the value is known. */
+  readonly seen: Seen | undefined;
+}
+
+/**
+ * The property is not enumerable, so that the value still equals a plain object. Unlike an entry in a WeakMap, it can
+ * be read through a proxy. It is a function so that deep proxies, such as those of Vue and Svelte, do not wrap it.
+ */
+export function withHistory<Value>(value: Value, record: FieldRecord): Value {
+  return Object.defineProperty(value, HISTORY, { value: () => record, configurable: true, writable: true });
+}
+
+export function historyOf(value: unknown): FieldRecord | undefined {
+  return (value as { readonly [HISTORY]?: () => FieldRecord } | null | undefined)?.[HISTORY]?.();
+}
+
+/** Throws an `InvalidArgumentError` unless the value can be stored. A field that is undefined counts as absent. */
+export function textsOf(what: string, value: unknown): Texts {
+  parseArgument(what, value, RECORD, NOTHING);
+  const codec = exactJson<object>();
+  const fields = Object.entries(codec.decode(codec.encode(value as object)));
+  if (fields.some(([name]) => name === HISTORY_FIELD))
+    throw new InvalidArgumentError(
+      `${what} has a field \`${HISTORY_FIELD}\`, which is reserved for a record's history. ${NOTHING} Omit it.`,
+    );
+  return new Map(fields.map(([name, field]) => [name, JSON.stringify(field)]));
+}
+
+export function viewOfTexts(texts: Texts, seen: Seen | undefined): View {
+  return { seen, digests: new Map([...texts].map(([name, text]) => [name, digestOf(text)])) };
+}
+
+export function viewOf({ seen, fields }: FieldRecord): View {
+  return viewOfTexts(new Map([...fields].map(([name, [shown]]) => [name, shown!.text])), seen);
+}
+
+/** The names of the fields that were added, changed or removed since the view. */
+export function namesChanged({ digests }: View, texts: Texts): string[] {
+  const now = viewOfTexts(texts, undefined).digests;
+  return [...new Set([...digests.keys(), ...now.keys()])].filter((name) => digests.get(name) !== now.get(name));
+}
+
+/**
+ * Writes the named fields, replacing only the writes that `view` included. The fields in `implied` were changed by a
+ * schema and not by the user, so they get the lowest rank in a conflict.
+ */
+export function written(
+  record: FieldRecord,
+  view: View,
+  texts: Texts,
+  names: Iterable<string>,
+  implied: ReadonlySet<string> = new Set(),
+): FieldRecord {
+  const changes = [...names].map((name): FieldChange => ({
+    name,
+    text: texts.get(name),
+    // A write outranks those that it leaves as a conflict, even if this device's clock is behind.
+    at: implied.has(name) ? 0 : Math.max(Date.now(), laterThan(record.fields.get(name)?.[0]?.at ?? 0)),
+    replaces: ({ step, text }) => (view.seen ? hasSeen(view.seen, step) : digestOf(text) === view.digests.get(name)),
+  }));
+  return changed(record, changes, () => actors.next([...record.seen]));
+}
