@@ -134,7 +134,7 @@ class QueryFollower {
       if (changedAt > shown.index) shown = await this.#refresh();
       else {
         await this.#sleep(PROBE_MS);
-        if (changedAt <= shown.index && ended === undefined) await this.#read("strong", 1);
+        if (changedAt <= shown.index && ended === undefined && !this.#over.aborted) await this.#read("strong", 1);
       }
     this.#isWoken = false;
     if (ended?.error instanceof AccessError) await this.#sleep(POLL_MS);

@@ -18,6 +18,7 @@ import {
   useBucket,
   useList,
   useLive,
+  useLiveQuery,
   useStatus,
   useStore,
   useValue,
@@ -129,6 +130,26 @@ test("lists, counters and the status follow the cluster, even if the options are
   await other.close();
   await cluster.pass(10_000);
   await eventually(() => last().state).toBe("alone");
+});
+
+test("useLiveQuery reports an error, follows the table, and never shows the items of earlier arguments", async () => {
+  const { store, other } = await open();
+  await other.setTable("other", { partition: "id" });
+  let [show, limit] = ["hamlet", 1];
+  const { last, rerender, rendered } = mount({ store }, () => useLiveQuery("seats", show, { limit }));
+  expect(last()).toEqual({ items: [], state: "loading", hasMore: false });
+  await eventually(() => last().error?.name).toBe("NoTableError");
+  await other.setTable("seats", { partition: "show", sort: "seat" });
+  for (const seat of [1, 2]) await other.table("seats").put({ show, seat });
+  await eventually(last).toEqual({ items: [{ show, seat: 1 }], state: "live", hasMore: true });
+  limit = 2;
+  rerender();
+  expect(last().items).toHaveLength(1);
+  await eventually(() => [last().items.length, last().hasMore]).toEqual([2, false]);
+  [show, rendered.length] = ["lear", 0];
+  rerender();
+  await eventually(() => last().state).toBe("live");
+  expect(rendered.flatMap(({ items }) => items)).toEqual([]);
 });
 
 test("the provider keeps its node when mounted again, and saves edits before it changes the cluster", async () => {

@@ -2,8 +2,9 @@
 
 import { render } from "svelte/server";
 import { fromStore, get } from "svelte/store";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import Here from "../../examples/presence/Here.svelte";
+import Seats from "./testing/Seats.svelte";
 import { presence } from "../presence.ts";
 import { testCluster } from "../testing.ts";
 
@@ -20,6 +21,15 @@ test("a server renders the component of the manual, and nobody stays present aft
   expect(render(Here, { props: { store } }).body).toContain("Nobody else is here.");
   await cluster.pass(2_000);
   expect(others.current).toEqual([]);
+});
+
+test("a server renders reactive values in their loading state, and subscribes to nothing", async () => {
+  const { store } = await open();
+  const query = vi.spyOn(store.table("seats"), "query");
+  const { body } = render(Seats, { props: { store, show: "hamlet" } });
+  expect(body).toContain("online loading");
+  expect(body).toContain("Loading …");
+  expect(query).not.toHaveBeenCalled();
 });
 
 test("a live value that lost all its subscribers catches up when a component subscribes again", async () => {

@@ -5,7 +5,7 @@
  * Limit: ACTORS_MAX actors, with least-recently-used eviction. A `put` of a forgotten record sets all its fields.
  */
 
-import type { FieldRecord, Seen } from "../../reconcile/field-record.ts";
+import type { FieldRecord } from "../../reconcile/field-record.ts";
 import { isDerived } from "../../reconcile/record-format.ts";
 import type { View } from "./record-values.ts";
 
@@ -15,8 +15,8 @@ export class LastViews {
   readonly #byActor = new Map<string, { readonly view: View; readonly order: number }>();
   #count = 0;
 
-  add(view: View): void {
-    const actors = [...(view.seen as Seen).keys()];
+  add({ seen }: FieldRecord, view: View): void {
+    const actors = [...seen.keys()];
     // Any one actor identifies the record, but keys with the same initial value share a derived actor.
     const actor = actors.find((each) => !isDerived(each)) ?? actors[0];
     if (actor === undefined) return;

@@ -82,7 +82,7 @@ export function recordBucket(
       throw new InvalidArgumentError(`A bucket of records cannot have its own \`${name}\`. ${NOTHING} Omit it.`);
   const views = viewsOfStores.get(store) ?? new LastViews();
   viewsOfStores.set(store, views);
-  const remember = (record: FieldRecord): Fields => (views.add(viewOf(record)), showRecord(record));
+  const remember = (record: FieldRecord): Fields => (views.add(record, viewOf(record)), showRecord(record));
   const reader = open({ ...given, ...codecOf(remember, () => false) });
   // A write reads through its own bucket, because the caller has not seen what that read finds.
   const writer = open({ ...given, ...codecOf(showRecord, () => true) });
@@ -108,19 +108,20 @@ export function recordBucket(
           `A put of a record takes no \`context\`. ${NOTHING} Omit it, or call \`update(key, edited(shown, value))\`.`,
         );
       const texts = textsOf("The record", value);
-      let known: View | undefined;
+      let onWritten = (): void => undefined;
       const apply = (stored: Fields | undefined): Fields => {
         const record = historyOf(stored) ?? EMPTY_RECORD;
         const view = views.of(record) ?? viewOf(record);
-        const next = written(record, view, texts, namesChanged(view, texts));
+        const names = namesChanged(view, texts);
+        const next = written(record, view, texts, names);
         // The caller knows its own value, but still not the writes of others that were merged with it.
-        const own = [...next.seen].filter(([actor, step]) => record.seen.get(actor) !== step);
-        known = viewOfTexts(texts, new Map([...view.seen!, ...own]));
+        const own = new Set([...(view.own ?? []), ...names].filter((name) => texts.has(name)));
+        onWritten = () => views.add(next, { ...viewOfTexts(texts, view.seen), own });
         return showRecord(next);
       };
       const intent = ["put", ...[...texts].flat()];
       const { result } = await writer.update(key, Object.assign(apply, { [CHANGE_INTENT]: intent }), options);
-      if (known !== undefined) views.add(known);
+      onWritten();
       return result;
     },
   };

@@ -23,6 +23,8 @@ export interface View {
   readonly digests: ReadonlyMap<string, string>;
   /** Undefined if only a copy of the value is known. */
   readonly seen: Seen | undefined;
+  /** The fields that the writer has set since `seen`. Its writes there are recognized by their value. */
+  readonly own?: ReadonlySet<string>;
 }
 
 /**
@@ -79,7 +81,11 @@ export function written(
     text: texts.get(name),
     // A write outranks those that it leaves as a conflict, even if this device's clock is behind.
     at: implied.has(name) ? 0 : Math.max(Date.now(), laterThan(record.fields.get(name)?.[0]?.at ?? 0)),
-    replaces: ({ step, text }) => (view.seen ? hasSeen(view.seen, step) : digestOf(text) === view.digests.get(name)),
+    replaces: ({ step, text }) =>
+      // Replacing an equal value loses nothing, and keeps repeated saves from accumulating.
+      text === texts.get(name) ||
+      (view.seen !== undefined && hasSeen(view.seen, step)) ||
+      ((view.seen === undefined || view.own?.has(name) === true) && digestOf(text) === view.digests.get(name)),
   }));
   return changed(record, changes, () => actors.next([...record.seen]));
 }
