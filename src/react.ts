@@ -237,12 +237,18 @@ export function useLiveQuery<Item = Record<string, unknown>>(
   table: string | Pick<Table<Item>, "name" | "query" | "changes">,
   partition: KeyPart,
   options?: LiveQueryOptions,
-): { readonly items: readonly Item[] } & Pick<LiveQuery<Item>, "state" | "error" | "hasMore"> {
+): { readonly items: readonly Item[] } & Pick<LiveQuery<Item>, "state" | "error" | "hasMore" | "unreadable"> {
   const store = useStore();
   // A table with options may be a new object on every render.
   const stable = useMemo(() => table, [store, typeof table === "string" ? table : table?.name]);
   const live = liveQuery(store, stable, partition, options);
-  return { items: useLive(live), state: live.state, error: live.error, hasMore: live.hasMore };
+  return {
+    items: useLive(live),
+    state: live.state,
+    error: live.error,
+    hasMore: live.hasMore,
+    unreadable: live.unreadable,
+  };
 }
 
 function checkProps(props: TabringProviderProps): void {

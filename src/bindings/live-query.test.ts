@@ -1,6 +1,7 @@
 /** Live table queries on real in-memory nodes. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
 import type { Store } from "../api.ts";
 import { AccessError, ChangesGoneError, NoTableError } from "../base/errors.ts";
 import { InvalidArgumentError } from "../driver/arguments.ts";
@@ -41,6 +42,16 @@ test("a limited query follows writes, refills after a delete, and keeps its item
   expect([shown(), live.hasMore]).toEqual(["live 2 1", false]);
   expect(live.current[0]).toBe(second);
   expect(hamlet(cluster.stores[1]!, { limit: 2, reverse: true })).toBe(live);
+});
+
+test("an item that does not match the schema is reported, and does not count toward the limit", async () => {
+  const { cluster, store, sell } = await open();
+  const schema = z.object({ show: z.string(), seat: z.number().positive() });
+  const live = liveQuery(store, store.table("seats", { schema }), "hamlet", { limit: 1 });
+  const shown = follow(live);
+  for (const seat of [1, -1]) await sell(seat);
+  await cluster.pass(500);
+  expect([shown(), live.unreadable.map(({ value }) => value)]).toEqual(["live 1", [{ show: "hamlet", seat: -1 }]]);
 });
 
 test("a query without a limit reads every page", async () => {

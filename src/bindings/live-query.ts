@@ -1,7 +1,7 @@
 /** `liveQuery`: the result of a table query as a `Live`. `query-follower.ts` keeps the result up to date. */
 
 import type { KeyPart, Live, Store, Table } from "../api.ts";
-import { AccessError } from "../base/errors.ts";
+import { AccessError, type SchemaError } from "../base/errors.ts";
 import { FLAG, type Kinds, isPlain, kind, parseArgument, parseOptions } from "../driver/arguments.ts";
 import { WeakValues } from "../store/buckets/weak-values.ts";
 import { extensionHost } from "../store/extension-host.ts";
@@ -25,6 +25,8 @@ export interface LiveQueryOptions {
 export interface LiveQuery<Item> extends Live<readonly Item[]> {
   /** True if `limit` excludes further items. */
   readonly hasMore: boolean;
+  /** An error for each item that is omitted because it does not match the table's schema. */
+  readonly unreadable: readonly SchemaError[];
 }
 
 const NOTHING = "Nothing was read.";
@@ -91,15 +93,15 @@ export function liveQuery<Item = Record<string, unknown>>(
 function newQuery(store: Store, range: QueryRange, name: string, running: Queries["running"]): LiveQuery<unknown> {
   // Start from the items of the same query with another limit, so that "show more" does not empty the list first.
   const known = running.get(name)?.current.slice(0, range.limit) ?? [];
-  let hasMore = false;
+  let rest: Omit<QueryResult, "items"> = { hasMore: false, unreadable: [] };
   const show = (state: Live<unknown>["state"], result?: QueryResult, failure?: Error): void => {
     const error = failure?.message === source.error?.message ? source.error : failure;
     if (error !== undefined && error !== source.error) warnAside(range.table.name, error);
-    const next = error instanceof AccessError ? { items: [], hasMore: false } : result;
+    const next = error instanceof AccessError ? { items: [], hasMore: false, unreadable: [] } : result;
     const before = source.current;
     const items = next === undefined ? before : reusing(before, next.items);
-    const isSame = (next?.hasMore ?? hasMore) === hasMore && areSame(items, before);
-    hasMore = next?.hasMore ?? hasMore;
+    const isSame = summaryOf(next ?? rest) === summaryOf(rest) && areSame(items, before);
+    if (!isSame) rest = next ?? rest;
     source.set(isSame ? before : items, state, false, error);
   };
   const source: LiveSource<readonly unknown[]> = new LiveSource<readonly unknown[]>(known, "loading", () => {
@@ -113,8 +115,15 @@ function newQuery(store: Store, range: QueryRange, name: string, running: Querie
       if (source.state === "live") source.set(source.current, "loading");
     };
   });
-  const query = Object.defineProperty(source, "hasMore", { get: () => hasMore }) as typeof source & LiveQuery<unknown>;
+  const query = Object.defineProperties(source, {
+    hasMore: { get: () => rest.hasMore },
+    unreadable: { get: () => rest.unreadable },
+  }) as typeof source & LiveQuery<unknown>;
   return query;
+}
+
+function summaryOf({ hasMore, unreadable }: Omit<QueryResult, "items">): string {
+  return JSON.stringify([hasMore, unreadable.map(({ value }) => value)]);
 }
 
 /** Replaces each item with an equal one from `before`, so that frameworks need not render it again. */

@@ -7,7 +7,14 @@
  */
 
 import type { KeyPart, Live, Store, Table } from "../api.ts";
-import { AccessError, ChangesGoneError, NoMajorityError, NotReadyError, OverloadedError } from "../base/errors.ts";
+import {
+  type SchemaError,
+  AccessError,
+  ChangesGoneError,
+  NoMajorityError,
+  NotReadyError,
+  OverloadedError,
+} from "../base/errors.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import { PAGE_ITEMS_MAX } from "../core/tables/table-request.ts";
 import { type ExtensionHost, extensionHost } from "../store/extension-host.ts";
@@ -33,6 +40,7 @@ export interface QueryRange {
 export interface QueryResult {
   readonly items: readonly unknown[];
   readonly hasMore: boolean;
+  readonly unreadable: readonly SchemaError[];
 }
 
 /** Without a result, the earlier one remains. */
@@ -162,16 +170,18 @@ class QueryFollower {
   async #read(reads: "strong" | "eventual", limit: number) {
     const { table, partition, from, to, reverse } = this.#range;
     const items: unknown[] = [];
+    const unreadable: SchemaError[] = [];
     const nextPage = async (after?: string) => {
       const size = Math.min(limit - items.length, PAGE_ITEMS_MAX);
       const page = await table.query(partition, { from, to, reverse, limit: size, after, reads, signal: this.#over });
       items.push(...page.items);
+      unreadable.push(...(page.unreadable ?? []));
       return page;
     };
     const first = await nextPage();
     let { next } = first;
     while (next !== undefined && items.length < limit) ({ next } = await nextPage(next));
-    return { items, hasMore: next !== undefined, cursor: first.cursor, index: first.report.index };
+    return { items, unreadable, hasMore: next !== undefined, cursor: first.cursor, index: first.report.index };
   }
 
   async #sleep(ms: Millis): Promise<void> {

@@ -137,11 +137,11 @@ test("useLiveQuery reports an error, follows the table, and never shows the item
   await other.setTable("other", { partition: "id" });
   let [show, limit] = ["hamlet", 1];
   const { last, rerender, rendered } = mount({ store }, () => useLiveQuery("seats", show, { limit }));
-  expect(last()).toEqual({ items: [], state: "loading", hasMore: false });
+  expect(last()).toEqual({ items: [], state: "loading", hasMore: false, unreadable: [] });
   await eventually(() => last().error?.name).toBe("NoTableError");
   await other.setTable("seats", { partition: "show", sort: "seat" });
   for (const seat of [1, 2]) await other.table("seats").put({ show, seat });
-  await eventually(last).toEqual({ items: [{ show, seat: 1 }], state: "live", hasMore: true });
+  await eventually(last).toEqual({ items: [{ show, seat: 1 }], state: "live", hasMore: true, unreadable: [] });
   limit = 2;
   rerender();
   expect(last().items).toHaveLength(1);

@@ -3,13 +3,14 @@
  * history. Each write is therefore an update that compares the new value with the record that it has read.
  */
 
-import type { Bucket, BucketOptions, Codec } from "../../api.ts";
-import { FUNCTION, InvalidArgumentError, parseArgument } from "../../driver/arguments.ts";
+import type { Bucket, BucketOptions, Codec, SchemaOptions } from "../../api.ts";
+import { FUNCTION, InvalidArgumentError, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { decodeJson } from "../../reconcile/canonical-json.ts";
 import { EMPTY_RECORD, type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json } from "../../store/json.ts";
+import { SCHEMA_OPTIONS, validatorOf } from "../../store/schema.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
 import { LastViews } from "./last-views.ts";
 import {
@@ -43,7 +44,7 @@ const viewsOfStores = new WeakMap<object, LastViews>();
 const showRecord = (record: FieldRecord): Fields => withHistory(shownFields(record), record);
 
 export const RECORD_OPTIONS: BucketOptions<Fields> = {
-  ...codecOf(showRecord, () => false),
+  ...codecOf(showRecord, plainJson),
   // Override any last-write-wins policy from `setBucket`, which would drop concurrent changes.
   policy: "siblings",
   overwrites: "seen",
@@ -51,14 +52,15 @@ export const RECORD_OPTIONS: BucketOptions<Fields> = {
   keys: "composed",
 };
 
-/** A value that is not `isMerged`, such as that of `create`, is stored as plain JSON and gets its history when read. */
-function codecOf(show: (record: FieldRecord) => Fields, isMerged: (value: Fields) => boolean) {
+/** The values of `create` and `putMany` are stored without a history, and get one when they are read. */
+function plainJson(value: unknown): unknown {
+  textsOf("The record", value);
+  return value;
+}
+
+function codecOf(show: (record: FieldRecord) => Fields, toJson: (value: Fields) => unknown) {
   const codec: Codec<Fields> = {
-    encode(value) {
-      if (isMerged(value)) return json().encode(recordToJson(historyOf(value)!));
-      textsOf("The record", value);
-      return json().encode(value);
-    },
+    encode: (value) => json().encode(toJson(value)),
     decode(bytes) {
       const record = recordFromJson(decodeJson(bytes, Infinity));
       if (record === undefined) throw new WrongKindError("record");
@@ -82,10 +84,29 @@ export function recordBucket(
       throw new InvalidArgumentError(`A bucket of records cannot have its own \`${name}\`. ${NOTHING} Omit it.`);
   const views = viewsOfStores.get(store) ?? new LastViews();
   viewsOfStores.set(store, views);
-  const remember = (record: FieldRecord): Fields => (views.add(record, viewOf(record)), showRecord(record));
-  const reader = open({ ...given, ...codecOf(remember, () => false) });
+  // The schema is applied here, because the bucket would hand out its results without their history.
+  const { schema, upgrade, ...rest } = given as Options & Partial<SchemaOptions>;
+  const validator = validatorOf(parseOptions("bucket", { schema, upgrade }, SCHEMA_OPTIONS));
+  const plain: Options = { ...(validator && { unreadable: "report" }), ...rest };
+  const toStore = (key: string, value: unknown) => (validator ? validator.write(key, value) : value);
+  const toShow = (key: string, record: FieldRecord): Fields =>
+    validator ? withHistory(validator.read(key, shownFields(record)) as Fields, record) : showRecord(record);
+  const remember = (record: FieldRecord, key = "record"): Fields => {
+    views.add(record, viewOf(record));
+    return toShow(key, record);
+  };
+  const reader = open({ ...plain, ...codecOf(remember, (value) => plainJson(toStore("record", value))) });
   // A write reads through its own bucket, because the caller has not seen what that read finds.
-  const writer = open({ ...given, ...codecOf(showRecord, () => true) });
+  const writer = open({ ...plain, ...codecOf(showRecord, (value) => recordToJson(historyOf(value)!)) });
+
+  /** What storing the shown value unchanged would write. It differs from the record after an upgrade or a default. */
+  const unchangedView = (key: string, record: FieldRecord): View | undefined => {
+    try {
+      return validator && viewOfTexts(textsOf("The record", toStore(key, toShow(key, record))), undefined);
+    } catch {
+      return undefined;
+    }
+  };
 
   return {
     ...reader,
@@ -93,21 +114,24 @@ export function recordBucket(
       parseArgument("The `change` argument of update", change, FUNCTION, NOTHING);
       const apply = (stored: Fields | undefined): Fields => {
         const record = historyOf(stored) ?? EMPTY_RECORD;
-        const texts = textsOf("The result of `change`", change(stored));
+        const texts = textsOf("The result of `change`", toStore(key, change(stored && toShow(key, record))));
         const current = viewOf(record);
-        const { names = namesChanged(current, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
-        return showRecord(written(record, view, texts, names));
+        const before = (stored && unchangedView(key, record)) ?? current;
+        const { names = namesChanged(before, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
+        const implied = namesChanged(current, texts).filter((name) => !names.includes(name));
+        const upgraded = written(record, { digests: current.digests, seen: undefined }, texts, implied, true);
+        return showRecord(written(upgraded, view, texts, names));
       };
       const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
       const { value, result } = await writer.update(key, Object.assign(apply, { [CHANGE_INTENT]: intent }), options);
-      return { value: remember(historyOf(value)!), result };
+      return { value: remember(historyOf(value)!, key), result };
     },
     async put(key, value, options) {
       if (options?.context !== undefined)
         throw new InvalidArgumentError(
           `A put of a record takes no \`context\`. ${NOTHING} Omit it, or call \`update(key, edited(shown, value))\`.`,
         );
-      const texts = textsOf("The record", value);
+      const texts = textsOf("The record", toStore(key, value));
       let onWritten = (): void => undefined;
       const apply = (stored: Fields | undefined): Fields => {
         const record = historyOf(stored) ?? EMPTY_RECORD;

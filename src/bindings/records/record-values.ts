@@ -66,21 +66,21 @@ export function namesChanged({ digests }: View, texts: Texts): string[] {
 }
 
 /**
- * Writes the named fields, replacing only the writes that `view` included. The fields in `implied` were changed by a
- * schema and not by the user, so they get the lowest rank in a conflict.
+ * Writes the named fields, replacing only the writes that `view` included. With `isImplied`, a schema and not the
+ * user has changed the fields, so they get the lowest rank in a conflict.
  */
 export function written(
   record: FieldRecord,
   view: View,
   texts: Texts,
   names: Iterable<string>,
-  implied: ReadonlySet<string> = new Set(),
+  isImplied = false,
 ): FieldRecord {
   const changes = [...names].map((name): FieldChange => ({
     name,
     text: texts.get(name),
     // A write outranks those that it leaves as a conflict, even if this device's clock is behind.
-    at: implied.has(name) ? 0 : Math.max(Date.now(), laterThan(record.fields.get(name)?.[0]?.at ?? 0)),
+    at: isImplied ? 0 : Math.max(Date.now(), laterThan(record.fields.get(name)?.[0]?.at ?? 0)),
     replaces: ({ step, text }) =>
       // Replacing an equal value loses nothing, and keeps repeated saves from accumulating.
       text === texts.get(name) ||

@@ -2,6 +2,8 @@
 
 import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
+import { SchemaError } from "../../base/errors.ts";
 import { WrongKindError, conflictsOf, edited, record, resolving } from "../../crdt.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { newSealKey } from "../../open/secret.ts";
@@ -126,6 +128,28 @@ test("a page that still uses a plain bucket reads a record, and its edit merges 
     () => cards(1).update("tent", set({ title: "New" })),
   );
   expect([await card(), conflictsOf(await card())]).toEqual([{ title: "New", column: "done" }, {}]);
+});
+
+test("a schema validates and upgrades records, and its upgrade never hides a concurrent edit", async () => {
+  const schema = z.object({ title: z.string(), column: z.string().default("todo") });
+  const upgrade = ({ name, ...rest }: Card) => ({ title: name, ...rest });
+  const { cluster, cards, plain, card, apart } = await open({ schema, upgrade });
+  await plain(0).put("tent", { name: "Tent", later: 1 });
+  await apart(
+    () => cards(0).update("tent", set({ title: "New" })),
+    () => cards(1).update("tent", set({ column: "done" })),
+  );
+  expect(await card()).toEqual({ title: "New", column: "done", later: 1 });
+  expect(conflictsOf(await card())).toEqual({ title: ["New", "Tent"], column: ["done", "todo"] });
+  await expect(cards(0).update("tent", set({ title: 1 }))).rejects.toThrow(SchemaError);
+  await expect(cards(0).put("tent", { title: 1 })).rejects.toThrow(SchemaError);
+  await expect(cards(0).putMany([["tent", { title: 1 }]])).rejects.toThrow(SchemaError);
+  await plain(0).put("bad", { title: 1 });
+  const typed = cluster.stores[0]!.bucket("cards", { ...record<z.output<typeof schema>>(), schema });
+  const list = await typed.list();
+  expect([list.map(({ value }) => value.title), list.unreadable?.map(({ key }) => key)]).toEqual([["New"], ["bad"]]);
+  await typed.put("bad", { title: "Repaired", column: "todo" });
+  expect((await typed.get("bad")).value?.title).toBe("Repaired");
 });
 
 test("fields with the names of Object's properties are ordinary fields", async () => {
