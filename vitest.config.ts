@@ -13,7 +13,9 @@ import { pageSnippets } from "./tool/docs/page-snippets.ts";
 // Without this list, Vite discovers these packages during the first run on a machine, and reloads the page mid-test.
 const optimizeDeps = {
   include: [
+    "svelte",
     "svelte/reactivity",
+    "zod",
     "@noble/ciphers/chacha.js",
     "@noble/ciphers/utils.js",
     "@noble/curves/ed25519.js",
@@ -93,7 +95,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        plugins: [pageSnippets("browser")],
+        plugins: [svelte({ configFile: false }), pageSnippets("browser")],
         optimizeDeps,
         test: {
           name: "browser",

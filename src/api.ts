@@ -28,6 +28,7 @@ import type {
   RewindPreview,
   RewindReport,
 } from "./api/backups.ts";
+import type { BucketListing, ListBucketsOptions } from "./api/bucket-listing.ts";
 import type { Bucket, BucketEntry, BucketOptions, BucketSettings, Codec, RefusedWrite } from "./api/buckets.ts";
 import type { Channel } from "./api/channels.ts";
 import type { StoreEvents } from "./api/events.ts";
@@ -57,6 +58,7 @@ import type { StatisticsFigures } from "./core/statistics/statistics.ts";
 
 export type * from "./api/access.ts";
 export type * from "./api/backups.ts";
+export type * from "./api/bucket-listing.ts";
 export type * from "./api/buckets.ts";
 export type * from "./api/bulk.ts";
 export type * from "./api/channels.ts";
@@ -179,13 +181,28 @@ export interface Store extends AsyncDisposable {
    */
   setBucket(name: string, settings: BucketSettings): Promise<void>;
   /**
-   * Returns the buckets configured with `setBucket` that this node knows of, sorted by name.
+   * Returns the buckets configured with `setBucket` that this node knows of, sorted by name. Use `listBuckets` to find
+   * the buckets that hold data.
    *
    * ```ts
    * for (const { name, properties } of store.buckets()) console.log(name, properties.policy);
    * ```
    */
   buckets(): readonly BucketEntry[];
+  /**
+   * Lists the buckets that hold at least one value that is neither deleted nor expired, sorted by name. A key's bucket
+   * is the text before its first "/", so a key without one is in no bucket. The call takes one round trip per bucket,
+   * and skips the rest of a bucket once it has found a value.
+   *
+   * Rejects with an `IncompleteListError` if too few nodes reply. A guest gets the buckets in which it may read a
+   * value, or an `AccessError` if a wildcard in its role may match others. With `offline: "keep"`, both cases return a
+   * partial list instead.
+   *
+   * ```ts
+   * for (const { name } of await store.listBuckets()) console.log(name);
+   * ```
+   */
+  listBuckets(options?: ListBucketsOptions): Promise<BucketListing>;
   /**
    * Defines or replaces a role for the whole cluster. The new definition also applies to grants that were already
    * issued. Resolves when this node has stored it, and the reachable members have confirmed it or timed out.

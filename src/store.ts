@@ -100,6 +100,7 @@ import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./sto
 import { StoreTables } from "./store/tables/store-tables.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
 
+const loadBucketNames = onDemand("listBuckets", () => import("./store/buckets/bucket-names.ts"));
 const loadClusterMetrics = onDemand("statistics", () => import("./store/cluster-figures.ts"));
 
 /** Status changes within this interval are reported as one event. */
@@ -303,6 +304,9 @@ export class TabringStore implements Store {
   buckets(): readonly BucketEntry[] {
     return plainCopy(this.#driver.view?.buckets.filter(({ name }) => name !== MERGE_MARK) ?? []);
   }
+
+  listBuckets: Store["listBuckets"] = async (options) =>
+    (await loadBucketNames()).listBuckets([this.#host, this.#buckets.device], options);
 
   setRole: Store["setRole"] = this.#access.setRole;
   roles: Store["roles"] = this.#access.roles;

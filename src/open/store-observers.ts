@@ -13,11 +13,7 @@ const OBSERVERS = Symbol.for("tabring.observers");
 
 const page = globalThis as { [OBSERVERS]?: ((store: Store) => void)[] };
 
-/** Calls the observer with each store that `openStore` opens from now on. A shared store is reported once. */
-export function observeStores(observer: (store: Store) => void): void {
-  (page[OBSERVERS] ??= []).push(observer);
-}
-
+/** Calls the observers with a store that `openStore` has opened. A shared store is reported once. */
 export function announce<Opened extends Store>(store: Opened): Opened {
   for (const observer of page[OBSERVERS] ?? []) observer(store);
   return store;

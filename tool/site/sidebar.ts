@@ -14,12 +14,9 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   ],
   Build: [
     ...docs("api", "applications", "tables", "schemas", "files", "channels", "offline", "access", "sealed"),
-    ...docs("frameworks", "inspector", "playwright"),
+    ...docs("frameworks", "playwright"),
   ],
-  Operate: [
-    ...docs("operations", "deployment", "node", "cli", "upgrades", "large-rings", "performance"),
-    "SECURITY.md",
-  ],
+  Operate: [...docs("operations", "node", "cli", "upgrades", "large-rings", "performance"), "SECURITY.md"],
   Reference: [...docs("guarantees", "errors", "reference"), "CHANGELOG.md"],
   Internals: [
     ...docs("design", "storage", "paper", "testing"),
