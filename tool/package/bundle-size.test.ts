@@ -11,6 +11,7 @@ import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { type Rolldown, build } from "vite";
 import { afterAll, expect, test } from "vitest";
+import { z } from "zod";
 import { compile } from "./compile.ts";
 import { filesOf } from "./source-maps.ts";
 import { ROOT } from "./syntax.ts";
@@ -82,6 +83,12 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   const ofGuests =
     /@noble\/curves|\/(grant|noise|guest-proof|member-access|value-cipher|core\/access\/(?!person)[^.]*)\.(?!load)/;
   expect(linked.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofGuests.test(id))).toEqual([]);
+  // Features with their own entry points must not even be lazy chunks of this page.
+  const ofOtherEntries =
+    /\/dist\/(signaling\/|src\/((files|inspector|svelte|react|crdt)[./]|(node|bindings|reconcile)\/))/;
+  const all = chunks.flatMap(({ moduleIds }) => moduleIds);
+  expect(all.filter((id) => id.includes("/dist/src/")).length).toBeGreaterThan(0);
+  expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
   expect(bytes.start).toBeLessThanOrEqual(160_000);
   expect(bytes.linked).toBeLessThanOrEqual(215_000);
   // A lazy chunk that imports nothing from the entry cannot deadlock on the page's top-level await.
@@ -166,5 +173,8 @@ test("without the lazy chunks a member works, and calls that need one reject wit
   ])
     expect(await call().catch(String)).toMatch(/^NotReadyError: The code for .* could not be loaded/);
   expect(await clock.during(notes.list())).toMatchObject([{ value: "tea" }]);
+  const checked = store.bucket("notes", { schema: z.string() });
+  await clock.during(checked.putMany([["tomorrow", "milk"]]));
+  expect((await clock.during(checked.clear())).deleted).toEqual(["today", "tomorrow"]);
   await cluster.close();
 });
