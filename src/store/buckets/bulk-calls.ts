@@ -1,6 +1,6 @@
 /**
- * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, at most REQUESTS_MAX at a time per call. They are
- * not atomic. After a failure no further request starts, and the error gives the outcome for every key.
+ * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, at most REQUESTS_MAX at a time per call. They
+ * are not atomic. After a failure no further request starts, and the error gives the outcome for every key.
  */
 
 import type { Bucket, BucketPutResult, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
