@@ -109,7 +109,8 @@ class BucketSearch {
     const configured = this.#host.driver().view?.buckets.map(({ name }) => `${name}/`) ?? [];
     const probes = [...patterns, ...configured.filter((prefix) => rights.can("list", prefix))];
     for (const probe of probes) {
-      if (isOpen(probe) || isFound(probe) || !isKey(probe) || this.#isUnanswered) continue;
+      if (isOpen(probe) || isFound(probe) || this.#isUnanswered) continue;
+      if (!isKey(probe) || !rights.can("read", probe)) continue;
       await (probe.endsWith("/") ? this.#scan(probe) : this.#read({ prefix: probe, isOneKey: true }));
     }
     const open = patterns.find((pattern) => isOpen(pattern) && !isFound(pattern));
