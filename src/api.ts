@@ -29,7 +29,7 @@ import type {
   RewindReport,
 } from "./api/backups.ts";
 import type { BucketListing, ListBucketsOptions } from "./api/bucket-listing.ts";
-import type { Bucket, BucketEntry, BucketOptions, BucketSettings, Codec, RefusedWrite } from "./api/buckets.ts";
+import type { Bucket, BucketEntry, BucketOptions, BucketSettings, RefusedWrite } from "./api/buckets.ts";
 import type { Channel } from "./api/channels.ts";
 import type { StoreEvents } from "./api/events.ts";
 import type { FaultControls } from "./api/faults.ts";
@@ -115,24 +115,11 @@ export interface Store extends AsyncDisposable {
    */
   delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult>;
   /**
-   * Returns a bucket whose values are validated by a Standard Schema, from which it also takes its types. Writes of an
-   * invalid value reject with a `SchemaError`. So does `get` for an invalid stored value, which lists only report.
-   *
-   * ```ts
-   * import { z } from "zod";
-   *
-   * const cards = store.bucket("cards", { schema: z.object({ title: z.string() }) });
-   * await cards.put("1", { title: "Book the hall" });
-   * ```
-   */
-  bucket<Value, Input = Value>(
-    name: string,
-    options: SchemaOptions<Input, Value> &
-      Partial<Omit<BucketOptions<NoInfer<Value>>, keyof SchemaOptions | "codec">> & { readonly codec?: Codec<unknown> },
-  ): Bucket<Value, Input>;
-  /**
    * Returns a typed view of the keys that start with `name/`. By default, values are stored as JSON and a read returns
    * the newest value. See {@link BucketOptions} for the alternatives.
+   *
+   * With a `schema`, the bucket validates its values and takes its types from it. Writes of an invalid value reject
+   * with a `SchemaError`. So does `get` for an invalid stored value, which lists only report.
    *
    * ```ts
    * const notes = store.bucket<string>("notes");
@@ -140,7 +127,10 @@ export interface Store extends AsyncDisposable {
    * console.log((await notes.get("today")).value);
    * ```
    */
-  bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value>;
+  bucket<Value, Input = Value>(
+    name: string,
+    options?: Partial<BucketOptions<Value> & SchemaOptions<Input, Value>>,
+  ): Bucket<Value, Input>;
   /**
    * The number of writes from this browser that have not reached their quorum yet (pending writes in the outbox).
    * Consecutive writes to one key count once. Pending writes are replicated when other nodes become reachable, and with

@@ -23,6 +23,7 @@ import type {
   PutOptions,
   PutResult,
   RecoveryPlan,
+  SchemaOptions,
   Store,
   StoreEvents,
   StoreInspector,
@@ -276,15 +277,18 @@ export class TabringStore implements Store {
     return endsAt === undefined ? timeoutMs : timeLeft(this.#parts.clock, endsAt);
   }
 
-  bucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value> {
+  bucket<Value, Input = Value>(
+    name: string,
+    options?: Partial<BucketOptions<Value> & SchemaOptions<Input, Value>>,
+  ): Bucket<Value, Input> {
     const open = (given: typeof options) => makeBucket(this.#buckets, name, given);
     // A value type with its own write path, such as `record()`, wraps the bucket, so only its users load that code.
     const wrap = (options as Record<symbol, (...given: unknown[]) => unknown> | undefined)?.[
       Symbol.for("tabring.wrap-bucket")
     ];
-    if (options !== undefined) return (wrap?.(this, open, options) ?? open(options)) as Bucket<Value>;
+    if (options !== undefined) return (wrap?.(this, open, options) ?? open(options)) as Bucket<Value, Input>;
     if (!this.#plainBuckets.has(name)) this.#plainBuckets.set(name, makeBucket(this.#buckets, name, undefined));
-    return this.#plainBuckets.get(name) as Bucket<Value>;
+    return this.#plainBuckets.get(name) as Bucket<Value, Input>;
   }
 
   channel<Message>(name: string): Channel<Message> {

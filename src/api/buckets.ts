@@ -6,7 +6,6 @@ import type { BucketEntry, BucketPolicy } from "../core/membership/buckets.ts";
 import type { BulkEntry, BulkOptions, ClearOptions, ClearResult } from "./bulk.ts";
 import type { ListOptions, Listing, LiveList, LiveValue, UnreadableEntry } from "./live.ts";
 import type { GetOptions, GetResult, PutOptions, PutResult } from "./requests.ts";
-import type { Schema } from "./schemas.ts";
 
 export type { BucketEntry, BucketPolicy };
 
@@ -38,10 +37,6 @@ export interface BucketOptions<Value> {
    * from `setBucket` applies: either the newest value by wall clock, or the result of the named merge.
    */
   readonly reconcile?: (siblings: Siblings<Value>) => Value;
-  /** Validates the values; see {@link SchemaOptions.schema}. It does not change the defaults of other options. */
-  readonly schema?: Schema<unknown, Value>;
-  /** Converts old values when they are read; see {@link SchemaOptions.upgrade}. */
-  upgrade?(this: void, stored: unknown): unknown;
   /**
    * What `list` does with a value that cannot be decoded, validated or merged. A guest's value is always reported.
    * - "throw" (the default without a `schema`): reject with that value's error.

@@ -103,7 +103,7 @@ test("a query that starts offline shows the node's copy, and ends when the store
 test("a query reads again after the log has lost its cursor, and makes no requests without listeners", async () => {
   const { cluster, store, sell } = await open();
   const real = store.table<Seat>("seats");
-  const table = { name: "seats", query: vi.fn(real.query), changes: vi.fn(real.changes.bind(real)) };
+  const table = { name: "seats", query: vi.fn(real.query.bind(real)), changes: vi.fn(real.changes.bind(real)) };
   table.changes.mockImplementationOnce(async function* () {
     await sell(1);
     yield await Promise.reject(new ChangesGoneError("gone"));

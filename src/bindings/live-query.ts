@@ -74,7 +74,7 @@ export function liveQuery<Item = Record<string, unknown>>(
   options?: LiveQueryOptions,
 ): LiveQuery<Item> {
   extensionHost(store, "liveQuery");
-  const own = typeof table === "string" ? store.table<Item>(table) : table;
+  const own = typeof table === "string" ? store.table<Item & object>(table) : table;
   parseArgument("The table of liveQuery", own, TABLE, NOTHING);
   parseArgument("The partition key of liveQuery", partition, KEY, NOTHING);
   const {

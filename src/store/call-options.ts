@@ -15,6 +15,7 @@ import type {
   RestoreOptions,
   RewindOptions,
   StoreEvents,
+  SchemaOptions,
 } from "../api.ts";
 import {
   ANY,
@@ -125,7 +126,7 @@ export const CODEC = kind("an object with the functions `encode` and `decode`, s
   return typeof encode === "function" && typeof decode === "function";
 });
 
-const BUCKET: Kinds<BucketOptions<unknown>> = {
+const BUCKET: Kinds<BucketOptions<unknown> & Partial<SchemaOptions>> = {
   codec: CODEC,
   reconcile: FUNCTION,
   ...SCHEMA_OPTIONS,
@@ -145,6 +146,7 @@ const STRICT = { conflicts: "throw", overwrites: "nothing", offline: "fail", key
 const FRIENDLY = { conflicts: "newest", overwrites: "seen", offline: "keep", keys: "composed" } as const;
 
 export type ChosenOptions<Value> = BucketOptions<Value> &
+  Partial<SchemaOptions> &
   Required<Pick<BucketOptions<Value>, "codec" | keyof typeof STRICT>> & {
     /** Whether a delete without a context reads the key first. Only an explicit `overwrites: "nothing"` prevents it. */
     readonly deletesAll: boolean;
@@ -152,7 +154,13 @@ export type ChosenOptions<Value> = BucketOptions<Value> &
   };
 
 export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | undefined): ChosenOptions<Value> {
-  const options = parseOptions<Partial<BucketOptions<Value>>>("bucket", given, BUCKET, undefined, isSafeguard);
+  const options = parseOptions<Partial<BucketOptions<Value> & SchemaOptions>>(
+    "bucket",
+    given,
+    BUCKET,
+    undefined,
+    isSafeguard,
+  );
   const isSealed = "seal" in (given ?? {}) || "sealedAs" in options;
   if (isSealed && !(typeof options.seal === "string" && /^[\w-]{43}$/.test(options.seal)))
     throw new InvalidArgumentError(

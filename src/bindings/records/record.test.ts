@@ -24,7 +24,7 @@ async function open(options = {}) {
     heal,
     plain: (index: number) => cluster.stores[index]!.bucket<unknown>("cards"),
     card: async (index = 2) => (await cards(index).get("tent")).value!,
-    async apart(first: () => Promise<unknown>, second: () => Promise<unknown>) {
+    apart: async (first: () => Promise<unknown>, second: () => Promise<unknown>) => {
       await cluster.pass(1_000);
       cluster.cut([0]);
       await first();

@@ -15,7 +15,8 @@ export type Conflicts<Value> = { readonly [Name in keyof Value]?: readonly Value
 
 /**
  * Returns the options for a bucket of plain objects whose top-level fields merge independently. Concurrent writes of
- * the same field are all kept; see {@link conflictsOf}. Plain JSON objects that the bucket already holds are records too.
+ * the same field are all kept; see {@link conflictsOf}. Plain JSON objects that the bucket already holds are
+ * records too.
  *
  * Reads reject with a `WrongKindError` if a key holds anything but an object. Writes reject with an
  * `InvalidArgumentError` unless the value is a plain object that survives a JSON round trip.

@@ -10,6 +10,7 @@ import { keyvTabring } from "../../keyv.ts";
 import tabring from "../../unstorage.ts";
 import { json } from "../json.ts";
 import { READER, WRITER, denied, guestRoom, notes, subscribed } from "./testing/guest-room.ts";
+import { bucketOptions } from "../call-options.ts";
 import { VersionReader, mergeOf } from "./versions.ts";
 
 const first = <Value>(values: AsyncIterable<Value>) => values[Symbol.asyncIterator]().next();
@@ -306,9 +307,10 @@ describe("authors", () => {
     const got = await member.bucket<string>("notes", { reconcile }).get("a");
     expect([got.value, got.author]).toEqual([value, undefined]);
     const rules = { policyOf: () => "merge:all" as const, mergeNamed: () => mergeOf(json<string>(), reconcile) };
-    expect(new VersionReader(rules, "notes", { codec: json() }, undefined).read("notes/a", got.siblings).value).toBe(
-      value,
-    );
+    expect(
+      new VersionReader(rules, "notes", bucketOptions({ codec: json() }), undefined).read("notes/a", got.siblings)
+        .value,
+    ).toBe(value);
   });
 
   test("a member's cached write is not attributed to the guest whose version it replaced unseen", async () => {
