@@ -29,7 +29,7 @@ test("types are inferred from the schema", () => {
   type Card = { title: string; votes: number };
   type Input = { title: string; votes?: number | undefined };
   expectTypeOf(store.bucket("a", { schema: ZOD, upgrade })).toEqualTypeOf<Bucket<Card, Input>>();
-  expectTypeOf(store.bucket("a", { schema: VALIBOT, codec: json() })).toEqualTypeOf<Bucket<Card, Input>>();
+  expectTypeOf(store.bucket("a", { schema: VALIBOT, codec: json<Card>() })).toEqualTypeOf<Bucket<Card, Input>>();
   expectTypeOf(store.table("a", { schema: ZOD })).toEqualTypeOf<Table<Card, Input>>();
   expectTypeOf(store.table("a", { schema: VALIBOT })).toEqualTypeOf<Table<Card, Input>>();
   expectTypeOf(store.bucket<string>("a", { keys: "exact" })).toEqualTypeOf<Bucket<string>>();
