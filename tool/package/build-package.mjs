@@ -59,7 +59,9 @@ function writeDeepImports(all) {
   for (const [name, modules] of Object.entries(all)) {
     const up = "../".repeat(name.split("/").length);
     const text = modules.map((module) => `export * from "${up}src/${module}.js";\n`).join("");
-    for (const ending of ["js", "d.ts"]) write(`dist/deep/${name}.${ending}`, text);
+    write(`dist/deep/${name}.d.ts`, text);
+    // The package's own name selects the same `openStore` as the main entry point does, which differs in Node.
+    write(`dist/deep/${name}.js`, text.replace(`${up}src/index.js`, manifest.name));
   }
 }
 
