@@ -1751,7 +1751,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A light client keeps asking the wrong nodes.",
       bug: "A light client ignores that a reply came from another view, and waits for its regular refresh.",
       caughtBy: ["routing"],
-      find: "this.#refresh.onAnswered(from, message.ring);",
+      find: "message.result);\n        this.#refresh.onAnswered(from, message.ring);",
+      replace: "message.result);",
     },
     "light-client-waits-for-ever": {
       trap: "A client waits forever.",
