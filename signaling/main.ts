@@ -12,6 +12,7 @@ import { TabringError } from "../src/base/errors.ts";
 import { serveAccessCalls } from "../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../src/bindings/hint-news.ts";
 import { inviteLink } from "../src/open/invite.ts";
+import { withoutSecret } from "./cli/invite-file.ts";
 import { inviteLines, linkAt } from "./cli/invite-lines.ts";
 import { COMMANDS_HELP, findCommand, runAndExit } from "./commands/command-line.ts";
 import { signalAddressOf } from "./http/listening.ts";
@@ -28,7 +29,9 @@ const CERTIFICATE_NOTE =
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
-function sayWhere(server: TabringServer, pages: string | undefined, { keep, https }: Settings): void {
+type Say = typeof say;
+
+function sayWhere(server: TabringServer, pages: string | undefined, { keep, https }: Settings, say: Say): void {
   const { address, network, invite } = server;
   say(`Tabring is at ${address.href}`);
   if (pages !== undefined) for (const line of inviteLines(server, isDemo(pages) ? "#/shop" : "./")) say(line);
@@ -87,7 +90,9 @@ async function main(): Promise<void> {
   const stop = (): void => void server.close().then(() => process.exit(0), fail);
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
-  sayWhere(server, pages, settings);
+  const lines: string[] = [];
+  sayWhere(server, pages, settings, (line) => void lines.push(line));
+  for (const line of settings.hideSecret ? await withoutSecret(lines, server.invite.secret, data) : lines) say(line);
   const { store } = server;
   if (pages !== undefined && isDemo(pages)) {
     emitHintUpdates(store, "carts/");
