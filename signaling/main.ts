@@ -12,7 +12,6 @@ import { TabringError } from "../src/base/errors.ts";
 import { serveAccessCalls } from "../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../src/bindings/hint-news.ts";
 import { inviteLink } from "../src/open/invite.ts";
-import { withoutSecret } from "./cli/invite-file.ts";
 import { inviteLines, linkAt } from "./cli/invite-lines.ts";
 import { COMMANDS_HELP, findCommand, runAndExit } from "./commands/command-line.ts";
 import { signalAddressOf } from "./http/listening.ts";
@@ -29,9 +28,7 @@ const CERTIFICATE_NOTE =
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
-type Say = typeof say;
-
-function sayWhere(server: TabringServer, pages: string | undefined, { keep, https }: Settings, say: Say): void {
+function sayWhere(server: TabringServer, pages: string | undefined, { keep, https }: Settings): void {
   const { address, network, invite } = server;
   say(`Tabring is at ${address.href}`);
   if (pages !== undefined) for (const line of inviteLines(server, isDemo(pages) ? "#/shop" : "./")) say(line);
@@ -90,9 +87,7 @@ async function main(): Promise<void> {
   const stop = (): void => void server.close().then(() => process.exit(0), fail);
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
-  const lines: string[] = [];
-  sayWhere(server, pages, settings, (line) => void lines.push(line));
-  for (const line of settings.hideSecret ? await withoutSecret(lines, server.invite.secret, data) : lines) say(line);
+  sayWhere(server, pages, settings);
   const { store } = server;
   if (pages !== undefined && isDemo(pages)) {
     emitHintUpdates(store, "carts/");

@@ -1,12 +1,9 @@
 /**
  * Finds the browsers that the tests need, and installs missing ones where possible. System packages are installed only
  * when running as root on Debian or a derivative, as in a container. Each function throws if its browser is missing.
- * The reverse proxies for the manual's snippets are fetched under the same condition, but are optional.
  */
 
-import { existsSync, mkdtempSync, mkdirSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { existsSync } from "node:fs";
 import { run, runTool } from "./packages.mjs";
 
 const canUseApt = process.platform === "linux" && process.getuid() === 0 && existsSync("/etc/debian_version");
@@ -55,22 +52,4 @@ export async function requireWebKit() {
   if (findWebKit() === undefined) await aptInstall("webkit2gtk-driver", "xvfb");
   if (findWebKit() === undefined)
     throw new Error("WebKitGTK or Xvfb is missing. On Debian or Ubuntu, install webkit2gtk-driver and xvfb.");
-}
-
-/** Unpacks Debian's nginx and Caddy if they are missing. `e2e/node/proxies.test.ts` reports any that stay missing. */
-export async function fetchProxies() {
-  const { tsImport } = await import("tsx/esm/api");
-  const { UNPACKED, findProxy } = await tsImport("../e2e/support/proxy-programs.ts", import.meta.url);
-  const missing = ["nginx", "caddy"].filter((name) => findProxy(name) === undefined);
-  if (!canUseApt || missing.length === 0) return;
-  console.log(`Unpacking ${missing.join(" and ")} into ${UNPACKED} …`);
-  await run("apt-get", ["update", "-q"]);
-  mkdirSync(UNPACKED, { recursive: true });
-  for (const name of missing) {
-    const folder = mkdtempSync(join(tmpdir(), "tabring-deb-"));
-    // apt-get downloads into its working directory.
-    await run("env", ["--chdir", folder, "apt-get", "download", "-q", name]);
-    for (const file of readdirSync(folder)) await run("dpkg-deb", ["--extract", join(folder, file), UNPACKED]);
-    rmSync(folder, { recursive: true });
-  }
 }

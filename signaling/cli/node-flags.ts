@@ -1,4 +1,4 @@
-/** The flags that configure the server's node: its disk, its metrics, and the options that all members must share. */
+/** The flags that configure the server's node: its disk, and the options that all members of a cluster must share. */
 
 import type { ServerOptions } from "../server-options.ts";
 
@@ -14,8 +14,6 @@ export const NODE_FLAGS = {
   quorum: ["LIST", "parameters of a new cluster, or those expected of an existing one, such as n=3,r=2,w=2"],
   "table-votes": ["RULE", "who votes for tables: servers or shared (default for new tables with --keep: servers)"],
   "writes-protocol": ["N", "disable the features of later protocol versions, so that you can still downgrade"],
-  metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
-  leave: ["", "hand the data and the tables to another server with --keep, leave the cluster for good, and exit"],
 } as const;
 
 /** Flags whose values accumulate when the flag is repeated. */
@@ -34,8 +32,6 @@ export type NodeOptions = Pick<
   | "quorum"
   | "tableVotes"
   | "writesProtocol"
-  | "metrics"
-  | "leave"
 >;
 
 interface Quantity {
@@ -95,7 +91,5 @@ export function nodeOptionsOf(
     label: given.label,
     quorum: quorum && Object.fromEntries(quorum),
     writesProtocol: single("writes-protocol", COUNT),
-    metrics: given.metrics === undefined ? undefined : true,
-    leave: given.leave === undefined ? undefined : true,
   };
 }

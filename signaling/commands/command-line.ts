@@ -14,7 +14,6 @@ import { list } from "./list.ts";
 import { jsonLine } from "./printable.ts";
 import { put, remove } from "./put.ts";
 import { restore } from "./restore.ts";
-import { snapshot } from "./snapshot.ts";
 import { status } from "./status.ts";
 import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
 import { watch } from "./watch.ts";
@@ -28,7 +27,6 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   watch,
   export: exportArchive,
   restore,
-  snapshot,
 };
 
 const TIMEOUT_MS_MAX = 86_400_000;
