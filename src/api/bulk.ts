@@ -11,7 +11,7 @@ export type BulkEntry<Value> =
  * Options for `putMany` and `deleteMany`, which apply to every key. An explicit `timeoutMs` limits the whole call.
  * Without it, each key has the default time limit, counted from its turn.
  */
-export type BulkOptions = Omit<PutOptions, "context" | "operation"> & GetOptions;
+export type BulkOptions = Omit<PutOptions, "context" | "operation"> & Omit<GetOptions, keyof PutOptions>;
 
 /** Options for `clear`. */
 export interface ClearOptions extends Omit<BulkOptions, "expiresMs" | "policy"> {
