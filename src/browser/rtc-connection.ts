@@ -95,8 +95,9 @@ class SimplePeerConnection implements RtcConnection {
       this.#channel = channel;
     };
     class CapturedConnection extends RTCPeerConnection {
-      override createDataChannel(label: string, init?: RTCDataChannelInit): RTCDataChannel {
-        const channel = super.createDataChannel(label, init);
+      override createDataChannel(_label: string, init?: RTCDataChannelInit): RTCDataChannel {
+        // simple-peer labels only the initiator's end, but `tabring/playwright` must recognize both ends.
+        const channel = super.createDataChannel(CHANNEL_NAME, init);
         capture(this, channel);
         return channel;
       }
