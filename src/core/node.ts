@@ -628,7 +628,10 @@ export class MemberNode {
       if (this.#parts.overlay.onRouted(from, routed)) this.#onAccepted(routed.sender.node, routed.message);
     },
     unlink: (_, from) => this.#parts.overlay.onUnlink(from),
-    "light-hello": (_, from) => this.#parts.detector.onLightHello(from),
+    "light-hello": (_, from) => {
+      this.#parts.detector.onLightHello(from);
+      this.#parts.gossip.onLightHello(from);
+    },
     "view-request": (message, from) => {
       this.#parts.sender.send(from, viewReplyTo(this.#parts.membership.ring, message), "foreground");
       sendAbsentMembers(this.#env, from);

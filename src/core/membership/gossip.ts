@@ -196,6 +196,11 @@ export class Gossip {
     }
   }
 
+  /** A light client's request can overtake its hello, and so may have queued a round that it must not get. */
+  onLightHello(peer: NodeId): void {
+    this.#differing.delete(peer);
+  }
+
   onPeerDown(peer: NodeId): void {
     this.#greetedAt.delete(peer);
     this.#differing.delete(peer);
