@@ -1,9 +1,10 @@
 /**
- * Tells development tools about the stores that a page opens, so that an application does not have to expose them. A
- * tool registers before `openStore` is called. Without a tool, nothing refers to a store globally.
+ * Tells development tools about the stores that a page opens, so that an application does not have to expose them.
+ * Without a tool, no global property refers to a store.
  */
 
 import type { Store } from "../api.ts";
+import { EXTENSION_HOST, type ExtensionHost } from "../store/extension-host.ts";
 
 /**
  * The global property that holds the observers. It is a registered symbol because `tabring/playwright` registers from
@@ -13,8 +14,19 @@ const OBSERVERS = Symbol.for("tabring.observers");
 
 const page = globalThis as { [OBSERVERS]?: ((store: Store) => void)[] };
 
+/** The open stores of this copy of the package, for a tool that loads after them. */
+const opened = new Set<Store>();
+
+/** Calls the observer with each store that is open now, and with each that `openStore` opens later. */
+export function observeStores(observer: (store: Store) => void): void {
+  (page[OBSERVERS] ??= []).push(observer);
+  for (const store of opened) observer(store);
+}
+
 /** Calls the observers with a store that `openStore` has opened. A shared store is reported once. */
-export function announce<Opened extends Store>(store: Opened): Opened {
+export function announce<Opened extends Store & { [EXTENSION_HOST]: ExtensionHost }>(store: Opened): Opened {
+  opened.add(store);
+  store[EXTENSION_HOST].over.addEventListener("abort", () => opened.delete(store));
   for (const observer of page[OBSERVERS] ?? []) observer(store);
   return store;
 }
