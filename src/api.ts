@@ -184,9 +184,11 @@ export interface Store extends AsyncDisposable {
    * is the text before its first "/", so a key without one is in no bucket. The call takes one round trip per bucket,
    * and skips the rest of a bucket once it has found a value.
    *
-   * Rejects with an `IncompleteListError` if too few nodes reply. A guest gets the buckets in which it may read a
-   * value, or an `AccessError` if a wildcard in its role may match others. With `offline: "keep"`, both cases return a
-   * partial list instead.
+   * Rejects with an `IncompleteListError` if too few nodes reply, unless `offline` is "keep".
+   *
+   * A guest gets the buckets in which it may read a value. Members do not expand wildcards for it, so `complete` is
+   * false if a wildcard in its role may match further buckets. With the pattern "/", it finds every bucket whose name
+   * starts with a printable ASCII character, at the cost of about 100 small requests.
    *
    * ```ts
    * for (const { name } of await store.listBuckets()) console.log(name);

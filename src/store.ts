@@ -55,6 +55,7 @@ import {
   CANARY,
   CLUSTER_STATISTICS,
   EVENT,
+  LIST_BUCKETS,
   SETTINGS,
   STOPPABLE,
   isNotShared,
@@ -94,6 +95,7 @@ import { backupCalls } from "./store/backup/backups.ts";
 import { StoreChannels } from "./store/channels.ts";
 import { StoreFaults } from "./store/faults.ts";
 import { inspectorOf } from "./store/inspector.ts";
+import { INTERNALS, type StoreInternals } from "./store/internals.ts";
 import { StoreMembership } from "./store/membership/membership.ts";
 import { type Spares, type StoreHost, type StoreParts, configOf } from "./store/parts.ts";
 import { copyOfDot, copyOfSibling } from "./store/sibling-copies.ts";
@@ -173,6 +175,7 @@ export class TabringStore implements Store {
     },
     this.#over.signal,
   );
+  readonly [INTERNALS]: StoreInternals = [this.#host, this.#buckets.device, this.#tables.opened];
   /** Buckets without options are cached, so that they and their live values keep their identity across renders. */
   readonly #plainBuckets = new Map<string, unknown>();
   readonly unspread: Store["unspread"] = this.#buckets.device.outbox.count;
@@ -309,8 +312,11 @@ export class TabringStore implements Store {
     return plainCopy(this.#driver.view?.buckets.filter(({ name }) => name !== MERGE_MARK) ?? []);
   }
 
-  listBuckets: Store["listBuckets"] = async (options) =>
-    (await loadBucketNames()).listBuckets([this.#host, this.#buckets.device], options);
+  listBuckets: Store["listBuckets"] = async (given) => {
+    const options = parseOptions("listBuckets", given, LIST_BUCKETS, "Nothing was listed.", isNotShared);
+    const [code, leftMs] = await loadedWithin(this.#parts.clock, options.timeoutMs, loadBucketNames());
+    return code.listBuckets(this[INTERNALS], options, leftMs);
+  };
 
   setRole: Store["setRole"] = this.#access.setRole;
   roles: Store["roles"] = this.#access.roles;

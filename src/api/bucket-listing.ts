@@ -8,12 +8,14 @@ export interface ListBucketsOptions {
    */
   readonly reserved?: boolean;
   /**
-   * What happens when the list may be incomplete.
+   * What happens when too few nodes reply.
    * - "fail" (default): the call rejects.
    * - "keep": the call returns the buckets known to the reachable nodes and to this device's cache, with `complete` set
    *   to false. It still rejects if no node replies and there is no cache.
    */
   readonly offline?: "fail" | "keep";
+  /** The time limit of the whole call, which then rejects with a `TimedOutError`. There is none by default. */
+  readonly timeoutMs?: number;
   /** Cancels the call, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
@@ -25,7 +27,10 @@ export interface ListedBucket {
 
 /** The result of {@link Store.listBuckets}. The additional properties are not enumerable. */
 export interface BucketListing extends ReadonlyArray<ListedBucket> {
-  /** False if buckets may be missing, or may have been emptied since. Only possible with `offline: "keep"`. */
+  /**
+   * False if buckets may be missing, or may have been emptied since. Only possible with `offline: "keep"`, and for a
+   * guest whose role has a wildcard.
+   */
   readonly complete: boolean;
   /** The required nodes that did not reply, as far as they are known. */
   readonly unreached: readonly string[];

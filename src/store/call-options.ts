@@ -9,6 +9,7 @@ import type {
   Codec,
   ExportOptions,
   GetOptions,
+  ListBucketsOptions,
   ListOptions,
   OperatorChange,
   PutOptions,
@@ -118,6 +119,11 @@ export const RESTORE: Kinds<RestoreOptions> = {
 export const TIMED: Kinds<{ timeoutMs?: number }> = { timeoutMs: MILLIS };
 export const STOPPABLE: Kinds<{ signal?: AbortSignal }> = { signal: SIGNAL };
 export const CLUSTER_STATISTICS: Kinds<{ timeoutMs?: number; signal?: AbortSignal }> = { ...TIMED, ...STOPPABLE };
+export const LIST_BUCKETS: Kinds<ListBucketsOptions> = {
+  ...CLUSTER_STATISTICS,
+  reserved: FLAG,
+  offline: oneOf("fail", "keep"),
+};
 export const FORCING: Kinds<{ force?: boolean }> = { force: FLAG };
 export const CANARY: Kinds<{ intervalMs?: number }> = { intervalMs: ANY };
 

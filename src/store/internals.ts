@@ -1,6 +1,14 @@
-/** The parts of a store that `listBuckets` reads. */
+/** The parts of a store that `listBuckets` and `tabring/inspector` read. They are not part of the API. */
 
 import type { Device } from "../offline/device.ts";
 import type { StoreHost } from "./parts.ts";
 
-export type StoreInternals = readonly [host: StoreHost, device: Device];
+/** A registered symbol, because the store and the inspector may come from different bundles. */
+export const INTERNALS = Symbol.for("tabring.internals");
+
+export type StoreInternals = readonly [
+  host: StoreHost,
+  device: Device,
+  /** Its keys are the names that the application has passed to `store.table`. */
+  tables: ReadonlyMap<string, unknown>,
+];

@@ -98,6 +98,22 @@ test("bad options, a cancelled call and a closed store are errors", async () => 
   await expect(first.listBuckets()).rejects.toMatchObject({ name: "NotReadyError" });
 });
 
+test("the options are read during the call, so the caller may reuse their object", async () => {
+  const { first, during, put } = await clusterOf(1);
+  await put(["$own/1"]);
+  const options = { reserved: true };
+  const names = namesOf(first, options);
+  options.reserved = false;
+  expect(await during(names)).toEqual(["$own"]);
+});
+
+test("timeoutMs ends a call that waits for members", async () => {
+  const { cluster, first, during } = await clusterOf(3);
+  expect(await during(first.listBuckets({ timeoutMs: 5_000 }))).toEqual([]);
+  for (const other of [2, 3]) cluster.hub.cut(nodeId(1), nodeId(other));
+  await expect(during(first.listBuckets({ timeoutMs: 100 }))).rejects.toMatchObject({ name: "TimedOutError" });
+});
+
 describe("a guest", () => {
   test("lists only the buckets in which it may read a value", async () => {
     const { ada, member } = await guestRoom({ read: ["class/", "empty/", "one/key", "answers/{self}/"] });
@@ -107,15 +123,30 @@ describe("a guest", () => {
     expect(await namesOf(ada)).toEqual(["answers", "class", "one"]);
   });
 
-  test("with a wildcard in its role is refused, or gets the buckets that it knows as a partial list", async () => {
-    const { ada, member, cluster } = await guestRoom({ read: ["/"] });
-    for (const key of ["read/1", "configured/1", "unknown/1"]) await member.put(key, ONE);
-    await member.setBucket("configured", { r: 1 });
+  test("that may read everything finds the buckets without being throttled, and is told of the limit", async () => {
+    const { ada, member, cluster, warn } = await guestRoom({ read: ["/"] });
+    const found = [" ", "*", "Z", "a", "ab", "~", "édité", "über"];
+    for (const name of [...found, "$own", "żaba"]) for (const key of "12") await member.put(`${name}/${key}`, ONE);
+    await member.setBucket("édité", { r: 1 });
     await cluster.pass(20_000);
-    await ada.bucket("read").get("1");
-    await expect(ada.listBuckets()).rejects.toMatchObject(denied("rights"));
-    const partial = await ada.listBuckets({ offline: "keep" });
-    expect([partial, partial.complete]).toEqual([[{ name: "configured" }, { name: "read" }], false]);
+    await ada.bucket("über").get("1");
+    const limited: unknown[] = [];
+    member.on("trace", ({ note }) => void (note.what === "peer-limited" && limited.push(note)));
+    for (let round = 0; round < 3; round++) {
+      const listing = await ada.listBuckets({ reserved: true });
+      expect([listing.map(({ name }) => name), listing.complete]).toEqual([found, false]);
+    }
+    expect(limited).toEqual([]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('has the wildcard pattern "/"')]]);
+  });
+
+  test("with other wildcards gets the buckets that it can find, as a partial list", async () => {
+    const { ada, member, cluster } = await guestRoom({ read: ["*/open/", "answers/*/{self}", "class/"] });
+    for (const key of ["class/1", "configured/open/1", "closed/1", "unknown/open/1"]) await member.put(key, ONE);
+    for (const name of ["configured", "closed"]) await member.setBucket(name, { r: 1 });
+    await cluster.pass(20_000);
+    const listing = await ada.listBuckets();
+    expect([listing, listing.complete]).toEqual([[{ name: "class" }, { name: "configured" }], false]);
   });
 
   test("that is offline gets the buckets of its cache and outbox, and none once it is revoked", async () => {

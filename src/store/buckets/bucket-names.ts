@@ -4,40 +4,54 @@
  * No node keeps a list of buckets, so this is a skip scan over the members' key indexes: it reads the first live key,
  * skips the rest of that key's bucket, and repeats. A guest may not scan all keys, so it probes what its role names.
  *
- * Limits: one window at a time, of at most WINDOW_KEYS_MAX live keys.
+ * Limits: windows of at most WINDOW_KEYS_MAX live keys; one at a time, or up to PROBES_MAX for a guest.
  */
 
 import type { BucketListing, ListBucketsOptions } from "../../api.ts";
-import { AccessError, FollowLimitError, IncompleteListError } from "../../base/errors.ts";
-import type { Followed, WantedKeys } from "../../core/follow/followed.ts";
+import { IncompleteListError, TimedOutError } from "../../base/errors.ts";
+import { TokenBucket } from "../../base/token-bucket.ts";
+import type { Rights } from "../../core/access/rights.ts";
+import type { WantedKeys } from "../../core/follow/followed.ts";
 import { bucketNameOf } from "../../core/membership/buckets.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
-import { FLAG, type Kinds, SIGNAL, oneOf, parseOptions } from "../../driver/arguments.ts";
-import { onDemand } from "../../driver/on-demand.ts";
 import type { GuestHost } from "../access/guest-host.ts";
 import { assertAdmitted } from "../access/store-access.ts";
-import { isNotShared } from "../call-options.ts";
 import { isLiveAt } from "../expiry.ts";
 import type { StoreInternals } from "../internals.ts";
 import { pause } from "./kept-requests.ts";
 import { isKey } from "./key-forms.ts";
+import { SILENCE_MS, readWindow } from "./key-window.ts";
 
-const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
-
-const OPTIONS: Kinds<ListBucketsOptions> = { reserved: FLAG, offline: oneOf("fail", "keep"), signal: SIGNAL };
 const WINDOW_KEYS_MAX = 256;
-/** A window counts as incomplete if nothing arrives for this long. Lists of keys wait equally long. */
-const SILENCE_MS: Millis = 15_000;
-const RIGHTS_POLL_MS: Millis = 50;
+const PROBES_MAX = 8;
+const POLL_MS: Millis = 50;
+/** Members refuse a guest the empty prefix, which includes the reserved buckets. These are the next shortest. */
+const INITIALS = Array.from({ length: 95 }, (_, i) => String.fromCharCode(32 + i)).filter((each) => each !== "/");
 
-export async function listBuckets(internals: StoreInternals, given: unknown): Promise<BucketListing> {
-  const options = parseOptions<ListBucketsOptions>("listBuckets", given, OPTIONS, "Nothing was listed.", isNotShared);
-  options.signal?.throwIfAborted();
-  internals[0].assertOpen();
-  const search = new BucketSearch(internals, options);
-  await search.run();
-  const names = [...search.names].filter((name) => options.reserved === true || !name.startsWith("$")).sort();
+/** A guest's searches use at most half of its request rate, so that the application's requests are not refused. */
+const budgets = new WeakMap<Rights, TokenBucket>();
+const warned = new WeakSet<GuestHost>();
+
+/** The store has validated and copied the options. `leftMs` is what remains of `timeoutMs` after loading this code. */
+export async function listBuckets(
+  internals: StoreInternals,
+  { signal, reserved, offline }: ListBucketsOptions,
+  leftMs: Millis | undefined,
+): Promise<BucketListing> {
+  const [host] = internals;
+  signal?.throwIfAborted();
+  host.assertOpen();
+  const stop = new AbortController();
+  signal?.addEventListener("abort", () => stop.abort(signal.reason), { signal: stop.signal });
+  const expire = (): void => stop.abort(new TimedOutError("the members to list their buckets"));
+  const cancel = leftMs === undefined ? undefined : host.parts().clock.after(leftMs, expire);
+  const search = new BucketSearch(internals, stop.signal, offline === "keep");
+  await search.run().finally(() => {
+    cancel?.();
+    stop.abort();
+  });
+  const names = [...search.names].filter((name) => reserved === true || !name.startsWith("$")).sort();
   // The properties are not enumerable, so that the listing equals a plain array of its entries.
   return Object.defineProperties(
     names.map((name) => ({ name })),
@@ -49,20 +63,21 @@ class BucketSearch {
   readonly names = new Set<string>();
   readonly unreached = new Set<string>();
   isComplete = true;
+  readonly #internals: StoreInternals;
   readonly #host: StoreInternals[0];
   readonly #device: StoreInternals[1];
-  readonly #signal: AbortSignal | undefined;
+  readonly #signal: AbortSignal;
   readonly #acceptsPartial: boolean;
   /** The members' records of the keys that the device also knows, so that a cached value cannot outlive its delete. */
   readonly #confirmed = new Map<Key, DvvSet>();
   /** True once a window has received no reply at all. Asking for further windows would only repeat the wait. */
   #isUnanswered = false;
 
-  constructor([host, device]: StoreInternals, { signal, offline }: ListBucketsOptions) {
-    this.#host = host;
-    this.#device = device;
+  constructor(internals: StoreInternals, signal: AbortSignal, acceptsPartial: boolean) {
+    this.#internals = internals;
+    [this.#host, this.#device] = internals;
     this.#signal = signal;
-    this.#acceptsPartial = offline === "keep";
+    this.#acceptsPartial = acceptsPartial;
   }
 
   async run(): Promise<void> {
@@ -83,7 +98,7 @@ class BucketSearch {
       if (until === undefined) return;
       const name = bucketNameOf(until);
       const isFound = name !== undefined && this.names.has(name);
-      if (isFound && prefix !== "") return;
+      if (isFound && prefix.includes("/")) return;
       // "0" is the character after "/", so this key follows all keys of the bucket, and is in no bucket itself.
       after = isFound ? (`${name}0` as Key) : until;
       // Keys that have expired or have no bucket cannot be skipped, so read them in growing windows.
@@ -95,45 +110,51 @@ class BucketSearch {
     const { clock } = this.#host.parts();
     for (const endsAt = clock.now() + SILENCE_MS; guest.rights === undefined && clock.now() < endsAt;) {
       assertAdmitted(this.#host);
-      await pause(clock, RIGHTS_POLL_MS, this.#signal);
-      this.#signal?.throwIfAborted();
-      this.#host.assertOpen();
+      await this.#pause();
     }
     const { rights, ended } = guest;
     if (ended !== undefined) throw ended;
     if (rights === undefined) return this.#onIncomplete([], false);
     const patterns = rights.allowed("read");
     const isOpen = (pattern: string): boolean => pattern === "/" || pattern.split("/").includes("*");
-    const isFound = (pattern: string): boolean => this.names.has(pattern.split("/")[0]!);
-    // Such a role may list any bucket by name, and the buckets with settings are names worth trying.
-    const configured = this.#host.driver().view?.buckets.map(({ name }) => `${name}/`) ?? [];
-    const probes = [...patterns, ...configured.filter((prefix) => rights.can("list", prefix))];
-    for (const probe of probes) {
-      if (isOpen(probe) || isFound(probe) || this.#isUnanswered) continue;
-      if (!isKey(probe) || !rights.can("read", probe)) continue;
-      await (probe.endsWith("/") ? this.#scan(probe) : this.#read({ prefix: probe, isOneKey: true }));
+    const isFound = (pattern: string): boolean => pattern.includes("/") && this.names.has(pattern.split("/")[0]!);
+    const probe = async (pattern: string): Promise<void> => {
+      if (isOpen(pattern) || isFound(pattern) || this.#isUnanswered) return;
+      if (!isKey(pattern) || !rights.can("read", pattern)) return;
+      await (pattern.endsWith("/") ? this.#scan(pattern) : this.#read({ prefix: pattern, isOneKey: true }));
+    };
+    const initials = INITIALS.filter((initial) => rights.can("list", initial));
+    const scanInitials = async (): Promise<void> => {
+      while (initials.length > 0 && !this.#isUnanswered) await this.#scan(initials.pop()!);
+    };
+    // Most of the role's follows are left to the application.
+    const length = Math.min(PROBES_MAX, Math.ceil(rights.limits.follows / PROBES_MAX));
+    await Promise.all(Array.from({ length }, scanInitials));
+    // Where a wildcard stands for the bucket, the buckets with settings are names worth trying.
+    const configured = this.#host.driver().view?.buckets.map(({ name }) => name) ?? [];
+    for (const pattern of patterns) {
+      const rest = pattern === "/" ? pattern : /^\*(\/.*)/s.exec(pattern)?.[1];
+      for (const each of rest === undefined ? [pattern] : configured.map((name) => name + rest)) await probe(each);
     }
-    const open = patterns.find((pattern) => isOpen(pattern) && !isFound(pattern));
+    // The pattern "*" matches only keys that are in no bucket.
+    const open = patterns.find((pattern) => pattern !== "*" && isOpen(pattern) && !isFound(pattern));
     if (open === undefined) return;
     this.isComplete = false;
-    if (this.#acceptsPartial) return;
-    const { role } = rights.terms;
-    throw new AccessError(
-      `A guest can only find the buckets that its role names, but the role "${role}" has the wildcard pattern ` +
-        `${JSON.stringify(open)}. Nothing was listed. Name the buckets in the role, use a store with the secret, ` +
-        'or set `offline: "keep"` to accept a partial list.',
-      { reason: "rights", role, action: "listBuckets", allowed: patterns },
+    if (this.#acceptsPartial || warned.has(guest)) return;
+    warned.add(guest);
+    // oxlint-disable-next-line no-console -- This caller has not asked for a partial list, and may not check for one.
+    console.warn(
+      `Tabring: listBuckets may miss buckets, because the role "${rights.terms.role}" has the wildcard pattern ` +
+        `${JSON.stringify(open)}. Name the buckets in the role, or set \`offline: "keep"\` to accept a partial list.`,
     );
   }
 
   /** Adds the buckets of a window's live keys. Returns the window's last key if more keys may follow. */
   async #read(wanted: WantedKeys): Promise<Key | undefined> {
-    const records = new Map<Key, DvvSet>();
-    let last = await this.#follow(wanted, records);
-    if (last?.limited === true) throw new FollowLimitError(wanted.prefix || "The list of buckets");
-    if (last?.older === true) last = await this.#readOlder(wanted, records);
-    if (last?.complete !== true) this.#onIncomplete(last?.unreached ?? [], last?.answered === true);
-    const until = last?.until;
+    const rights = this.#host.guest()?.rights;
+    if (rights !== undefined) await this.#spend(rights);
+    const { records, until, complete, unreached, answered } = await readWindow(this.#internals, wanted, this.#signal);
+    if (complete !== true) this.#onIncomplete(unreached ?? [], answered === true);
     for (const [key, set] of records) {
       // Not every member has been asked about the keys beyond the window.
       if (until !== undefined && key > until) continue;
@@ -143,45 +164,18 @@ class BucketSearch {
     return until;
   }
 
-  /** Collects records until the members have nothing more to send. Returns the last update, if there was one. */
-  async #follow(wanted: WantedKeys, records: Map<Key, DvvSet>): Promise<Partial<Followed> | undefined> {
+  /** Waits until the guest's budget allows one more request. */
+  async #spend(rights: Rights): Promise<void> {
     const { clock } = this.#host.parts();
-    const device = this.#device;
-    const stop = new AbortController();
-    const abort = (): void => stop.abort();
-    let last: Followed | undefined;
-    let cancelSilence = clock.after(SILENCE_MS, abort);
-    const cancelPatience = clock.after(device.patienceMs(false), () => {
-      if (device.isUsable && device.contact.isCutOff) abort();
-    });
-    this.#signal?.addEventListener("abort", abort);
-    try {
-      this.#signal?.throwIfAborted();
-      for await (last of this.#host.driver().follow(wanted, stop.signal)) {
-        for (const { key, set } of last.records) records.set(key, set);
-        if (!last.waits) break;
-        cancelSilence();
-        cancelSilence = clock.after(SILENCE_MS, abort);
-      }
-    } catch (error) {
-      this.#signal?.throwIfAborted();
-      if (!stop.signal.aborted) throw error;
-    } finally {
-      cancelSilence();
-      cancelPatience();
-      this.#signal?.removeEventListener("abort", abort);
-    }
-    return last;
+    const rate = rights.limits.requestsPerSecond;
+    if (!budgets.has(rights)) budgets.set(rights, new TokenBucket(rate / 2, 2 * rate, clock.now()));
+    while (!budgets.get(rights)!.tryTake(1, clock.now())) await this.#pause();
   }
 
-  /** Members whose build cannot be followed have no key index either, so all keys with the prefix are read. */
-  async #readOlder(wanted: WantedKeys, records: Map<Key, DvvSet>): Promise<Partial<Followed>> {
-    const signal = this.#signal ?? new AbortController().signal;
-    const { readPrefix } = await prefixReader();
-    const found = await readPrefix(this.#host.driver(), wanted.prefix, signal).catch(() => signal.throwIfAborted());
+  async #pause(): Promise<void> {
+    await pause(this.#host.parts().clock, POLL_MS, this.#signal);
+    this.#signal.throwIfAborted();
     this.#host.assertOpen();
-    for (const { key, set } of found ?? []) records.set(key, sync(records.get(key) ?? EMPTY, set));
-    return { complete: found !== undefined, answered: records.size > 0 };
   }
 
   #onIncomplete(unreached: readonly string[], isAnswered: boolean): void {

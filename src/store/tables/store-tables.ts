@@ -28,9 +28,10 @@ const OPTIONS_AT: Partial<Record<keyof TableCalls, number>> = {
 };
 
 export class StoreTables {
+  /** A handle without a schema for each table that the application has named. The inspector lists the names. */
+  readonly opened = new Map<string, unknown>();
   readonly #host: StoreHost;
   readonly #over: AbortSignal;
-  readonly #tables = new Map<string, unknown>();
   #calls: Promise<TableCalls> | undefined;
 
   constructor(host: StoreHost, over: AbortSignal) {
@@ -60,9 +61,8 @@ export class StoreTables {
     // `names.map(store.table)` passes the index as the second argument.
     const options = parseOptions("table", typeof given === "number" ? undefined : given, SCHEMA_OPTIONS);
     const validator = validatorOf(options);
-    if (validator) return new StoreTable(name, this, validator) as never;
-    if (!this.#tables.has(name)) this.#tables.set(name, new StoreTable(name, this));
-    return this.#tables.get(name) as ReturnType<Store["table"]>;
+    if (!this.opened.has(name)) this.opened.set(name, new StoreTable(name, this));
+    return (validator ? new StoreTable(name, this, validator) : this.opened.get(name)) as never;
   }
 }
 
