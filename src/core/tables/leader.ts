@@ -288,17 +288,28 @@ export class Leader {
     const isNoticeDue = now >= this.#noticeAt;
     if (isNoticeDue) this.#noticeAt = Infinity;
     const round = { number: this.nextRound, at: now, wall };
+    const lastToSend = this.#lastToSend;
     for (const [node, follower] of this.#followers) {
       const { inFlight, nextIndex, matchIndex, transfer, ackedRound, sentCommitIndex } = follower;
       if (!host.reachable(node)) follower.inFlight = undefined;
       if (!host.reachable(node) || follower.isUntrusted) continue;
-      const lacks = nextIndex <= lastIndex || matchIndex === undefined || transfer !== undefined || sentCommitIndex < 0;
+      const lacks =
+        nextIndex <= lastToSend || matchIndex === undefined || transfer !== undefined || sentCommitIndex < 0;
       const isStale =
         (ackedRound?.number ?? 0) < this.#requestedRound || (isNoticeDue && sentCommitIndex < log.commitIndex);
       if (inFlight === undefined ? lacks || isStale : now >= inFlight.retryAt) this.#sendTo(node, follower, round);
       else if (inFlight === undefined && sentCommitIndex < log.commitIndex)
         this.#noticeAt = Math.min(this.#noticeAt, now + COMMIT_NOTICE_MS);
     }
+  }
+
+  /**
+   * A leader that is a quorum by itself sends only committed entries. A follower then never holds an acknowledged write
+   * as uncommitted, which it would let this leader overwrite after a restore from a backup (`divergence.ts`).
+   */
+  get #lastToSend(): number {
+    const { host, log } = this.#replica;
+    return isQuorum(log.config, (node) => node === host.self) ? log.commitIndex : log.last.index;
   }
 
   #assertLeads(): void {
@@ -322,7 +333,7 @@ export class Leader {
       follower.sentCommitIndex = -1;
       return replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, history: log.history });
     }
-    const entries = log.entriesFrom(follower.nextIndex, BATCH_WEIGHT);
+    const entries = log.entriesFrom(follower.nextIndex, BATCH_WEIGHT, this.#lastToSend);
     const committed = log.commitIndex;
     const clock = this.clockOf(this.votesOfLease() ?? []);
     follower.sentCommitIndex = Math.min(committed, index + entries.length);

@@ -129,10 +129,10 @@ export class Log {
     return index === this.base.index ? this.base.term : this.entry(index)?.term;
   }
 
-  /** Returns the entries from `index` on, up to `weightMax` in total, but at least one if any exists. */
-  entriesFrom(index: number, weightMax: number): Entry[] {
+  /** Returns the entries from `index` to `last`, up to `weightMax` in total, but at least one if any exists. */
+  entriesFrom(index: number, weightMax: number, last = Infinity): Entry[] {
     const entries: Entry[] = [];
-    for (let weight = 0, entry = this.entry(index); entry !== undefined; entry = this.entry(++index)) {
+    for (let weight = 0, entry = this.entry(index); entry !== undefined && index <= last; entry = this.entry(++index)) {
       if ((weight += entryWeight(entry)) > weightMax && entries.length > 0) break;
       entries.push(entry);
     }

@@ -25,6 +25,15 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
+  "core/tables/leader.ts": {
+    "sole-voter-sends-ahead": {
+      trap: VANISHES,
+      bug: "The only voter sends entries before they are committed.",
+      ...by("restored-just-after-a-sale"),
+      find: "? log.commitIndex : log.last.index",
+      replace: "? log.last.index : log.last.index",
+    },
+  },
   "core/tables/left-behind.ts": {
     "untold-commit-dropped": {
       trap: VANISHES,
