@@ -29,7 +29,7 @@ const BACKGROUND = { background: true };
 
 /** Slow tests that rarely break. The long checks run them, in the parts `unit` and `full`. */
 const WITHOUT_SLOW_UNIT_TESTS = { env: { TABRING_OMIT_SLOW: "1" } };
-const WITHOUT_SLOW_BROWSER_TESTS = "--grep-invert=(class|rare-book|visitors)\\.e2e\\.ts.*@full";
+const WITHOUT_SLOW_BROWSER_TESTS = "--grep-invert=@long";
 
 const check = (script, args, env = {}) => tool(script, args, { ...BACKGROUND, env });
 const seeds = (first, count, ...flags) =>

@@ -50,7 +50,16 @@ const propertySeed = Number(process.env["PROPERTY_SEED"] ?? 2_007);
 if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be an integer.");
 
 /** `npm test` leaves these slow tests to the long checks. Vitest's `--exclude` flag has no effect on projects. */
-const omitted = process.env["TABRING_OMIT_SLOW"] === "1" ? ["src/paper/figures/**"] : [];
+const SLOW = [
+  "app/lab/assignments/break-it.test.ts",
+  "src/lab/views/request-waterfall.test.ts",
+  "src/lab/worlds/simulated-world.test.ts",
+  "src/paper/figures/**",
+  "src/sim/{run-pool,swarm,thousand-visitors}.test.ts",
+  "src/store/buckets/list-costs.test.ts",
+  "src/store/large-ring.test.ts",
+];
+const omitted = process.env["TABRING_OMIT_SLOW"] === "1" ? SLOW : [];
 
 /** The examples import the package by its name. */
 const aliasesOf = (entries: typeof ENTRY_POINTS) =>

@@ -57,7 +57,7 @@ function fuzz() {
 }
 
 function classroom() {
-  const args = ["--grep=@full", "--grep-invert=(firefox|webkit)\\.full", "--workers=1"];
+  const args = ["--grep=@full|@long", "--grep-invert=(firefox|webkit)\\.full", "--workers=1"];
   return browserTests(args, { ...FULL_SIZE, minutes: 120 });
 }
 
@@ -80,7 +80,7 @@ const STEPS = [
   ["world-mutants", "mutants of the worlds", () => program(["src/sim/exhaustive/run-explored-mutants.ts"], HOURS)],
   ["load", "tabs under load", () => browserTests(["--project=load"])],
   ["chaos", "ten minutes of chaos with visitors", chaos],
-  ["full", "browser tests at full size", classroom],
+  ["full", "slow browser tests, and those at full size", classroom],
   ["full", "server tests at full size", () => vitest(["e2e/node/servers"], FULL_SIZE)],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],
   ["webkit", "WebKit in a cluster with Chromium", () => otherBrowser("webkit", requireWebKit)],

@@ -121,7 +121,7 @@ test("on static hosting, code reaches no storage or network, and cannot forge a 
 });
 
 // The unit tests play every solution. This repeats them in the sandbox, and reports how long a student waits.
-test("solutions get the same verdicts in the sandbox @full", async ({ openPage }) => {
+test("solutions get the same verdicts in the sandbox @long", async ({ openPage }) => {
   for (const id of Object.keys(EXERCISE_TITLES) as ExerciseId[]) {
     const page = await openPage(`#/lab/exercise/${id}?seed=1`);
     await editorOf(page).waitFor();

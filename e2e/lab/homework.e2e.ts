@@ -76,7 +76,7 @@ async function workAsStudent(page: Page): Promise<Buffer> {
   return download(page, "Download the hand-in");
 }
 
-test("thirty hand-ins, among them forged and damaged ones, are marked and exported", async ({ openPage }) => {
+test("thirty hand-ins, among them forged and damaged ones, are marked and exported @long", async ({ openPage }) => {
   const files: { name: string; mimeType: string; buffer: Buffer }[] = [];
   const expected: unknown[][] = [];
   /** Adds a file, and the CSV row that it must get. `cells` are the number, the name, the three marks and the total. */

@@ -18,7 +18,9 @@ async function openSeed(openLab: () => Promise<Page>, link: string): Promise<Pag
   return page;
 }
 
-test("a seed opens by its link, runs to the simulator's own verdict, and can go back in time", async ({ openLab }) => {
+test("a seed opens by its link, reaches the simulator's verdict, and can go back in time @long", async ({
+  openLab,
+}) => {
   const outcome = runSeed(SEED);
   const page = await openSeed(openLab, linkOfSeed({ seed: SEED, variant: {}, at: 20_000 }));
   expect(await page.evaluate(() => window.tabringLab!.scene.now)).toBe(20_000);

@@ -85,7 +85,7 @@ for (const [viewport, colorScheme] of [
     await assertWidth(page, viewport.width);
   });
 
-test("a visitor who ignores the guide is followed by it, and axe finds nothing on the way", async ({ openPage }) => {
+test("a visitor who ignores the guide is followed by it, and axe finds nothing @long", async ({ openPage }) => {
   const page = await openPage("#/try");
   await expectCarts(page, "emma", "emma", "emma");
   await button(page, "Cut the link between A and B").click();

@@ -107,7 +107,7 @@ test("after the back button, a busy member and a light client have the typed tex
   for (const { uncaught } of [member, other, light]) expect(uncaught).toEqual([]);
 });
 
-test("a busy member whose node another tab has taken over returns as a new node", async () => {
+test("a busy member whose node another tab has taken over returns as a new node @long", async () => {
   const member = await cluster.openTab();
   await member.stocked();
   const other = await cluster.openTab();

@@ -153,7 +153,7 @@ async function cartThatIs(owned: boolean, tab: Tab): Promise<string> {
   throw new Error("No cart is like that.");
 }
 
-test("with one of five tabs open no cart looks empty or free, and all is there when others return @full", async () => {
+test("with one of five tabs open no cart looks empty or free, and all is there when others return @long", async () => {
   // A former owner keeps and serves its copy until the new owners have all the data, so wait for transfers to finish.
   const haveLetGo = async (): Promise<boolean> => {
     const all = await Promise.all(cluster.tabs.map((tab) => tab.status()));
@@ -275,7 +275,7 @@ test("a tab whose database was deleted says that its copies are gone, and starts
   expect(nodes).not.toContain(await tab.node());
 });
 
-test("the next day a lone tab names the missing ones and continues without them @full", async () => {
+test("the next day a lone tab names the missing ones and continues without them @long", async () => {
   const knowsAll = async (tab: Tab): Promise<boolean> => (await tab.status())?.members === members;
   const members = Math.max(...(await Promise.all(cluster.tabs.map(async (tab) => (await tab.status())!.members))));
   for (const tab of cluster.tabs) await waitUntil(() => knowsAll(tab), { what: "all know the same members" });

@@ -46,7 +46,7 @@ async function stopAndContinue(teacher: Page, pages: readonly Page[], meanwhile?
 }
 
 for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
-  test(`each answer reaches the ${keeper} once though phones freeze, reload or lose the server @full`, async () => {
+  test(`each answer reaches the ${keeper} once though phones freeze, reload or lose the server @long`, async () => {
     test.slow(FULL);
     let teacher = await room.device(WALL);
     await teacher.goto(
@@ -170,7 +170,7 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
   });
 
 if (FULL)
-  test("a pupil stays a member during a task, and a new tab sends the answer of a closed one @full", async () => {
+  test("a pupil stays a member during a task, and a new tab sends the answer of a closed one @long", async () => {
     const [teacher, first] = [await room.device(WALL), await room.device(PHONE)];
     await teacher.goto(room.here);
     await teacher.getByTestId("start-cluster").click();
@@ -209,7 +209,7 @@ if (FULL)
     await expect(teacher.getByTestId("teach-roster").locator("li")).toHaveCount(0);
   });
 
-test("a class link that was passed on leads to the class or says why not, pasted or opened @full", async () => {
+test("a class link that was passed on leads to the class or says why not, pasted or opened @long", async () => {
   const invite = { cluster: "class-7b", secret: `${"a_B-9z".repeat(7)}w`, light: true, class: "pupil" } as const;
   const link = room.forPhones + fragmentOf(invite);
   const page = await room.device(PHONE);

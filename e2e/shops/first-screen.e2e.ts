@@ -200,7 +200,7 @@ test("after all voting tabs close at once, the link alone brings the rare book b
   await expect(tab.page.getByTestId("rare-book")).toContainText("Copy 1 is sold to", PATIENT);
 });
 
-test("without a server, three tabs sell the rare book by a majority", async () => {
+test("without a server, three tabs sell the rare book by a majority @long", async () => {
   const [files, tabs] = [await serveStaticFiles(), await openTabs()];
   try {
     const founder = await tabs.openTab(files.address);

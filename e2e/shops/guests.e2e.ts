@@ -191,7 +191,7 @@ for (const scheme of ["http", "https"])
     );
   });
 
-test("a teacher on plain HTTP keeps one link, closes it and removes a pupil, and an old link opens @full", async () => {
+test("a teacher on plain HTTP keeps one link, closes it and removes a pupil, and an old link opens @long", async () => {
   const teacher = await teachAt(room.forPhones);
   const link = await linkOfCode(teacher);
   await teacher.reload();
@@ -231,7 +231,7 @@ test("a teacher on plain HTTP keeps one link, closes it and removes a pupil, and
   await expect(teacher.getByTestId("teach-roster").locator("bdi")).toHaveText(["Ben", "Olga"]);
 });
 
-test("a read-only link shows one cart live until its owner stops sharing @full", async () => {
+test("a read-only link shows one cart live until its owner stops sharing @long", async () => {
   const owner = await open(room.here + fragmentOf(room.server.invite), WALL);
   await owner.getByTestId("add-to-cart").first().click();
   await owner.getByTestId("cart-share").click();

@@ -250,7 +250,7 @@ test("the tabs work without the server and find it again, and one button ends al
   await endFaults();
 });
 
-test("a cut leaves a hint that is delivered after the heal, and the lab closes and opens a tab", async () => {
+test("a cut leaves a hint that is delivered after the heal, and the lab closes and opens a tab @long", async () => {
   const names = await tabsLab.names();
   const [first, second] = await ownersOf(cart);
   const [{ name: writer, tab: writerTab }, { name: away, tab: awayTab }] = [first!, second!];

@@ -171,7 +171,7 @@ test("axe finds nothing on the page, and nothing is wider than it", async () => 
   await assertAccessible(lab);
 });
 
-test("links lead from the shop to both worlds, and the lab notices tabs that open and close", async () => {
+test("links lead from the shop to both worlds, and the lab notices tabs that open and close @long", async () => {
   const { cluster: name } = inviteParts(cluster.server.invite);
   const shop = cluster.tabs[0] as Tab;
   const [opened] = await Promise.all([

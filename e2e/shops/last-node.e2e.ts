@@ -17,7 +17,7 @@ test.beforeEach(async () => {
 });
 test.afterEach(() => files.close());
 
-test("after its own node has left, a tab reopens the cluster with the data of a closed tab", async () => {
+test("after its own node has left, a tab reopens the cluster with the data of a closed tab @long", async () => {
   const browser = await openTabs();
   try {
     const first = await browser.openTab(files.address);

@@ -53,7 +53,7 @@ test("a short code leads to the guest link, also after a server restart, until t
   await expect(teacher.getByTestId("teach-code")).not.toHaveText(code);
 });
 
-test("a class votes twice before the result is revealed, and the next group starts clean", async () => {
+test("a class votes twice before the result is revealed, and the next group starts clean @long", async () => {
   const teacher = await openClass();
   const link = await linkOfCode(teacher);
   const [ada, ben] = [await room.device(PHONE), await room.device(PHONE)];

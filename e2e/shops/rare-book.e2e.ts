@@ -95,7 +95,7 @@ async function sellAcrossCut(title: string, few: readonly Tab[], serverIs: "few"
   console.log(`${title}: copy ${number} went to ${buyer}; ${outcomes.join(", ")}`);
 }
 
-test("the case opens in all tabs, and a phone's double click and reload buy one copy @full", async () => {
+test("the case opens in all tabs, and a phone's double click and reload buy one copy @long", async () => {
   // Give each tab its own browser context and disk. Otherwise a tab would restore the votes of closed tabs in its
   // browser.
   for (let i = 0; i < 3; i++) {
@@ -128,7 +128,7 @@ test("the case opens in all tabs, and a phone's double click and reload buy one 
   await portray(phone, "rare-mine", "rare-book");
 });
 
-test("beside the server, each copy is sold once although all buy during a cut @full", async () => {
+test("beside the server, each copy is sold once although all buy during a cut @long", async () => {
   for (let cut = 0; cut < CUTS_WITH_SERVER; cut++) {
     const [one, two] = [cluster.tabs[cut % 3]!, cluster.tabs[(cut + 1) % 3]!];
     await restock(one);
@@ -140,7 +140,7 @@ test("beside the server, each copy is sold once although all buy during a cut @f
   }
 });
 
-test("without the server, each copy is sold once although all buy during a cut @full", async () => {
+test("without the server, each copy is sold once although all buy during a cut @long", async () => {
   // After a partition heals, the server may become leader before it reaches all three tabs. It is then briefly the only
   // voter, so wait until all votes are assigned.
   await seated(cluster.tabs, { votes: 5, leader: server });
@@ -155,7 +155,7 @@ test("without the server, each copy is sold once although all buy during a cut @
   }
 });
 
-test("when the tabs with most votes are gone for good, a phone is told the price and buys again @full", async () => {
+test("when the tabs with most votes are gone for good, a phone is told the price and buys again @long", async () => {
   await heal();
   await seated(cluster.tabs, { votes: 5, leader: server });
   // Disconnect the tabs first, so that the votes cannot be reassigned while the tabs close one by one.

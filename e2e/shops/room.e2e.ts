@@ -14,7 +14,7 @@ test.afterAll(() => room.close());
 const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
 const isTold = (phone: Page, words: string) => expect(phone.getByTestId("room-result")).toContainText(words);
 
-test("a class writes on both sides of a cut, and a student finds and merges the siblings @full", async () => {
+test("a class writes on both sides of a cut, and a student finds and merges the siblings @long", async () => {
   const teacher = await room.device(WALL);
   await teacher.goto(`${room.here}#/lab/room`);
   await expect(teacher.getByRole("main")).toContainText("An activity for a class");

@@ -29,7 +29,7 @@ async function founded(): Promise<Tab> {
   return founder;
 }
 
-test("four tabs without a server share their data, through a conflict, a killed tab and a restart of all", async () => {
+test("four tabs without a server share data through a conflict, a killed tab and a full restart @long", async () => {
   const founder = await founded();
   await expect(founder.page.getByTestId("same-browser")).toHaveText("This browser only: no server");
   const invite = await founder.page.getByTestId("invite-link").inputValue();

@@ -87,7 +87,7 @@ test("the three steps of the README bring a removed book back @full", async () =
   await expect(first.page.getByTestId("cart-notice")).toBeEmpty();
 });
 
-test("a phone has its own cart, and each Add counts once after any interruption @full", async () => {
+test("a phone has its own cart, and each Add counts once after any interruption @long", async () => {
   const [first, second] = laptop.tabs as [Tab, Tab];
   const phone = new Tabs(await browser.newContext({ viewport: { width: 390, height: 800 } }), []);
   const link = laptop.invite.replace("localhost", PLAIN_HOST);

@@ -109,7 +109,7 @@ const CROWDS: Record<string, (i: number, own: string) => string | undefined> = {
 };
 
 for (const [i, [where, roomOf]] of Object.entries(CROWDS).entries())
-  test(`with 2,048 strangers ${where}, a member and a guest come online`, async () => {
+  test(`with 2,048 strangers ${where}, a member and a guest come online @long`, async () => {
     const notices: string[] = [];
     const server = await start(`crowded-${i}`, { onNotice: (text) => notices.push(text) });
     await server.store.setRole("writer", { write: ["notes/"] });

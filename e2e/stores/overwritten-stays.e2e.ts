@@ -54,7 +54,7 @@ async function coordinatorAndCaller(): Promise<{ coordinator: Tab; caller: Tab; 
   return { coordinator: tabs.get(first)!, caller: tabs.get(stranger)!, keys, shared: sharedWith(stranger) ?? keys[0]! };
 }
 
-test("a version that was replaced or deleted while the coordinator was frozen does not return", async () => {
+test("a version that was replaced or deleted while the coordinator was frozen does not return @long", async () => {
   test.setTimeout(600_000);
   await stage.open();
   const { coordinator, caller, keys, shared } = await coordinatorAndCaller();

@@ -71,7 +71,7 @@ function readAroundFreeze({ page }: Tab, clockStops: boolean): Promise<{ before:
   }, clockStops);
 }
 
-test("a leader that wakes from a freeze reads what its successor wrote, also if its clock stood still", async () => {
+test("a leader that wakes from a freeze reads its successor's write, also if its clock stood still @long", async () => {
   const server = await openWithTable(3);
   // Cut off only the server's node. Signaling keeps working, so that a tab can reconnect when it wakes.
   for (const tab of cluster.tabs) await tab.cut([server]);
@@ -99,7 +99,7 @@ test("a leader that wakes from a freeze reads what its successor wrote, also if 
   expect(cluster.tabs.flatMap(({ uncaught }) => uncaught)).toEqual([]);
 });
 
-test("after all tabs have closed, at once or in turn, and the server has restarted, a new tab reads all", async () => {
+test("after all tabs have closed, at once or in turn, and a server restart, a new tab reads all @long", async () => {
   await openWithTable(3);
   const notesOf = (day: string): Note[] =>
     Array.from({ length: ITEMS }, (_, number) => ({ day, number, text: `${day} ${number}` }));

@@ -93,7 +93,7 @@ async function exportedRecords(store: Store): Promise<number> {
   return (await store.verifyArchive(new Uint8Array(Buffer.concat(chunks)))).records;
 }
 
-test("after many visitors beside a keeping server, the next one is online, writes and exports @full", async () => {
+test("after many visitors beside a keeping server, the next one is online, writes and exports @long", async () => {
   test.setTimeout(600_000);
   await start("kept", 1);
   const keys = await visitAll();
@@ -118,7 +118,7 @@ test("after many visitors beside a keeping server, the next one is online, write
   expect(await exportedRecords(server.store)).toBeGreaterThanOrEqual(keys.length);
 });
 
-test("without a keeping server, the tab that stays is online again once the visitors are dormant @full", async () => {
+test("without a keeping server, the tab that stays is online again once the visitors are dormant @long", async () => {
   test.setTimeout(600_000);
   await start("unkept", 0);
   const stayer = await arrive();
