@@ -52,6 +52,11 @@ let installation;
 /** Installs the package outside the repository and builds sample projects with it. Runs only once. */
 const installPackage = () => (installation ??= program(["e2e/package/run.ts"], BACKGROUND));
 
+async function boardTests() {
+  await installPackage();
+  return program(["e2e/package/run-board.ts"]);
+}
+
 async function browserTests() {
   await installPackage();
   const projects = ["shops", "lab", "stores", "package", "site"].map((name) => `--project=${name}`);
@@ -64,6 +69,7 @@ const FOREGROUND_STEPS = [
   ["unit", "unit, property and contract tests", () => vitest([], WITHOUT_SLOW_UNIT_TESTS)],
   ["e2e", "build of the demo", buildDemo],
   ["e2e", "build of the documentation site", () => program(["tool/site/build.ts"])],
+  ["e2e", "the board example's own tests, with the installed package", boardTests],
   ["e2e", "tests in real tabs", browserTests],
 ];
 
