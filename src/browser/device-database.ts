@@ -7,6 +7,9 @@
 import { type IDBPDatabase, deleteDB, openDB } from "idb";
 import type { DeviceDisk, DeviceEntry, DeviceListener } from "../driver/device-disk.ts";
 
+/** For lazy chunks, which must not import a package that the page has loaded at startup. */
+export { openDB };
+
 const STORE = "values";
 
 const nameOf = (cluster: string, person?: string): string => `tabring/${cluster}/device${person ? `/${person}` : ""}`;

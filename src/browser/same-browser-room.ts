@@ -16,13 +16,13 @@ import { TokenBucket } from "../base/token-bucket.ts";
 import { TabringError } from "../base/errors.ts";
 import { isNodeId, type NodeId } from "../core/protocol/identifiers.ts";
 import {
-  formatMessage,
+  formatJson,
   parseRoomMessage,
   RELAY_BYTES_MAX,
   ROOM_MEMBERS_MAX,
   type RoomMessage,
   SIGNALING_PROTOCOL,
-} from "../wire/signaling.ts";
+} from "../wire/room-messages.ts";
 import { missingHere } from "./identity.ts";
 import type { SignalingClientOptions } from "./signaling-client.ts";
 import { type Signaling, SignalingError, type SignalingHandlers } from "./signaling.ts";
@@ -253,7 +253,7 @@ export class SameBrowserRoom implements Signaling {
   }
 
   #broadcast({ channel }: Stay, message: RoomMessage): boolean {
-    channel.postMessage(formatMessage(message));
+    channel.postMessage(formatJson(message));
     return true;
   }
 

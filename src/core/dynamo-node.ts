@@ -5,13 +5,16 @@ import { PartitionReader } from "./backup/partition-reader.ts";
 import { LightClient } from "./light-client.ts";
 import { MemberAccess } from "./member-access.ts";
 import { MemberNode, type NodeOptions } from "./node.ts";
+import * as optIn from "./opt-in-parts.ts";
+import { StatisticsCollector } from "./statistics/cluster-statistics.ts";
 import { Tables } from "./tables/tables.ts";
 import { Reaping } from "./tombstones/reaping.ts";
 
 export class DynamoNode extends MemberNode {
   constructor(options: NodeOptions) {
-    super(options);
+    super({ ...options, optIn });
     this.addReader(PartitionReader);
+    this.addCollector(StatisticsCollector);
     this.addReaper(Reaping);
     this.addTables(Tables, options.savedTables ?? new Map());
     this.addAccess(MemberAccess, options.savedAccess);

@@ -3,11 +3,11 @@
  * reach parts that are created after it. `node.ts` dispatches events, timers and messages to them.
  */
 
-import { unreachable } from "../base/assert.ts";
+import { assert, unreachable } from "../base/assert.ts";
 import type { Seed } from "../base/prng.ts";
 import { isGuestId } from "./access/person.ts";
-import { HistoryLedger } from "./backup/history-ledger.ts";
-import { HistoryPruner } from "./backup/history-pruner.ts";
+import type { HistoryLedger } from "./backup/history-ledger.ts";
+import type { HistoryPruner } from "./backup/history-pruner.ts";
 import { PartitionReadServer } from "./backup/partition-read-server.ts";
 import type { PartitionReader } from "./backup/partition-reader.ts";
 import { ChannelRouter } from "./channels/channel-router.ts";
@@ -21,7 +21,7 @@ import { LoadGossip } from "./load/load-gossip.ts";
 import { PeerLimits } from "./load/peer-limits.ts";
 import { SlowPeers } from "./load/slow-peers.ts";
 import type { MemberAccess } from "./member-access.ts";
-import { AutoRemoval } from "./membership/auto-removal.ts";
+import type { AutoRemoval } from "./membership/auto-removal.ts";
 import { ClusterMerge } from "./membership/cluster-merge.ts";
 import { Departure } from "./membership/departure.ts";
 import { Dormancy, dormantToSeek } from "./membership/dormancy.ts";
@@ -30,6 +30,7 @@ import { Gossip } from "./membership/gossip.ts";
 import { LocalMembership } from "./membership/local-membership.ts";
 import { PeerSender } from "./membership/peer-sender.ts";
 import { Liveness } from "./overlay/liveness.ts";
+import type * as OptInParts from "./opt-in-parts.ts";
 import { Overlay } from "./overlay/overlay.ts";
 import { Router } from "./overlay/router.ts";
 import { SpareLinks } from "./overlay/spare-links.ts";
@@ -56,7 +57,7 @@ import { GetCoordinator } from "./requests/get-coordinator.ts";
 import { Hedging } from "./requests/hedging.ts";
 import { PutCoordinator } from "./requests/put-coordinator.ts";
 import { getQuorum, putQuorum, underPolicy } from "./requests/request-quorum.ts";
-import { StatisticsCollector } from "./statistics/cluster-statistics.ts";
+import type { StatisticsCollector } from "./statistics/cluster-statistics.ts";
 import { StatisticsRecorder } from "./statistics/statistics-recorder.ts";
 import type { SavedTables } from "./tables/tables.ts";
 import { ReapWatch } from "./tombstones/reap-watch.ts";
@@ -82,10 +83,16 @@ export interface NodeOptions {
   readonly seeds: readonly NodeId[];
   /** True if the disk contains table rows. The node then does not depart before `addTables` has been called. */
   readonly hasTables?: boolean | undefined;
+  /** Required if the configuration has `history` or `removeAfterMs`. A `DynamoNode` provides them itself. */
+  readonly optIn?: typeof OptInParts | undefined;
   /** The stored table rows. Only for a `DynamoNode`, which calls `addTables` itself. */
   readonly savedTables?: SavedTables | undefined;
   /** The stored access list. Only for a `DynamoNode`, which calls `addAccess` itself. */
   readonly savedAccess?: string | undefined;
+}
+
+export function needsOptInParts({ history, removeAfterMs }: Config): boolean {
+  return Object.keys(history).length > 0 || removeAfterMs < Infinity;
 }
 
 export interface NodeHost {
@@ -105,8 +112,8 @@ export class NodeParts {
   readonly #seeds: readonly NodeId[];
   readonly hints = new HintIndex();
   readonly forest = new MerkleForest();
-  readonly history: HistoryLedger;
-  readonly historyPruner: HistoryPruner;
+  readonly history: HistoryLedger | undefined;
+  readonly historyPruner: HistoryPruner | undefined;
   readonly hedging: Hedging;
   readonly membership: LocalMembership;
   readonly replica: Replica;
@@ -124,7 +131,7 @@ export class NodeParts {
   readonly merge: ClusterMerge;
   readonly release: PartitionRelease;
   readonly departure: Departure;
-  readonly autoRemoval: AutoRemoval;
+  readonly autoRemoval: AutoRemoval | undefined;
   readonly dormancy: Dormancy;
   readonly sizes: PartitionSizes;
   readonly load: LoadGossip;
@@ -137,7 +144,8 @@ export class NodeParts {
   reaping: Reaping | undefined;
   readonly reapWatch: ReapWatch;
   readonly recorder: StatisticsRecorder;
-  readonly collector: StatisticsCollector;
+  /** Undefined until the host calls `addCollector`. */
+  collector: StatisticsCollector | undefined;
   partitionReader: PartitionReader | undefined;
   readonly pageServer: PartitionReadServer;
   readonly followServer: FollowServer;
@@ -160,9 +168,10 @@ export class NodeParts {
     this.recorder = new StatisticsRecorder(env);
     this.limits = new PeerLimits(env);
     this.admission = new Admission(env, { resume: (work) => this.#resume(work) });
-    this.collector = new StatisticsCollector(env, this.recorder);
-    this.history = new HistoryLedger(options.config);
-    this.historyPruner = new HistoryPruner(env, this.history);
+    const { optIn } = options;
+    assert(optIn !== undefined || !needsOptInParts(options.config), "the host must load the opt-in parts");
+    this.history = optIn && new optIn.HistoryLedger(options.config);
+    this.historyPruner = optIn && new optIn.HistoryPruner(env, this.history!);
     this.pageServer = new PartitionReadServer(env, this.history, {
       answersFor: (partition) => this.eligibility.answersFor(partition),
       isLight: (peer) => this.detector.isLight(peer),
@@ -284,10 +293,12 @@ export class NodeParts {
     this.slowPeers = new SlowPeers(env, this.detector);
     this.load = new LoadGossip(env, this.detector, this.membership);
     this.sizes = new PartitionSizes(env, this.load);
-    this.autoRemoval = new AutoRemoval(env, this.membership, {
-      isFullMember: () => host.phase() === "member",
-      isSeed: (node) => options.seeds.includes(node),
-    });
+    this.autoRemoval =
+      optIn &&
+      new optIn.AutoRemoval(env, this.membership, {
+        isFullMember: () => host.phase() === "member",
+        isSeed: (node) => options.seeds.includes(node),
+      });
     this.dormancy = new Dormancy(env, {
       wall: () => host.wall(),
       keepPeers: (isKept) => this.detector.keepOnly(isKept),
@@ -422,7 +433,7 @@ export class NodeParts {
   /** Called when a peer becomes reachable, over a direct link or through other members. */
   #peerReached(peer: NodeId, mayShareData = true): void {
     this.merge.onPeerUp();
-    this.autoRemoval.onPeerUp(peer);
+    this.autoRemoval?.onPeerUp(peer);
     this.dormancy.onPeerUp(peer);
     this.handoff.onPeerUp(peer);
     // A node that starts in a large ring reaches all members at once, and these two calls are expensive per peer.
@@ -449,7 +460,7 @@ export class NodeParts {
     this.antiEntropy.onPeerDown(peer);
     this.recentWrites.onPeerDown(peer);
     this.exchange.onPeerDown(peer);
-    this.collector.onPeerDown(peer);
+    this.collector?.onPeerDown(peer);
     this.sizes.onPeerDown(peer);
     this.slowPeers.onPeerDown(peer);
     this.load.onPeerDown(peer);

@@ -41,6 +41,7 @@ import { type NodeTimer, parseTimerName, type RequestTimer, TimerTable } from ".
 import type { DvvSet } from "./replica/dvvset.ts";
 import type { StatisticsSnapshot } from "./statistics/statistics.ts";
 import type { SavedTables, Tables } from "./tables/tables.ts";
+import type { StatisticsCollector } from "./statistics/cluster-statistics.ts";
 import type { Reaping } from "./tombstones/reaping.ts";
 
 export type { NodeOptions } from "./node-parts.ts";
@@ -48,7 +49,7 @@ export type { LightState, NodeView } from "./node-view.ts";
 
 const REQUESTS_FROM = 2 ** 32;
 
-/** A node without the parts that a page loads lazily: the partition reader, the reaper, tables and the gate. */
+/** A node without the parts that a page loads lazily. `dynamo-node.ts` lists them. */
 export class MemberNode {
   readonly #id: NodeId;
   readonly #config: Config;
@@ -102,6 +103,11 @@ export class MemberNode {
   /** The host calls this before the first `client-gather`. Further calls have no effect. */
   addReader(Reader: typeof PartitionReader): void {
     this.#parts.addReader(Reader);
+  }
+
+  /** The host calls this before the first `client-statistics`. Further calls have no effect. */
+  addCollector(Collector: typeof StatisticsCollector): void {
+    this.#parts.collector ??= new Collector(this.#env, this.#parts.recorder);
   }
 
   /** Until the host calls this, the node starts no reaping rounds. It still takes part in other members' rounds. */
@@ -165,7 +171,7 @@ export class MemberNode {
     if (this.#parts.hints.size > 0) this.#parts.handoff.arm();
     if (this.#parts.forest.doubts > 0) this.#parts.scrub.arm();
     this.#parts.membership.persist();
-    this.#parts.historyPruner.persist();
+    this.#parts.historyPruner?.persist();
     const effects = this.#effects;
     this.#effects = [];
     return effects;
@@ -286,7 +292,7 @@ export class MemberNode {
     if (gapMs <= this.#config.clockJumpMs) return;
     this.#note({ what: "clock-jump", gapMs });
     this.#parts.detector.onClockJump();
-    this.#parts.autoRemoval.onClockJump();
+    this.#parts.autoRemoval?.onClockJump();
     this.#parts.dormancy.onClockJump();
   }
 
@@ -294,8 +300,8 @@ export class MemberNode {
     started: ({ wall = this.#now }) => {
       this.#wallAtZero = wall - this.#now;
       this.#parts.recorder.start();
-      this.#parts.autoRemoval.start(wall);
-      this.#parts.historyPruner.start(wall, this.#parts.membership.incarnation, this.#isFirstStart);
+      this.#parts.autoRemoval?.start(wall);
+      this.#parts.historyPruner?.start(wall, this.#parts.membership.incarnation, this.#isFirstStart);
       this.#start();
     },
     "found-cluster": ({ parameters }) => this.#parts.membership.found(parameters),
@@ -323,14 +329,14 @@ export class MemberNode {
       else this.access.lists.onChange(request, change);
     },
     "client-statistics": ({ request, timeoutMs = this.#config.requestTimeoutMs }) =>
-      this.#parts.collector.start(request, timeoutMs),
+      this.#parts.collector!.start(request, timeoutMs),
     closing: () => {
       this.#parts.replica.flush();
       this.#parts.replica.sharedFlush.begin();
     },
     "client-abandoned": ({ request }) => {
       this.#parts.requests.onAbandoned(request);
-      this.#parts.collector.onAbandoned(request);
+      this.#parts.collector?.onAbandoned(request);
       this.#parts.partitionReader?.onAbandoned(request);
       this.#parts.follower.onAbandoned(request);
     },
@@ -348,7 +354,7 @@ export class MemberNode {
     },
     loaded: ({ ticket, records }) => {
       this.#parts.admission.onDiskAnswered(ticket, records.includes("failed"));
-      if (this.#parts.historyPruner.onLoaded(ticket, records)) this.#maybeReady();
+      if (this.#parts.historyPruner?.onLoaded(ticket, records) === true) this.#maybeReady();
       else this.#parts.replica.onLoaded(ticket, records);
     },
     stored: ({ ticket }) => {
@@ -356,7 +362,7 @@ export class MemberNode {
       this.#parts.membership.onStored(ticket);
       this.#parts.replica.onStored(ticket);
       this.#parts.scrub.onStored(ticket);
-      this.#parts.historyPruner.onStored(ticket);
+      this.#parts.historyPruner?.onStored(ticket);
       this.access?.lists.onStored(ticket, true);
       this.#maybeReady();
     },
@@ -384,8 +390,8 @@ export class MemberNode {
     queue: () => this.#parts.requests.onQueueTimer(),
     "queue-timeout": (request) => this.#parts.requests.onQueueTimeout(request),
     "sizes-timeout": (request) => this.#parts.sizes.onTimeout(request),
-    "survey-timeout": (request) => this.#parts.collector.onTimeout(request),
-    history: () => this.#parts.historyPruner.onTimer(),
+    "survey-timeout": (request) => this.#parts.collector?.onTimeout(request),
+    history: () => this.#parts.historyPruner?.onTimer(),
     gather: () => this.#parts.partitionReader?.onTimer(),
     follow: () => {
       this.#parts.follower.onTimer();
@@ -413,7 +419,7 @@ export class MemberNode {
     announce: () => this.#parts.transfer.onAnnounceTimer(),
     "hand-over": () => this.#parts.release.onTimer(),
     departure: () => this.#parts.departure.onTimer(),
-    grace: () => this.#parts.autoRemoval.onTimer(),
+    grace: () => this.#parts.autoRemoval?.onTimer(),
     dormancy: () => this.#parts.dormancy.onTimer(),
     exchange: () => this.#parts.exchange.onTimer(),
     "anti-entropy": () => this.#parts.antiEntropy.onTimer(),
@@ -484,7 +490,7 @@ export class MemberNode {
       this.#parts.handoff.onScanned(ticket, entries, done) ||
       this.#parts.transferServer.onScanned(ticket, entries, done) ||
       this.#parts.pageServer.onScanned(ticket, entries, done) ||
-      this.#parts.historyPruner.onScanned(ticket, entries, done) ||
+      this.#parts.historyPruner?.onScanned(ticket, entries, done) === true ||
       this.#parts.treeServer.onScanned(ticket, entries, done) ||
       this.#parts.exchange.onScanned(ticket, entries, done) ||
       this.#parts.sizes.onScanned(ticket, entries, done) ||
@@ -508,7 +514,7 @@ export class MemberNode {
       this.#parts.transferServer.onFailed(ticket) ||
       this.#parts.pageServer.onFailed(ticket) ||
       this.#parts.followServer.onFailed(ticket) ||
-      this.#parts.historyPruner.onFailed(ticket) ||
+      this.#parts.historyPruner?.onFailed(ticket) === true ||
       this.#parts.treeServer.onFailed(ticket) ||
       this.#parts.exchange.onFailed(ticket) ||
       this.#parts.sizes.onFailed(ticket) ||
@@ -523,7 +529,7 @@ export class MemberNode {
       this.#parts.membership.started &&
       this.#parts.handoff.started &&
       this.#parts.scrub.started &&
-      this.#parts.historyPruner.started;
+      this.#parts.historyPruner?.started !== false;
     if (this.#phase !== "starting" || !known) return;
     this.#setPhase("waiting");
     this.#parts.antiEntropy.start();
@@ -615,7 +621,7 @@ export class MemberNode {
     probe: (message, from) => this.#parts.detector.onProbe(from, message),
     "probe-reply": (message, from) => {
       this.#parts.detector.onProbeReply(message);
-      this.#parts.autoRemoval.onReply(from, message);
+      this.#parts.autoRemoval?.onReply(from, message);
       this.#parts.dormancy.onReply(from, message);
     },
     "gossip-digest": (message, from) => this.#parts.gossip.onDigest(from, message),
@@ -717,7 +723,7 @@ export class MemberNode {
       const statistics = this.#parts.recorder.snapshot();
       this.#parts.sender.send(from, { kind: "statistics-reply", request, statistics }, "background");
     },
-    "statistics-reply": (message, from) => this.#parts.collector.onReply(from, message),
+    "statistics-reply": (message, from) => this.#parts.collector?.onReply(from, message),
   };
 
   #note(note: Note): void {

@@ -36,6 +36,8 @@ import type { PartitionReader } from "../core/backup/partition-reader.ts";
 import type { TableAsk, TableResult } from "../core/tables/table-request.ts";
 import type { LightClient } from "../core/light-client.ts";
 import { MemberNode, type NodeView } from "../core/node.ts";
+import { needsOptInParts } from "../core/node-parts.ts";
+import type { StatisticsCollector } from "../core/statistics/cluster-statistics.ts";
 import { decodeMessage, encodeMessage, lendMessage } from "../wire/codec.ts";
 import { type DistributedOmit, FreezableInput, type Happening } from "./freezable-input.ts";
 import type { DiskRecords } from "./disk-records.ts";
@@ -49,6 +51,7 @@ import { WaitingCallers } from "./waiting-callers.ts";
 
 const lightClients = onDemand("light clients", () => import("../core/light-client.ts"));
 const reaping = onDemand("reaping tombstones", () => import("../core/tombstones/reaping.ts"));
+const optInCode = onDemand("history and automatic removal", () => import("../core/opt-in-parts.ts"));
 const tableCode = onDemand("tables", () => import("./table-start.ts"));
 const accessCode = onDemand("roles and guests", () => import("./access-start.ts"));
 const guestCode = onDemand("guests", () => import("./guest-start.ts"));
@@ -182,9 +185,10 @@ export class Driver {
     const hasTables = (await this.#disk.tableRows(1)).entries.length > 0;
     const Node = this.#options.light === true ? (await lightClients()).LightClient : MemberNode;
     const guest = isGuestId(id) ? await guestCode() : undefined;
+    const optIn = Node === MemberNode && needsOptInParts(config) ? await optInCode() : undefined;
     // The driver may have been closed during the awaits above. Nothing would then close a transport opened below.
     if (this.#closed) throw notOpenError();
-    const options = { id, config, meta, seed: this.#seed(), seeds: seeds ?? [], hasTables };
+    const options = { id, config, meta, seed: this.#seed(), seeds: seeds ?? [], hasTables, optIn };
     const node = (this.#node = new Node(options));
     if (guest !== undefined && !(node instanceof MemberNode)) {
       node.addAccess(guest.OwnStanding);
@@ -298,7 +302,12 @@ export class Driver {
   }
 
   /** The statistics of all members, and the members that did not answer. */
-  survey(timeoutMs: Millis | undefined, signal?: AbortSignal): Promise<AnswerOf<"report-statistics">> {
+  survey(
+    Collector: typeof StatisticsCollector,
+    timeoutMs: Millis | undefined,
+    signal?: AbortSignal,
+  ): Promise<AnswerOf<"report-statistics">> {
+    if (this.#node instanceof MemberNode) this.#node.addCollector(Collector);
     const read = (answer: AnswerOf<"report-statistics">) => answer;
     return this.#submit({ kind: "client-statistics", timeoutMs }, read, { signal });
   }

@@ -3,7 +3,8 @@
  * tabs consistent, so it needs no Web Lock and works over plain HTTP. No connection stays open between calls.
  */
 
-import { type IDBPDatabase, openDB } from "idb";
+import type { IDBPDatabase } from "idb";
+import { openDB } from "../browser/device-database.ts";
 import type { KeyringRecord } from "../store/access/keyring.ts";
 
 const STORE = "keyring";

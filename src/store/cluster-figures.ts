@@ -4,6 +4,7 @@ import type { ClusterStatistics } from "../api.ts";
 import { plainCopy } from "../base/plain-copy.ts";
 import { memberOf } from "../core/membership/membership.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import { StatisticsCollector } from "../core/statistics/cluster-statistics.ts";
 import { NO_STATISTICS, balanceOf, figuresOf, mergeStatistics } from "../core/statistics/statistics.ts";
 import type { Driver } from "../driver/driver.ts";
 
@@ -12,7 +13,7 @@ export async function clusterStatistics(
   timeoutMs: Millis | undefined,
   signal: AbortSignal | undefined,
 ): Promise<ClusterStatistics> {
-  const { members, silent } = await driver.survey(timeoutMs, signal);
+  const { members, silent } = await driver.survey(StatisticsCollector, timeoutMs, signal);
   const { view } = driver;
   const capacityOf = (node: NodeId) => (view === undefined ? 0 : (memberOf(view, node)?.capacity ?? 0));
   return plainCopy({

@@ -11,12 +11,9 @@
  * unknown fields are never passed on.
  */
 
-import { LoneSurrogateError, utf8Length } from "../base/bytes.ts";
-import { OversizedError, ProtocolVersionError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import {
   finishEncoding,
-  malformed,
   oversized,
   readByte,
   readRest,
@@ -25,34 +22,33 @@ import {
   writeByte,
   writeRaw,
 } from "./primitives.ts";
+import { list, node, oneOf, or, text, variant } from "../core/protocol/shapes.ts";
 import {
-  fitting,
-  integer,
-  list,
-  Misfit,
-  node,
-  object,
-  oneOf,
-  or,
-  type Shape,
-  text,
-  variant,
-} from "../core/protocol/shapes.ts";
+  RELAY_BYTES_MAX,
+  ROOM_MEMBERS_MAX,
+  type RoomMessage,
+  SIGNALING_PROTOCOL,
+  assertProtocol,
+  formatJson,
+  greeted,
+  parseJson,
+  payload,
+  protocol,
+  session,
+  validate,
+} from "./room-messages.ts";
 import { NODE_BYTES, nodeId } from "./values.ts";
 
-/** The version of these messages and envelopes. Both ends must use the same. */
-export const SIGNALING_PROTOCOL = 1;
-/** The largest text message, in bytes of UTF-8. */
-export const TEXT_BYTES_MAX = 65_536;
-/**
- * The largest payload of a signal, in characters. JSON escaping makes it longer, and the whole message must still fit
- * into {@link TEXT_BYTES_MAX}.
- */
-export const PAYLOAD_CHARACTERS_MAX = 49_152;
-/** The maximum number of nodes in one browser's room, and in a `joined`. A server announces the rest with `present`. */
-export const ROOM_MEMBERS_MAX = 64;
-/** The largest payload of a relay envelope. */
-export const RELAY_BYTES_MAX = 65_536;
+export {
+  PAYLOAD_CHARACTERS_MAX,
+  RELAY_BYTES_MAX,
+  ROOM_MEMBERS_MAX,
+  type RoomMessage,
+  SIGNALING_PROTOCOL,
+  TEXT_BYTES_MAX,
+  parseRoomMessage,
+} from "./room-messages.ts";
+
 const RELAY_HEADER_BYTES = 1 + NODE_BYTES;
 
 export const signalingErrorCodes = [
@@ -70,12 +66,6 @@ export const signalingErrorCodes = [
 ] as const;
 export type SignalingErrorCode = (typeof signalingErrorCodes)[number];
 
-const session = text(1, 64);
-const payload = text(0, PAYLOAD_CHARACTERS_MAX);
-const protocol = oneOf(SIGNALING_PROTOCOL);
-
-/** A `join` or `here` of another protocol version may have different fields, so the version is checked first. */
-const anyGreeting = object({ type: oneOf("join", "here"), protocol: integer() });
 const clientMessage = variant(
   {
     join: { protocol, cluster: text(1, Infinity, /^[A-Za-z0-9_-]{1,64}$/), node },
@@ -103,17 +93,10 @@ const serverMessage = variant(
   "refused",
 );
 
-const roomMessage = variant(
-  { here: { protocol, node }, signal: { from: node, to: node, session, payload } },
-  "refused",
-);
-
 /** From a tab to the server. */
 export type ClientMessage = ReturnType<typeof clientMessage>;
 /** From the server to a tab. */
 export type ServerMessage = ReturnType<typeof serverMessage>;
-/** From a tab to all tabs of the same browser in the same room. */
-export type RoomMessage = ReturnType<typeof roomMessage>;
 
 /** @throws MalformedMessageError, OversizedError, or ProtocolVersionError for a `join` of another protocol. */
 export function parseClientMessage(text: string): ClientMessage {
@@ -125,16 +108,9 @@ export function parseServerMessage(text: string): ServerMessage {
   return validate(serverMessage, parseJson(text));
 }
 
-/** @throws MalformedMessageError, OversizedError, or ProtocolVersionError for a `here` of another protocol. */
-export function parseRoomMessage(text: string): RoomMessage {
-  return validate(roomMessage, greeted(text));
-}
-
 /** @throws OversizedError when the text would have over {@link TEXT_BYTES_MAX} bytes. */
 export function formatMessage(message: ClientMessage | ServerMessage | RoomMessage): string {
-  const text = JSON.stringify(message);
-  assertTextLength(text);
-  return text;
+  return formatJson(message);
 }
 
 /**
@@ -162,48 +138,4 @@ export function decodeRelay(envelope: Uint8Array): { node: NodeId; bytes: Uint8A
   const version = readByte(decoder, "the version");
   assertProtocol(version);
   return { node: nodeId.read(decoder), bytes: readRest(decoder) };
-}
-
-function greeted(text: string): unknown {
-  const parsed = parseJson(text);
-  const greeting = fitting(anyGreeting, parsed);
-  if (greeting !== undefined) assertProtocol(greeting.protocol);
-  return parsed;
-}
-
-function parseJson(text: string): unknown {
-  assertTextLength(text);
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw malformed("it is not JSON");
-  }
-}
-
-function assertTextLength(text: string): void {
-  let length = text.length;
-  try {
-    if (length <= TEXT_BYTES_MAX) length = utf8Length(text);
-  } catch (error) {
-    if (error instanceof LoneSurrogateError) throw malformed("it contains a lone surrogate");
-    throw error;
-  }
-  if (length > TEXT_BYTES_MAX) throw oversized("A signaling message", length, TEXT_BYTES_MAX);
-}
-
-function assertProtocol(theirs: number): void {
-  if (theirs !== SIGNALING_PROTOCOL) throw new ProtocolVersionError(`${SIGNALING_PROTOCOL}`, `${theirs}`);
-}
-
-function validate<T>(shape: Shape<T>, parsed: unknown): T {
-  try {
-    return shape(parsed, []);
-  } catch (error) {
-    if (!(error instanceof Misfit)) throw error;
-    if (error.path.length === 0) throw malformed("the message type is unknown");
-    const place = error.path.join(".");
-    if (error.isTooLong)
-      throw new OversizedError(`The field ${place} is too long. The message was dropped and nothing was changed.`);
-    throw malformed(`the field ${place.slice(0, 64)} is missing, wrong or unknown`);
-  }
 }

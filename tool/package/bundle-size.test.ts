@@ -77,7 +77,7 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   await annotate(JSON.stringify(bytes));
   await annotate(chunks.map((chunk) => `${chunk.name} ${bytesOf([chunk])}`).join(", "));
   const later =
-    /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
+    /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|history-pruner|auto-removal|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
   const ofGuests =
@@ -89,8 +89,8 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   const all = chunks.flatMap(({ moduleIds }) => moduleIds);
   expect(all.filter((id) => id.includes("/dist/src/")).length).toBeGreaterThan(0);
   expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
-  expect(bytes.start).toBeLessThanOrEqual(160_000);
-  expect(bytes.linked).toBeLessThanOrEqual(215_000);
+  expect(bytes.start).toBeLessThanOrEqual(157_009);
+  expect(bytes.linked).toBeLessThanOrEqual(212_200);
   // A lazy chunk that imports nothing from the entry cannot deadlock on the page's top-level await.
   const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(lazy.length).toBeGreaterThan(0);
@@ -163,6 +163,7 @@ test("without the lazy chunks a member works, and calls that need one reject wit
   const notes = store.bucket<string>("notes");
   await clock.during(notes.put("today", "tea"));
   for (const call of [
+    () => builtCluster("offline").of(1, "offline", {}, { removeAfterMs: 60_000 }),
     () => store.restore(() => store.export()),
     () => store.rewind("notes", 0),
     () => store.plan({ kind: "move" }),

@@ -20,11 +20,16 @@ import { type Source, type Sources, importOf, nameOf, parse } from "./syntax.ts"
 
 /** A page uses little or none of these modules at startup. They are stateless, so each lazy chunk gets its own copy. */
 const COPIED = new Set([
+  "src/browser/spare-slots.js",
+  "src/core/backup/history-ledger.js",
   "src/core/backup/partition-reader.js",
   "src/core/load/load-plan.js",
   "src/core/membership/membership-plan.js",
+  "src/core/overlay/absent-members.js",
   "src/core/statistics/statistics.js",
   "src/core/tombstones/reaping.js",
+  "src/open/guest-database.js",
+  "src/wire/signaling-news.js",
 ]);
 
 const withSuffix = (path: string, suffix: "load" | "lazy"): string => path.replace(/js$/, `${suffix}.js`);

@@ -40,11 +40,15 @@ interface Page {
 
 export class PartitionReadServer {
   readonly #env: Environment;
-  readonly #history: Pick<HistoryLedger, "coveredFrom">;
+  readonly #history: Pick<HistoryLedger, "coveredFrom"> | undefined;
   readonly #node: PartitionReadServerActions;
   readonly #pages = new Map<Ticket, Page>();
 
-  constructor(env: Environment, history: Pick<HistoryLedger, "coveredFrom">, actions: PartitionReadServerActions) {
+  constructor(
+    env: Environment,
+    history: Pick<HistoryLedger, "coveredFrom"> | undefined,
+    actions: PartitionReadServerActions,
+  ) {
     this.#env = env;
     this.#history = history;
     this.#node = actions;
@@ -122,7 +126,7 @@ export class PartitionReadServer {
     const digest = ring?.digest ?? 0;
     const sameRing = ring === undefined || digest === asked.ring || asked.partition >= ring.view.claims.length;
     const counted = sameRing ? [] : ring.preferenceList(asked.partition).counted;
-    const coveredFrom = asked.store === "history" ? this.#history.coveredFrom : 0;
+    const coveredFrom = asked.store === "history" ? (this.#history?.coveredFrom ?? Number.MAX_SAFE_INTEGER) : 0;
     const { request } = asked;
     const page = { kind: "archive-page", request, ring: digest, ...found, counted, coveredFrom } as const;
     this.#node.reply(to, page, epoch);

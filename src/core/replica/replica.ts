@@ -18,7 +18,7 @@ import { durabilityOf } from "../protocol/config.ts";
 import { type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, spareEntries, sync } from "./dvvset.ts";
 import type { ReadRecord, RecordRead, StoredRecord, Write } from "../protocol/effect.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
-import { HistoryLedger, NO_PAST, type Past } from "../backup/history-ledger.ts";
+import { type HistoryLedger, NO_PAST, type Past } from "../backup/history-ledger.ts";
 import { KeyCache, type KeyState, type Place, bytesOf } from "./key-cache.ts";
 import { type LeafChange, LeafSums, UNKNOWN_DIGEST } from "./leaf-sums.ts";
 import { type Digest, type Leaf, type MerkleForest, recordDigest } from "../repair/merkle-forest.ts";
@@ -106,7 +106,7 @@ export class Replica {
   #softTo: Ticket = 0;
   readonly #sums: LeafSums;
   readonly #touched: (key: Key) => void;
-  readonly #history: HistoryLedger;
+  readonly #history: HistoryLedger | undefined;
   readonly #keys: KeyCache<Work>;
   readonly #loads = new Map<Ticket, { readonly state: State; readonly reads: readonly Place[] }>();
   readonly #stores = new Map<Ticket, StoreInFlight>();
@@ -120,7 +120,7 @@ export class Replica {
     forest: MerkleForest,
     log = new WriteLog("", 0, 0),
     touched: (key: Key) => void = () => undefined,
-    history = new HistoryLedger(env.config),
+    history?: HistoryLedger,
     events = NOBODY,
   ) {
     this.#env = env;
@@ -356,7 +356,7 @@ export class Replica {
     this.#softTo = Math.max(this.#softTo, ticket);
     const { state, place, leafChange, pastUntil } = store;
     state.storesInFlight--;
-    if (pastUntil > 0) this.#history.failed(pastUntil);
+    if (pastUntil > 0) this.#history?.failed(pastUntil);
     if (leafChange !== undefined) this.#sums.onFailed(state, leafChange);
     // If a removal failed, the hint is probably still on the disk and must be delivered again.
     if (place !== "record" && this.#hints.has(state.key, place)) this.#hints.add(state.key, place);
@@ -598,7 +598,7 @@ export class Replica {
   #pastOf(state: State, change: { readonly was: DvvSet; readonly now: DvvSet | undefined } | undefined): Past {
     return change === undefined
       ? NO_PAST
-      : this.#history.replaced(state.key, state.position, change.was, change.now, this.#env.now);
+      : (this.#history?.replaced(state.key, state.position, change.was, change.now, this.#env.now) ?? NO_PAST);
   }
 
   #write(

@@ -1143,7 +1143,7 @@ export const mutants = mutantsIn<Mutant>({
       theme: "sleep",
       find: "    const awakeMs = Math.min(ROUND_MS, now - this.#roundAt);",
       replace: "    const awakeMs = now - this.#roundAt;",
-      also: [{ file: "core/node.ts", find: "    this.#parts.autoRemoval.onClockJump();\n" }],
+      also: [{ file: "core/node.ts", find: "    this.#parts.autoRemoval?.onClockJump();\n" }],
     },
     "grace-adds-up": {
       trap: "A member with a weak connection is removed although it always returns.",
