@@ -73,6 +73,11 @@ export class OperationIds {
   }
 }
 
+/** Replaces the random part of an id with digits from `hash`, so that a generated id keeps its index. */
+export function successorOf(operation: string, hash: string): string {
+  return operation.slice(0, -2 * RANDOM_BYTES) + hash.slice(0, 2 * RANDOM_BYTES);
+}
+
 function indexIn(operation: string): number | undefined {
   if (!operation.startsWith(MARKER)) return undefined;
   return Number.parseInt(operation.slice(MARKER.length, MARKER.length + INDEX_DIGITS), 16);

@@ -23,7 +23,9 @@ import {
 } from "../../core/tables/table-request.ts";
 import { oneOf, parseArgument } from "../../driver/arguments.ts";
 import { within } from "../../driver/time-limit.ts";
+import { untilAborted } from "../../open/shared-stores.ts";
 import type { StoreHost } from "../parts.ts";
+import { CheckedWrites, type Step, type WriteRequests, isChecked } from "./checked-writes.ts";
 import { OperationIds } from "./operation-ids.ts";
 import { factsOf, recoveryPlan } from "./recovery-plan.ts";
 import {
@@ -45,7 +47,7 @@ import {
 } from "./table-arguments.ts";
 import { knownRefusal } from "./table-denials.ts";
 import { tableError } from "./table-errors.ts";
-import { type TableHandle, itemToStore, predicted, readItem } from "./table-schema.ts";
+import { type TableHandle, readItem } from "./table-schema.ts";
 
 /** How long one request waits for changes. */
 const CHANGES_WAIT_MS: Millis = 10_000;
@@ -56,18 +58,14 @@ const LOSS = oneOf("loss");
 
 type Outcome<Name> = Extract<TableResult, { outcome: Name }>;
 
-interface Step {
-  readonly table: TableHandle;
-  readonly write: ItemWrite;
-}
-
 export class TableCalls {
   readonly #host: StoreHost;
   readonly #over: AbortSignal;
   readonly #owner: { table(name: string): unknown };
   readonly #operations: OperationIds;
-  /** Set while updates are being validated. Later writes wait for it, so that writes are sent in call order. */
-  #validating: Promise<unknown> | undefined;
+  readonly #checked = new CheckedWrites();
+  /** Set while an update under a schema may still be sent. Later writes wait for it, so that they keep their order. */
+  #turn: Promise<unknown> | undefined;
 
   /** `over` aborts when the store is closed permanently. */
   constructor(host: StoreHost, over: AbortSignal, owner: { table(name: string): unknown }) {
@@ -198,23 +196,28 @@ export class TableCalls {
     steps: readonly Step[],
     options: RequestOptions & { readonly operation?: unknown },
   ): Promise<Written<unknown>[]> {
-    const end = this.#endOf(options);
-    const updates = steps.filter(({ table, write }) => table.validator && write.kind === "update");
-    const before = this.#validating;
-    if (updates.length > 0 || before) {
-      const { clock } = this.#host.parts();
-      const validated = Promise.all([
-        updates.length > 0 && this.#validateUpdates(updates, options, end),
-        before && within(clock, end, before, "an earlier update"),
-      ]);
-      const turn = Promise.allSettled([before, validated]).then(() => {
-        if (this.#validating === turn) this.#validating = undefined;
+    const { clock } = this.#host.parts();
+    const hasChecks = steps.some(isChecked);
+    // The default timeout starts anew for each request, so that a long queue of updates causes no errors.
+    const end = options.timeoutMs === undefined ? undefined : this.#endOf(options);
+    if (hasChecks || this.#turn) options.signal?.throwIfAborted();
+    const before = this.#turn;
+    const waiting = before && within(clock, end, untilAborted(before, options.signal), "an earlier update");
+    const send = () => {
+      const writes = steps.map(({ write }) => write);
+      return hasChecks
+        ? this.#checked.write(steps, options.operation, this.#requestsOf(options, end))
+        : this.#writeOnce(writes, options, end ?? this.#endOf(options));
+    };
+    const sending = waiting ? waiting.then(send) : send();
+    if (hasChecks || before) {
+      // Any other write ends its turn as soon as it is sent, because it is never sent a second time.
+      const turn = Promise.allSettled([before, hasChecks ? sending : waiting]).then(() => {
+        if (this.#turn === turn) this.#turn = undefined;
       });
-      this.#validating = turn;
-      await validated;
+      this.#turn = turn;
     }
-    const writes = steps.map(({ write }) => write);
-    const { failed, items, report } = await this.#writeOnce(writes, options, end);
+    const { failed, items, report } = await sending;
     return steps.map(({ table }, at) => ({
       written: failed === undefined,
       refused: failed === at,
@@ -222,16 +225,24 @@ export class TableCalls {
     }));
   }
 
-  /** Throws a `SchemaError` if an update would make its item invalid, as the item is now. */
-  async #validateUpdates(updates: readonly Step[], options: RequestOptions, end: Millis): Promise<void> {
-    const keys = updates.map(({ write }) => ({ table: write.table, key: write.item }));
-    const ask = { kind: "get", keys, isEventual: false } as const;
-    assertSendable(ask);
-    const { items } = await this.#ask<"read">(ask, options, end);
-    for (const [at, { table, write }] of updates.entries()) {
-      const item = predicted(write, items[at] ?? { version: 0 });
-      if (item !== undefined) itemToStore(table, item);
-    }
+  #requestsOf(options: RequestOptions, end: Millis | undefined): WriteRequests {
+    const { clock } = this.#host.parts();
+    return {
+      read: async (writes) => {
+        const keys = writes.map(({ table, item }) => ({ table, key: item }));
+        const ask = { kind: "get", keys, isEventual: false } as const;
+        assertSendable(ask);
+        return (await this.#ask<"read">(ask, options, end)).items;
+      },
+      write: (writes, operation) => this.#writeOnce(writes, { ...options, operation }, end ?? this.#endOf(options)),
+      newOperation: () => this.#operations.begin(undefined).operation,
+      backOff: async (msMax) => {
+        const ms = this.#host.random().below(msMax);
+        if (clock.now() + ms >= (end ?? Infinity)) return false;
+        await this.#pause(ms);
+        return true;
+      },
+    };
   }
 
   async #writeOnce(
@@ -358,8 +369,8 @@ export class TableCalls {
     });
   }
 
-  #pause(): Promise<void> {
-    return new Promise((resolve) => void this.#host.parts().clock.after(RETRY_MS, resolve));
+  #pause(ms = RETRY_MS): Promise<void> {
+    return new Promise((resolve) => void this.#host.parts().clock.after(ms, resolve));
   }
 }
 

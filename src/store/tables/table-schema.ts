@@ -1,7 +1,4 @@
-/**
- * Applies a table's schema on the caller's node. The leader does not know the schema, so an update is validated by
- * predicting its result from an item that was read just before.
- */
+/** Applies a table's schema on the caller's node, because the leader does not know it. See `checked-writes.ts`. */
 
 import { SchemaError } from "../../base/errors.ts";
 import { holds } from "../../core/tables/condition.ts";

@@ -1,0 +1,113 @@
+/**
+ * Writes that update an item under a schema. The leader does not know the schema, so the caller reads the item,
+ * validates the result of the change, and sends the change on condition that the item still has the version that was
+ * read. If another write came between, it starts again. What is stored is therefore what was validated.
+ *
+ * The leader accepts a retry only if it equals the first attempt, so the versions of each attempt are remembered. An
+ * attempt that lost the race has used up its operation id; the next id is derived from it, so that a retry follows the
+ * same chain of attempts.
+ *
+ * Limits: ATTEMPTS_MAX attempts per call, and REMEMBERED_MAX attempts per store.
+ */
+
+import { toHex, utf8Encode } from "../../base/bytes.ts";
+import { OperationReusedError, OutcomeUnknownError, TimedOutError } from "../../base/errors.ts";
+import { md5Of } from "../../base/md5.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
+import { digestOf } from "../../core/tables/operations.ts";
+import type { FoundItem, ItemWrite, TableResult } from "../../core/tables/table-request.ts";
+import { parseOperation } from "../../driver/request.ts";
+import { successorOf } from "./operation-ids.ts";
+import { type TableHandle, itemToStore, predicted } from "./table-schema.ts";
+
+const ATTEMPTS_MAX = 50;
+/** The tables remember no more operations than this either. */
+const REMEMBERED_MAX = 16_384;
+/** The random backoff is at most this long, multiplied by the number of attempts so far. */
+const AGAIN_MS: Millis = 25;
+const ABSENT: FoundItem = { version: 0 };
+
+export interface Step {
+  readonly table: TableHandle;
+  readonly write: ItemWrite;
+}
+
+export type WriteOutcome = Extract<TableResult, { outcome: "written" }>;
+
+/** The requests of one call. */
+export interface WriteRequests {
+  read(writes: readonly ItemWrite[]): Promise<readonly FoundItem[]>;
+  write(writes: readonly ItemWrite[], operation: string): Promise<WriteOutcome>;
+  newOperation(): string;
+  /** Waits for a random time of up to `ms`. Returns false at once if the call has no time left for that. */
+  backOff(ms: Millis): Promise<boolean>;
+}
+
+interface Attempt {
+  /** Identifies the writes as the caller gave them. */
+  readonly digest: number;
+  /** For each write, the version that was added to it as a condition. */
+  readonly versions: readonly (number | undefined)[];
+}
+
+export const isChecked = ({ table, write }: Step): boolean => table.validator !== undefined && write.kind === "update";
+
+export class CheckedWrites {
+  readonly #attempts = new Map<string, Attempt>();
+
+  /** `given` is the option `operation`. Throws a `SchemaError` if an update would make its item invalid. */
+  async write(steps: readonly Step[], given: unknown, requests: WriteRequests): Promise<WriteOutcome> {
+    const digest = digestOf(steps.map(({ write }) => write));
+    let operation: string | undefined = given === undefined ? undefined : parseOperation(given);
+    for (let tries = 1; ; tries++) {
+      const earlier = operation === undefined ? undefined : this.#attempts.get(operation);
+      const versions = earlier?.digest === digest ? earlier.versions : await validatedVersions(steps, requests);
+      // A generated id contains the latest known log index, which the read has just brought up to date.
+      const id: string = (operation ??= requests.newOperation());
+      this.#remember(id, { digest, versions });
+      const writes = steps.map(({ write }, at) => ({ ...write, version: versions[at] ?? write.version }));
+      const outcome = await requests.write(writes, id).catch((error: unknown) => {
+        if (!(error instanceof OperationReusedError) || earlier?.digest === digest) throw error;
+        // The id belongs to another attempt, which a retry must still find here.
+        if (earlier === undefined) this.#attempts.delete(id);
+        else this.#remember(id, earlier);
+        throw earlier === undefined ? unknownOutcome(id) : error;
+      });
+      const { failed, items } = outcome;
+      // If the item still has the version that was read, the caller's own condition has failed.
+      if (failed === undefined || versions[failed] === undefined) return outcome;
+      if (items[failed]?.version === versions[failed] && steps[failed]!.write.condition !== undefined) return outcome;
+      if (tries === ATTEMPTS_MAX || !(await requests.backOff(tries * AGAIN_MS)))
+        throw new TimedOutError("other devices to stop writing the item");
+      operation = successorOf(id, toHex(md5Of(utf8Encode(id))));
+    }
+  }
+
+  #remember(operation: string, attempt: Attempt): void {
+    this.#attempts.set(operation, attempt);
+    if (this.#attempts.size > REMEMBERED_MAX) this.#attempts.delete(this.#attempts.keys().next().value!);
+  }
+}
+
+/** Returns the version that each update was validated against, unless the caller has named a version itself. */
+async function validatedVersions(steps: readonly Step[], requests: WriteRequests): Promise<Attempt["versions"]> {
+  const updates = steps.filter(isChecked);
+  const items = await requests.read(updates.map(({ write }) => write));
+  return steps.map((step) => {
+    if (!isChecked(step)) return undefined;
+    const { table, write } = step;
+    // Version 0 is the only one that an item can have again, because the item may be deleted after the read.
+    const found = write.version === 0 ? ABSENT : (items[updates.indexOf(step)] ?? ABSENT);
+    const item = predicted(write, found);
+    if (item !== undefined) itemToStore(table, item);
+    return write.version === undefined ? found.version : undefined;
+  });
+}
+
+function unknownOutcome(operation: string): OutcomeUnknownError {
+  return new OutcomeUnknownError(
+    "This `operation` was used before, and only the store that sent an update under a schema can repeat it. It was " +
+      "not applied again. Read the item, and repeat the write with a new `operation` only if it is missing.",
+    operation,
+  );
+}
