@@ -9,13 +9,19 @@
 
 import type { KeyvStoreAdapter } from "keyv";
 import type { Bucket, Store } from "./api.ts";
-import { NO_ADAPTER, adaptedBucket, allEntries, deleteAll } from "./bindings/adapted-bucket.ts";
+import { INCOMPLETE, NO_ADAPTER, adaptedBucket, allEntries, deleteAll } from "./bindings/adapted-bucket.ts";
 import { TEXT, parseOptions } from "./driver/arguments.ts";
 
 /** Options for {@link keyvTabring}. */
 export interface KeyvOptions {
   /** The bucket that holds the entries. Defaults to "keyv". */
   readonly bucket?: string;
+  /**
+   * What `iterator` and `clear` do if too few nodes reply to find all keys: "reject" with an `IncompleteListError`, or
+   * "accept" the keys that were found. By default `clear` rejects, and `iterator` accepts them with a warning, except
+   * in a namespace of Keyv 6, where it rejects too.
+   */
+  readonly incomplete?: "reject" | "accept";
 }
 
 /**
@@ -34,7 +40,8 @@ export interface KeyvOptions {
  * ```
  */
 export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions): KeyvStoreAdapter {
-  const taken = parseOptions<KeyvOptions>("keyvTabring", options, { bucket: TEXT }, NO_ADAPTER, "refused");
+  const kinds = { bucket: TEXT, incomplete: INCOMPLETE };
+  const taken = parseOptions<KeyvOptions>("keyvTabring", options, kinds, NO_ADAPTER, "refused");
   const bucket = adaptedBucket<unknown>(store, taken.bucket ?? "keyv");
   // With `useKeyPrefix: false`, keys do not include their namespace, but `clear` must still find them.
   const prefixOf = (namespace = "") => `${encodeURIComponent(namespace)}/`;
@@ -67,12 +74,14 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
       deletes.set(key, deleted);
       return deleted.finally(() => deletes.get(key) === deleted && deletes.delete(key));
     },
-    clear: async () => deleteAll(await bucket, prefixOf(adapter.namespace)),
+    clear: async () => deleteAll(await bucket, prefixOf(adapter.namespace), taken.incomplete),
     async *iterator<Value>(namespace?: string) {
       const prefix = prefixOf(adapter.namespace);
       // Keyv 6 puts its namespace at the start of each key. Its bridge filters out other keys with the same prefix.
       const start = namespace === adapter.namespace ? "" : (namespace ?? "");
-      for (const { key, value } of await allEntries(await bucket, prefix + start))
+      // That bridge also clears a namespace through this iterator, and must not report a partial result as success.
+      const incomplete = taken.incomplete ?? (start === "" ? "warn" : "reject");
+      for (const { key, value } of await allEntries(await bucket, prefix + start, incomplete))
         yield [key.slice(prefix.length), value as Awaited<Value>];
     },
   };

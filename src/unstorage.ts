@@ -2,7 +2,7 @@
 
 import type { Driver } from "unstorage";
 import type { Store } from "./api.ts";
-import { NO_ADAPTER, adaptedBucket, allEntries, deleteAll, watchAll } from "./bindings/adapted-bucket.ts";
+import { INCOMPLETE, NO_ADAPTER, adaptedBucket, allEntries, deleteAll, watchAll } from "./bindings/adapted-bucket.ts";
 import { ANY, TEXT, kind, parseOptions } from "./driver/arguments.ts";
 
 const SECONDS = kind("a number of seconds, 0 or more", (given) => typeof given === "number" && given >= 0);
@@ -25,6 +25,11 @@ export interface UnstorageOptions {
   readonly store: Store | Promise<Store>;
   /** The bucket that holds the items. Defaults to "unstorage". */
   readonly bucket?: string;
+  /**
+   * What `getKeys` and `clear` do if too few nodes reply to find all keys: "reject" with an `IncompleteListError`, or
+   * "accept" the keys that were found. By default `clear` rejects, and `getKeys` accepts them with a warning.
+   */
+  readonly incomplete?: "reject" | "accept";
 }
 
 /**
@@ -43,7 +48,7 @@ export interface UnstorageOptions {
  * ```
  */
 export default function tabring(options: UnstorageOptions): Driver {
-  const kinds = { store: ANY, bucket: TEXT };
+  const kinds = { store: ANY, bucket: TEXT, incomplete: INCOMPLETE };
   const taken = parseOptions<UnstorageOptions>("the unstorage driver", options, kinds, NO_ADAPTER, "refused");
   const bucket = adaptedBucket<string>(taken.store, taken.bucket ?? "unstorage");
   const bucketFor = (call: string, asked: unknown) => {
@@ -68,8 +73,11 @@ export default function tabring(options: UnstorageOptions): Driver {
     },
     removeItem: async (key, asked) => void (await (await bucketFor("removeItem", asked)).delete(key)),
     getKeys: async (base: string | undefined, asked) =>
-      (await allEntries(await bucketFor("getKeys", asked), base ?? "")).map(({ key }) => key),
-    clear: async (base: string | undefined, asked) => deleteAll(await bucketFor("clear", asked), base ?? ""),
+      (await allEntries(await bucketFor("getKeys", asked), base ?? "", taken.incomplete ?? "warn")).map(
+        ({ key }) => key,
+      ),
+    clear: async (base: string | undefined, asked) =>
+      deleteAll(await bucketFor("clear", asked), base ?? "", taken.incomplete),
     async watch(changed) {
       const { loaded, stop } = watchAll(await bucket, changed);
       watches.add(stop);

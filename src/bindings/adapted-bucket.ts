@@ -1,13 +1,20 @@
 /** Shared by the unstorage and Keyv adapters: a bucket of a store that may still be opening, and bulk key access. */
 
-import type { Bucket, Entry, Live, Store } from "../api.ts";
-import { kind, parseArgument } from "../driver/arguments.ts";
+import type { Bucket, Entry, Listing, Live, Store } from "../api.ts";
+import { BulkWriteError, IncompleteListError } from "../base/errors.ts";
+import { kind, oneOf, parseArgument } from "../driver/arguments.ts";
 import { callAside } from "../driver/request-errors.ts";
 
 const PAGE = 10_000;
-const DELETE_CONCURRENCY = 64;
 
 export const NO_ADAPTER = "No adapter was created.";
+export const INCOMPLETE = oneOf("reject", "accept");
+
+/** What an adapter does if too few nodes reply to list all keys. */
+type Incomplete = "reject" | "accept";
+
+/** One warning per adapter is enough, because an application may list its keys often while it is offline. */
+const warned = new WeakSet<object>();
 
 const STORE = kind("a store or the promise from `openStore`", (given) => {
   const { bucket, then } = (given ?? {}) as { bucket?: unknown; then?: unknown };
@@ -23,20 +30,50 @@ export function adaptedBucket<Value>(store: Store | Promise<Store>, name: string
   return bucket;
 }
 
-export async function allEntries<Value>(bucket: Bucket<Value>, prefix: string, limit = PAGE): Promise<Entry<Value>[]> {
+/** With an incomplete list, "warn" logs a warning and "reject" throws an `IncompleteListError`. */
+export async function allEntries<Value>(
+  bucket: Bucket<Value>,
+  prefix: string,
+  incomplete: Incomplete | "warn",
+  limit = PAGE,
+): Promise<Entry<Value>[]> {
   const entries: Entry<Value>[] = [];
-  for (;;) {
+  let error: Error | undefined;
+  for (let isFull = true; isFull;) {
     const page = await bucket.list({ prefix, limit, ...afterLast(entries) });
+    if (!page.complete) error ??= incompleteError(page, "Other keys may exist.");
+    if (error !== undefined && incomplete === "reject") throw error;
     entries.push(...page);
-    if (page.length < limit) return entries;
+    isFull = page.length === limit;
   }
+  if (error !== undefined && incomplete === "warn" && !warned.has(bucket)) {
+    warned.add(bucket);
+    // oxlint-disable-next-line no-console -- Neither library has a place for this fact in its result.
+    console.warn(`Tabring: ${error.message}`);
+  }
+  return entries;
 }
 
-export async function deleteAll<Value>(bucket: Bucket<Value>, prefix: string): Promise<void> {
-  const listing = await bucket.list({ prefix });
-  const entries = [...listing, ...listing.unreadable!];
-  while (entries.length > 0)
-    await Promise.all(entries.splice(0, DELETE_CONCURRENCY).map(({ key }) => bucket.delete(key)));
+/** Deletes the keys that it finds even if it then rejects, so that signing out offline removes this device's data. */
+export async function deleteAll<Value>(
+  bucket: Bucket<Value>,
+  prefix: string,
+  incomplete: Incomplete = "reject",
+): Promise<void> {
+  const { complete } = await bucket.clear({ prefix, incomplete: "tell" }).catch((error: unknown) => {
+    // The adapters reject with the errors of single keys.
+    throw error instanceof BulkWriteError ? error.cause : error;
+  });
+  if (!complete && incomplete === "reject")
+    throw incompleteError({}, "The keys that were found are deleted, but others may remain.");
+}
+
+function incompleteError({ unreached }: Pick<Listing<unknown>, "unreached">, outcome: string): Error {
+  return Object.assign(new IncompleteListError("", unreached), {
+    message:
+      `Too few nodes replied to list all keys. ${outcome} Repeat the call when this device is online and the nodes ` +
+      'that hold the data are open, or give the adapter `incomplete: "accept"`.',
+  });
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { Keyv as Keyv5 } from "keyv";
 import { Keyv as Keyv6 } from "keyv-6";
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import type { Store } from "../api.ts";
 import { NotReadyError } from "../base/errors.ts";
 import { keyvTabring } from "../keyv.ts";
@@ -26,6 +26,7 @@ type Cache = Pick<
 interface Options {
   readonly namespace?: string;
   readonly ttl?: number;
+  readonly throwOnErrors?: boolean;
 }
 
 async function entriesOf(cache: Cache): Promise<unknown> {
@@ -43,6 +44,16 @@ describe.each([
   ["5", with5],
   ["6", with6],
 ])("Keyv %s", (_, open: (options?: Options, store?: Store) => Cache) => {
+  test("a clear that cannot find all keys of its namespace is an error", async () => {
+    const own = await testCluster(3);
+    onTestFinished(() => own.close());
+    const cache = open({ namespace: "weather", throwOnErrors: true }, own.stores[0]);
+    await cache.set("paris", 1);
+    own.cut([0]);
+    await own.pass(20_000);
+    await expect(cache.clear()).rejects.toThrow("Too few nodes replied");
+  });
+
   test.each([{}, { namespace: "weather" }, { namespace: "a/b é" }])(
     "another device iterates over all entries and clears them, with the options %j",
     async (options) => {

@@ -56,7 +56,7 @@ test("watch reports each change of any device once, expiry too, until the storag
 test("a bucket of several pages is listed and watched in full", async () => {
   const bucket = cluster.stores[0]!.bucket<string>("pages");
   for (const key of "bcde") await bucket.put(key, key);
-  expect((await allEntries(bucket, "", 2)).map(({ key }) => key)).toEqual([..."bcde"]);
+  expect((await allEntries(bucket, "", "reject", 2)).map(({ key }) => key)).toEqual([..."bcde"]);
   const events: string[] = [];
   const { loaded, stop } = watchAll(bucket, (event, key) => events.push(`${event} ${key}`), 2);
   await loaded;
@@ -120,4 +120,21 @@ test("invalid options throw InvalidArgumentError", async () => {
   for (const options of [undefined, {}, { store: "my-app" }, { store: cluster.stores[0], bucket: 1 }])
     expect(() => tabring(options as never)).toThrow(InvalidArgumentError);
   await expect(devices("wrong")[0].setItem("key", 1, { ttl: "soon" })).rejects.toThrow(InvalidArgumentError);
+});
+
+test("offline, clear deletes what it finds and rejects, and getKeys warns, unless told otherwise", async () => {
+  const warn = vi.spyOn(console, "warn").mockReturnValue();
+  warn.mockClear();
+  const [bucket, store] = ["partial", cluster.stores[0]!];
+  const open = (options = {}) => createStorage({ driver: tabring({ store, bucket, ...options }) });
+  await open().setItem("known", 1);
+  cluster.cut([0]);
+  await cluster.pass(20_000);
+  expect([await open({ incomplete: "accept" }).getKeys(), warn.mock.calls]).toEqual([["known"], []]);
+  expect([await open().getKeys(), warn.mock.calls]).toEqual([["known"], [[expect.stringContaining("Other keys")]]]);
+  await expect(open({ incomplete: "reject" }).getKeys()).rejects.toMatchObject({ code: "incomplete-list" });
+  await expect(open().clear()).rejects.toMatchObject({ code: "incomplete-list" });
+  expect(await open().getItem("known")).toBeNull();
+  await open({ incomplete: "accept" }).clear();
+  cluster.heal();
 });
