@@ -366,6 +366,9 @@ export class TabringProvider {
       if (this.#mayRelease) this.#pending.add(update, "heard");
       return;
     }
+    // A second provider for this name has loaded or received the update, so it is neither sent nor counted again.
+    if (origin instanceof TabringProvider && origin.#host === this.#host && origin.name === this.name)
+      return this.#pending.add(update, "heard");
     // By convention, a provider passes itself or its connection as the origin.
     const source = local ? "edit" : typeof origin === "object" && origin !== null ? "relayed" : "import";
     if (this.#connection !== undefined)

@@ -98,6 +98,27 @@ test("two Tabring providers of one Y.Doc copy it to the name that lacks it, once
   expect(await storedText(a, "mirror")).toBe(textOf({ doc: copy }));
 });
 
+test("two providers of one store, Y.Doc and name store each change once, whichever of them stops", async () => {
+  const { cluster, a, b, writes } = await storedEssay();
+  const doc = new Y.Doc();
+  type({ doc }, "existing");
+  const [first, second, remote] = await Promise.all([opened(a, doc), opened(a, doc), opened(b)]);
+  const steps = [
+    () => Promise.all([first.flush(), second.flush()]),
+    () => type(first, "automatic"),
+    () => (type(first, "flushed"), second.flush()),
+    () => (type(remote, "remote"), cluster.pass(50).then(() => second.flush())),
+    () => (first.disconnect(), type(first, "apart"), cluster.pass(1_000).then(first.connect)),
+    () => (type(first, "last"), doc.destroy()),
+  ];
+  for (const step of steps) {
+    await step();
+    await cluster.pass(8_000);
+    expect([writes.splice(0).length, await storedText(b)]).toEqual([1, textOf(first)]);
+    expect([first.unspread.current, second.unspread.current]).toEqual([0, 0]);
+  }
+});
+
 test("another provider's update that had to wait for the stored content is stored", async () => {
   const { cluster, a, phone, writes, copy } = await storedEssay();
   const known = Y.encodeStateVector(copy);

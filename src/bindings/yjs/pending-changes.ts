@@ -16,6 +16,7 @@ import { intervalMs } from "../guest-traffic.ts";
 import { throttle } from "../throttle.ts";
 import { reportUnexpected } from "./retries.ts";
 import type { StoredDocument } from "./stored-document.ts";
+import { Twins } from "./twins.ts";
 import { mergeAll } from "./updates.ts";
 
 const SAVE_MS: Millis = 200;
@@ -47,6 +48,7 @@ export class PendingChanges {
   readonly #store: Store;
   readonly #host: ExtensionHost;
   readonly #subject: Subject;
+  readonly #twins: Twins;
   readonly #saveSoon: () => void;
   readonly #edits: Uint8Array[] = [];
   /** Updates that were made elsewhere, until the store has them. */
@@ -65,6 +67,7 @@ export class PendingChanges {
     this.#store = store;
     this.#host = host;
     this.#subject = subject;
+    this.#twins = Twins.join(host, subject.name, subject.doc, subject.stored);
     this.#saveSoon = throttle(
       host,
       () => intervalMs(host, SAVE_MS),
@@ -81,7 +84,10 @@ export class PendingChanges {
     subject.ended.addEventListener("abort", () => {
       uncount();
       unwatch?.();
-      void this.settled().then(() => this.count.end());
+      void this.settled().then(() => {
+        this.#twins.leave(subject.stored);
+        this.count.end();
+      });
     });
   }
 
@@ -238,7 +244,9 @@ export class PendingChanges {
       return true;
     }
     this.#hasRefused = false;
-    const reached = await (isWhole ? stored.addWhole(Y.encodeStateAsUpdate(doc)) : stored.add(mergeAll(updates)));
+    const reached = await (isWhole
+      ? stored.addWhole(Y.encodeStateAsUpdate(doc))
+      : this.#twins.add(stored, mergeAll(updates)));
     this.#hasReported = false;
     return reached;
   }

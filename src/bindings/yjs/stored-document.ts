@@ -175,6 +175,12 @@ export class StoredDocument {
     return updates.flatMap((update) => missingFrom(this.#stored, update) ?? []);
   }
 
+  /** Takes note of an update that another provider of this store has saved. */
+  noteStored(update: Uint8Array, generation: number): void {
+    if (generation === this.generation && !applyUntrusted(this.#stored, [update], `$yjs/${this.#prefix}`))
+      this.#isIncomplete = true;
+  }
+
   /** Removes the pieces that this object wrote before it learned of the deletion. No `add` may be running. */
   async withdraw(): Promise<void> {
     await this.#compacting;
