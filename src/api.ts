@@ -38,7 +38,7 @@ import type { Live } from "./api/live.ts";
 import type { MembershipPlan, NodeInfo, OperatorChange } from "./api/membership.ts";
 import type { Invite } from "./api/open-store-options.ts";
 import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } from "./api/requests.ts";
-import type { SchemaOptions } from "./api/schemas.ts";
+import type { SchemaOptions, TypedBucketOptions } from "./api/schemas.ts";
 import type { Canary, ClusterStatistics } from "./api/statistics.ts";
 import type { StoreStatus } from "./api/status.ts";
 import type {
@@ -127,10 +127,10 @@ export interface Store extends AsyncDisposable {
    * console.log((await notes.get("today")).value);
    * ```
    */
-  bucket<Value, Input = Value>(
+  bucket<Value, Output extends Value = Value, Input = Output>(
     name: string,
-    options?: Partial<BucketOptions<Value> & SchemaOptions<Input, Value>>,
-  ): Bucket<Value, Input>;
+    options?: TypedBucketOptions<Value, Output, Input>,
+  ): Bucket<Output, Input>;
   /**
    * The number of writes from this browser that have not reached their quorum yet (pending writes in the outbox).
    * Consecutive writes to one key count once. Pending writes are replicated when other nodes become reachable, and with

@@ -16,7 +16,6 @@ import {
 } from "react";
 import type {
   Bucket,
-  BucketOptions,
   BucketPutResult,
   Entry,
   GuestStoreOptions,
@@ -29,6 +28,7 @@ import type {
   Store,
   StoreStatus,
   Table,
+  TypedBucketOptions,
 } from "./api.ts";
 import { type Edit, EditedValue } from "./bindings/edited-value.ts";
 import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./bindings/live-query.ts";
@@ -138,9 +138,12 @@ export function useStatus(): StoreStatus {
  * const Votes = () => useLive(useBucket("votes", counter()).live("tea"))?.total ?? 0;
  * ```
  */
-export function useBucket<Value>(name: string, options?: Partial<BucketOptions<Value>>): Bucket<Value> {
+export function useBucket<Value, Output extends Value = Value, Input = Output>(
+  name: string,
+  options?: TypedBucketOptions<Value, Output, Input>,
+): Bucket<Output, Input> {
   const store = useStore();
-  return useMemo(() => store.bucket<Value>(name, options), [store, name, options?.seal]);
+  return useMemo(() => store.bucket(name, options), [store, name, options?.seal]);
 }
 
 /**
@@ -240,7 +243,7 @@ export function useLiveQuery<Item = Record<string, unknown>>(
 ): { readonly items: readonly Item[] } & Pick<LiveQuery<Item>, "state" | "error" | "hasMore" | "unreadable"> {
   const store = useStore();
   // A table with options may be a new object on every render.
-  const stable = useMemo(() => table, [store, typeof table === "string" ? table : table?.name]);
+  const stable = useMemo(() => table, [store, typeof table, typeof table === "string" ? table : table?.name]);
   const live = liveQuery(store, stable, partition, options);
   return {
     items: useLive(live),

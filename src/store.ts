@@ -8,7 +8,6 @@
 
 import type {
   Bucket,
-  BucketOptions,
   BucketSettings,
   Canary,
   Channel,
@@ -23,10 +22,10 @@ import type {
   PutOptions,
   PutResult,
   RecoveryPlan,
-  SchemaOptions,
   Store,
   StoreEvents,
   StoreInspector,
+  TypedBucketOptions,
   StoreStatus,
 } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
@@ -99,6 +98,7 @@ import { INTERNALS, type StoreInternals } from "./store/internals.ts";
 import { StoreMembership } from "./store/membership/membership.ts";
 import { type Spares, type StoreHost, type StoreParts, configOf } from "./store/parts.ts";
 import { copyOfDot, copyOfSibling } from "./store/sibling-copies.ts";
+import type { Validator } from "./store/schema.ts";
 import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store/status.ts";
 import { StoreTables } from "./store/tables/store-tables.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
@@ -280,18 +280,18 @@ export class TabringStore implements Store {
     return endsAt === undefined ? timeoutMs : timeLeft(this.#parts.clock, endsAt);
   }
 
-  bucket<Value, Input = Value>(
+  bucket<Value, Output extends Value = Value, Input = Output>(
     name: string,
-    options?: Partial<BucketOptions<Value> & SchemaOptions<Input, Value>>,
-  ): Bucket<Value, Input> {
-    const open = (given: typeof options) => makeBucket(this.#buckets, name, given);
+    options?: TypedBucketOptions<Value, Output, Input>,
+  ): Bucket<Output, Input> {
+    const open = (given: object, validator?: Validator) => makeBucket(this.#buckets, name, given, validator);
     // A value type with its own write path, such as `record()`, wraps the bucket, so only its users load that code.
     const wrap = (options as Record<symbol, (...given: unknown[]) => unknown> | undefined)?.[
       Symbol.for("tabring.wrap-bucket")
     ];
-    if (options !== undefined) return (wrap?.(this, open, options) ?? open(options)) as Bucket<Value, Input>;
+    if (options !== undefined) return (wrap?.(this, open, options, name) ?? open(options)) as Bucket<Output, Input>;
     if (!this.#plainBuckets.has(name)) this.#plainBuckets.set(name, makeBucket(this.#buckets, name, undefined));
-    return this.#plainBuckets.get(name) as Bucket<Value, Input>;
+    return this.#plainBuckets.get(name) as Bucket<Output, Input>;
   }
 
   channel<Message>(name: string): Channel<Message> {

@@ -43,7 +43,7 @@ export interface LiveValue<Value> extends Live<Value | undefined> {
 /** A live list of a bucket's entries. */
 export interface LiveList<Value> extends Live<readonly Entry<Value>[]> {
   /** The keys that are omitted from `current` because their values cannot be read. */
-  readonly unreadable?: readonly UnreadableEntry[];
+  readonly unreadable: readonly UnreadableEntry[];
 }
 
 /** A key whose value cannot be unsealed, decoded, validated or merged. */

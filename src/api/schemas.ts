@@ -1,6 +1,7 @@
 /** Types for validating the values of buckets and the items of tables. See `docs/schemas.md`. */
 
 import type { SchemaIssue } from "../base/errors.ts";
+import type { BucketOptions, Siblings } from "./buckets.ts";
 
 /**
  * A validator that implements version 1 of [Standard Schema](https://standardschema.dev), such as a schema from Zod or
@@ -33,3 +34,13 @@ export interface SchemaOptions<Input = unknown, Output = Input> {
    */
   upgrade?(this: void, stored: unknown): unknown;
 }
+
+/**
+ * The options of `Store.bucket`. `Value` comes from the codec, and a schema narrows it to its `Output`. A general codec
+ * such as `json()` therefore needs no type argument beside a schema.
+ */
+export type TypedBucketOptions<Value, Output extends Value = Value, Input = Output> = Partial<
+  Omit<BucketOptions<Value>, "reconcile"> & SchemaOptions<Input, Output>
+> & {
+  readonly reconcile?: (siblings: Siblings<Output>) => Value;
+};

@@ -22,9 +22,6 @@ export const HISTORY_FIELD = "$tabring";
 const FORMAT = "record/1";
 const DERIVED = "#";
 
-/** Whether the actor was derived from a plain value. Keys with equal values share such an actor. */
-export const isDerived = (actor: string): boolean => actor.startsWith(DERIVED);
-
 const byName = <Pair extends readonly [string, unknown]>(pairs: Iterable<Pair>): Pair[] =>
   [...pairs].sort(([a], [b]) => compareTexts(a, b));
 

@@ -159,7 +159,10 @@ export type ChosenOptions<Value> = BucketOptions<Value> &
     readonly validator: Validator | undefined;
   };
 
-export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | undefined): ChosenOptions<Value> {
+export function bucketOptions<Value>(
+  given: Partial<BucketOptions<Value>> | undefined,
+  validator?: Validator,
+): ChosenOptions<Value> {
   const options = parseOptions<Partial<BucketOptions<Value> & SchemaOptions>>(
     "bucket",
     given,
@@ -189,7 +192,7 @@ export function bucketOptions<Value>(given: Partial<BucketOptions<Value>> | unde
     sealedAs,
     codec: codec ?? exactJson(),
     deletesAll,
-    validator: validatorOf(options),
+    validator: validator ?? validatorOf(options),
   };
 }
 

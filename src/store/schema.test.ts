@@ -4,7 +4,7 @@ import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import type { Bucket, Store, Table } from "../api.ts";
-import { add, counter, including, setOf } from "../crdt.ts";
+import { add, counter, including, record, setOf } from "../crdt.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import { newSealKey } from "../open/secret.ts";
 import { json } from "./json.ts";
@@ -30,6 +30,18 @@ test("types are inferred from the schema", () => {
   type Input = { title: string; votes?: number | undefined };
   expectTypeOf(store.bucket("a", { schema: ZOD, upgrade })).toEqualTypeOf<Bucket<Card, Input>>();
   expectTypeOf(store.bucket("a", { schema: VALIBOT, codec: json<Card>() })).toEqualTypeOf<Bucket<Card, Input>>();
+  expectTypeOf(store.bucket("a", { schema: ZOD, codec: json() })).toEqualTypeOf<Bucket<Card, Input>>();
+  expectTypeOf(store.bucket("a", { ...record(), schema: ZOD })).toEqualTypeOf<Bucket<Card, Input>>();
+  expectTypeOf(
+    store.bucket("a", { codec: json(), schema: ZOD, reconcile: ([first]) => ({ title: first!.title, votes: 0 }) }),
+  ).toEqualTypeOf<Bucket<Card, Input>>();
+  expectTypeOf(store.bucket("a", { codec: json() })).toEqualTypeOf<Bucket<unknown>>();
+  expectTypeOf(store.bucket("a", { reconcile: (all: readonly number[]) => Math.max(...all) })).toEqualTypeOf<
+    Bucket<number>
+  >();
+  expectTypeOf(store.bucket("a", { codec: json<string>(), reconcile: (all) => all.join() })).toEqualTypeOf<
+    Bucket<string>
+  >();
   expectTypeOf(store.table("a", { schema: ZOD })).toEqualTypeOf<Table<Card, Input>>();
   expectTypeOf(store.table("a", { schema: VALIBOT })).toEqualTypeOf<Table<Card, Input>>();
   expectTypeOf(store.bucket<string>("a", { keys: "exact" })).toEqualTypeOf<Bucket<string>>();

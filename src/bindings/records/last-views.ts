@@ -1,36 +1,28 @@
 /**
- * Remembers how a store last showed each record, so that `put` can tell which fields its caller has changed. A codec is
- * not told the key, so a record is recognized by its actors, each of which writes to only one key.
+ * Remembers how a store last showed each record, so that `put` can tell which fields its caller has changed.
  *
- * Limit: ACTORS_MAX actors, with least-recently-used eviction. A `put` of a forgotten record sets all its fields.
+ * Limit: RECORDS_MAX records, with least-recently-used eviction. A `put` of a forgotten record sets all its fields.
  */
 
-import type { FieldRecord } from "../../reconcile/field-record.ts";
-import { isDerived } from "../../reconcile/record-format.ts";
+import type { FieldRecord, Seen } from "../../reconcile/field-record.ts";
 import type { View } from "./record-values.ts";
 
-const ACTORS_MAX = 20_000;
+const RECORDS_MAX = 20_000;
 
+/** Addresses have the form `bucket/key`. Their Unicode forms count as one, as they do in a bucket by default. */
 export class LastViews {
-  readonly #byActor = new Map<string, { readonly view: View; readonly order: number }>();
-  #count = 0;
+  readonly #byAddress = new Map<string, { readonly view: View; readonly seen: Seen }>();
 
-  add({ seen }: FieldRecord, view: View): void {
-    const actors = [...seen.keys()];
-    // Any one actor identifies the record, but keys with the same initial value share a derived actor.
-    const actor = actors.find((each) => !isDerived(each)) ?? actors[0];
-    if (actor === undefined) return;
-    this.#byActor.delete(actor);
-    this.#byActor.set(actor, { view, order: ++this.#count });
-    if (this.#byActor.size > ACTORS_MAX) this.#byActor.delete(this.#byActor.keys().next().value!);
+  add(address: string, { seen }: FieldRecord, view: View): void {
+    const name = address.normalize();
+    this.#byAddress.delete(name);
+    this.#byAddress.set(name, { view, seen });
+    if (this.#byAddress.size > RECORDS_MAX) this.#byAddress.delete(this.#byAddress.keys().next().value!);
   }
 
-  of({ seen }: FieldRecord): View | undefined {
-    const known = [...seen.keys()].flatMap((actor) => {
-      const entry = this.#byActor.get(actor);
-      // A view under a derived actor may be of another key, so any other view takes precedence.
-      return entry === undefined ? [] : [{ view: entry.view, order: isDerived(actor) ? 0 : entry.order }];
-    });
-    return known.sort((a, b) => b.order - a.order)[0]?.view;
+  /** Undefined also if the record shares no history with the view, because it was deleted and created again. */
+  of(address: string, { seen }: FieldRecord): View | undefined {
+    const last = this.#byAddress.get(address.normalize());
+    return [...(last?.seen.keys() ?? [])].some((actor) => seen.has(actor)) ? last!.view : undefined;
   }
 }

@@ -3,14 +3,17 @@
  * history. Each write is therefore an update that compares the new value with the record that it has read.
  */
 
-import type { Bucket, BucketOptions, Codec, SchemaOptions } from "../../api.ts";
+import type { Bucket, BucketOptions, Codec, SchemaOptions, Store } from "../../api.ts";
+import { BulkWriteError } from "../../base/errors.ts";
 import { FUNCTION, InvalidArgumentError, parseArgument, parseOptions } from "../../driver/arguments.ts";
+import { timeLeft } from "../../driver/time-limit.ts";
 import { decodeJson } from "../../reconcile/canonical-json.ts";
 import { EMPTY_RECORD, type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
-import { CHANGE_INTENT } from "../../store/extension-host.ts";
+import { entriesOf } from "../../store/buckets/bulk-calls.ts";
+import { CHANGE_INTENT, extensionHost } from "../../store/extension-host.ts";
 import { json } from "../../store/json.ts";
-import { SCHEMA_OPTIONS, validatorOf } from "../../store/schema.ts";
+import { SCHEMA_OPTIONS, type Validator, validatorOf } from "../../store/schema.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
 import { LastViews } from "./last-views.ts";
 import {
@@ -41,10 +44,10 @@ type Change = ((value: Fields | undefined) => Fields) & { [CHANGE_INTENT]?: unkn
 
 const viewsOfStores = new WeakMap<object, LastViews>();
 
-const showRecord = (record: FieldRecord): Fields => withHistory(shownFields(record), record);
+const showRecord = (record: FieldRecord): Fields => withHistory(shownFields(record), record, () => shownFields(record));
 
 export const RECORD_OPTIONS: BucketOptions<Fields> = {
-  ...codecOf(showRecord, plainJson),
+  ...codecOf(plainJson),
   // Override any last-write-wins policy from `setBucket`, which would drop concurrent changes.
   policy: "siblings",
   overwrites: "seen",
@@ -52,32 +55,33 @@ export const RECORD_OPTIONS: BucketOptions<Fields> = {
   keys: "composed",
 };
 
-/** The values of `create` and `putMany` are stored without a history, and get one when they are read. */
+/** The value of `create` is stored without a history, and gets one when it is read. */
 function plainJson(value: unknown): unknown {
   textsOf("The record", value);
   return value;
 }
 
-function codecOf(show: (record: FieldRecord) => Fields, toJson: (value: Fields) => unknown) {
+function codecOf(toJson: (value: Fields) => unknown, showMerged = showRecord) {
   const codec: Codec<Fields> = {
     encode: (value) => json().encode(toJson(value)),
     decode(bytes) {
       const record = recordFromJson(decodeJson(bytes, Infinity));
       if (record === undefined) throw new WrongKindError("record");
-      return show(record);
+      return showRecord(record);
     },
   };
   return {
     codec,
-    reconcile: (values: readonly Fields[]) => show(values.map((one) => historyOf(one)!).reduce(mergeRecords)),
+    reconcile: (values: readonly Fields[]) => showMerged(values.map((one) => historyOf(one)!).reduce(mergeRecords)),
   };
 }
 
 /** `open` makes an ordinary bucket of this name in `store`. */
 export function recordBucket(
   store: object,
-  open: (options: Options) => Bucket<Fields>,
+  open: (options: Options, validator?: Validator) => Bucket<Fields>,
   given: Options,
+  bucket: string,
 ): Bucket<Fields> {
   for (const name of ["codec", "reconcile", "policy"] as const)
     if (given[name] !== RECORD_OPTIONS[name])
@@ -88,21 +92,53 @@ export function recordBucket(
   const { schema, upgrade, ...rest } = given as Options & Partial<SchemaOptions>;
   const validator = validatorOf(parseOptions("bucket", { schema, upgrade }, SCHEMA_OPTIONS));
   const plain: Options = { ...(validator && { unreadable: "report" }), ...rest };
-  const toStore = (key: string, value: unknown) => (validator ? validator.write(key, value) : value);
-  const toShow = (key: string, record: FieldRecord): Fields =>
-    validator ? withHistory(validator.read(key, shownFields(record)) as Fields, record) : showRecord(record);
-  const remember = (record: FieldRecord, key = "record"): Fields => {
-    views.add(record, viewOf(record));
-    return toShow(key, record);
+  const addressOf = (key: string): string => `${bucket}/${String(key)}`;
+  const toStore = (address: string, value: unknown) => (validator ? validator.write(address, value) : value);
+  const toShow = (address: string, record: FieldRecord): Fields => {
+    if (validator === undefined) return showRecord(record);
+    const show = () => validator.read(address, shownFields(record)) as Fields;
+    return withHistory(show(), record, show);
   };
-  const reader = open({ ...plain, ...codecOf(remember, (value) => plainJson(toStore("record", value))) });
+  // Only a validator is told the key. Siblings are reconciled right after it has seen them, so this is their key too.
+  let lastRead = "";
+  const remember = (address: string, record: FieldRecord): Fields => {
+    views.add((lastRead = address), record, viewOf(record));
+    return toShow(address, record);
+  };
+  const reader = open(
+    { ...plain, ...codecOf(plainJson, (record) => remember(lastRead, record)) },
+    { write: toStore, read: (address, value) => remember(address, historyOf(value)!) },
+  );
   // A write reads through its own bucket, because the caller has not seen what that read finds.
-  const writer = open({ ...plain, ...codecOf(showRecord, (value) => recordToJson(historyOf(value)!)) });
+  const writer = open({ ...plain, ...codecOf((value) => recordToJson(historyOf(value)!)) });
+
+  /** A put as a function for `update`. Call `onWritten` once its last result has been stored. */
+  const putOf = (key: string, value: unknown, context: unknown) => {
+    if (context !== undefined)
+      throw new InvalidArgumentError(
+        `A put of a record takes no \`context\`. ${NOTHING} Omit it, or call \`update(key, edited(shown, value))\`.`,
+      );
+    const address = addressOf(key);
+    const texts = textsOf("The record", toStore(address, value));
+    let onWritten = (): void => undefined;
+    const apply = (stored: Fields | undefined): Fields => {
+      const record = historyOf(stored) ?? EMPTY_RECORD;
+      const view = views.of(address, record) ?? viewOf(record);
+      const names = namesChanged(view, texts);
+      const next = written(record, view, texts, names);
+      // The caller knows its own value, but still not the writes of others that were merged with it.
+      const own = new Set([...(view.own ?? []), ...names].filter((name) => texts.has(name)));
+      onWritten = () => views.add(address, next, { ...viewOfTexts(texts, view.seen), own });
+      return showRecord(next);
+    };
+    const change = Object.assign(apply, { [CHANGE_INTENT]: ["put", ...[...texts].flat()] });
+    return { key, change, onWritten: () => onWritten() };
+  };
 
   /** What storing the shown value unchanged would write. It differs from the record after an upgrade or a default. */
-  const unchangedView = (key: string, record: FieldRecord): View | undefined => {
+  const unchangedView = (address: string, record: FieldRecord): View | undefined => {
     try {
-      return validator && viewOfTexts(textsOf("The record", toStore(key, toShow(key, record))), undefined);
+      return validator && viewOfTexts(textsOf("The record", toStore(address, toShow(address, record))), undefined);
     } catch {
       return undefined;
     }
@@ -112,11 +148,12 @@ export function recordBucket(
     ...reader,
     async update(key, change: Change, options) {
       parseArgument("The `change` argument of update", change, FUNCTION, NOTHING);
+      const address = addressOf(key);
       const apply = (stored: Fields | undefined): Fields => {
         const record = historyOf(stored) ?? EMPTY_RECORD;
-        const texts = textsOf("The result of `change`", toStore(key, change(stored && toShow(key, record))));
+        const texts = textsOf("The result of `change`", toStore(address, change(stored && toShow(address, record))));
         const current = viewOf(record);
-        const before = (stored && unchangedView(key, record)) ?? current;
+        const before = (stored && unchangedView(address, record)) ?? current;
         const { names = namesChanged(before, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
         const implied = namesChanged(current, texts).filter((name) => !names.includes(name));
         const upgraded = written(record, { digests: current.digests, seen: undefined }, texts, implied, true);
@@ -124,29 +161,38 @@ export function recordBucket(
       };
       const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
       const { value, result } = await writer.update(key, Object.assign(apply, { [CHANGE_INTENT]: intent }), options);
-      return { value: remember(historyOf(value)!, key), result };
+      return { value: remember(address, historyOf(value)!), result };
     },
     async put(key, value, options) {
-      if (options?.context !== undefined)
-        throw new InvalidArgumentError(
-          `A put of a record takes no \`context\`. ${NOTHING} Omit it, or call \`update(key, edited(shown, value))\`.`,
-        );
-      const texts = textsOf("The record", toStore(key, value));
-      let onWritten = (): void => undefined;
-      const apply = (stored: Fields | undefined): Fields => {
-        const record = historyOf(stored) ?? EMPTY_RECORD;
-        const view = views.of(record) ?? viewOf(record);
-        const names = namesChanged(view, texts);
-        const next = written(record, view, texts, names);
-        // The caller knows its own value, but still not the writes of others that were merged with it.
-        const own = new Set([...(view.own ?? []), ...names].filter((name) => texts.has(name)));
-        onWritten = () => views.add(next, { ...viewOfTexts(texts, view.seen), own });
-        return showRecord(next);
-      };
-      const intent = ["put", ...[...texts].flat()];
-      const { result } = await writer.update(key, Object.assign(apply, { [CHANGE_INTENT]: intent }), options);
+      const { change, onWritten } = putOf(key, value, options?.context);
+      const { result } = await writer.update(key, change, options);
       onWritten();
       return result;
+    },
+    async putMany(entries, options) {
+      const puts = entriesOf(entries).map(({ key, value, context }) => putOf(key, value, context));
+      // This empty call validates the options, so that the read can take those that it knows.
+      await writer.putMany([], options);
+      const { w: _w, pw: _pw, dw: _dw, policy: _policy, expiresMs: _expires, ...ofRead } = options ?? {};
+      const { timeoutMs } = ofRead;
+      const clock = extensionHost(store as Store, "putMany");
+      const startedAt = clock.now();
+      const keys = puts.map(({ key }) => key);
+      const found = await writer.getMany(keys, ofRead);
+      if (found.unreadable.length > 0) throw found.unreadable[0]!.error;
+      const next = puts.map(({ key, change }, i) => ({
+        key,
+        value: change(found[i]!.value),
+        context: found[i]!.context,
+      }));
+      const left = typeof timeoutMs === "number" && { timeoutMs: timeLeft(clock, startedAt + timeoutMs) };
+      const results = await writer.putMany(next, { ...options, ...left }).catch((error: unknown) => {
+        const done = new Set(error instanceof BulkWriteError ? error.written : []);
+        for (const { key, onWritten } of puts) if (done.has(String(key))) onWritten();
+        throw error;
+      });
+      for (const { onWritten } of puts) onWritten();
+      return results;
     },
   };
 }

@@ -31,12 +31,22 @@ export interface View {
  * The property is not enumerable, so that the value still equals a plain object. Unlike an entry in a WeakMap, it can
  * be read through a proxy. It is a function so that deep proxies, such as those of Vue and Svelte, do not wrap it.
  */
-export function withHistory<Value>(value: Value, record: FieldRecord): Value {
-  return Object.defineProperty(value, HISTORY, { value: () => record, configurable: true, writable: true });
+export function withHistory<Value>(value: Value, record: FieldRecord, showAgain: () => unknown): Value {
+  const origin: Origin = () => ({ record, showAgain });
+  return Object.defineProperty(value, HISTORY, { value: origin, configurable: true, writable: true });
 }
 
+type Origin = () => { readonly record: FieldRecord; readonly showAgain: () => unknown };
+
+const originOf = (value: unknown) => (value as { readonly [HISTORY]?: Origin } | null | undefined)?.[HISTORY]?.();
+
 export function historyOf(value: unknown): FieldRecord | undefined {
-  return (value as { readonly [HISTORY]?: () => FieldRecord } | null | undefined)?.[HISTORY]?.();
+  return originOf(value)?.record;
+}
+
+/** A value as its bucket returned it, before the caller modified it. Undefined for a copy. */
+export function pristineOf(value: unknown): unknown {
+  return originOf(value)?.showAgain();
 }
 
 /** Throws an `InvalidArgumentError` unless the value can be stored. A field that is undefined counts as absent. */

@@ -120,6 +120,44 @@ test.each([
   expect(conflictsOf(await card())).toEqual({ title: ["A", "B"] });
 });
 
+test("putMany merges by field like put, and writes nothing if one record is invalid", async () => {
+  const { cards, plain, card, apart } = await open();
+  await cards(0).putMany(Object.entries({ tent: TENT, stove: TENT }));
+  await apart(
+    () => cards(0).putMany([["tent", { ...TENT, title: "Big tent" }]], { expiresMs: 86_400_000, timeoutMs: 20_000 }),
+    () => cards(1).update("tent", set({ column: "done" })),
+  );
+  await cards(0).putMany([["tent", TENT]]);
+  expect([await card(), conflictsOf(await card())]).toEqual([{ ...TENT, column: "done" }, {}]);
+  await plain(0).put("text", "no record");
+  await expect(cards(0).putMany(Object.entries({ new: TENT, text: TENT }))).rejects.toThrow(WrongKindError);
+  await expect(cards(0).putMany(Object.entries({ new: TENT, bad: [] as never }))).rejects.toThrow(InvalidArgumentError);
+  expect((await cards(0).get("new")).value).toBeUndefined();
+});
+
+test("what a store saw of one record does not affect a put of another with the same origin", async () => {
+  const { cards, card } = await open();
+  for (const key of ["tent", "stove"]) await cards(1).create(key, TENT);
+  await cards(1).update("tent", set({ column: "done" }));
+  await cards(0).get("stove");
+  await cards(0).put("tent", TENT);
+  expect(await card()).toEqual(TENT);
+});
+
+test.each([{}, { schema: z.object({ tags: z.array(z.string()), column: z.string().default("todo") }) }])(
+  "a form saves an array that its shallow copy shares with the shown value (%#)",
+  async (options) => {
+    const { cards, plain, card } = await open(options);
+    await plain(0).put("tent", { tags: ["camp"] });
+    const shown = await card(0);
+    const draft = { ...shown };
+    (draft["tags"] as string[]).push("shop");
+    await cards(1).update("tent", set({ column: "done" }));
+    await cards(0).update("tent", edited(shown, draft));
+    expect([await card(), conflictsOf(await card())]).toEqual([{ tags: ["camp", "shop"], column: "done" }, {}]);
+  },
+);
+
 test("a page that still uses a plain bucket reads a record, and its edit merges by field", async () => {
   const { cards, plain, card, apart } = await open();
   await cards(0).put("tent", { ...TENT, note: "old" });
@@ -145,7 +183,8 @@ test("a schema validates and upgrades records, and its upgrade never hides a con
   await expect(cards(0).put("tent", { title: 1 })).rejects.toThrow(SchemaError);
   await expect(cards(0).putMany([["tent", { title: 1 }]])).rejects.toThrow(SchemaError);
   await plain(0).put("bad", { title: 1 });
-  const typed = cluster.stores[0]!.bucket("cards", { ...record<z.output<typeof schema>>(), schema });
+  await expect(cards(0).get("bad")).rejects.toThrow("stored value of cards/bad");
+  const typed = cluster.stores[0]!.bucket("cards", { ...record(), schema });
   const list = await typed.list();
   expect([list.map(({ value }) => value.title), list.unreadable?.map(({ key }) => key)]).toEqual([["New"], ["bad"]]);
   await typed.put("bad", { title: "Repaired", column: "todo" });

@@ -5,7 +5,7 @@ import { InvalidArgumentError, rejectOptions } from "../../driver/arguments.ts";
 import { digestOf } from "../../reconcile/record-format.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { FIELD_EDIT, type FieldEdit, type Fields, RECORD_OPTIONS, recordBucket } from "./record-bucket.ts";
-import { type Texts, historyOf, namesChanged, textsOf, viewOfTexts } from "./record-values.ts";
+import { type Texts, historyOf, namesChanged, pristineOf, textsOf, viewOfTexts } from "./record-values.ts";
 
 /** `Store.bucket` calls the function in this property of its options. */
 const WRAP_BUCKET = Symbol.for("tabring.wrap-bucket");
@@ -53,9 +53,13 @@ export function edited<Value extends object>(shown: Value, draft: Value): (value
     throw new InvalidArgumentError(
       "Both arguments of edited are the same object, so no change can be found. Nothing was sent. Edit a copy.",
     );
-  const view = viewOfTexts(textsOf("The first argument of edited", shown), historyOf(shown)?.seen);
+  const viewOf = (value: unknown) =>
+    viewOfTexts(textsOf("The first argument of edited", value), historyOf(shown)?.seen);
+  const view = viewOf(shown);
   const texts = textsOf("The second argument of edited", draft);
-  return changeOf("edited", texts, { names: namesChanged(view, texts), view });
+  // Editing a shallow copy's array, or a proxy from Vue, also changes `shown`, which would hide that edit.
+  const names = new Set([view, viewOf(pristineOf(shown) ?? shown)].flatMap((each) => namesChanged(each, texts)));
+  return changeOf("edited", texts, { names: [...names], view });
 }
 
 /**

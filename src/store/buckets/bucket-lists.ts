@@ -174,7 +174,8 @@ export class BucketLists<Value> {
       return keys.watched.stop;
     });
     // Reading `current` brings `unreadable` up to date.
-    return Object.defineProperty(source, "unreadable", { get: () => source.current && unreadable });
+    return Object.defineProperty(source, "unreadable", { get: () => source.current && unreadable }) as typeof source &
+      LiveList<Value>;
   }
 
   /** Creates a live source that, in a sealed bucket, starts once the cipher has loaded. */

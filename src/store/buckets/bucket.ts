@@ -15,6 +15,7 @@ import { parseOperation, parseValue } from "../../driver/request.ts";
 import { asError } from "../../driver/request-errors.ts";
 import { within } from "../../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
+import type { Validator } from "../schema.ts";
 import { decodeContext, encodeContext } from "../../wire/context.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
@@ -30,14 +31,15 @@ import { type OnFound, watchKey } from "./watch.ts";
 /** With `reportsError`, a read returns the error of an unreadable value instead of throwing it. */
 type Read = ReadOptions & { readonly reportsError?: true };
 
-/** See `Store.bucket`. */
+/** See `Store.bucket`. `ownValidator` takes the place of the option `schema`. */
 export function makeBucket<Value>(
   host: BucketHost,
   name: string,
   given: Partial<BucketOptions<Value>> | undefined,
+  ownValidator?: Validator,
 ): Bucket<Value> {
   parseArgument("The bucket's name", name, TEXT, "Nothing was sent.");
-  const options = bucketOptions(given);
+  const options = bucketOptions(given, ownValidator);
   const { codec, reconcile: _, conflicts: __, overwrites, deletesAll, offline, keys, ...others } = options;
   const {
     seal: _key,

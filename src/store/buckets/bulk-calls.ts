@@ -3,7 +3,7 @@
  * are not atomic. After a failure no further request starts, and the error gives the outcome for every key.
  */
 
-import type { Bucket, BucketPutResult, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
+import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
 import { BulkWriteError, IncompleteListError, OverloadedError, TimedOutError } from "../../base/errors.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Kinds, OBJECT, TEXT, kind, oneOf, parseArgument, parseOptions } from "../../driver/arguments.ts";
@@ -47,6 +47,18 @@ export interface BulkSteps<Value> {
   readonly get: (forms: KeyForms, asked: Asked) => ReturnType<Bucket<Value>["get"]>;
 }
 
+function itemsOf<Item>(call: string, given: Iterable<Item>): Item[] {
+  return [...parseArgument<Iterable<Item>>(`The first argument of ${call}`, given, ITERABLE, NOTHING)];
+}
+
+/** The entries of `putMany`, with pairs converted to objects. */
+export function entriesOf<Value>(given: Iterable<BulkEntry<Value>>): Extract<BulkEntry<Value>, { key: string }>[] {
+  return itemsOf("putMany", given).map((entry) => {
+    parseArgument("An entry of putMany", entry, OBJECT, NOTHING);
+    return "key" in entry ? entry : { key: entry[0], value: entry[1] };
+  });
+}
+
 export function bulkCalls<Value>(
   steps: BulkSteps<Value>,
 ): Pick<Bucket<Value>, "getMany" | "putMany" | "deleteMany" | "clear"> {
@@ -61,10 +73,6 @@ export function bulkCalls<Value>(
     asked.signal?.throwIfAborted();
     return asked.timeoutMs === undefined ? asked : { ...asked, endsAt: endOf(host, asked) };
   };
-
-  const itemsOf = <Item>(call: string, given: Iterable<Item>): Item[] => [
-    ...parseArgument<Iterable<Item>>(`The first argument of ${call}`, given, ITERABLE, NOTHING),
-  ];
 
   /** Resolves when all started requests have ended, with the errors in order of occurrence. */
   const inParallel = async <Item>(
@@ -138,9 +146,7 @@ export function bulkCalls<Value>(
     },
     async putMany(given, options) {
       const asked = optionsOf("putMany", options, putKinds);
-      const writes = itemsOf("putMany", given).map((entry): Write => {
-        parseArgument("An entry of putMany", entry, OBJECT, NOTHING);
-        const { key, value, context } = "key" in entry ? entry : { key: entry[0], value: entry[1], context: undefined };
+      const writes = entriesOf(given).map(({ key, value, context }): Write => {
         const forms = formsOf(key);
         const own = context instanceof Uint8Array ? new Uint8Array(context) : context;
         return { key: String(key), forms, bytes: steps.encode(forms.fresh, value), context: own };
