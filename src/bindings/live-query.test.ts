@@ -36,6 +36,7 @@ test("a limited query follows writes, refills after a delete, and keeps its item
   await cluster.pass(500);
   expect([shown(), live.hasMore]).toEqual(["live 3 2", true]);
   expect(follow(hamlet(cluster.stores[1]!, { reverse: true, limit: 5 }))()).toBe("loading 3 2");
+  expect(hamlet(cluster.stores[1]!, { reverse: true, limit: 5 }).hasMore).toBe(true);
   const [, second] = live.current;
   await store.table("seats").delete({ show: "hamlet", seat: 3 });
   await cluster.pass(500);
@@ -52,6 +53,20 @@ test("an item that does not match the schema is reported, and does not count tow
   for (const seat of [1, -1]) await sell(seat);
   await cluster.pass(500);
   expect([shown(), live.unreadable.map(({ value }) => value)]).toEqual(["live 1", [{ show: "hamlet", seat: -1 }]]);
+});
+
+test("invalid items do not cost a request each", async () => {
+  const { cluster, store } = await open();
+  const table = store.table("seats", { schema: z.object({ show: z.string(), seat: z.number().min(29) }) });
+  await store.transact(
+    Array.from({ length: 32 }, (_, seat) => ({ table: store.table("seats"), put: { show: "hamlet", seat } })),
+  );
+  const query = vi.spyOn(table, "query");
+  const live = liveQuery(store, table, "hamlet", { limit: 1 });
+  const shown = follow(live);
+  await cluster.pass(25_000);
+  expect([shown(), live.hasMore, live.unreadable.length]).toEqual(["live 29", true, 29]);
+  expect(query.mock.calls.length).toBeLessThan(15);
 });
 
 test("a query without a limit reads every page", async () => {
@@ -98,6 +113,9 @@ test("a query that starts offline shows the node's copy, and ends when the store
   })();
   await store.close();
   await loop;
+  const late = follow(hamlet(store, { limit: 1 }));
+  await cluster.pass(1_000);
+  expect(late()).toMatch(/^offline/);
 });
 
 test("a query reads again after the log has lost its cursor, and makes no requests without listeners", async () => {
@@ -140,7 +158,8 @@ test("a guest that may read one partition key follows it, and loses the items wi
   const { cluster, store, sell } = await open();
   await store.setRole("usher", { tables: { read: ["seats/hamlet"] } });
   const live = hamlet(await cluster.add({ grant: await store.grant({ role: "usher", expiresMs: 86_400_000 }) }));
-  const shown = follow(live);
+  const shown = () => [live.state, ...live.current.map(({ seat }) => seat)].join(" ");
+  const stop = live.subscribe(() => undefined);
   await cluster.pass(3_000);
   await sell(1);
   await cluster.pass(3_000);
@@ -148,4 +167,11 @@ test("a guest that may read one partition key follows it, and loses the items wi
   await store.setRole("usher", {});
   await cluster.pass(10_000);
   expect([shown(), live.error]).toEqual(["offline", expect.any(AccessError)]);
+  stop();
+  await store.setRole("usher", { tables: { read: ["seats/hamlet"] } });
+  await cluster.pass(10_000);
+  const loop = live[Symbol.asyncIterator]();
+  const [{ value }] = await Promise.all([loop.next(), cluster.pass(1_000)]);
+  expect(value).toHaveLength(1);
+  await loop.return?.();
 });

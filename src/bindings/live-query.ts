@@ -92,8 +92,10 @@ export function liveQuery<Item = Record<string, unknown>>(
 
 function newQuery(store: Store, range: QueryRange, name: string, running: Queries["running"]): LiveQuery<unknown> {
   // Start from the items of the same query with another limit, so that "show more" does not empty the list first.
-  const known = running.get(name)?.current.slice(0, range.limit) ?? [];
-  let rest: Omit<QueryResult, "items"> = { hasMore: false, unreadable: [] };
+  const other = running.get(name);
+  const known = other?.current.slice(0, range.limit) ?? [];
+  const hasMore = other !== undefined && (other.hasMore || other.current.length > range.limit);
+  let rest: Omit<QueryResult, "items"> = { hasMore, unreadable: other?.unreadable ?? [] };
   const show = (state: Live<unknown>["state"], result?: QueryResult, failure?: Error): void => {
     const error = failure?.message === source.error?.message ? source.error : failure;
     if (error !== undefined && error !== source.error) warnAside(range.table.name, error);
@@ -111,8 +113,8 @@ function newQuery(store: Store, range: QueryRange, name: string, running: Querie
     return () => {
       stopped.abort();
       if (running.get(name) === query) running.delete(name);
-      // The items may be stale by the time the next listener subscribes.
-      if (source.state === "live") source.set(source.current, "loading");
+      // The items and the error may be stale by the time the next listener subscribes.
+      if (!extensionHost(store, "liveQuery").over.aborted) source.set(source.current, "loading");
     };
   });
   const query = Object.defineProperties(source, {

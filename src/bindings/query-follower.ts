@@ -25,8 +25,8 @@ const PROBE_MS: Millis = 10_000;
 const POLL_MS: Millis = 2_000;
 const RETRY_MS_MIN: Millis = 250;
 const RETRY_MS_MAX: Millis = 4_000;
-/** A store that has just opened gets this long to reach its cluster before the query counts as offline. */
-const STARTING_MS: Millis = 5_000;
+/** A store that has just opened gets this long to reach its cluster, as it does for a bucket's live values. */
+const STARTING_MS: Millis = 2_000;
 
 export interface QueryRange {
   readonly table: Pick<Table<unknown>, "name" | "query" | "changes">;
@@ -114,7 +114,7 @@ class QueryFollower {
         if (!isUnavailable(error)) this.#show("offline", undefined, error as Error);
         else if (!(isStarting && error instanceof NotReadyError)) this.#show("offline", await this.#staleResult());
         await this.#sleep(this.#retryMs);
-        this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+        if (!isStarting) this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
       }
     }
   }
@@ -142,7 +142,7 @@ class QueryFollower {
       if (changedAt > shown.index) shown = await this.#refresh();
       else {
         await this.#sleep(PROBE_MS);
-        if (changedAt <= shown.index && ended === undefined && !this.#over.aborted) await this.#read("strong", 1);
+        if (changedAt <= shown.index && ended === undefined && !this.#over.aborted) await this.#probe();
       }
     this.#isWoken = false;
     if (ended?.error instanceof AccessError) await this.#sleep(POLL_MS);
@@ -156,6 +156,12 @@ class QueryFollower {
     this.#retryMs = RETRY_MS_MIN;
     this.#show("live", result);
     return result;
+  }
+
+  /** Reads one item, valid or not. It throws if the table is unavailable. */
+  async #probe(): Promise<void> {
+    const { table, partition, from, to } = this.#range;
+    await table.query(partition, { from, to, limit: 1, signal: this.#over });
   }
 
   /** A copy of the tables may be older than a result that was already shown, so it provides only the first result. */
@@ -172,7 +178,8 @@ class QueryFollower {
     const items: unknown[] = [];
     const unreadable: SchemaError[] = [];
     const nextPage = async (after?: string) => {
-      const size = Math.min(limit - items.length, PAGE_ITEMS_MAX);
+      // Pages grow with the number of invalid items, or else each of them could cost a request.
+      const size = Math.min(limit - items.length + unreadable.length, PAGE_ITEMS_MAX);
       const page = await table.query(partition, { from, to, reverse, limit: size, after, reads, signal: this.#over });
       items.push(...page.items);
       unreadable.push(...(page.unreadable ?? []));
@@ -181,7 +188,8 @@ class QueryFollower {
     const first = await nextPage();
     let { next } = first;
     while (next !== undefined && items.length < limit) ({ next } = await nextPage(next));
-    return { items, unreadable, hasMore: next !== undefined, cursor: first.cursor, index: first.report.index };
+    const hasMore = items.splice(limit).length > 0 || next !== undefined;
+    return { items, unreadable, hasMore, cursor: first.cursor, index: first.report.index };
   }
 
   async #sleep(ms: Millis): Promise<void> {

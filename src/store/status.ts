@@ -120,7 +120,7 @@ const DATA_MESSAGES: Readonly<Record<Closure["data"], string>> = {
   lost: "Its local copies of the data are lost; the copies on other nodes are safe.",
 };
 
-const NOT_JOINED = "This node has not reached a member of its cluster yet, and cannot serve requests until it does.";
+const NOT_JOINED = "This node has not reached a member of its cluster yet, and ";
 
 export function statusOf(
   node: NodeView | undefined,
@@ -149,7 +149,12 @@ export function statusOf(
     if (node === undefined || node.phase === "starting")
       return ["starting", isLight ? "Starting." : "Opening this node's storage."];
     if (node.departure !== undefined) return ["leaving", departureMessage(node.departure, keepers.length - reachable)];
-    if ((isLight ? view : self) === undefined) return ["waiting", refusal?.message ?? NOT_JOINED];
+    if ((isLight ? view : self) === undefined)
+      return [
+        "waiting",
+        refusal?.message ??
+          NOT_JOINED + (parts.device ? "uses its cache meanwhile." : "cannot serve requests until it does."),
+      ];
     if (owed > 0 && isAlone)
       return ["joining", `This node has ${count(owed, "partition")} to copy, and is waiting for a reachable node.`];
     if (owed > 0) return ["joining", `Copying ${count(owed, "partition")} to this node.`];

@@ -14,7 +14,7 @@
 <h1>{status.current.state} {note.state} {note.current}</h1>
 {#if seats.error}
   <p>{seats.error.message}</p>
-{:else if seats.state === "loading"}
+{:else if seats.state === "loading" && seats.current.length === 0}
   <p>Loading …</p>
 {:else}
   <p>{seats.current.map(({ seat }) => seat).join()}</p>
