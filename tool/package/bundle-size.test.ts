@@ -77,9 +77,12 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   await annotate(JSON.stringify(bytes));
   await annotate(chunks.map((chunk) => `${chunk.name} ${bytesOf([chunk])}`).join(", "));
   const later =
-    /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|history-pruner|auto-removal|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
+    /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;
   expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
+  expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => /history-pruner|auto-removal/.test(id))).toEqual(
+    [],
+  );
   const ofGuests =
     /@noble\/curves|\/(grant|noise|guest-proof|member-access|value-cipher|core\/access\/(?!person)[^.]*)\.(?!load)/;
   expect(linked.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofGuests.test(id))).toEqual([]);
