@@ -213,11 +213,11 @@ export async function restoreArchive(
   const flush = async (): Promise<void> => {
     const records = mergedByKey(entries);
     entries = [];
-    await forEachConcurrently(WRITE_CONCURRENCY, records, async ({ key, set }) => {
+    const restoreOne = async ({ key, set }: (typeof records)[number], signal: AbortSignal): Promise<void> => {
       const target = rename(key);
-      options.signal?.throwIfAborted();
-      if (target !== undefined) await restore(key, clientKey(target), set);
-    });
+      if (target !== undefined) await restore(key, clientKey(target), set, signal);
+    };
+    await forEachConcurrently(WRITE_CONCURRENCY, records, restoreOne, options.signal);
   };
   try {
     for await (const piece of piecesOf(source, options.signal)) {
@@ -236,26 +236,33 @@ export async function restoreArchive(
 
 /**
  * Runs `work` for each item, with at most `most` running concurrently. After a failure it starts no more items, waits
- * for those in flight, and throws the first error.
+ * for those in flight, and throws the first error. The signal that `work` receives aborts together with `signal`.
  */
 export async function forEachConcurrently<T>(
   most: number,
   items: readonly T[],
-  work: (item: T) => Promise<void>,
+  work: (item: T, signal: AbortSignal) => Promise<void>,
+  signal?: AbortSignal,
 ): Promise<void> {
   const failures: unknown[] = [];
   let next = 0;
-  const run = async (): Promise<void> => {
+  const run = async (own: AbortSignal): Promise<void> => {
     while (next < items.length && failures.length === 0) {
       const item = items[next++]!;
       try {
-        await work(item);
+        signal?.throwIfAborted();
+        await work(item, own);
       } catch (error) {
         failures.push(error);
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(most, items.length) }, run));
+  // Each worker has its own signal, because Node warns of a leak when one signal has more than ten listeners.
+  const workers = Array.from({ length: Math.min(most, items.length) }, () => new AbortController());
+  const abort = (): void => workers.forEach((worker) => worker.abort(signal!.reason));
+  signal?.addEventListener("abort", abort);
+  await Promise.all(workers.map((worker) => run(worker.signal)));
+  signal?.removeEventListener("abort", abort);
   if (failures.length > 0) throw failures[0];
 }
 
@@ -276,11 +283,11 @@ function renamer({ bucket, into }: RestoreOptions): (key: Key) => string | undef
 
 /** Restores one record at a time, and counts the outcomes. */
 function restorerOf(host: StoreHost, archive: ArchiveManifestInfo, options: RestoreOptions) {
-  const { signal, w } = options;
+  const { w } = options;
   const keptBecause = { changed: 0, deleted: 0, expired: 0 };
   const counts = { keys: 0, written: 0, broughtBack: 0, unchanged: 0, kept: 0, keptBecause, versions: 0 };
   const skipped: SkippedKey[] = [];
-  const restore = async (key: Key, target: Key, archived: DvvSet): Promise<void> => {
+  const restore = async (key: Key, target: Key, archived: DvvSet, signal: AbortSignal): Promise<void> => {
     const { set: present, first } = await host.driver().get(target, undefined, undefined, signal);
     const isSameKey = archive.cluster === host.parts().cluster && target === key;
     const restoredId = ({ operation }: Sibling) => restoredOperation(archive.id, target, operation);

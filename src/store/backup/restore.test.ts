@@ -1,5 +1,6 @@
 /** Restores and rewinds after keys were deleted, overwritten or have expired. */
 
+import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { RestoreOptions } from "../../api.ts";
 import { utf8Encode } from "../../base/bytes.ts";
@@ -136,4 +137,19 @@ test("a rewind restores what readers saw at that time, and counts values that ha
   await cluster.clock.pass(1_000);
   expect(before).toEqual({ visible: "old", conflict: "h", short: "old" });
   expect(await shown()).toEqual({ visible: "old", conflict: "h" });
+});
+
+test("concurrent writes share one listener on the caller's signal, which still aborts them", async () => {
+  await during(notes().putMany(Array.from({ length: 400 }, (_, i) => [`k${i}`, "old"] as const)));
+  const restore = await backUp();
+  const stop = new AbortController();
+  const counts = new Set<number>();
+  const listen = stop.signal.addEventListener.bind(stop.signal);
+  stop.signal.addEventListener = (...given: Parameters<typeof listen>) => {
+    listen(...given);
+    counts.add(getEventListeners(stop.signal, "abort").length);
+  };
+  const onProgress = ({ keys }: { keys: number }) => void (keys === 100 && stop.abort());
+  await expect(restore({ signal: stop.signal, onProgress })).rejects.toMatchObject({ name: "AbortError" });
+  expect(Math.max(...counts)).toBe(1);
 });

@@ -62,13 +62,13 @@ export async function rewind(
   const preview = await previewRewind(host, bucket, at, options);
   let keys = 0;
   let written = 0;
+  const rewindOne = async (state: KeyStates, signal: AbortSignal): Promise<void> => {
+    if (await rewindKey(host, state, signal)) written++;
+    keys++;
+    callAside(() => options.onProgress?.({ keys, written }));
+  };
   for await (const { states } of statesOf(host, bucket, at, options))
-    await forEachConcurrently(WRITE_CONCURRENCY, states, async (state) => {
-      options.signal?.throwIfAborted();
-      if (await rewindKey(host, state, options.signal)) written++;
-      keys++;
-      callAside(() => options.onProgress?.({ keys, written }));
-    });
+    await forEachConcurrently(WRITE_CONCURRENCY, states, rewindOne, options.signal);
   return { ...preview, written };
 }
 
