@@ -29,7 +29,7 @@ import type {
   RewindReport,
 } from "./api/backups.ts";
 import type { BucketListing, ListBucketsOptions } from "./api/bucket-listing.ts";
-import type { Bucket, BucketEntry, BucketOptions, BucketSettings, RefusedWrite } from "./api/buckets.ts";
+import type { Bucket, BucketEntry, BucketSettings, RefusedWrite } from "./api/buckets.ts";
 import type { Channel } from "./api/channels.ts";
 import type { StoreEvents } from "./api/events.ts";
 import type { FaultControls } from "./api/faults.ts";

@@ -171,7 +171,7 @@ test("a guest that may read one partition key follows it, and loses the items wi
   await store.setRole("usher", { tables: { read: ["seats/hamlet"] } });
   await cluster.pass(10_000);
   const loop = live[Symbol.asyncIterator]();
-  const [{ value }] = await Promise.all([loop.next(), cluster.pass(1_000)]);
-  expect(value).toHaveLength(1);
+  const [first] = await Promise.all([loop.next(), cluster.pass(1_000)]);
+  expect(first.value).toHaveLength(1);
   await loop.return?.();
 });

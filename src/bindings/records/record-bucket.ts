@@ -3,7 +3,7 @@
  * history. Each write is therefore an update that compares the new value with the record that it has read.
  */
 
-import type { Bucket, BucketOptions, Codec, SchemaOptions, Store } from "../../api.ts";
+import type { Bucket, BucketOptions, Codec, SchemaOptions } from "../../api.ts";
 import { BulkWriteError } from "../../base/errors.ts";
 import { FUNCTION, InvalidArgumentError, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { timeLeft } from "../../driver/time-limit.ts";
@@ -175,7 +175,7 @@ export function recordBucket(
       await writer.putMany([], options);
       const { w: _w, pw: _pw, dw: _dw, policy: _policy, expiresMs: _expires, ...ofRead } = options ?? {};
       const { timeoutMs } = ofRead;
-      const clock = extensionHost(store as Store, "putMany");
+      const clock = extensionHost(store, "putMany");
       const startedAt = clock.now();
       const keys = puts.map(({ key }) => key);
       const found = await writer.getMany(keys, ofRead);

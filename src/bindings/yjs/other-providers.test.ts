@@ -103,7 +103,7 @@ test("two providers of one store, Y.Doc and name store each change once, whichev
   const doc = new Y.Doc();
   type({ doc }, "existing");
   const [first, second, remote] = await Promise.all([opened(a, doc), opened(a, doc), opened(b)]);
-  const steps = [
+  const steps: (() => unknown)[] = [
     () => Promise.all([first.flush(), second.flush()]),
     () => type(first, "automatic"),
     () => (type(first, "flushed"), second.flush()),

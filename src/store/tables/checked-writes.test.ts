@@ -69,6 +69,7 @@ test("an update that is cut off after its read takes effect once when it is retr
   const { cluster, stock, left } = await stocked(1);
   const { leader } = cluster.votes(1);
   const stop = cluster.at(leader).inspector.observe({
+    stored: () => undefined,
     stepped: (...step) => void (JSON.stringify(step).includes('"kind":"write"') && cluster.cutOff(leader)),
   });
   const error = await cluster.failure<NoMajorityError>(stock(leader).update(KEY, SELL));
