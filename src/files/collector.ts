@@ -167,7 +167,7 @@ export class Collector {
     const isOld = Math.abs(this.#bucket.host.wall() - record.startedAt) >= abandonedAfterMs;
     const isGivenUp = record.closed && !isCommitted(record);
     if (!isOld && !isGivenUp) return "waiting";
-    return (await this.#records.close(upload)) || (force && isOld) ? undefined : "undecided";
+    return (await this.#records.close(upload)) || force ? undefined : "undecided";
   }
 
   /** A replaced file is kept until a successor that was written offline has arrived completely. */

@@ -25,7 +25,9 @@ export async function download(
   const hashes = new Uint8Array(count * HASH_BYTES);
   const parts: Blob[] = [];
   let loaded = 0;
-  const report = () => callAside(() => onProgress?.({ loaded, total: upload.size }));
+  const report = () => {
+    if (signal?.aborted !== true) callAside(() => onProgress?.({ loaded, total: upload.size }));
+  };
   const read = async (index: number): Promise<Found> => {
     signal?.throwIfAborted();
     if (manifest.offline && bucket.store.status.role === "light") return chunks.readWithOutbox(upload, index, signal);

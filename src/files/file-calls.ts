@@ -168,10 +168,12 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
     list: async (given) =>
       lists.list(parseOptions<ListOptions & Stoppable>("list", given, { ...WINDOW, ...STOPPABLE }, NOTHING, "refused")),
 
-    live: ((given: unknown) =>
-      typeof given === "string"
-        ? lists.liveFile(parseName(given))
-        : lists.liveList(parseOptions<ListOptions>("live", given, WINDOW, NOTHING, "refused"))) as Files["live"],
+    live: ((given: unknown, extra?: unknown) => {
+      if (typeof given !== "string")
+        return lists.liveList(parseOptions<ListOptions>("live", given, WINDOW, NOTHING, "refused"));
+      parseOptions("live", extra, {}, NOTHING, "refused");
+      return lists.liveFile(parseName(given));
+    }) as Files["live"],
 
     async collect(given) {
       const options = parseOptions<CollectOptions>("collect", given, COLLECT, "Nothing was removed.", "refused");

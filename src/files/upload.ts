@@ -46,6 +46,7 @@ export class FileUpload {
   readonly #options: TransferOptions;
   readonly #chunkBytes: number;
   readonly #hashes: Bytes;
+  #loaded = 0;
 
   /** Throws if the file is too large. */
   constructor(parts: UploadParts, name: string, blob: Blob, options: TransferOptions) {
@@ -210,11 +211,11 @@ export class FileUpload {
   }
 
   async #forEachChunk(upload: Upload, work: (index: number, bytes: number) => Promise<void>): Promise<void> {
-    let loaded = 0;
+    if (this.#loaded > 0) this.#report((this.#loaded = 0));
     await forEachChunk(chunkCount(upload), async (index) => {
       const bytes = Math.min(upload.chunkBytes, upload.size - index * upload.chunkBytes);
       await work(index, bytes);
-      this.#report((loaded += bytes));
+      this.#report((this.#loaded += bytes));
     });
   }
 
