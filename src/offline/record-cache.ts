@@ -7,6 +7,7 @@
  */
 
 import { MalformedMessageError } from "../base/errors.ts";
+import { isFileChunk } from "../core/replica/key-cache.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, equal, sync } from "../core/replica/dvvset.ts";
 import type { DeviceEntry } from "../driver/device-disk.ts";
@@ -65,7 +66,7 @@ export class RecordCache {
   set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false } = {}): void {
     const before = this.#records.get(key);
     // A few photos from `tabring/files` would evict everything else.
-    if (set.siblings.length === 0 || key.includes("/$chunks/")) return this.#remove(key);
+    if (set.siblings.length === 0 || isFileChunk(key)) return this.#remove(key);
     const wall = this.#wall();
     const isSaved = before !== undefined && equal(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
     const usedAt = isSaved ? before.usedAt : wall;

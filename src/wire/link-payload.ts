@@ -64,7 +64,9 @@ export type LinkPayload =
 const NODE_MESSAGE = 0;
 const ROUTE = 1;
 
-const wrapping = new Uint8Array(16_384);
+/** Reused, and grown up to this size for larger messages. */
+const WRAPPING_BYTES_MAX = 524_288;
+let wrapping = new Uint8Array(16_384);
 
 /**
  * Wraps a node's message for the link, which copies it: the next call overwrites the result.
@@ -76,6 +78,8 @@ export function wrapNodeMessage(bytes: Uint8Array): Uint8Array {
       `A message of ${bytes.length} bytes is over the limit of ${MESSAGE_BYTES_MAX - 1}. It was not sent; the ` +
         "link and stored data are unaffected. Reconcile siblings, or split the value.",
     );
+  if (bytes.length >= wrapping.length && bytes.length < WRAPPING_BYTES_MAX)
+    wrapping = new Uint8Array(WRAPPING_BYTES_MAX);
   const wrapped =
     bytes.length < wrapping.length ? wrapping.subarray(0, bytes.length + 1) : new Uint8Array(bytes.length + 1);
   wrapped[0] = NODE_MESSAGE;

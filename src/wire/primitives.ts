@@ -44,9 +44,11 @@ export function oversized(what: string, given: number, max: number): OversizedEr
 
 /**
  * The size of the encoder's buffer. It is reused, because allocating it would cost more than filling it. Longer
- * output moves to a larger buffer, which is not kept.
+ * output moves to a larger buffer, which is kept up to the second size, so that a stream of large values makes no
+ * garbage here.
  */
 const SCRATCH_BYTES = 65_536;
+const SCRATCH_BYTES_MAX = 1_048_576;
 let idle: Encoder | undefined;
 
 /**
@@ -85,7 +87,7 @@ export function finishEncoding(encoder: Encoder): Uint8Array<ArrayBuffer> {
 
 /** Like {@link finishEncoding}, without a copy: the next encoding overwrites the bytes. */
 export function lendEncoding(encoder: Encoder): Uint8Array<ArrayBuffer> {
-  if (encoder.bytes.length === SCRATCH_BYTES) idle = encoder;
+  if (encoder.bytes.length <= SCRATCH_BYTES_MAX) idle = encoder;
   return encoder.bytes.subarray(0, encoder.at);
 }
 

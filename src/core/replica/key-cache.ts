@@ -5,7 +5,7 @@
  * reply "same".
  *
  * Limits: `cachedRecordsMax` keys and `cachedBytesMax` bytes of values, plus the keys being read or written; four times
- * as many digests.
+ * as many digests. At most CHUNKS_MAX of the keys are chunks of files.
  */
 
 import { positionOf } from "../ring/address.ts";
@@ -14,6 +14,14 @@ import type { StoredRecord } from "../protocol/effect.ts";
 import type { Key, NodeId, Position, Ticket } from "../protocol/identifiers.ts";
 import type { Digest } from "../repair/merkle-forest.ts";
 import { UNKNOWN_DIGEST } from "./leaf-sums.ts";
+
+/** A file is read or written once from start to end, so caching its chunks would only fill memory. */
+const CHUNKS_MAX = 16;
+
+/** Whether the key is one under which `tabring/files` stores a part of a file. */
+export function isFileChunk(key: Key): boolean {
+  return key.includes("/$chunks/");
+}
 
 /** Where a write goes: into the record, or into the hint for a node. */
 export type Place = "record" | NodeId;
@@ -59,6 +67,8 @@ export class KeyCache<Work> {
   #oldest: KeyState<Work> | undefined;
   #newest: KeyState<Work> | undefined;
   #bytes = 0;
+  /** The states that are chunks of files, oldest first. */
+  readonly #chunks = new Set<KeyState<Work>>();
   /** Two generations of digests. When the first map is full, it replaces the second. */
   #digests = new Map<Key, Digest>();
   #olderDigests = new Map<Key, Digest>();
@@ -133,6 +143,7 @@ export class KeyCache<Work> {
     };
     this.#link(state);
     this.#states.set(key, state);
+    if (isFileChunk(key)) this.#chunks.add(state);
     return state;
   }
 
@@ -147,6 +158,7 @@ export class KeyCache<Work> {
   forget(state: KeyState<Work>): void {
     if (this.#states.get(state.key) !== state) return;
     this.#states.delete(state.key);
+    this.#chunks.delete(state);
     this.#unlink(state);
     this.#bytes -= state.bytes;
   }
@@ -154,15 +166,18 @@ export class KeyCache<Work> {
   /** Evicts keys until the cache is within its limits. */
   shrink(): void {
     const { cachedRecordsMax, cachedBytesMax } = this.#limits;
+    if (this.#chunks.size > CHUNKS_MAX)
+      for (const chunk of this.#chunks) if (this.#chunks.size > CHUNKS_MAX) this.#evictIfIdle(chunk);
     let state = this.#oldest;
     while (state !== undefined && (this.#states.size > cachedRecordsMax || this.#bytes > cachedBytesMax)) {
       const { newer } = state;
-      if (state.waiting === undefined && state.storesInFlight === 0) this.#evict(state);
+      this.#evictIfIdle(state);
       state = newer;
     }
   }
 
-  #evict(state: KeyState<Work>): void {
+  #evictIfIdle(state: KeyState<Work>): void {
+    if (state.waiting !== undefined || state.storesInFlight > 0) return;
     this.forget(state);
     const digestsMax = 2 * this.#limits.cachedRecordsMax;
     if (state.digest <= 0 || state.hints !== undefined || digestsMax === 0) return;
