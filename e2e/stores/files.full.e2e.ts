@@ -57,6 +57,8 @@ test("a large file arrives intact after its writer reloads, within three times i
       const sizes = processInfo.filter(({ type }) => type === "renderer").map(({ id }) => 4_096 * pagesOf(id));
       return { heap: usedSize + backingStorageSize, resident: Math.max(...sizes) };
     };
+    // Garbage from the page's start would raise the baseline, and hide that much growth.
+    await tab.send("HeapProfiler.collectGarbage");
     const [base, peak] = [await sample(), { heap: 0, resident: 0 }];
     const note = (now: typeof base): void => {
       for (const kind of ["heap", "resident"] as const) peak[kind] = Math.max(peak[kind], now[kind] - base[kind]);
