@@ -59,8 +59,9 @@ export const test: TestType<
     await use(cluster);
     const unfinished = cluster.endWaits();
     try {
-      const isWanted = options.trace === "on" || testInfo.status !== testInfo.expectedStatus;
-      const trace = isWanted ? await cluster.traceText(testInfo.title) : undefined;
+      const hasFailed = testInfo.status !== testInfo.expectedStatus || unfinished !== undefined;
+      const outcome = { title: testInfo.title, error: (unfinished ?? testInfo.error)?.message };
+      const trace = hasFailed || options.trace === "on" ? await cluster.traceText(outcome) : undefined;
       if (trace !== undefined) {
         const path = testInfo.outputPath("tabring-trace.jsonl");
         await writeFile(path, trace);

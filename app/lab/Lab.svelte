@@ -10,6 +10,7 @@
   const linked = () => import("./bench/LinkedBench.svelte");
   const chooser = () => import("./tabs/TabsChooser.svelte");
   const tabs = () => import("./tabs/TabsBench.svelte");
+  const trace = () => import("./traces/TracePage.svelte");
   const seeds = () => import("./seeds/SeedBench.svelte");
   const paperPage = () => import("./paper/PaperResults.svelte");
   const learning = () => import("./LearnPages.svelte");
@@ -30,6 +31,8 @@
   <Loaded code={chooser()} props={{}} {failed} />
 {:else if place.page === "tabs" && place.cluster !== undefined}
   <Loaded code={tabs()} props={{ cluster: place.cluster, key: place.key }} {failed} />
+{:else if place.page === "trace"}
+  <Loaded code={trace()} props={{}} waiting="Opening the lab…" {failed} />
 {:else if place.page === "seed"}
   {@const waiting = "Simulating up to the moment that you chose…"}
   <Loaded code={seeds()} props={{ place }} {waiting} {failed} />

@@ -8,6 +8,7 @@ test("each place has an address that leads back to it", () => {
     { page: "free", run: "1.abc-_" },
     { page: "tabs", cluster: undefined },
     { page: "tabs", cluster: "shop-a_B1" },
+    { page: "trace" },
     { page: "lessons" },
     { page: "paper" },
     { page: "seed", seed: 337, variant: { without: ["crashes"], dropActions: [1], callersMax: undefined }, at: 5_000 },

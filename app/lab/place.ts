@@ -1,7 +1,7 @@
 /**
  * The lab's routes ("places") and their URL fragments: the tour, the free lab (with or without a run), the real tabs of
  * a cluster (or the cluster chooser), the lesson list, a lesson, an assignment, an exercise, the replay of its
- * counterexample, the homework pages, the class's shared ring, a seed, and the paper's results.
+ * counterexample, the homework pages, the class's shared ring, a seed, a test's trace, and the paper's results.
  */
 
 import { type SeedPlace, linkOfSeed, seedOfLink } from "../../src/sim/seed-link.ts";
@@ -15,6 +15,7 @@ export type LabPlace =
       /** The key that is selected at first. */
       readonly key?: string;
     }
+  | { readonly page: "trace" }
   | { readonly page: "lessons" }
   | { readonly page: "paper" }
   | ({ readonly page: "seed" } & SeedPlace)
@@ -43,6 +44,7 @@ export function labPlaceIn(fragment: string): LabPlace | undefined {
     const run = new URLSearchParams(query ?? "").get("run") ?? undefined;
     return run === undefined && path !== "/free" ? { page: "tour" } : { page: "free", run };
   }
+  if (path === "/trace") return { page: "trace" };
   if (path === "/lessons") return { page: "lessons" };
   if (path === "/tabs") return { page: "tabs", cluster: undefined };
   const [, cluster] = /^\/tabs\/([A-Za-z0-9_-]{1,64})$/.exec(path) ?? [];
@@ -81,6 +83,7 @@ export function fragmentBig(fragment: string, big: boolean): string {
 
 export function fragmentOfPlace(place: LabPlace): string {
   if (place.page === "tour") return "#/lab";
+  if (place.page === "trace") return "#/lab/trace";
   if (place.page === "lessons") return "#/lab/lessons";
   if (place.page === "tabs") {
     if (place.cluster === undefined) return "#/lab/tabs";

@@ -1,6 +1,6 @@
 /**
- * The state of one lab session, which shows a simulated run, a simulator seed, or a recording of real tabs. It tracks
- * the current time, the selection, and whether playback is running.
+ * The state of one lab session, which shows a simulated run, a simulator seed, a recording of real tabs, or a test's
+ * trace. It tracks the current time, the selection, and whether playback is running.
  *
  * `frame` holds the animated state and is replaced on every rendered frame. `scene` holds the rest. It is replaced
  * SCENES_PER_SECOND times a second during playback, and after each step and action. Code that renders from a world must
@@ -21,6 +21,7 @@ import { nodeMarks } from "../components/node-marks.ts";
 import type { Lesson, Move } from "./lessons/lesson.ts";
 import type { SeedVisit } from "./seeds/seed-visit.ts";
 import type { TabsVisit } from "./tabs/tabs-visit.ts";
+import type { TraceVisit } from "./traces/trace-visit.ts";
 import type { WireFilter } from "./panels/wire-log.ts";
 import { familyOf } from "./bench/message-families.ts";
 import type { Drawing } from "./bench/node-tags.ts";
@@ -63,6 +64,8 @@ export class LabSession {
   readonly live: TabsVisit | undefined;
   /** The seed of the simulator, if the visit shows one. */
   readonly seeded: SeedVisit | undefined;
+  /** The trace of a test, if the visit shows one. */
+  readonly traced: TraceVisit | undefined;
   /** The simulated run, if the visit shows one. */
   #run: Timeline | undefined;
   readonly #Calls: typeof Calls | undefined;
@@ -102,13 +105,15 @@ export class LabSession {
   readonly seenBy = $derived.by(() => {
     const { nodes, world } = this.scene;
     // A real tab only has a view if it reports to the lab.
-    const seeing = nodes.filter((node) => isServing(node) && (!this.live || world.viewOf(node.id) !== undefined));
+    const seeing = nodes.filter(
+      (node) => isServing(node) && (world.kind !== "tabs" || world.viewOf(node.id) !== undefined),
+    );
     return seeing.find(({ name }) => name === this.node) ?? seeing[0];
   });
 
   /** With `WithCalls`, the nodes of a run have tables. */
   constructor(
-    of: RunLink | TabsVisit | SeedVisit = { run: { options: defaultLabOptions, acts: [] }, position: 0 },
+    of: RunLink | TabsVisit | SeedVisit | TraceVisit = { run: { options: defaultLabOptions, acts: [] }, position: 0 },
     WithCalls?: typeof Calls,
   ) {
     this.#Calls = WithCalls;
@@ -121,6 +126,9 @@ export class LabSession {
     } else if ("seedTime" in of) {
       this.seeded = of;
       this.key = of.key;
+    } else if ("trace" in of) {
+      this.traced = of;
+      this.key = of.trace.keys[0] ?? this.key;
     } else {
       this.live = of;
       this.speed = 1;
@@ -153,7 +161,7 @@ export class LabSession {
 
   /** The run's options. For real tabs this is an approximation, in which the cluster parameters matter most. */
   get options(): LabOptions {
-    return this.#run?.run.options ?? this.live?.options ?? this.seeded?.options ?? defaultLabOptions;
+    return this.#run?.run.options ?? (this.live ?? this.seeded ?? this.traced)?.options ?? defaultLabOptions;
   }
 
   /** The current run and position, if the session shows a run. */
@@ -167,8 +175,8 @@ export class LabSession {
   }
 
   get time(): LabTime {
-    const time = this.#run ?? this.live?.time ?? this.seeded?.seedTime;
-    if (time === undefined) throw new Error("A lab session needs a run, real tabs or a seed.");
+    const time = this.#run ?? this.live?.time ?? this.seeded?.seedTime ?? this.traced?.time;
+    if (time === undefined) throw new Error("A lab session needs a run, real tabs, a seed or a trace.");
     return time;
   }
 
@@ -193,6 +201,7 @@ export class LabSession {
 
   start(): void {
     if (this.playing) return;
+    if (this.traced?.isAtEnd === true) this.time.seek(this.time.beginsAt);
     this.playing = true;
     this.#held = false;
     this.stoppedAt = undefined;
@@ -391,7 +400,8 @@ export class LabSession {
     this.#pass(Math.min(FRAME_MS_MAX, Math.max(0, at - this.#renderedAt)));
     this.#renderedAt = at;
     this.#follow();
-    if (at - this.#sceneAt >= 1_000 / SCENES_PER_SECOND) {
+    if (this.traced?.isAtEnd === true) this.pause();
+    else if (at - this.#sceneAt >= 1_000 / SCENES_PER_SECOND) {
       this.#sceneAt = at;
       this.refresh();
     } else this.#renderFrame();

@@ -8,8 +8,8 @@ import type { Device, DeviceOptions, Party, Tabring, TabringOptions, WaitOptions
 import { type DeviceHost, FixtureDevice, NOTHING_CHANGED } from "./fixture-device.ts";
 import { DEVICE_NAME, LINK, NO_DEVICE, deviceOptionsOf, waitOptionsOf } from "./fixture-options.ts";
 import { FixtureServer } from "./fixture-server.ts";
-import { Network, SERVER } from "./network.ts";
-import { TraceFile } from "./trace-file.ts";
+import { Network } from "./network.ts";
+import { type Outcome, TraceFile } from "./trace-file.ts";
 import { Waits } from "./waits.ts";
 
 /** Below Playwright's default of 30 s for a whole test, so that the wait's own error is reported. */
@@ -81,7 +81,11 @@ export class FixtureCluster implements Tabring {
     const address =
       link === undefined ? inviteLink({ ...this.#server.invite, light }, this.#knownPage()).href : this.#resolve(link);
     this.#names.add(name);
-    const browserContext = await this.#surroundings.browser.newContext(context);
+    const browserContext = await this.#surroundings.browser.newContext(context).catch((cause: unknown) => {
+      this.#names.delete(name);
+      if (context === undefined) throw cause;
+      throw new InvalidArgumentError(`Playwright rejected \`context\`. ${NO_DEVICE} ${String(cause)}`);
+    });
     const device = await FixtureDevice.attach(name, browserContext, address, this.#host);
     this.#devices.push(device);
     this.#host.network.add(name);
@@ -136,10 +140,13 @@ export class FixtureCluster implements Tabring {
   }
 
   /** Returns undefined if nothing was recorded. */
-  async traceText(title: string): Promise<string | undefined> {
+  async traceText(outcome: Outcome): Promise<string | undefined> {
+    const { trace } = this.#host;
+    if (trace === undefined) return undefined;
+    trace.addEnd();
     await Promise.all(this.#devices.map((device) => device.flushTrace()));
     this.#server.flushTrace();
-    return this.#host.trace?.text(title);
+    return trace.text(outcome);
   }
 
   async dispose(): Promise<void> {
@@ -256,10 +263,6 @@ export class FixtureCluster implements Tabring {
       this.#host.trace?.addAction(label, {
         sides: this.#host.network.sides,
         frozen: this.#devices.filter(({ isFrozen }) => isFrozen).map(({ name }) => name),
-        stopped: [
-          ...this.#devices.filter(({ tabs }) => tabs.length === 0).map(({ name }) => name),
-          ...(this.#server.isRunning ? [] : [SERVER]),
-        ],
       });
       return result;
     });

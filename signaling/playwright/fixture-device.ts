@@ -187,8 +187,10 @@ export class FixtureDevice implements Device {
   }
 
   async flushTrace(): Promise<void> {
-    if (this.#host.trace === undefined || this.isFrozen) return;
-    const flushes = this.#frames.map((frame) => frame.evaluate(() => (globalThis as AgentGlobal).__tabring?.flush()));
+    if (this.#host.trace === undefined) return;
+    const script = "globalThis.__tabring?.flush()";
+    const flushes =
+      this.#paused?.map((page) => page.run(script)) ?? this.#frames.map((frame) => frame.evaluate(script));
     let timer: NodeJS.Timeout | undefined;
     await Promise.race([Promise.allSettled(flushes), new Promise((late) => (timer = setTimeout(late, FLUSH_MS_MAX)))]);
     clearTimeout(timer);

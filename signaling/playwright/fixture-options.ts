@@ -23,8 +23,8 @@ const TIMEOUT = kind(
   (given) => typeof given === "number" && given >= 1 && given <= MILLIS_MAX,
 );
 export const LINK = kind(
-  "a non-empty string or a URL",
-  (given) => (typeof given === "string" && given !== "") || given instanceof URL,
+  "an absolute or relative URL",
+  (given) => (typeof given === "string" && given !== "" && URL.canParse(given, "http://base/")) || given instanceof URL,
 );
 export const DEVICE_NAME = kind(
   `1 to 32 letters, digits, "-" or "_", other than "${SERVER}"`,

@@ -16,7 +16,7 @@ export async function crashPages(pages: readonly Page[]): Promise<void> {
 export interface PausedPage {
   /** Runs a script in every frame, before any of the page's own scripts or queued events. */
   run(script: string): Promise<void>;
-  resume(): Promise<void>;
+  readonly resume: () => Promise<void>;
 }
 
 /** Pauses all scripts, timers and events of the page. `lastScript` runs first, in the same task. */

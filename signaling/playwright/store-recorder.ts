@@ -21,7 +21,8 @@ export function recordStore(store: Store, party: string, write: (lines: string) 
   function replacer(this: Record<string, unknown>, name: string, value: unknown): unknown {
     // `value` is the result of `toJSON`, which a Node buffer has.
     const own = this[name];
-    if (own instanceof Uint8Array) return { $bytes: btoa(String.fromCharCode(...own.subarray(0, BYTES_MAX))) };
+    // One character per byte keeps text values searchable in the file.
+    if (own instanceof Uint8Array) return { $bytes: String.fromCharCode(...own.subarray(0, BYTES_MAX)) };
     if (typeof own === "number" && !Number.isFinite(own)) return { $number: String(own) };
     return own === undefined && Array.isArray(this) ? { $undefined: true } : value;
   }
@@ -30,9 +31,12 @@ export function recordStore(store: Store, party: string, write: (lines: string) 
     const { state, role, node: current } = store.status;
     node = current;
     if (isFinal || now() - snapshotAt >= SNAPSHOT_MS) {
+      const isFirst = snapshotAt === 0;
       snapshotAt = now();
       const { view, statistics } = store.inspector;
-      const snapshot = { what: "state", at: snapshotAt, node, party, state, role, view, statistics };
+      const { current: cut, muted, perMilleLost, addedLatencyMs, frozen, diskFull, clockSkewMs } = store.faults;
+      const faults = { cut, muted, perMilleLost, addedLatencyMs, frozen, diskFull, clockSkewMs };
+      const snapshot = { what: "state", at: snapshotAt, node, party, isFirst, state, role, faults, view, statistics };
       lines.push(JSON.stringify(snapshot, replacer));
     }
     if (lines.length > 0) write(`${lines.join("\n")}\n`);
@@ -58,6 +62,8 @@ export function recordStore(store: Store, party: string, write: (lines: string) 
     },
     stored: (kind, address, record) => add({ what: "stored", store: kind, address, record }),
   });
+  // A closed store takes no further step that would record its state.
+  store.on("status", ({ state }) => state === "closed" && flush());
   flush();
   return () => flush();
 }

@@ -25,6 +25,7 @@
   import Simplified from "../panels/Simplified.svelte";
   import type { SeedVisit } from "../seeds/seed-visit.ts";
   import type { TabsVisit } from "../tabs/tabs-visit.ts";
+  import type { TraceVisit } from "../traces/trace-visit.ts";
   import WorldSwitch from "../tabs/WorldSwitch.svelte";
   import type { RunLink } from "../../../src/lab/time/run-link.ts";
   import Loaded from "../../components/Loaded.svelte";
@@ -40,6 +41,8 @@
     tabs?: TabsVisit | undefined;
     /** Shows this seed of the simulator instead. */
     seeded?: SeedVisit | undefined;
+    /** Shows the trace of a test instead. */
+    traced?: TraceVisit | undefined;
     exercise?: { readonly assignment: Assignment; readonly seed: number; readonly posed: Posed & Drawing } | undefined;
     /** The panel that is open at first, unless the lesson or the assignment names one. */
     firstPanel?: Panel | undefined;
@@ -60,6 +63,7 @@
     predicted = [],
     tabs,
     seeded,
+    traced,
     exercise,
     firstPanel,
     firstView = "ring",
@@ -70,9 +74,10 @@
   }: Props = $props();
 
   // svelte-ignore state_referenced_locally
-  const isRun = tabs === undefined && seeded === undefined;
+  const world = tabs ? "tabs" : seeded ? "seed" : traced ? "trace" : "run";
+  const isReal = world === "tabs" || world === "trace";
   const PANELS = ALL_PANELS.filter(
-    ([name]) => (isRun || !OF_RUNS.has(name)) && (tabs === undefined || name !== "trees"),
+    ([name]) => (world === "run" || !OF_RUNS.has(name)) && (!isReal || name !== "trees"),
   );
 
   const VIEWS = [
@@ -129,6 +134,7 @@
   function opened(): LabSession {
     if (tabs !== undefined) return new LabSession(tabs);
     if (seeded !== undefined) return new LabSession(seeded);
+    if (traced !== undefined) return new LabSession(traced);
     if (lesson !== undefined) return LabSession.forLesson(lesson, predicted.length, Calls);
     if (posed !== undefined) return LabSession.forLesson({ ...posed, rounds: [] }, 0, Calls);
     try {
@@ -140,9 +146,9 @@
     }
   }
 
-  // Links and cards refer to a specific moment in the run, so time must not start by itself for them.
+  // Links, traces and cards refer to a specific moment in the run, so time must not start by itself for them.
   onMount(() => {
-    if (readRun === undefined && seeded === undefined && card === undefined) session.start();
+    if (readRun === undefined && (seeded ?? traced) === undefined && card === undefined) session.start();
   });
 
   const labels = new Map(PANELS.map(([name, word]) => [name, word]));
@@ -237,7 +243,7 @@
     <a class="alone" href={fragmentOfPlace({ page: "lessons" })}>Lessons</a>
     {#if card === undefined}
       <div class="row small aside">
-        <WorldSwitch here={tabs === undefined ? "simulated" : "tabs"} cluster={tabs?.cluster} />
+        <WorldSwitch here={isReal ? "tabs" : "simulated"} cluster={tabs?.cluster} />
         <a class="alone" href={fragmentOfPlace({ page: "paper" })}>The paper's results</a>
       </div>
     {:else if isPhone}
@@ -303,7 +309,7 @@
           {/await}
         {/key}
       </div>
-      <Simplified {panel} world={tabs !== undefined ? "tabs" : seeded !== undefined ? "seed" : "run"} />
+      <Simplified {panel} {world} />
       {#if isPhone && card !== undefined && view === "ring"}{@render eyes()}{/if}
     </Sheet>
   {/if}

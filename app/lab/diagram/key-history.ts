@@ -5,7 +5,7 @@
 
 import type { Millis, NodeId, OperationId, RequestId } from "../../../src/core/protocol/identifiers.ts";
 import { textOf } from "../../../src/lab/trace/tracer.ts";
-import type { LabWorld, TraceEvent, TraceRecord } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld, Standing, TraceEvent, TraceRecord } from "../../../src/lab/worlds/world.ts";
 import { listed } from "../../shared/words.ts";
 import { type Family, familyOf } from "../bench/message-families.ts";
 import { worldWords } from "../bench/narration.ts";
@@ -41,6 +41,8 @@ export interface Fault {
   /** The nodes whose lines change from here on. */
   readonly nodes: readonly NodeId[];
   readonly effect: "cut" | "heal" | "stop" | "start" | "other";
+  /** If the trace has it, it replaces `nodes` and `effect`. */
+  readonly standing?: Standing;
 }
 
 export type Step = { readonly at: Millis } & (
@@ -90,7 +92,10 @@ class HistoryReader {
 
   stepOf(record: TraceRecord): Step | undefined {
     const { at, node, event } = record;
-    if (event.what === "world") return this.#fault(record);
+    if (event.what === "world") {
+      const step = this.#fault(record);
+      return step?.is === "fault" && event.standing ? { ...step, standing: event.standing } : step;
+    }
     if (event.what === "lost" || event.what === "received") {
       const message = this.#messages.get(event.flight);
       if (message === undefined) return undefined;

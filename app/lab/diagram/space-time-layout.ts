@@ -156,14 +156,16 @@ class Layout implements Diagram {
   }
 
   /** Begins or ends the spans of a fault. */
-  apply({ effect, nodes }: Extract<Step, { is: "fault" }>, y: number): void {
-    if (effect === "other") return;
-    const is = effect === "cut" || effect === "heal" ? "cut" : "stop";
+  apply({ effect, nodes, standing }: Extract<Step, { is: "fault" }>, y: number): void {
     this.lanes.forEach((node, lane) => {
-      if (effect !== "heal" && !nodes.includes(node)) return;
-      const open = this.spans.find((span) => span.is === is && span.lane === lane && span.toY === undefined);
-      if (effect === is && open === undefined) this.spans.push({ is, lane, fromY: y });
-      else if (effect !== is && open !== undefined) open.toY = y;
+      const set = (is: "cut" | "stop", isOn: boolean): void => {
+        const open = this.spans.find((span) => span.is === is && span.lane === lane && span.toY === undefined);
+        if (isOn && open === undefined) this.spans.push({ is, lane, fromY: y });
+        else if (!isOn && open !== undefined) open.toY = y;
+      };
+      if (standing !== undefined) for (const is of ["cut", "stop"] as const) set(is, standing[is].includes(node));
+      else if (effect === "heal") set("cut", false);
+      else if (effect !== "other" && nodes.includes(node)) set(effect === "cut" ? "cut" : "stop", effect !== "start");
     });
   }
 

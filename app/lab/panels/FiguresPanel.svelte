@@ -118,7 +118,13 @@
       {#each nodes as { id, name } (id)}<option value={name}>{nodeLabel(name)}</option>{/each}
     </select>
   </label>
-  <button data-testid="lab-figures-traffic" disabled={nodes.length === 0} onclick={traffic}>Some traffic</button>
+  <button
+    data-testid="lab-figures-traffic"
+    disabled={nodes.length === 0 || session.traced !== undefined}
+    onclick={traffic}
+  >
+    Some traffic
+  </button>
   <button data-testid="lab-figures-minute" onclick={() => session.skip(60_000)}>Let a minute pass</button>
 </div>
 

@@ -11,6 +11,8 @@
 
   let { session, seenBy }: { session: LabSession; seenBy: LabNode | undefined } = $props();
 
+  const KEYS_OFFERED_MAX = 1_000;
+
   let value = $state("one book");
   let context = $state<PutContext>("seen");
   let quorum = $state(0);
@@ -48,24 +50,37 @@
 <form class="stack" onsubmit={put}>
   <div class="fields">
     <label>
-      Key <input type="text" bind:value={session.key} maxlength="100" spellcheck="false" data-testid="lab-key" />
+      Key <input
+        type="text"
+        bind:value={session.key}
+        maxlength={session.traced ? undefined : 100}
+        spellcheck="false"
+        list="lab-keys-written"
+        data-testid="lab-key"
+      />
     </label>
-    <label>Value <input type="text" bind:value maxlength="200" data-testid="lab-value" /></label>
-    <label>
-      The writer has seen (context)
-      <select bind:value={context} data-testid="lab-context">
-        <option value="seen">what it last read here</option>
-        <option value="own">what it last wrote here</option>
-        <option value="none">nothing: a blind write</option>
-      </select>
-    </label>
-    <label>
-      Answers to wait for
-      <select bind:value={quorum} data-testid="lab-quorum">
-        <option value={0}>as usual: R {parameters.r}, W {parameters.w}</option>
-        {#each Array.from({ length: parameters.n }, (_, i) => i + 1) as n (n)}<option value={n}>{n}</option>{/each}
-      </select>
-    </label>
+    <datalist id="lab-keys-written">
+      {#each session.traced?.trace.keys.slice(0, KEYS_OFFERED_MAX) ?? [] as key (key)}<option value={key}
+        ></option>{/each}
+    </datalist>
+    {#if session.traced === undefined}<label>
+        Value <input type="text" bind:value maxlength="200" data-testid="lab-value" />
+      </label>
+      <label>
+        The writer has seen (context)
+        <select bind:value={context} data-testid="lab-context">
+          <option value="seen">what it last read here</option>
+          <option value="own">what it last wrote here</option>
+          <option value="none">nothing: a blind write</option>
+        </select>
+      </label>
+      <label>
+        Answers to wait for
+        <select bind:value={quorum} data-testid="lab-quorum">
+          <option value={0}>as usual: R {parameters.r}, W {parameters.w}</option>
+          {#each Array.from({ length: parameters.n }, (_, i) => i + 1) as n (n)}<option value={n}>{n}</option>{/each}
+        </select>
+      </label>{/if}
   </div>
   {#if scene.world.abilities.has("put")}
     <div class="row">
@@ -73,7 +88,9 @@
       <button type="button" data-testid="lab-get" onclick={get}>Read (get) at {nodeLabel(caller)}</button>
       <button type="button" class="danger" data-testid="lab-delete" onclick={remove}>Delete</button>
     </div>
-  {:else}<p class="small soft">Only the callers of this simulator run read and write here.</p>{/if}
+  {:else if session.traced === undefined}<p class="small soft">
+      Only the callers of this simulator run read and write here.
+    </p>{/if}
 </form>
 
 {#if list === undefined}

@@ -85,72 +85,72 @@
       get no answers. You can open more tabs at the top of this page.
     </p>
   {/if}
-  <div class="stack" data-testid="lab-faults">
-    <fieldset class="row">
-      <legend>Process</legend>
-      {#if isUp(node)}
-        {@render action("Crash", { do: "crash", node: name })}
-        {@render action("Close the tab", { do: "close", node: name }, { enabled: true })}
-        {#if node.state === "frozen"}{@render action("Unfreeze", { do: "thaw", node: name })}
-        {:else}{@render action("Freeze", { do: "freeze", node: name, forMs: HOUR })}{/if}
-        {#if node.hidden}{@render action("To the foreground", { do: "unhide", node: name })}
-        {:else}{@render action("To the background", { do: "hide", node: name, throttleMs: 1_000 })}{/if}
-      {:else if node.state === "down"}
-        {@render action("Start again", { do: "restart", node: name }, { look: "primary", enabled: true })}
-      {/if}
-    </fieldset>
-    {#if node.state !== "gone" && node.state !== "wiped"}
-      {@const [slow, late, gray] = [node.networkSlowness > 1, node.addedLatencyMs > 0, node.grayMs > 0]}
-      {@const [full, slowDisk, skewed] = [node.diskFull, node.diskSlowness > 1, node.clockSkewMs !== 0]}
+  {#if session.traced === undefined}<div class="stack" data-testid="lab-faults">
       <fieldset class="row">
-        <legend>Network</legend>
-        {@render action("Cut off", { do: "cut", side: [name], other: others }, { enabled: true })}
-        {@render action("Cut what it sends", { do: "cut-one-way", from: [name], to: others }, { enabled: true })}
-        {@render action("Heal all cuts", { do: "heal" }, { enabled: scene.cuts.length > 0 })}
-        {@render action(slow ? "Usual speed" : "20 times slower", { do: "slow", node: name, factor: slow ? 1 : 20 })}
-        {@render action(late ? "No added latency" : `Add ${ADDED_LATENCY_MS} ms each way`, {
-          do: "latency",
-          nodes: [name],
-          byMs: late ? 0 : ADDED_LATENCY_MS,
-        })}
-        {@render action(gray ? "Answer requests again" : "Answer pings only", {
-          do: "gray",
-          node: name,
-          byMs: gray ? 0 : undefined,
-        })}
-      </fieldset>
-      <fieldset class="row">
-        <legend>Disk and clock</legend>
-        {@render action(full ? "Make room" : "Fill the disk", { do: "disk-full", node: name, full: !full })}
-        {@render action(slowDisk ? "Usual disk" : "Slow the disk", {
-          do: "disk-slow",
-          node: name,
-          factor: slowDisk ? 1 : 50,
-        })}
-        {@render action("Flip a bit of the key", { do: "flip-bit", node: name, key: session.key })}
-        {@render action(skewed ? "Correct the clock" : "Set the clock back an hour", {
-          do: "skew",
-          node: name,
-          byMs: skewed ? 0 : -HOUR,
-        })}
-        {#if !node.isLight}
-          {@render action(
-            "Lose the disk",
-            { do: "wipe", node: name, successor: session.freshName() },
-            { look: "danger" },
-          )}
+        <legend>Process</legend>
+        {#if isUp(node)}
+          {@render action("Crash", { do: "crash", node: name })}
+          {@render action("Close the tab", { do: "close", node: name }, { enabled: true })}
+          {#if node.state === "frozen"}{@render action("Unfreeze", { do: "thaw", node: name })}
+          {:else}{@render action("Freeze", { do: "freeze", node: name, forMs: HOUR })}{/if}
+          {#if node.hidden}{@render action("To the foreground", { do: "unhide", node: name })}
+          {:else}{@render action("To the background", { do: "hide", node: name, throttleMs: 1_000 })}{/if}
+        {:else if node.state === "down"}
+          {@render action("Start again", { do: "restart", node: name }, { look: "primary", enabled: true })}
         {/if}
       </fieldset>
-    {/if}
-    <fieldset class="row">
-      <legend>More nodes</legend>
-      <button data-act="join" disabled={!can.has("join")} onclick={() => join(false)}>Add a node</button>
-      {#if server !== undefined && can.has("join")}
-        <button data-act="join-by-member" onclick={() => join(false, true)}>Add a node through a member</button>
+      {#if node.state !== "gone" && node.state !== "wiped"}
+        {@const [slow, late, gray] = [node.networkSlowness > 1, node.addedLatencyMs > 0, node.grayMs > 0]}
+        {@const [full, slowDisk, skewed] = [node.diskFull, node.diskSlowness > 1, node.clockSkewMs !== 0]}
+        <fieldset class="row">
+          <legend>Network</legend>
+          {@render action("Cut off", { do: "cut", side: [name], other: others }, { enabled: true })}
+          {@render action("Cut what it sends", { do: "cut-one-way", from: [name], to: others }, { enabled: true })}
+          {@render action("Heal all cuts", { do: "heal" }, { enabled: scene.cuts.length > 0 })}
+          {@render action(slow ? "Usual speed" : "20 times slower", { do: "slow", node: name, factor: slow ? 1 : 20 })}
+          {@render action(late ? "No added latency" : `Add ${ADDED_LATENCY_MS} ms each way`, {
+            do: "latency",
+            nodes: [name],
+            byMs: late ? 0 : ADDED_LATENCY_MS,
+          })}
+          {@render action(gray ? "Answer requests again" : "Answer pings only", {
+            do: "gray",
+            node: name,
+            byMs: gray ? 0 : undefined,
+          })}
+        </fieldset>
+        <fieldset class="row">
+          <legend>Disk and clock</legend>
+          {@render action(full ? "Make room" : "Fill the disk", { do: "disk-full", node: name, full: !full })}
+          {@render action(slowDisk ? "Usual disk" : "Slow the disk", {
+            do: "disk-slow",
+            node: name,
+            factor: slowDisk ? 1 : 50,
+          })}
+          {@render action("Flip a bit of the key", { do: "flip-bit", node: name, key: session.key })}
+          {@render action(skewed ? "Correct the clock" : "Set the clock back an hour", {
+            do: "skew",
+            node: name,
+            byMs: skewed ? 0 : -HOUR,
+          })}
+          {#if !node.isLight}
+            {@render action(
+              "Lose the disk",
+              { do: "wipe", node: name, successor: session.freshName() },
+              { look: "danger" },
+            )}
+          {/if}
+        </fieldset>
       {/if}
-      <button data-act="join-light" disabled={!can.has("join")} onclick={() => join(true)}>Add a light client</button>
-    </fieldset>
-  </div>
+      <fieldset class="row">
+        <legend>More nodes</legend>
+        <button data-act="join" disabled={!can.has("join")} onclick={() => join(false)}>Add a node</button>
+        {#if server !== undefined && can.has("join")}
+          <button data-act="join-by-member" onclick={() => join(false, true)}>Add a node through a member</button>
+        {/if}
+        <button data-act="join-light" disabled={!can.has("join")} onclick={() => join(true)}>Add a light client</button>
+      </fieldset>
+    </div>{/if}
 {/if}
 
 <style>

@@ -69,7 +69,7 @@
   }
 </script>
 
-{#if session.live === undefined}<section class="stack">
+{#if scene.world.kind !== "tabs"}<section class="stack">
     <h2 class="minor">This run</h2>
     <div class="row">
       <button data-testid="lab-share" onclick={share}>Copy a link to this moment</button>
@@ -191,6 +191,11 @@
   <p class="small soft" data-testid="lab-no-run">
     This is one run of the simulator. Its seed decides the cluster, the faults and the requests. You cannot change it,
     but you can play it, go back in time and look at everything.
+  </p>
+{:else if session.traced !== undefined}
+  <p class="small soft" data-testid="lab-no-run">
+    This is the trace of a test that has ended. You cannot change it, but you can play it, go back in time and look at
+    everything.
   </p>
 {:else if session.live !== undefined}
   <p class="small soft" data-testid="lab-no-run">

@@ -6,7 +6,7 @@
 
 import type { Panel } from "./panels.ts";
 
-export type WorldKind = "run" | "tabs" | "seed";
+export type WorldKind = "run" | "tabs" | "seed" | "trace";
 
 /** For the world as a whole. */
 export const OF_WORLD: Readonly<Record<WorldKind, string>> = {
@@ -23,6 +23,11 @@ export const OF_WORLD: Readonly<Record<WorldKind, string>> = {
     "report stays unknown. Tabs of other browsers are known only through these tabs. Cuts and losses are made " +
     "inside our own transport, not in the network. At most ten minutes are kept, and nothing after this page " +
     "is closed. The shop in each tab reads and writes as well.",
+  trace:
+    "Nothing is simulated here: the nodes of the test's devices and its server recorded these events. The times " +
+    "of two devices may differ by some milliseconds, and a node's view of the ring is recorded twice a second. " +
+    "Values are cut off after 4 KiB. A node counts as down from its last event before its page was closed, " +
+    "reloaded or crashed. A message that its receiver did not record within five seconds is shown as lost.",
   seed:
     "This is what npm run sim runs, with the same checkers. The trace has the last half minute before the " +
     "moment that you chose, and everything after it. The final checks, cluster statistics and a look at the " +

@@ -41,6 +41,7 @@
       </ol>
     </section>
   {/await}
+  <p>You can also <a href={fragmentOfPlace({ page: "trace" })}>open the trace of a Playwright test</a>.</p>
 </main>
 
 <style>

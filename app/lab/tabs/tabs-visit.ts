@@ -6,7 +6,7 @@
  */
 
 import type { Millis } from "../../../src/core/protocol/identifiers.ts";
-import { defaultLabOptions, type LabOptions } from "../../../src/lab/worlds/options.ts";
+import type { LabOptions } from "../../../src/lab/worlds/options.ts";
 import { RecordedTime } from "../../../src/lab/time/recorded-time.ts";
 import { type LabCall, SpeechReader, sealCall } from "../../../src/lab/tabs/tab-reports.ts";
 import { TabRecording } from "../../../src/lab/tabs/tab-recording.ts";
@@ -63,12 +63,8 @@ export class TabsVisit {
     this.#channel.close();
   }
 
-  /** Describes the tabs in the terms of a simulated world: their nodes and the cluster's parameters. */
   get options(): LabOptions {
-    const { world } = this.time;
-    const parameters = world.nodes.flatMap(({ id }) => world.viewOf(id)?.view?.parameters ?? [])[0];
-    const nodes = world.nodes.map(({ name, capacity, zone }) => ({ name, capacity, zone }));
-    return { ...defaultLabOptions, nodes, parameters: parameters ?? defaultLabOptions.parameters };
+    return this.time.world.options;
   }
 
   markOf(node: string): number {

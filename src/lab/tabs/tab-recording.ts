@@ -33,7 +33,7 @@ import {
 } from "./tab-reports.ts";
 import { Tracer, type UnderWay, askedIn } from "../trace/tracer.ts";
 import { TraceRecorder } from "../trace/trace-recorder.ts";
-import { type Flight, type TraceRecord, refusal } from "../worlds/world.ts";
+import { type Flight, type Standing, type TraceRecord, refusal } from "../worlds/world.ts";
 
 export const HOLD_MS: Millis = 1_500;
 export const LOST_MS: Millis = 5_000;
@@ -215,7 +215,7 @@ export class TabRecording implements Recording {
       if (act === undefined || speech.fault === undefined) return;
       const message = `${describeAct(act)}: ${speech.fault.message}`;
       // A client request needs no entry here, because its response reports the outcome.
-      if (!isRequest(act)) this.#recordWorldEvent(message);
+      if (!isRequest(act)) this.recordWorldEvent(message);
       this.#port.refused(message);
     }
   }
@@ -536,7 +536,7 @@ export class TabRecording implements Recording {
     const fault = validateAction(act);
     if (fault !== undefined) throw refusal("invalid", `This cannot be done: ${fault}`);
     const asked = this.#toTabActions(act);
-    if (!isRequest(act)) this.#recordWorldEvent(describeAct(act));
+    if (!isRequest(act)) this.recordWorldEvent(describeAct(act));
     for (const [node, what] of asked) {
       this.#acts.set(++this.#actsDone, act);
       this.#port.ask(node, this.#actsDone, what);
@@ -629,8 +629,10 @@ export class TabRecording implements Recording {
     return node;
   }
 
-  #recordWorldEvent(label: string): void {
-    this.#recorder.record(undefined, { label, key: undefined, request: undefined, event: { what: "world" } });
+  /** Adds a line that belongs to no node, at the current end of the recording. */
+  recordWorldEvent(label: string, standing?: Standing): void {
+    const event = { what: "world", standing } as const;
+    this.#recorder.record(undefined, { label, key: undefined, request: undefined, event });
     this.#version++;
   }
 }

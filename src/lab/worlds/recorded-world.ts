@@ -16,6 +16,7 @@ import type { PreferenceList } from "../../core/ring/ring.ts";
 import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
 import type { LabAction } from "./actions.ts";
 import { type Moment, countUpTo, momentAt } from "../time/value-history.ts";
+import { type LabOptions, defaultLabOptions } from "./options.ts";
 import { listIn, listsIn, planIn } from "./rings.ts";
 import { NO_FAULTS, type Snapshot, type TabFaults, type TabPhase } from "../tabs/tab-reports.ts";
 import type { Flight, LabNode, LabWorld, NodeState, RecordsOfKey, TraceRecord } from "./world.ts";
@@ -67,6 +68,13 @@ export class RecordedWorld implements LabWorld {
   get nodes(): readonly LabNode[] {
     this.#nodes ??= [...this.#tabs.values()].map((tab) => this.#nodeOf(tab));
     return this.#nodes;
+  }
+
+  /** Describes the tabs in the terms of a simulated world: their nodes and the cluster's parameters. */
+  get options(): LabOptions {
+    const parameters = this.nodes.flatMap(({ id }) => this.viewOf(id)?.view?.parameters ?? [])[0];
+    const nodes = this.nodes.map(({ name, capacity, zone }) => ({ name, capacity, zone }));
+    return { ...defaultLabOptions, nodes, parameters: parameters ?? defaultLabOptions.parameters };
   }
 
   get cuts(): readonly { readonly from: NodeId; readonly to: NodeId }[] {

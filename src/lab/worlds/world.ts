@@ -276,12 +276,16 @@ export type TraceEvent =
       readonly act: CallAction;
     }
   | (CallAnswer & { readonly what: "call-answered"; readonly call: number; readonly act: CallAction })
-  | /** A fault or an action. */ { readonly what: "world" };
+  | /** A fault or an action. */ { readonly what: "world"; readonly standing?: Standing | undefined };
+
+/** All nodes that are cut off, and all that are not running, after an event in the trace of a test. */
+export type Standing = Readonly<Record<"cut" | "stop", readonly NodeId[]>>;
 
 /**
  * Why an action was rejected. unknown-node, unknown-flight: the node or message does not exist. not-able: this kind of
  * world does not support the action. not-so: the node is in the wrong state. invalid: a number or name is not allowed.
  * too-many: a limit was reached. bad-run: a string is not an encoded run, or comes from a newer build.
+ * bad-trace: a file is not the trace of a test, is damaged, or has another format.
  */
 export type LabErrorCode =
   | "unknown-node"
@@ -290,7 +294,8 @@ export type LabErrorCode =
   | "not-so"
   | "invalid"
   | "too-many"
-  | "bad-run";
+  | "bad-run"
+  | "bad-trace";
 
 /** Thrown when the lab rejects an action. The world is unchanged. */
 export class LabError extends TabringError {
