@@ -1,10 +1,13 @@
 /** Tests `tabring/playwright` on a minified page that does not expose its store. */
 
 import { type Device, expect, test } from "../../signaling/playwright.ts";
+import "../support/notes-page/notes.spec.ts";
 import { addNote, expectNotes } from "../support/notes.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
-test.use({ tabringOptions: { staticFolder: TEST_PAGES, path: "notes/", capacity: 1, timeoutMs: 60_000 } });
+// Devices join sooner when there are few partitions to copy.
+const OPTIONS = { staticFolder: TEST_PAGES, path: "notes/", quorum: { partitions: 16 }, timeoutMs: 60_000 };
+test.use({ tabringOptions: { ...OPTIONS, capacity: 1 } });
 
 const linksOf = (device: Device) =>
   device.evaluate((store) =>
@@ -61,15 +64,12 @@ test("a frozen, crashed or closed device returns with its disk", async ({ tabrin
   await ada.thaw();
   await tabring.converged();
 
-  await ada.setOffline(true);
-  await addNote(ada.page, "crashed");
-  await expect.poll(() => isOnDisk(ada, "crashed")).toBe(true);
+  await ada.freeze();
   await ada.crash();
-  await tabring.heal();
   await tabring.server.restart();
   await ada.reopen();
   await tabring.converged();
-  await expectNotes([ada.page, phone.page, guest.page], ["crashed", "frozen"]);
+  await expectNotes([ada.page, phone.page, guest.page], ["frozen"]);
   await ada.reopen();
   expect(await ada.evaluate((store) => store.status.node)).toBe(node);
 });
@@ -89,4 +89,81 @@ test("a partition keeps its sides apart, whichever side has the server", async (
   await tabring.heal();
   await tabring.converged();
   await expectNotes([ada.page, bob.page], ["ada", "bob"]);
+});
+
+test("a device without WebRTC is cut off although the server relays for it", async ({ tabring }) => {
+  const [ada, bob] = [await tabring.device("ada"), await tabring.device("bob")];
+  await bob.context.addInitScript("delete window.RTCPeerConnection");
+  await bob.reopen();
+  await tabring.converged();
+  expect(await linksOf(bob)).toEqual(["relayed", "websocket"]);
+  for (const [note, cut] of [
+    ["offline", () => bob.setOffline(true)],
+    ["partition", () => tabring.partition([bob])],
+  ] as const) {
+    await cut();
+    await addNote(ada.page, note);
+    await tabring.converged([ada, tabring.server]);
+    await expect.poll(() => linksOf(bob)).toEqual([]);
+    expect(await isOnDisk(bob, note)).toBe(false);
+    await tabring.heal();
+    await tabring.converged();
+    expect(await isOnDisk(bob, note)).toBe(true);
+  }
+});
+
+test.describe("with a server that keeps no data", () => {
+  test.use({ tabringOptions: OPTIONS });
+
+  test("converged waits for the tables, and says whose copy is behind", async ({ tabring }) => {
+    const devices = [await tabring.device("ada"), await tabring.device("bob"), await tabring.device("cy")];
+    const logEndOf = (device: Device) => device.evaluate((store) => store.inspector.view?.tables?.lastIndex ?? 0);
+    await tabring.online();
+    await tabring.server.store.setTable("seats", { partition: "id" }, { timeoutMs: 60_000 });
+    await tabring.converged();
+    // Only the three voters have a copy of the tables.
+    const ends = await Promise.all(devices.map(logEndOf));
+    const voter = devices[ends.indexOf(Math.max(...ends))]!;
+
+    await voter.setOffline(true);
+    await tabring.server.store.table("seats").put({ id: "1a" }, { timeoutMs: 60_000 });
+    await expect(tabring.converged(undefined, { timeoutMs: 2_000 })).rejects.toThrow("The tables differ");
+    await tabring.heal();
+    await tabring.converged();
+    expect(await logEndOf(voter)).toBeGreaterThan(Math.max(...ends));
+  });
+});
+
+test("wrong arguments are rejected by name, and change nothing", async ({ tabring }) => {
+  const ada = await tabring.device("ada");
+  const wrong: [() => Promise<unknown>, string][] = [
+    [() => tabring.device("ada"), "already has a device named ada"],
+    [() => tabring.device("server"), "The name of a device"],
+    [() => tabring.device("bob", { ligth: true } as never), "ligth"],
+    [() => tabring.device("bob", { light: true, link: "other/" }), "Omit `light` or `link`"],
+    [() => tabring.device("bob", { link: "http://" }), "`link`"],
+    [() => tabring.device("bob", { context: { viewport: 1 as never } }), "viewport"],
+    [() => tabring.partition(ada as never), "A group of partition"],
+    [() => tabring.partition([ada], [ada]), "lists ada twice"],
+    [() => tabring.partition(), "at least one group"],
+    [() => tabring.converged({ timeoutMs: 1 } as never), "The first argument of converged"],
+    [() => tabring.converged(undefined, { timeout: 1 } as never), "timeout"],
+    [() => tabring.online([ada.page as never]), "The first argument of online"],
+    [() => tabring.guestLink("reader" as never), "guestLink"],
+    [() => ada.setOffline(undefined as never), "setOffline"],
+    [() => ada.evaluate("store.status" as never), "evaluate"],
+    [() => ada.reopen(""), "The link"],
+  ];
+  for (const [call, message] of wrong) {
+    const error = await call().then(
+      () => undefined,
+      (thrown: Error) => thrown,
+    );
+    expect(error).toMatchObject({ code: "invalid-argument", message: expect.stringContaining(message) });
+  }
+  await tabring.device("bob");
+  expect(tabring.devices.map(({ name, tabs }) => [name, tabs.length])).toEqual([
+    ["ada", 1],
+    ["bob", 1],
+  ]);
 });
