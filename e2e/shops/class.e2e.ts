@@ -7,19 +7,9 @@ import { type Page, expect as plainExpect, test } from "@playwright/test";
 import { fragmentOf, parseInvite } from "../../app/shared/invite.ts";
 import { answerTo } from "../../app/lab/assignments/assignment.ts";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
+import { pausePage } from "../../signaling/playwright/renderer.ts";
 import { REFUSED, REPAIRED } from "../../src/open/testing/invite-variants.ts";
-import {
-  Classroom,
-  PHONE,
-  WALL,
-  freezeAfter,
-  give,
-  hasArrived,
-  inspect,
-  join,
-  linkOfCode,
-  weakWifi,
-} from "./classroom.ts";
+import { Classroom, PHONE, WALL, give, hasArrived, inspect, join, linkOfCode, weakWifi } from "./classroom.ts";
 import { FULL } from "../support/full.ts";
 
 const expect = plainExpect.configure({ timeout: 60_000 });
@@ -102,7 +92,7 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
           await wifi(true);
         });
       } else if (i >= MISHAPS) await phone.getByTestId("assignment-check").click();
-      else if (i % 3 === 0) recoveries.push(await freezeAfter(phone, HAND_IN));
+      else if (i % 3 === 0) recoveries.push((await pausePage(phone, HAND_IN)).resume);
       else await Promise.all([phone.waitForEvent("load"), phone.evaluate(`${HAND_IN}; location.reload()`)]);
     }
     const roster = teacher.getByTestId("teach-roster");
@@ -143,7 +133,7 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
     console.log(`${names.length} answers under ${new Set(names).size} names, after ${MISHAPS} interruptions`);
 
     // A pupil's second tab joins the class automatically, even while the first tab is frozen.
-    await freezeAfter(back, "");
+    await pausePage(back);
     const second = await ada.context().newPage();
     await second.goto(`${room.forPhones}#/lab/lessons`);
     await stopAndContinue(teacher, [second]);

@@ -124,16 +124,6 @@ export async function weakWifi(page: Page): Promise<(isOn: boolean) => Promise<v
   };
 }
 
-/** Runs the script and then, in the same task, pauses all scripts in the page. Returns a function that resumes them. */
-export async function freezeAfter(page: Page, script: string): Promise<() => Promise<unknown>> {
-  const session = await page.context().newCDPSession(page);
-  await session.send("Debugger.enable");
-  const frozen = new Promise((resolve) => session.once("Debugger.paused", resolve));
-  const done = session.send("Runtime.evaluate", { expression: `${script}; debugger` }).catch(() => undefined);
-  await frozen;
-  return () => Promise.all([session.send("Debugger.disable"), done]);
-}
-
 /** Checks the page with axe. A full run checks both widths, and saves screenshots in both themes, showing `part`. */
 export async function inspect(page: Page, name: string, part?: string): Promise<void> {
   const own = page.viewportSize()!;

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { type BrowserContext, chromium, expect, type Page } from "@playwright/test";
+import { crashPages } from "../../signaling/playwright/renderer.ts";
 import { ChildServer } from "../../signaling/testing/child-server.ts";
 import type { GetOptions, NodeInfo, PreferenceEntry, PutOptions, Store, StoreStatus } from "../../src/api.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
@@ -24,6 +25,8 @@ declare global {
   interface Window {
     /** Set by the shop while a store is open. */
     tabring?: { readonly store: Store } | undefined;
+    /** Set by the examples, and by tests that open a store themselves. */
+    store: Store;
     /** The `refused` events that the store has emitted since {@link Tab.listenForRefusals}. */
     refusals?: Refusal[];
   }
@@ -287,13 +290,8 @@ export class Tab {
   }
 
   /** Crashes the renderer, so that the store cannot shut down cleanly, and then closes the page. */
-  async kill(): Promise<void> {
-    const session = await this.page.context().newCDPSession(this.page);
-    const crashed = this.page.waitForEvent("crash");
-    // The page crashes before it can reply to this command.
-    void session.send("Page.crash").catch(() => undefined);
-    await crashed;
-    await this.page.close();
+  kill(): Promise<void> {
+    return crashPages([this.page]);
   }
 
   async reload(): Promise<void> {
