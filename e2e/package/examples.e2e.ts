@@ -3,14 +3,15 @@
 import { cpSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
+import type { Device } from "../../signaling/playwright.ts";
+import { overPlainHttp } from "../support/plain-http.ts";
 import { expectOnline, test } from "./fixtures.ts";
 import { outside } from "./folders.ts";
 
 const press = (page: Page, name: string) => page.getByRole("button", { name }).click();
 
-test("whiteboard: a stroke appears at the same place on a screen of another size", async ({ serve, open }) => {
-  const { invite } = await serve("whiteboard");
-  const [laptop, phone] = [await open(invite), await open(invite, "phone")];
+test("whiteboard: a stroke appears at the same place on a screen of another size", async ({ open }) => {
+  const [laptop, phone] = [(await open("laptop", "whiteboard/")).page, (await open("phone", "whiteboard/")).page];
   const drawAt = async (page: Page, share: number) => {
     const { x, y, width, height } = (await page.getByLabel("The drawing").boundingBox())!;
     await page.mouse.move(x + width / 4, y + height * share);
@@ -29,12 +30,11 @@ test("whiteboard: a stroke appears at the same place on a screen of another size
   await expect.poll(() => ink(laptop)).toEqual([]);
 });
 
-test("presence: a visitor appears, types, and is gone when the page is closed", async ({ serve, open }) => {
-  const { invite } = await serve("presence");
-  const laptop = await open(invite);
+test("presence: a visitor appears, types, and is gone when the page is closed", async ({ open }) => {
+  const { page: laptop } = await open("laptop", "presence/");
   await laptop.getByLabel("Your name").fill("Ada");
   await laptop.getByLabel("Your name").blur();
-  const phone = await open(invite, "phone");
+  const { page: phone } = await open("phone", "presence/");
   await expect(phone.getByRole("listitem")).toHaveText(["Ada is here"]);
   await phone.getByLabel("Your name").fill("<b>Bob</b>");
   await expect(laptop.getByRole("listitem")).toHaveText(["<b>Bob</b> is typing …"]);
@@ -42,31 +42,33 @@ test("presence: a visitor appears, types, and is gone when the page is closed", 
   await expect(laptop.getByRole("listitem")).toHaveText(["Nobody else is here."]);
 });
 
-test("form: what is typed without a network survives a reload and reaches the phone", async ({ serve, open }) => {
-  const { invite } = await serve("form");
-  const [laptop, phone] = [await open(invite), await open(invite, "phone")];
-  await expectOnline([laptop], 2);
+test("form: what is typed without a network survives a reload and reaches the phone", async ({ tabring, open }) => {
+  const device = await open("laptop", "form/");
+  const [laptop, phone] = [device.page, (await open("phone", "form/")).page];
+  await tabring.online();
   // The field ignores keystrokes while it is loading, and `pressSequentially` does not wait until it is enabled.
   await expect(phone.getByLabel("Address")).toBeEnabled();
   await phone.getByLabel("Address").pressSequentially("7 Elm Street");
   await expect(laptop.getByLabel("Address")).toHaveValue("7 Elm Street");
 
-  await laptop.evaluate(() => window.store.faults.cutOff());
+  await device.setOffline(true);
   await laptop.getByLabel("Findings").fill("The roof leaks.");
   await expect(laptop.getByText("Saved.")).toBeVisible();
   await expect(laptop.getByRole("status")).toContainText("when they can be reached");
-  await expect(phone.getByLabel("Findings")).toHaveValue("");
   await laptop.reload();
-  for (const page of [laptop, phone]) await expect(page.getByLabel("Findings")).toHaveValue("The roof leaks.");
+  await expect(laptop.getByLabel("Findings")).toHaveValue("The roof leaks.");
+  await expect(phone.getByLabel("Findings")).toHaveValue("");
+  await device.setOffline(false);
+  await expect(phone.getByLabel("Findings")).toHaveValue("The roof leaks.");
 });
 
-test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ serve, open }) => {
-  const { invite } = await serve("quiz");
-  const teacher = await open(invite);
+test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ open }) => {
+  const laptop = await open("laptop", "quiz/");
+  const teacher = laptop.page;
   await teacher.getByText("I am the teacher").click();
   await expect(teacher.getByText("Next question")).toBeVisible();
   const link = (await teacher.getByText("Open another tab").getAttribute("href"))!;
-  const [ada, bob] = [await open(link, "phone"), await open(link, "tablet")];
+  const [ada, bob] = [(await open("phone", link)).page, (await open("tablet", link)).page];
   await Promise.all([press(ada, "Jupiter"), press(bob, "Mars")]);
   await expect(teacher.getByRole("listitem")).toHaveText(["Mars: 1", "Jupiter: 1", "Saturn: 0"]);
   await press(bob, "Jupiter");
@@ -77,15 +79,14 @@ test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ se
   await press(teacher, "Next question");
   await press(ada, "Three");
   await expect(teacher.getByRole("listitem")).toHaveText(["One: 0", "Two: 0", "Three: 1"]);
-  await expectOnline([teacher], 2);
+  await expectOnline(laptop, 2);
 });
 
-test("login: a user is one person on two devices, and writes only their own plan", async ({ npx, open }) => {
+test("login: a user is one person on two devices, and writes only their own plan", async ({ npx, tabring }) => {
   const folder = mkdtempSync(outside("tarball", "login-"));
   cpSync(outside("tarball", "site/examples/login"), join(folder, "dist"), { recursive: true });
   const { invite: address } = await npx(folder, process.execPath, outside("tarball", "login-server.js"), "--port", "0");
-  const signIn = async (device: string, name: string, password: string) => {
-    const page = await open(address, device);
+  const signIn = async ({ page }: Device, name: string, password: string) => {
     await page.getByLabel("Name").fill(name);
     await page.getByLabel("Password").fill(password);
     await press(page, "Sign in");
@@ -95,22 +96,27 @@ test("login: a user is one person on two devices, and writes only their own plan
     await page.getByLabel("Your plan").fill(plan);
     await press(page, "Save");
   };
-  await expect((await signIn("tablet", "Ada", "bridge")).getByText("Wrong name or password")).toBeVisible();
-  const [ada, bob] = [await signIn("laptop", "Ada", "engine"), await signIn("tablet", "Bob", "bridge")];
+  const laptop = await tabring.device("laptop", { link: address });
+  const tablet = await tabring.device("tablet", { link: address });
+  await expect((await signIn(tablet, "Ada", "bridge")).getByText("Wrong name or password")).toBeVisible();
+  await tablet.reopen();
+  const [ada, bob] = [await signIn(laptop, "Ada", "engine"), await signIn(tablet, "Bob", "bridge")];
   await save(ada, "Write");
   await expect(bob.getByRole("listitem")).toHaveText(["Ada: Write"]);
-  const phone = await signIn("phone", "Ada", "engine");
+  const phone = await signIn(await tabring.device("phone", { link: overPlainHttp(address) }), "Ada", "engine");
   await expect(phone.getByRole("listitem")).toHaveText(["Ada: Write"]);
   await save(phone, "Test");
   await expect(bob.getByRole("listitem")).toHaveText(["Ada: Test"]);
 
-  const key = `red/${await ada.evaluate(() => window.store.status.person)}`;
-  await expect(bob.evaluate((at) => window.store.bucket("plans").put(at, "Nap"), key)).rejects.toThrow("may not write");
+  const key = `red/${await laptop.evaluate(({ status }) => status.person)}`;
+  await expect(tablet.evaluate((store, at) => store.bucket("plans").put(at, "Nap"), key)).rejects.toThrow(
+    "may not write",
+  );
   await press(bob, "Sign out");
   await expect(bob.getByLabel("Password")).toBeVisible();
-  const cyd = await signIn("tablet", "Cyd", "circus");
+  const cyd = await signIn(tablet, "Cyd", "circus");
   await save(cyd, "Juggle");
   await expect(cyd.getByRole("listitem")).toHaveText(["Cyd: Juggle"]);
-  await expectOnline([cyd], 1);
-  await expect(cyd.evaluate((at) => window.store.bucket("plans").get(at), key)).rejects.toThrow("may not read");
+  await expectOnline(tablet, 1);
+  await expect(tablet.evaluate((store, at) => store.bucket("plans").get(at), key)).rejects.toThrow("may not read");
 });

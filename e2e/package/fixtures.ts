@@ -1,46 +1,25 @@
-/** Fixtures that run the installed programs and open tabs. A test fails if any of its pages has an uncaught error. */
+/**
+ * Adds the installed programs and the built examples to the fixture of `tabring/playwright`. A test fails if any of its
+ * pages has an uncaught error.
+ */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
-import { type BrowserContext, expect, type Page, test as base } from "@playwright/test";
-import type { Store } from "../../src/api.ts";
+import { expect, mergeTests, test as base } from "@playwright/test";
+import { type Device, test as withTabring } from "../../signaling/playwright.ts";
 import { chromiumLaunch } from "../support/browser.ts";
+import { PLAIN_HTTP_FLAGS, overPlainHttp } from "../support/plain-http.ts";
 import { outside, USER_ENV } from "./folders.ts";
 
-declare global {
-  interface Window {
-    /** Set by the examples once their store is open. */
-    store: Store;
-  }
-}
-
-/** The browser resolves this name to loopback, but unlike localhost it is not a secure context. */
-const PLAIN_HOST = "laptop.test";
-
-export interface Program {
+interface Program {
   /** The first invite link, or sign-in address, that the program printed. */
   readonly invite: string;
-  stop(): Promise<void>;
 }
 
-interface Fixtures {
+const withPrograms = base.extend<{
   /** Runs an installed program, or `process.execPath`, until the test ends. */
   npx: (folder: string, ...args: string[]) => Promise<Program>;
-  /** Serves a built example with `npx tabring --keep`. All calls within a test share one data folder. */
-  serve: (example: string) => Promise<Program>;
-  /** Opens a tab and waits for its store. Tabs of one device share storage. The device "phone" uses plain HTTP. */
-  open: (link: string, device?: string) => Promise<Page>;
-}
-
-const launch = chromiumLaunch();
-
-export const test = base.extend<Fixtures>({
-  launchOptions: [
-    { ...launch, args: [...launch.args!, "--no-proxy-server", `--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`] },
-    { scope: "worker" },
-  ],
-
+}>({
   npx: async ({}, use) => {
     const stops: (() => Promise<void>)[] = [];
     await use(async (cwd, ...args) => {
@@ -54,51 +33,56 @@ export const test = base.extend<Fixtures>({
         running = false;
         process.off("exit", interrupt);
       });
-      const stop = (): Promise<void> => (interrupt(), closed);
-      stops.push(stop);
+      stops.push(() => (interrupt(), closed));
       let output = "";
       return new Promise((resolve, reject) => {
         for (const stream of [child.stdout, child.stderr])
           stream.setEncoding("utf8").on("data", (text: string) => {
             const invite = /(http\S+secret=\S+|(?<=Sign in at )\S+)\s/.exec((output += text))?.[1];
-            if (invite !== undefined) resolve({ invite, stop });
+            if (invite !== undefined) resolve({ invite });
           });
         closed.then(() => reject(new Error(`npx ${args.join(" ")} exited with this output:\n${output}`)), reject);
       });
     });
     for (const stop of stops) await stop();
   },
+});
 
-  serve: async ({ npx }, use) => {
-    const flags = ["--port", "0", "--keep", "--data", mkdtempSync(outside("data-"))];
-    await use((example) => npx(outside("tarball"), "tabring", "--static", `site/examples/${example}`, ...flags));
+const launch = chromiumLaunch();
+/** A function, because the folder exists only once `run.ts` has run. */
+export const ofExamples = () =>
+  ({ staticFolder: outside("tarball", "site/examples"), capacity: 1, timeoutMs: 60_000 }) as const;
+
+export const test = mergeTests(withPrograms, withTabring).extend<{
+  /**
+   * Creates a device and waits for its store. `link` is absolute, or the folder of an example, such as "todo/". The
+   * device "phone" uses plain HTTP.
+   */
+  open: (name: string, link: string) => Promise<Device>;
+}>({
+  launchOptions: [{ ...launch, args: [...launch.args!, ...PLAIN_HTTP_FLAGS] }, { scope: "worker" }],
+  tabringOptions: ({}, use) => use(ofExamples()),
+
+  tabring: async ({ tabring }, use) => {
+    await use(tabring);
+    expect(tabring.devices.flatMap(({ errors }) => errors)).toEqual([]);
   },
 
-  // Depending on `npx` makes Playwright close the tabs before it stops their server.
-  open: async ({ browser, npx: _ }, use) => {
-    const devices = new Map<string, BrowserContext>();
-    const uncaught: string[] = [];
-    await use(async (link, device = "laptop") => {
-      const isPhone = device === "phone";
-      const context =
-        devices.get(device) ?? (await browser.newContext({ viewport: { width: isPhone ? 390 : 640, height: 800 } }));
-      devices.set(device, context);
-      const page = await context.newPage();
-      page.on("pageerror", (error) => uncaught.push(`${device}: ${error.stack ?? error.message}`));
-      await page.goto(isPhone ? link.replace(/localhost|127\.0\.0\.1/, PLAIN_HOST) : link);
-      await expect.poll(() => page.evaluate(() => "store" in window), { intervals: [50] }).toBe(true);
-      expect(await page.evaluate(() => isSecureContext)).toBe(!isPhone);
-      return page;
+  open: async ({ tabring }, use) => {
+    await use(async (name, given) => {
+      const isPhone = name === "phone";
+      const link = URL.canParse(given) ? given : tabring.link.replace("/#", `/${given}#`);
+      const context = { viewport: { width: isPhone ? 390 : 640, height: 800 } };
+      const device = await tabring.device(name, { link: isPhone ? overPlainHttp(link) : link, context });
+      expect(await device.evaluate(() => isSecureContext)).toBe(!isPhone);
+      return device;
     });
-    for (const context of devices.values()) await context.close();
-    expect(uncaught).toEqual([]);
   },
 });
 
-/** Waits until every tab is online and counts `members` members that keep data. */
-export async function expectOnline(tabs: readonly Page[], members: number): Promise<void> {
-  for (const tab of tabs)
-    await expect
-      .poll(() => tab.evaluate(() => window.store.status), { intervals: [100] })
-      .toMatchObject({ state: "online", members });
+/** Waits until the device is online and counts `members` members that keep data, on a server of any kind. */
+export async function expectOnline(device: Device, members: number): Promise<void> {
+  await expect
+    .poll(() => device.evaluate(({ status }) => status), { intervals: [100] })
+    .toMatchObject({ state: "online", members });
 }

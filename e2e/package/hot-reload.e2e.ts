@@ -12,11 +12,11 @@ test("after ten hot reloads, a React app in StrictMode is still a single online 
   const file = join(folder, "form", "App.tsx");
   const source = readFileSync(file, "utf8");
   const { invite } = await npx(join(folder, "form"), "vite", "--config", "../vite.config.ts", "--port", "0");
-  const alone = await open(new URL("/", invite).href);
-  const invited = await open(invite, "tablet");
-  const tabs = [alone, invited];
+  const alone = await open("laptop", new URL("/", invite).href);
+  const invited = await open("tablet", invite);
+  const tabs = [alone.page, invited.page];
   const identities = () =>
-    Promise.all(tabs.map((tab) => tab.evaluate(() => [window.store.status.node, performance.timeOrigin])));
+    Promise.all([alone, invited].map((each) => each.evaluate(({ status }) => [status.node, performance.timeOrigin])));
   const before = await identities();
 
   for (let edit = 1; edit <= 10; edit++) {
@@ -29,7 +29,7 @@ test("after ten hot reloads, a React app in StrictMode is still a single online 
   }
 
   expect(await identities(), "the same nodes, and no page was loaded again").toEqual(before);
-  await expectOnline([alone], 1);
-  await expectOnline([invited], 2); // The development server keeps data too.
-  await expect((await open(invite)).getByLabel("Address")).toHaveValue("10 Elm Street");
+  await expectOnline(alone, 1);
+  await expectOnline(invited, 2); // The development server keeps data too.
+  await expect((await alone.newTab(invite)).getByLabel("Address")).toHaveValue("10 Elm Street");
 });

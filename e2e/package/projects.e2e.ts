@@ -15,18 +15,19 @@ for (const [source, projects] of Object.entries(PROJECTS))
     for (const project of projects)
       await test.step(project, async () => {
         const address = new URL(`/${project}/`, invite).href;
-        const first = await open(address, project);
+        const device = await open(project, address);
+        const first = device.page;
         await expect(first).toHaveTitle("buy milk");
-        const second = await open(address, project);
+        const second = await device.newTab();
         await expect(second).toHaveTitle("buy milk");
-        await second.evaluate(() => window.store.bucket<string>("notes").put("today", "buy tea"));
+        await (await device.store(second)).evaluate((store) => store.bucket<string>("notes").put("today", "buy tea"));
         await expect(first).toHaveTitle("buy tea");
 
         // The archive code is a lazy chunk, and each bundler loads such chunks differently.
-        const refusal = await first.evaluate(() =>
-          window.store.verifyArchive(new Blob(["This text is not an archive."])).catch((error: Error) => error.name),
+        const refusal = await device.evaluate((store) =>
+          store.verifyArchive(new Blob(["This text is not an archive."])).catch((error: Error) => error.name),
         );
         expect(refusal).toBe("NotAnArchiveError");
-        await first.context().close();
+        await device.close();
       });
   });

@@ -1,10 +1,14 @@
-/** Runs the todo list in three tabs and on a phone, with `npx tabring --keep`. Timings are printed, not asserted. */
+/** Runs the todo list in two tabs of a laptop, on a desktop and on a phone. Timings are printed, not asserted. */
 
-import { expect, type Page } from "@playwright/test";
-import { expectOnline, test } from "./fixtures.ts";
+import { expect, type JSHandle, type Page } from "@playwright/test";
+import type { Store } from "../../src/api.ts";
+import { expectOnline, ofExamples, test } from "./fixtures.ts";
 
 const TIMED_ITEMS = 15;
 const MANY_ITEMS = 1_000;
+
+// Recording the trace would distort the timings.
+test.use({ tabringOptions: ({}, use) => use({ ...ofExamples(), trace: "off" }) });
 
 /** Submits the form and returns the time of submission. */
 const add = (page: Page, text: string): Promise<number> =>
@@ -20,14 +24,14 @@ async function expectItems(pages: readonly Page[], texts: readonly string[]): Pr
 }
 
 /** Records when each item appears in the page, which keys are pushed to its node, and how often the page reads. */
-const observe = (page: Page) =>
-  page.evaluateHandle(() => {
+const observe = (handle: JSHandle<Store>) =>
+  handle.evaluateHandle((store) => {
     const seen = { at: new Map<string, number>(), pushed: new Set<string>(), reads: 0 };
     new MutationObserver(() => {
       for (const { textContent } of document.querySelectorAll("li span"))
         if (!seen.at.has(textContent)) seen.at.set(textContent, Date.now());
     }).observe(document.querySelector("ul")!, { childList: true });
-    const stop = window.store.inspector.observe({
+    const stop = store.inspector.observe({
       stored() {},
       stepped(event) {
         // One holder sends the value and the others only its version. The sender may be the page's own node.
@@ -39,13 +43,14 @@ const observe = (page: Page) =>
     return { seen, stop };
   });
 
-test("todo: items are pushed, and survive a partition, a reload and the end of all tabs", async ({ serve, open }) => {
-  const server = await serve("todo");
-  const [ada, bob, cy] = [await open(server.invite), await open(server.invite), await open(server.invite)];
-  const phone = await open(server.invite, "phone");
+test("todo: items are pushed, and survive a partition, a reload and the end of all tabs", async ({ tabring, open }) => {
+  const laptop = await open("laptop", "todo/");
+  const [ada, bob] = [laptop.page, await laptop.newTab()];
+  const [desktop, mobile] = [await open("desktop", "todo/"), await open("phone", "todo/")];
+  const [cy, phone] = [desktop.page, mobile.page];
   const all = [ada, bob, cy, phone];
-  await expectOnline(all, 4);
-  expect(await phone.evaluate(() => window.store.status.role)).toBe("light");
+  await tabring.online();
+  expect(await mobile.evaluate(({ status }) => status.role)).toBe("light");
   const texts = ["<b>milk</b>"];
 
   await test.step("the phone adds, ticks and deletes", async () => {
@@ -61,7 +66,9 @@ test("todo: items are pushed, and survive a partition, a reload and the end of a
   });
 
   await test.step("a new item appears elsewhere without polling", async () => {
-    const observers = await Promise.all([bob, cy, phone].map(observe));
+    const observers = await Promise.all(
+      (await Promise.all([laptop.store(bob), desktop.store(), mobile.store()])).map(observe),
+    );
     const added = new Map<string, number>();
     for (let item = 0; item < TIMED_ITEMS; item++) {
       const text = `item ${item}`;
@@ -85,37 +92,38 @@ test("todo: items are pushed, and survive a partition, a reload and the end of a
   });
 
   await test.step("both sides of a partition add items", async () => {
-    await cy.evaluate(() => window.store.faults.cutOff());
+    await tabring.partition([desktop]);
     await add(cy, "in the tunnel");
-    await expect.poll(() => cy.evaluate(() => window.store.unspread.current)).toBe(1);
+    await expect.poll(() => desktop.evaluate((store) => store.unspread.current)).toBe(1);
     await add(ada, "outside");
     await expectItems([ada, bob, phone], [...texts, "outside"]);
     await expectItems([cy], [...texts, "in the tunnel"]);
-    await cy.evaluate(() => window.store.faults.heal());
+    await tabring.heal();
     texts.push("in the tunnel", "outside");
     await expectItems(all, texts);
-    await expect.poll(() => cy.evaluate(() => window.store.unspread.current)).toBe(0);
+    await expect.poll(() => desktop.evaluate((store) => store.unspread.current)).toBe(0);
   });
 
   await test.step("a reload keeps the items and adds no member", async () => {
     await bob.reload();
     await expectItems([bob], texts);
-    await expectOnline(all, 4);
+    await tabring.online();
+    await expectOnline(laptop, 4);
   });
 
   await test.step("tabs list a thousand items that they did not follow", async () => {
-    await ada.evaluate(async (items) => {
-      const done = window.store.bucket("done", { overwrites: "nothing" });
+    await laptop.evaluate(async (store, items) => {
+      const done = store.bucket("done", { overwrites: "nothing" });
       let next = 0;
       const write = async () => {
         while (next < items) await done.put(String(next++), { text: "Water the plants", done: true });
       };
       await Promise.all(Array.from({ length: 16 }, write));
     }, MANY_ITEMS);
-    for (const [name, page] of Object.entries({ "A tab": bob, "A light client": phone })) {
-      const { length, ms } = await page.evaluate(async () => {
+    for (const [name, device] of Object.entries({ "A tab": desktop, "A light client": mobile })) {
+      const { length, ms } = await device.evaluate(async (store) => {
         const startedMs = performance.now();
-        const entries = await window.store.bucket("done").list();
+        const entries = await store.bucket("done").list();
         return { length: entries.length, ms: Math.round(performance.now() - startedMs) };
       });
       expect(length).toBe(MANY_ITEMS);
@@ -124,9 +132,9 @@ test("todo: items are pushed, and survive a partition, a reload and the end of a
   });
 
   await test.step("all tabs close, the server restarts, and a new device finds everything", async () => {
-    for (const page of [phone, ada]) await page.context().close();
-    await server.stop();
-    const morning = await open((await serve("todo")).invite, "tablet");
+    for (const device of tabring.devices) await device.close();
+    await tabring.server.restart();
+    const { page: morning } = await open("tablet", "todo/");
     await expectItems([morning], texts);
     await expect(morning.getByLabel("milk")).toBeChecked();
   });
