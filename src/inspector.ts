@@ -1,0 +1,102 @@
+/**
+ * The entry point `tabring/inspector`. Importing it adds a read-only panel to the page, which stays off until
+ * {@link openInspector} is called, Ctrl+Shift+` is pressed, or the page's address has `?tabring-inspector`. The panel's
+ * code is a lazy chunk. Where there is no page, as in server-side rendering, the import does nothing.
+ */
+
+import type { Store } from "./api.ts";
+import { NotReadyError } from "./base/errors.ts";
+import { InvalidArgumentError, OBJECT, parseOptions } from "./driver/arguments.ts";
+import { onDemand } from "./driver/on-demand.ts";
+import type { Panel } from "./inspector/panel.ts";
+import { observeStores } from "./open/store-observers.ts";
+import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
+import { INTERNALS } from "./store/internals.ts";
+import { reportAside } from "./store/live.ts";
+
+/** Options for {@link openInspector}. */
+export interface InspectorOptions {
+  /** The store to show first. By default, that is the page's oldest open store. */
+  readonly store?: Store;
+}
+
+const NOTHING = "The inspector was not opened.";
+const panelCode = onDemand("the inspector", () => import("./inspector/panel.ts"));
+
+/** The open stores. They are keyed by their hosts, because a shared store has a handle for each caller. */
+const stores = new Map<ExtensionHost, Store>();
+let panel: Panel | undefined;
+/** True from the call that opens the panel, so also while its code loads. */
+let isOn = false;
+
+/**
+ * Shows the inspector, and moves the keyboard focus into it. Resolves once it is in the page. Rejects with an
+ * `InvalidArgumentError` if an option is invalid, and with a `NotReadyError` if there is no page or the panel's code
+ * cannot be loaded.
+ *
+ * ```ts
+ * import { openInspector } from "tabring/inspector";
+ *
+ * await openInspector({ store });
+ * ```
+ */
+export async function openInspector(options?: InspectorOptions): Promise<void> {
+  const { store } = parseOptions<InspectorOptions>("openInspector", options, { store: OBJECT }, NOTHING, "refused");
+  if (store !== undefined && !(INTERNALS in store))
+    throw new InvalidArgumentError(
+      `The option \`store\` of openInspector is not a store of this version of Tabring. ${NOTHING} ` +
+        "Await `openStore`.",
+    );
+  if (typeof document === "undefined")
+    throw new NotReadyError(`There is no page here. ${NOTHING} Call \`openInspector\` in the browser.`);
+  const first = store && add(store);
+  if (store !== undefined && first === undefined)
+    throw new NotReadyError(`The store is closed. ${NOTHING} Open the store again.`);
+  isOn = true;
+  const code = await panelCode().catch((error: unknown) => {
+    isOn = false;
+    throw error;
+  });
+  if (isOn) (panel ??= new code.Panel(() => [...stores.values()], closeInspector)).show(first);
+}
+
+/**
+ * Removes the inspector from the page, and cancels its reads. Does nothing if it is not open.
+ *
+ * ```ts
+ * import { closeInspector } from "tabring/inspector";
+ *
+ * closeInspector();
+ * ```
+ */
+export function closeInspector(): void {
+  isOn = false;
+  panel?.remove();
+  panel = undefined;
+}
+
+/** Returns the handle under which the store is listed, or undefined if it is closed. */
+function add(store: Store): Store | undefined {
+  const host = extensionHost(store, "openInspector");
+  if (!stores.has(host) && !host.over.aborted) {
+    stores.set(host, store);
+    host.over.addEventListener("abort", () => stores.delete(host));
+  }
+  return stores.get(host);
+}
+
+function onKeyDown(event: KeyboardEvent): void {
+  // `code` names the key's position, which is the same in every keyboard layout.
+  const isShortcut = event.code === "Backquote" && event.ctrlKey && event.shiftKey && !event.altKey && !event.metaKey;
+  if (!isShortcut || event.repeat || event.defaultPrevented) return;
+  event.preventDefault();
+  if (isOn) closeInspector();
+  else openInspector().catch(reportAside);
+}
+
+if (typeof document !== "undefined") {
+  // A page may also contain an older copy of the package, whose stores cannot be inspected.
+  observeStores((store) => void (INTERNALS in store && add(store)));
+  addEventListener("keydown", onKeyDown);
+  if (new URLSearchParams(location.search).has("tabring-inspector")) openInspector().catch(reportAside);
+}
