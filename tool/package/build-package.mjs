@@ -117,7 +117,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const whole = await bundle(["index"], { entryFileNames: "tabring.min.js", codeSplitting: false }, [
     supportedBrowsers(),
   ]);
-  const split = await bundle(["index", "presence", "crdt"], {
+  const split = await bundle(["index", "presence", "crdt", "inspector"], {
     entryFileNames: "browser/[name].js",
     chunkFileNames: "browser/[name]-[hash].js",
   });

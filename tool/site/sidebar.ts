@@ -14,7 +14,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   ],
   Build: [
     ...docs("api", "applications", "tables", "schemas", "files", "channels", "offline", "access", "sealed"),
-    ...docs("frameworks", "playwright"),
+    ...docs("frameworks", "inspector", "playwright"),
   ],
   Operate: [...docs("operations", "node", "cli", "upgrades", "large-rings", "performance"), "SECURITY.md"],
   Reference: [...docs("guarantees", "errors", "reference"), "CHANGELOG.md"],
