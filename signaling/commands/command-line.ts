@@ -14,6 +14,7 @@ import { list } from "./list.ts";
 import { jsonLine } from "./printable.ts";
 import { put, remove } from "./put.ts";
 import { restore } from "./restore.ts";
+import { snapshot } from "./snapshot.ts";
 import { status } from "./status.ts";
 import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
 import { watch } from "./watch.ts";
@@ -27,6 +28,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   watch,
   export: exportArchive,
   restore,
+  snapshot,
 };
 
 const TIMEOUT_MS_MAX = 86_400_000;

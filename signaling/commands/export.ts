@@ -124,6 +124,6 @@ async function report(call: Call, archive: ArchiveManifestInfo, complete: boolea
   if (call.isJson) await terminal.json({ file, id, cluster, records, bytes, complete, dormant, tables: false });
   else if (file === "-") terminal.note(`${summary}.`);
   else if (!terminal.isQuiet) await terminal.lines([`${summary} to ${shownName(file)}.`]);
-  terminal.note(`${NO_TABLES} To back those up, copy the server's data folder.`);
+  terminal.note(`${NO_TABLES} To back those up, run "tabring snapshot" on the server.`);
   if (dormant > 0) terminal.note(`Writes that exist only in ${counted(dormant, "closed tab")} are not included.`);
 }
