@@ -12,6 +12,7 @@ import { TabringError } from "../src/base/errors.ts";
 import { serveAccessCalls } from "../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../src/bindings/hint-news.ts";
 import { inviteLink } from "../src/open/invite.ts";
+import { withoutSecret } from "./cli/invite-file.ts";
 import { inviteLines, linkAt } from "./cli/invite-lines.ts";
 import { COMMANDS_HELP, findCommand, runAndExit } from "./commands/command-line.ts";
 import { signalAddressOf } from "./http/listening.ts";
@@ -28,33 +29,39 @@ const CERTIFICATE_NOTE =
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
-function sayWhere(server: TabringServer, pages: string | undefined, { keep, https }: Settings): void {
+function welcomeLines(server: TabringServer, pages: string | undefined, { keep, https }: Settings): string[] {
+  const lines: string[] = [];
   const { address, network, invite } = server;
-  say(`Tabring is at ${address.href}`);
-  if (pages !== undefined) for (const line of inviteLines(server, isDemo(pages) ? "#/shop" : "./")) say(line);
+  lines.push(`Tabring is at ${address.href}`);
+  if (pages !== undefined) lines.push(...inviteLines(server, isDemo(pages) ? "#/shop" : "./"));
   else {
     // The fragment includes the server's address, so it can be appended to the URL of any page.
     const bareLinkAt = ({ href }: URL): string =>
       href + inviteLink({ ...invite, seeds: invite.seeds.with(0, signalAddressOf(href)) }, "about:blank").hash;
-    say(`Invite: ${bareLinkAt(address)}`);
-    for (const at of network) if (at.href !== address.href) say(`Invite for phones: ${bareLinkAt(at)}`);
-    say("No pages are served. Append the link's # fragment to your own page's URL, or serve a folder with --static.");
+    lines.push(`Invite: ${bareLinkAt(address)}`);
+    for (const at of network) if (at.href !== address.href) lines.push(`Invite for phones: ${bareLinkAt(at)}`);
+    lines.push(
+      "No pages are served. Append the link's # fragment to your own page's URL, or serve a folder with --static.",
+    );
   }
-  if (network.length > 0) say(`Everyone on this network can open it, at ${network.join(" or ")}`);
-  else say("Only this computer can open it. To allow phones and other devices, start it with --host 0.0.0.0");
-  if (network.length > 1) say("If a phone cannot open the first address, try the next.");
-  if (network[0]?.protocol === "http:") say("With --https, phones keep a share of the data too.");
-  if (https !== undefined && network.length === 0) say(`HTTPS is at ${address.href.replace(/^http:/, "https:")}`);
-  if (https === true) say(CERTIFICATE_NOTE);
-  if (pages !== undefined && isDemo(pages)) say(`Teach a class: ${linkAt(address, "#/shop?teach", invite)}`);
-  say("These links contain the secret and give full access. Do not project them; give others a guest link.");
-  say(
+  if (network.length > 0) lines.push(`Everyone on this network can open it, at ${network.join(" or ")}`);
+  else lines.push("Only this computer can open it. To allow phones and other devices, start it with --host 0.0.0.0");
+  if (network.length > 1) lines.push("If a phone cannot open the first address, try the next.");
+  if (network[0]?.protocol === "http:") lines.push("With --https, phones keep a share of the data too.");
+  if (https !== undefined && network.length === 0)
+    lines.push(`HTTPS is at ${address.href.replace(/^http:/, "https:")}`);
+  if (https === true) lines.push(CERTIFICATE_NOTE);
+  if (pages !== undefined && isDemo(pages)) lines.push(`Teach a class: ${linkAt(address, "#/shop?teach", invite)}`);
+  lines.push("These links contain the secret and give full access. Do not project them; give others a guest link.");
+  lines.push(
     keep
       ? "The server keeps the data, even when all tabs are closed."
       : "The tabs keep the data. With --keep, the server keeps it too.",
   );
-  if (pages !== undefined && isDemo(pages)) say(`New here? Start with three nodes in one page: ${address.href}#/try`);
-  say("Open the invite link in several tabs. Ctrl-C stops the server; the tabs keep working without it.");
+  if (pages !== undefined && isDemo(pages))
+    lines.push(`New here? Start with three nodes in one page: ${address.href}#/try`);
+  lines.push("Open the invite link in several tabs. Ctrl-C stops the server; the tabs keep working without it.");
+  return lines;
 }
 
 async function main(): Promise<void> {
@@ -84,11 +91,12 @@ async function main(): Promise<void> {
     ...(address === undefined ? {} : { address }),
     ...(pages === undefined ? {} : { staticFolder: pages }),
   });
+  const { store } = server;
   const stop = (): void => void server.close().then(() => process.exit(0), fail);
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
-  sayWhere(server, pages, settings);
-  const { store } = server;
+  const lines = welcomeLines(server, pages, settings);
+  for (const line of settings.hideSecret ? await withoutSecret(lines, server.invite.secret, data) : lines) say(line);
   if (pages !== undefined && isDemo(pages)) {
     emitHintUpdates(store, "carts/");
     serveAccessCalls(store);

@@ -127,7 +127,8 @@ test("behind a proxy the invite names the public address", async () => {
 });
 
 test("data folders and hidden files inside the static folder are not served", async () => {
-  const files = ["data/copy.txt", "second/tabring.log", "second/tabring.identity", ".env", ".git/config"];
+  const ofAnother = ["log", "identity", "address", "invite", "invite.new"].map((name) => `second/tabring.${name}`);
+  const files = ["data/copy.txt", ...ofAnother, ".env", ".git/config"];
   await write(...files);
   const { address } = await start({ staticFolder: folder });
   await symlink(join(folder, "data"), join(folder, "link"));

@@ -35,6 +35,8 @@ export interface Settings {
   readonly invite: Invite | undefined;
   readonly newSecret: string | true | undefined;
   readonly ownClusterOnly: true | undefined;
+  /** Whether the links go to a file in the data folder instead of the output. */
+  readonly hideSecret: true | undefined;
   readonly address: string | undefined;
   /** If `true`, the server generates a self-signed certificate. */
   readonly https: Certificate | true | undefined;
@@ -52,6 +54,7 @@ const FLAGS = {
   invite: ["LINK", "serve the cluster of this invite link, for example as a second server; quote the link"],
   "new-secret": ["", "replace the secret and end all links, keeping the data; --new-secret=LABEL acts once per label"],
   "own-cluster-only": ["", "refuse the tabs of all clusters except this server's own"],
+  "hide-secret": ["", "write the invite links to tabring.invite in the data folder, instead of printing them"],
   address: ["URL", "public URL of this server, such as https://example.org/shop/ behind a proxy"],
   https: ["", "also accept HTTPS, so that phones can be full members; self-signed unless --cert is given"],
   cert: ["FILE", "HTTPS certificate, in PEM format"],
@@ -105,6 +108,7 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
     invite,
     newSecret: given["new-secret"] === "" ? true : given["new-secret"],
     ownClusterOnly: given["own-cluster-only"] === undefined ? undefined : true,
+    hideSecret: given["hide-secret"] === undefined ? undefined : true,
     address: given.address,
     https: certificateOf(given.cert, given.key) ?? (given.https === undefined ? undefined : true),
     iceServers: given.ice === undefined ? undefined : iceServersOf(given.ice),
