@@ -103,6 +103,11 @@ export interface ServerOptions {
    * start in a row.
    */
   readonly newSecret?: boolean | string | undefined;
+  /**
+   * Serves metrics for Prometheus at /metrics, to every client that does not come through a proxy. With `http`, serve
+   * the result of `metrics()` yourself. False by default.
+   */
+  readonly metrics?: boolean | undefined;
   /** Refuses the tabs of all clusters except the server's own. By default, the server introduces those too. */
   readonly ownClusterOnly?: boolean | undefined;
   /** Sent to members, light clients and admitted guests. A function is called at startup, then every minute. */
@@ -147,6 +152,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
     'true, or a label of 1 to 32 letters, digits, ".", "_" and "-" (to choose the secret, also pass `invite`)',
     (given) => typeof given === "boolean" || (typeof given === "string" && SECRET_LABEL.test(given)),
   ),
+  metrics: FLAG,
   ownClusterOnly: FLAG,
   iceServers: iceOption(NOTHING_STARTED),
   onNotice: FUNCTION,

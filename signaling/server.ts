@@ -40,7 +40,7 @@ import {
   type RoomLimits,
   defaultRoomLimits,
 } from "./rooms/admission.ts";
-import { Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
+import { type Place, Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
 import { JoinCodes } from "./http/join-codes.ts";
 import { type Routes, answer } from "./http/routes.ts";
 import { answerText, isDemo, requestedPath } from "./http/static-files.ts";
@@ -118,6 +118,8 @@ export interface ServerOptions {
   readonly relay?: boolean;
   /** What `/health` reports; "ok" by default. */
   readonly health?: () => Health;
+  /** Returns the body of `/metrics`. Without it, that path is like any other. */
+  readonly metrics?: (() => string) | undefined;
   /** If true, only clusters with a seed on this server get a room. */
   readonly ownClusterOnly?: boolean | undefined;
   /** Called when a limit is reached, at most every ten minutes for each limit. */
@@ -150,6 +152,9 @@ export interface SeedRoom {
   detach(): void;
 }
 
+/** Open WebSockets by rank. Tabs of other clusters, and sockets that are in no room, are strangers. */
+export type ConnectionCounts = Readonly<Record<Place["rank"], number>>;
+
 export interface RunningServer {
   readonly port: number;
   /** For a browser on this machine: `http://localhost:port/`. */
@@ -160,6 +165,7 @@ export interface RunningServer {
   readonly signalAddress: string;
   /** Registers the server's own node for a cluster, at most one per cluster. Tabs that join the room learn its id. */
   attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array): SeedRoom;
+  countConnections(): ConnectionCounts;
   /** Closes every connection immediately, then resolves. Idempotent. */
   close(): Promise<void>;
 }
@@ -192,6 +198,7 @@ async function startHttp(
     site,
     joinCodes: site?.isDemo === true ? new JoinCodes() : undefined,
     health: options.health,
+    metrics: options.metrics,
     base: baseOf(options),
     network: () => addressesOf(http, options).network,
   };
@@ -314,6 +321,7 @@ export async function startServer(options: ServerOptions): Promise<RunningServer
     port: (http.address() as AddressInfo).port,
     signalAddress: signalAddressOf(addresses.address),
     attachSeed: (cluster, seed, secret) => signaling.attachSeed(cluster, seed, secret),
+    countConnections: () => signaling.countConnections(),
     close: () => (closed ??= close()),
   };
 }
@@ -404,6 +412,15 @@ class Signaling {
         if (this.#seeds.delete(cluster)) this.#perform(this.#rooms.detachSeed(cluster));
       },
     };
+  }
+
+  countConnections(): ConnectionCounts {
+    const counts = { member: 0, guest: 0, stranger: 0 };
+    for (const id of this.#connections.keys()) {
+      const place = this.#rooms.places.get(id);
+      counts[place !== undefined && this.#seeds.has(place.cluster) ? place.rank : "stranger"]++;
+    }
+    return counts;
   }
 
   close(): void {

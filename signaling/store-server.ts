@@ -7,6 +7,7 @@
 import { randomBytes } from "node:crypto";
 import type { Invite, Store } from "../src/api.ts";
 import { parametersFrom } from "../src/core/protocol/config.ts";
+import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
@@ -16,6 +17,9 @@ import { recordAddress } from "./storage/address-file.ts";
 import { openDataFolder, rememberServers, renewIdentity } from "./storage/data-folder.ts";
 import { type Health, healthOf } from "./http/health.ts";
 import { iceServersOf, refreshIceServers } from "./rooms/ice-refresh.ts";
+import { RequestMeter } from "./metrics/request-meter.ts";
+import { nodeMetrics, processMetrics } from "./metrics/server-metrics.ts";
+import { type Metric, formatMetrics } from "./metrics/text-format.ts";
 import { noticeKeeping } from "./node/keeping-notices.ts";
 import { ownAddresses, signalAddressOf } from "./http/listening.ts";
 import { defaultRoomLimits } from "./rooms/admission.ts";
@@ -37,6 +41,16 @@ export interface TabringServer {
   readonly invite: Invite;
   /** The store of the server's own node. Scripts use it to read, write and watch data, just as a tab does. */
   readonly store: Store;
+  /**
+   * Returns what /metrics serves, in Prometheus's text format. Use it to serve the metrics from your own HTTP server.
+   * Throws an `InvalidArgumentError` unless the server was started with `metrics: true`.
+   *
+   * ```ts
+   * const server = await startServer({ metrics: true });
+   * console.log(server.metrics());
+   * ```
+   */
+  metrics(): string;
   /**
    * Closes every connection and unlocks the data folder. The data is kept, and a second call does nothing. If the
    * tables need this server's vote and another server is connected, the vote is transferred first.
@@ -81,7 +95,19 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   const made = own.https === true ? await ownCertificate(dataFolder, ownAddresses()) : undefined;
   const certificate = typeof own.https === "object" ? own.https : made;
   let health = (): Health => "starting";
-  const server = await startSignaling({ port: 8787, ...own, health: () => health(), certificate });
+  const meter = own.metrics === true ? new RequestMeter() : undefined;
+  let metricsOfNode = (): Metric[] => [];
+  const metrics = (): string => {
+    if (meter === undefined)
+      throw new InvalidArgumentError("This server collects no metrics. Start it with the option `metrics: true`.");
+    return formatMetrics([
+      ...processMetrics(health(), server.countConnections()),
+      ...metricsOfNode(),
+      ...meter.metrics,
+    ]);
+  };
+  const routes = { health: () => health(), metrics: meter && metrics };
+  const server = await startSignaling({ port: 8787, ...own, ...routes, certificate });
   let closeNode = () => Promise.resolve();
   let closed: Promise<void> | undefined;
   const close = () => (closed ??= closeNode().finally(() => server.close()));
@@ -106,6 +132,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       clock,
       random,
       address,
+      meter,
       onServer: (seed, at) => {
         // A server with a loopback address cannot be dialled from another computer. It connects to this server itself.
         if (isOwn(at) || (isLoopback(at) && !isLoopback(address))) return;
@@ -155,6 +182,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
         .catch(onKeptVote)
         .then(() => store.close());
     health = () => healthOf(store.status.state, storage.trouble);
+    metricsOfNode = () => nodeMetrics(store, storage);
     store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
     if (capacity > 0) noticeKeeping(store, notice);
     noticeTables(store, notice);
@@ -171,6 +199,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
         return store.invite;
       },
       store,
+      metrics,
       close,
     };
   } catch (error) {

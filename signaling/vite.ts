@@ -16,7 +16,17 @@ import {
 import { DATA_FILE, answerText } from "./http/static-files.ts";
 import { startServer } from "./store-server.ts";
 
-const NOT_FOR_PLUGIN = ["port", "host", "http", "address", "https", "staticFolder", "invite", "onNotice"] as const;
+const NOT_FOR_PLUGIN = [
+  "port",
+  "host",
+  "http",
+  "address",
+  "https",
+  "staticFolder",
+  "invite",
+  "metrics",
+  "onNotice",
+] as const;
 
 /** The options of `startServer`, except those that Vite controls. `dataFolder` is relative to Vite's root. */
 export type PluginOptions = Omit<ServerOptions, (typeof NOT_FOR_PLUGIN)[number]>;

@@ -1,4 +1,4 @@
-/** The flags that configure the server's node: its disk, and the options that all members of a cluster must share. */
+/** The flags that configure the server's node: its disk, its metrics, and the options that all members must share. */
 
 import type { ServerOptions } from "../server-options.ts";
 
@@ -14,6 +14,7 @@ export const NODE_FLAGS = {
   quorum: ["LIST", "parameters of a new cluster, or those expected of an existing one, such as n=3,r=2,w=2"],
   "table-votes": ["RULE", "who votes for tables: servers or shared (default for new tables with --keep: servers)"],
   "writes-protocol": ["N", "disable the features of later protocol versions, so that you can still downgrade"],
+  metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
 } as const;
 
 /** Flags whose values accumulate when the flag is repeated. */
@@ -32,6 +33,7 @@ export type NodeOptions = Pick<
   | "quorum"
   | "tableVotes"
   | "writesProtocol"
+  | "metrics"
 >;
 
 interface Quantity {
@@ -91,5 +93,6 @@ export function nodeOptionsOf(
     label: given.label,
     quorum: quorum && Object.fromEntries(quorum),
     writesProtocol: single("writes-protocol", COUNT),
+    metrics: given.metrics === undefined ? undefined : true,
   };
 }

@@ -6,6 +6,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { isLoopback } from "../../src/wire/signaling-news.ts";
+import { METRICS_TYPE } from "../metrics/text-format.ts";
 import { HEALTH_TEXTS, type Health } from "./health.ts";
 import type { JoinCodes } from "./join-codes.ts";
 import { type Site, answerText, requestedPath, serveFallback, serveStatic } from "./static-files.ts";
@@ -19,9 +20,11 @@ export interface Routes {
   /** Only a server of the demo has short codes. */
   readonly joinCodes?: JoinCodes | undefined;
   readonly health?: (() => Health) | undefined;
+  readonly metrics?: (() => string) | undefined;
 }
 
 const FRESH = { "Cache-Control": "no-store" };
+const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "via"];
 
 /** Rejects if a file cannot be read or sent. */
 export async function answer(routes: Routes, request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -34,6 +37,7 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   if (method !== "GET" && method !== "HEAD")
     return answerText(response, 405, "Only GET and HEAD are supported.", { Allow: "GET, HEAD" });
   if (path === undefined) return answerText(response, 400, "The URL is malformed.");
+  if (path === "/metrics" && routes.metrics !== undefined) return answerMetrics(routes.metrics, request, response);
   const within = `${path}/`.startsWith(base) ? path.slice(base.length - 1) : path;
   if (site !== undefined)
     for (const each of new Set([path, within])) if (await serveStatic(site, each, request, response)) return;
@@ -60,12 +64,21 @@ function answerHealth({ health }: Routes, response: ServerResponse): void {
   answerText(response, state === "ok" ? 200 : 503, HEALTH_TEXTS[state], FRESH);
 }
 
+/** A proxy connects from this computer on behalf of anybody, so only its headers can tell the two apart. */
+function isForwarded({ headers }: IncomingMessage): boolean {
+  return PROXY_HEADERS.some((name) => name in headers);
+}
+
+function answerMetrics(metrics: () => string, request: IncomingMessage, response: ServerResponse): void {
+  if (isForwarded(request))
+    return answerText(response, 403, "Metrics are not served through a proxy. Ask the server's own port.", FRESH);
+  answerText(response, 200, metrics().trimEnd(), { ...FRESH, "Content-Type": METRICS_TYPE });
+}
+
 /** Network addresses are disclosed only to local clients. A remote client already knows an address that works. */
-function isFromHere({ socket, headers }: IncomingMessage): boolean {
-  const isForwarded = "forwarded" in headers || "x-forwarded-for" in headers;
-  return (
-    /^(::1$|(::ffff:)?127\.)/.test(socket.remoteAddress ?? "") && isLoopback(`http://${headers.host}`) && !isForwarded
-  );
+function isFromHere(request: IncomingMessage): boolean {
+  const isLocal = /^(::1$|(::ffff:)?127\.)/.test(request.socket.remoteAddress ?? "");
+  return isLocal && isLoopback(`http://${request.headers.host}`) && !isForwarded(request);
 }
 
 /**

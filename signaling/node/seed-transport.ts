@@ -54,6 +54,8 @@ export interface SeedTransportOptions {
   readonly address?: string;
   /** Called when a linked server announces its own address or that of another server. */
   readonly onServer?: (node: NodeId, address: string) => void;
+  /** Sees every message to and from the node. It must not keep the bytes. */
+  readonly meter?: Record<"onReceived" | "onSent", (peer: NodeId, bytes: Uint8Array) => void> | undefined;
 }
 
 /** The delay before retrying a link to another server. */
@@ -175,6 +177,7 @@ export class SeedTransport implements StoreTransport {
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
     const link = this.#up.get(peer);
     if (link === undefined) return;
+    this.#options.meter?.onSent(peer, bytes);
     try {
       if (link.runner.send(wrapNodeMessage(bytes), lane)) return;
       this.#drop(this.#up, peer);
@@ -311,8 +314,10 @@ export class SeedTransport implements StoreTransport {
     try {
       const traffic = readLinkTraffic(peer, bytes);
       // While the server is up, tabs signal each other through it directly, so the seed does not forward signals.
-      if (traffic?.kind === "node") this.#handlers?.received(peer, traffic.bytes);
-      else if (traffic?.kind === "news") this.#onUpdate(peer, link, traffic.news);
+      if (traffic?.kind === "node") {
+        this.#options.meter?.onReceived(peer, traffic.bytes);
+        this.#handlers?.received(peer, traffic.bytes);
+      } else if (traffic?.kind === "news") this.#onUpdate(peer, link, traffic.news);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
       this.#drop(this.#up, peer);

@@ -24,6 +24,10 @@ export class DataLimit {
     this.#bytesMax = bytesMax;
   }
 
+  get bytesMax(): number {
+    return this.#bytesMax;
+  }
+
   get advice(): string {
     return (
       `The server is full: the limit is ${this.#bytesMax} bytes. Reads, deletes and tables still work. Delete keys, ` +

@@ -95,9 +95,10 @@ export class FileStorage implements Storage {
     this.#notice = options.onNotice ?? (() => {});
   }
 
-  /** The size of the log, and the size of the live keys and values in it. */
-  get sizes(): { readonly logBytes: number; readonly liveBytes: number } {
-    return { logBytes: this.#end, liveBytes: this.#disk.bytes };
+  /** The sizes of the log, of the live keys and values in it, and of the part that the data limit covers. */
+  get sizes(): Readonly<Record<"logBytes" | "liveBytes" | "bucketBytes" | "bucketBytesMax", number>> {
+    const { bytes: liveBytes, bucketBytes } = this.#disk;
+    return { logBytes: this.#end, liveBytes, bucketBytes, bucketBytesMax: this.#limit.bytesMax };
   }
 
   /** Why new data is refused; undefined if it is accepted. */

@@ -181,6 +181,11 @@ export function decodeMessage(bytes: Uint8Array): { epoch: Epoch; message: Messa
   return { epoch, message };
 }
 
+/** Reads the kind of an encoded message without validating the rest. Undefined if this build does not know it. */
+export function kindOfMessage(bytes: Uint8Array): Message["kind"] | undefined {
+  return DECODED[bytes[1]!]?.kind;
+}
+
 /** The message inside a routed message: `kind body`. Its form follows from the routed message's version. */
 function innerMessage(): Field<RoutableMessage> {
   return {
