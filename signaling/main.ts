@@ -92,7 +92,12 @@ async function main(): Promise<void> {
     ...(pages === undefined ? {} : { staticFolder: pages }),
   });
   const { store } = server;
-  const stop = (): void => void server.close().then(() => process.exit(0), fail);
+  if (settings.node.leave === true && store.status.state !== "closed") {
+    // A script that deletes the folder after `--leave` must not mistake an interruption for success.
+    process.exitCode = 1;
+    store.on("departed", () => (process.exitCode = 0));
+  }
+  const stop = (): void => void server.close().then(() => process.exit(), fail);
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
   const lines = welcomeLines(server, pages, settings);

@@ -104,6 +104,11 @@ export interface ServerOptions {
    */
   readonly newSecret?: boolean | string | undefined;
   /**
+   * Retires this server. Once another server with a `capacity` has all data, this one hands over its data and its vote
+   * for the tables, leaves the cluster permanently, and closes. Until then it works as usual. False by default.
+   */
+  readonly leave?: boolean | undefined;
+  /**
    * Serves metrics for Prometheus at /metrics, to every client that does not come through a proxy. With `http`, serve
    * the result of `metrics()` yourself. False by default.
    */
@@ -152,6 +157,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
     'true, or a label of 1 to 32 letters, digits, ".", "_" and "-" (to choose the secret, also pass `invite`)',
     (given) => typeof given === "boolean" || (typeof given === "string" && SECRET_LABEL.test(given)),
   ),
+  leave: FLAG,
   metrics: FLAG,
   ownClusterOnly: FLAG,
   iceServers: iceOption(NOTHING_STARTED),

@@ -20,6 +20,7 @@ import { iceServersOf, refreshIceServers } from "./rooms/ice-refresh.ts";
 import { RequestMeter } from "./metrics/request-meter.ts";
 import { nodeMetrics, processMetrics } from "./metrics/server-metrics.ts";
 import { type Metric, formatMetrics } from "./metrics/text-format.ts";
+import { retire, watchServers } from "./node/retirement.ts";
 import { noticeKeeping } from "./node/keeping-notices.ts";
 import { ownAddresses, signalAddressOf } from "./http/listening.ts";
 import { defaultRoomLimits } from "./rooms/admission.ts";
@@ -183,8 +184,12 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
         .then(() => store.close());
     health = () => healthOf(store.status.state, storage.trouble);
     metricsOfNode = () => nodeMetrics(store, storage);
+    watchServers(store, (seed, wasLast) => {
+      rooms.forget(seed, wasLast);
+      void remember();
+    });
     store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
-    if (capacity > 0) noticeKeeping(store, notice);
+    if (capacity > 0) noticeKeeping(store, notice, own.tableVotes);
     noticeTables(store, notice);
     // A node that already knows its cluster ignores the bootstrap parameters.
     await store.open(servers === undefined ? parametersFrom(own.quorum ?? {}) : undefined);
@@ -192,6 +197,13 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     for (const other of others) rooms.visit(other);
     if (others.length > 0) await remember();
     await leftStarting(store, () => storage.trouble === "failing");
+    if (own.leave === true) {
+      const retired = retire(store, notice);
+      const closeStore = closeNode;
+      // The command exits as soon as the server has closed, so the outcome must have been reported by then.
+      closeNode = () => closeStore().finally(() => retired);
+      retired.then(close).catch((error: unknown) => notice(String(error)));
+    }
     return {
       address: new URL(server.address),
       network: server.network.map((at) => new URL(at)),

@@ -24,6 +24,7 @@ const NOT_FOR_PLUGIN = [
   "https",
   "staticFolder",
   "invite",
+  "leave",
   "metrics",
   "onNotice",
 ] as const;

@@ -15,6 +15,7 @@ export const NODE_FLAGS = {
   "table-votes": ["RULE", "who votes for tables: servers or shared (default for new tables with --keep: servers)"],
   "writes-protocol": ["N", "disable the features of later protocol versions, so that you can still downgrade"],
   metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
+  leave: ["", "hand the data and the tables to another server with --keep, leave the cluster for good, and exit"],
 } as const;
 
 /** Flags whose values accumulate when the flag is repeated. */
@@ -34,6 +35,7 @@ export type NodeOptions = Pick<
   | "tableVotes"
   | "writesProtocol"
   | "metrics"
+  | "leave"
 >;
 
 interface Quantity {
@@ -94,5 +96,6 @@ export function nodeOptionsOf(
     quorum: quorum && Object.fromEntries(quorum),
     writesProtocol: single("writes-protocol", COUNT),
     metrics: given.metrics === undefined ? undefined : true,
+    leave: given.leave === undefined ? undefined : true,
   };
 }

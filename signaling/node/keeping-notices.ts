@@ -1,15 +1,29 @@
 /** Notifies the operator when a server that keeps data is missing some of it, and when it has all of it again. */
 
-import type { Store } from "../../src/api.ts";
+import type { Store, TableVotes } from "../../src/api.ts";
+import { acquaintanceOf, isServer } from "../../src/core/membership/acquaintance.ts";
+import { hasDeparted } from "../../src/core/membership/membership.ts";
 
 /** Whether the node can serve every key by itself. */
 export function hasAllData({ status, inspector }: Store): boolean {
   return status.partitionsHeld === status.parameters?.partitions && inspector.view?.unopened === 0;
 }
 
-export function noticeKeeping(store: Store, notice: (text: string) => void): void {
+/** Whether the tables, if there are any, would outlast all tabs. */
+function onlyServersVote(store: Store): boolean {
+  const { tables } = store.status;
+  const members = store.inspector.view?.view?.members.filter((member) => !hasDeparted(member)) ?? [];
+  if (tables === undefined) return members.every((member) => acquaintanceOf(member) !== "knows-tables");
+  const servers = members.filter(isServer).map(({ node }) => node);
+  const voters = [...tables.reached, ...tables.missing];
+  return tables.tableVotes === "servers" && voters.every(({ node }) => servers.includes(node));
+}
+
+/** With the rule "servers", the data is complete only when no tab has a vote, because the operator may then close them. */
+export function noticeKeeping(store: Store, notice: (text: string) => void, rule: TableVotes | undefined): void {
   const complete = "This server has all data now.";
   let last = complete;
+  let awaitsVotes = rule === "servers";
   store.on("status", ({ state, parameters, partitionsOwned }) => {
     if (parameters === undefined || state === "closed" || state === "leaving") return;
     let text = complete;
@@ -19,6 +33,10 @@ export function noticeKeeping(store: Store, notice: (text: string) => void): voi
         `and at most ${parameters.n} servers may keep data.`;
     else if (!hasAllData(store))
       text = "This server does not have all data yet. Open the tabs that have it, and leave them open.";
+    // Only a change of the rule is reported. Votes that pass through tabs at other times return by themselves.
+    else if (awaitsVotes && !onlyServersVote(store))
+      text = "The votes for the tables have not all moved to servers yet. Leave the tabs that have them open.";
+    else awaitsVotes = false;
     if (text !== last) notice((last = text));
   });
 }

@@ -32,6 +32,8 @@ interface Visit {
   nodes?: Set<NodeId> | undefined;
   /** The remote server's node id, as last seen. */
   seed?: NodeId | undefined;
+  /** The remote server has left the cluster, so the visit ends with its connection. */
+  isLast?: boolean;
   timer?: NodeJS.Timeout;
   retryMs: number;
 }
@@ -57,11 +59,11 @@ export class ClusterRooms implements SeedRoom {
 
   /** The addresses of the other servers. */
   get addresses(): string[] {
-    return [...this.#visits.keys()];
+    return [...this.#visits.values()].filter(({ isLast }) => isLast !== true).map(({ address }) => address);
   }
 
   get otherServers(): "none" | "connecting" | "connected" {
-    if (this.#visits.size === 0) return "none";
+    if (this.addresses.length === 0) return "none";
     return [...this.#visits.values()].some(({ nodes }) => nodes !== undefined) ? "connected" : "connecting";
   }
 
@@ -97,6 +99,20 @@ export class ClusterRooms implements SeedRoom {
     this.#visits.set(address, visit);
     this.#connect(visit);
     return true;
+  }
+
+  /**
+   * Stops dialling a server that has left the cluster, because its address may soon belong to somebody else. An address
+   * that has not answered since this server started can be attributed only if no other server remains (`wasLast`).
+   */
+  forget(seed: NodeId, wasLast: boolean): void {
+    for (const visit of this.#visits.values()) {
+      const isSilent = visit.nodes === undefined;
+      if (visit.seed !== seed && !(wasLast && isSilent && visit.seed === undefined)) continue;
+      // A departing server may still need this connection, to learn that its departure is stored here.
+      if (isSilent) this.#end(visit);
+      else visit.isLast = true;
+    }
   }
 
   isVisited(seed: NodeId | undefined): boolean {
@@ -166,6 +182,7 @@ export class ClusterRooms implements SeedRoom {
       clearTimeout(visit.timer);
       if (!isWanted()) return;
       this.#setNodes(visit, undefined);
+      if (visit.isLast === true) return this.#end(visit);
       this.#after(visit, visit.retryMs, () => this.#connect(visit));
       visit.retryMs = Math.min(RETRY_MS_MAX, 2 * visit.retryMs);
     });

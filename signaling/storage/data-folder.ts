@@ -45,6 +45,7 @@ import {
 export interface DataFolderOptions extends SecretOptions {
   readonly dataFolder: string;
   readonly salvage?: boolean | undefined;
+  readonly leave?: boolean | undefined;
   readonly dataBytesMax?: number | undefined;
   readonly onNotice?: (text: string) => void;
 }
@@ -158,6 +159,12 @@ export async function renewIdentity(dataFolder: string, onNotice: (text: string)
 /** Checks the folder's identity. Returns the writes that initialize a new log or compensate for lost writes. */
 async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolean): Promise<StorageWrite[]> {
   const { dataFolder: folder, invite, salvage = false } = options;
+  // Otherwise the server would create a cluster, or join one, only in order to leave it.
+  if (options.leave === true && nodeStateOf(replay.contents)?.view === undefined)
+    throw new StorageError(
+      `The data folder ${folder} belongs to no member of a cluster: its server has left already, or never joined. ` +
+        "Nothing was changed. Check --data, or omit --leave (the options `dataFolder` and `leave`).",
+    );
   if (isNew)
     return [
       metaWrite(IDENTITY_KEY, newIdentity(invite)),
