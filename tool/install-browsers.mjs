@@ -1,12 +1,16 @@
 /**
  * Finds the browsers that the tests need, and installs missing ones where possible. System packages are installed only
  * when running as root on Debian or a derivative, as in a container. Each function throws if its browser is missing.
+ * The reverse proxies for the manual's snippets are optional, and are only unpacked, which needs no root.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, mkdtempSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { run, runTool } from "./packages.mjs";
 
-const canUseApt = process.platform === "linux" && process.getuid() === 0 && existsSync("/etc/debian_version");
+const isDebian = process.platform === "linux" && existsSync("/etc/debian_version");
+const canUseApt = isDebian && process.getuid() === 0;
 
 let loading;
 /** Loads the module lazily, because it needs packages that may not be installed yet when this file is loaded. */
@@ -52,4 +56,27 @@ export async function requireWebKit() {
   if (findWebKit() === undefined) await aptInstall("webkit2gtk-driver", "xvfb");
   if (findWebKit() === undefined)
     throw new Error("WebKitGTK or Xvfb is missing. On Debian or Ubuntu, install webkit2gtk-driver and xvfb.");
+}
+
+/**
+ * Unpacks Debian's nginx and Caddy if they are missing. This is tried once, until the folder is deleted or `npm ci` runs.
+ * A failure is not an error: `e2e/node/proxies.test.ts` tests the proxies that it finds, and names the others.
+ */
+export async function fetchProxies() {
+  if (!isDebian) return;
+  const { tsImport } = await import("tsx/esm/api");
+  const { UNPACKED, findProxy } = await tsImport("../e2e/support/proxy-programs.ts", import.meta.url);
+  const missing = ["nginx", "caddy"].filter((name) => findProxy(name) === undefined);
+  if (missing.length === 0 || existsSync(UNPACKED)) return;
+  console.log(`Unpacking ${missing.join(" and ")} into ${UNPACKED} …`);
+  const limit = { timeoutMs: 120_000 };
+  if (canUseApt) await run("apt-get", ["update", "-q"], limit);
+  mkdirSync(UNPACKED, { recursive: true });
+  for (const name of missing) {
+    const folder = mkdtempSync(join(tmpdir(), "tabring-deb-"));
+    // apt-get downloads into its working directory.
+    await run("env", ["--chdir", folder, "apt-get", "download", "-q", name], limit);
+    for (const file of readdirSync(folder)) await run("dpkg-deb", ["--extract", join(folder, file), UNPACKED]);
+    rmSync(folder, { recursive: true });
+  }
 }

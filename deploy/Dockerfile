@@ -1,0 +1,22 @@
+# Builds an application's pages, and serves them with its Tabring server. See docs/deployment.md.
+FROM node:22-slim AS build
+WORKDIR /app
+COPY package.json package-lock.json tabring-*.tgz ./
+RUN npm ci
+COPY . .
+RUN npm run build && npm prune --omit=dev
+
+FROM node:22-slim
+WORKDIR /app
+COPY --from=build /app/node_modules node_modules
+COPY --from=build /app/dist dist
+RUN install -d -o node -g node -m 700 /data /backups
+ENV PATH=/app/node_modules/.bin:$PATH PORT=8787
+USER node
+VOLUME /data
+EXPOSE 8787
+# A full or waiting server passes, because it still needs its tabs, and a restart would not help it.
+HEALTHCHECK --start-period=60s CMD ["node", "-e", \
+  "fetch(`http://127.0.0.1:${process.env.PORT}/health`).then(async (r) => process.exit(/^(ok|full|waiting)/.test(await r.text()) ? 0 : 1))"]
+# No shell and no npx, so that SIGTERM reaches the server. Arguments of `docker run` are appended.
+ENTRYPOINT ["tabring", "--host", "0.0.0.0", "--static", "dist", "--data", "/data", "--keep", "--hide-secret"]

@@ -1,0 +1,15 @@
+# Alert rules for Prometheus, for a scrape job named "tabring". See docs/deployment.md.
+groups:
+  - name: tabring
+    rules:
+      - alert: TabringUnhealthy
+        expr: up{job="tabring"} == 0 or tabring_health{state="ok"} == 0
+        for: 5m
+      - alert: TabringTablesUnavailable
+        expr: tabring_tables_available == 0
+        for: 5m
+      - alert: TabringAlmostFull
+        expr: tabring_data_bytes / tabring_data_limit_bytes > 0.8
+        for: 30m
+      - alert: TabringBackupIsOld
+        expr: time() - tabring_backup_last_success_timestamp_seconds > 26 * 3600

@@ -1,0 +1,32 @@
+#!/bin/sh
+# Backs up a running server, and keeps the newest COUNT backups. `tabring` must be on the PATH.
+set -eu
+usage="Usage: backup.sh DATA_FOLDER BACKUP_FOLDER [COUNT, 1 or more; default: 14]"
+data=${1:?$usage} backups=${2:?$usage} count=${3:-14}
+case $count in 0* | *[!0-9]*) echo "$usage" >&2 && exit 2 ;; esac
+umask 077
+
+# A backup gets its final name only when its files are complete and verified.
+draft=$backups/incomplete
+rm -rf "$draft"
+tabring snapshot "$draft/data" --data "$data" --quiet
+# An export needs the cluster to answer. If it fails, the snapshot is still worth keeping.
+status=0
+tabring export "$draft/buckets.tabring" --data "$data" --quiet || status=$?
+name=$backups/$(date -u +%Y-%m-%dT%H%M%SZ)
+if [ -e "$name" ]; then echo "$name exists already." >&2 && exit 1; fi
+mv "$draft" "$name"
+
+# Backups are deleted by count and only after a new snapshot, so that failures never leave you without one.
+set -- "$backups"/????-??-??T??????Z
+while [ $# -gt "$count" ]; do
+  rm -r "$1"
+  shift
+done
+
+if [ "$status" -ne 0 ]; then echo "$name has the snapshot, but no archive." >&2 && exit "$status"; fi
+
+# For the textfile collector of Prometheus's node exporter.
+echo "tabring_backup_last_success_timestamp_seconds $(date +%s)" >"$backups/backup.new"
+chmod 644 "$backups/backup.new"
+mv "$backups/backup.new" "$backups/backup.prom"
