@@ -1,13 +1,13 @@
 /** Runs deploy/backup.sh beside the real command, and then the restores of docs/deployment.md. */
 
 import { execFile } from "node:child_process";
-import { mkdir, readFile, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { test } from "vitest";
+import { inviteOf } from "../../signaling/commands/link-source.ts";
 import { ChildServer } from "../../signaling/testing/child-server.ts";
-import { parseInvite } from "../../src/open/invite.ts";
 import { notes, world } from "../support/server-world.ts";
 
 const SCRIPT = fileURLToPath(new URL("../../deploy/backup.sh", import.meta.url));
@@ -18,11 +18,15 @@ test("a nightly backup rotates, fails visibly, and restores a deleted key and a 
   const { expect, onTestFinished } = context;
   const { folder, server, tab } = await world(onTestFinished);
   const [data, backups] = [join(folder, "data"), join(folder, "backups")];
-  const running = await ChildServer.launch(["--port", "0", "--keep", "--data", data, "--hide-secret"]);
+  // A server of the demo has a second link, for teachers.
+  const pages = join(folder, "pages");
+  await mkdir(pages);
+  await writeFile(join(pages, "index.html"), '<meta name="application-name" content="Tabring demo">');
+  const running = await ChildServer.launch(["--port=0", "--keep", "--data", data, "--static", pages, "--hide-secret"]);
   onTestFinished(async () => void (await running.ended("SIGKILL")));
   await running.printed(/(Ctrl-C)/);
   const linkFile = await running.printed(/The invite links are in (.+)\n/);
-  const invite = parseInvite(await readFile(linkFile, "utf8"))!;
+  const invite = await inviteOf({ "link-file": linkFile }, {});
   expect(running.output).not.toContain(invite.secret);
   expect((await stat(linkFile)).mode & 0o077).toBe(0);
   const phone = await tab(invite, {}, "light");

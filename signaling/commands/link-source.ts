@@ -41,7 +41,10 @@ function textOfFile(path: string): string {
     throw usageFailure("--link-file is a link, but must be the path of a file", "Save the link in a file");
   try {
     // A link is ASCII, so the encoding of any text around it does not matter.
-    return decodeText(readUserFile(path), "lenient");
+    const text = decodeText(readUserFile(path), "lenient");
+    // A server's `tabring.invite` also has links for phones and teachers, after its one main link.
+    const main = text.match(/^Invite: .*/gm);
+    return main?.length === 1 ? main[0] : text;
   } catch (error) {
     throw usageFailure(`--link-file names ${JSON.stringify(path)}, but ${messageOf(error)}`, "Check the path");
   }

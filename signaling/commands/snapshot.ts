@@ -21,6 +21,7 @@ only in place of the original.
     for (const flag of ["link-file", "timeout"])
       if (flag in flags) throw usageFailure(`A snapshot reads only files, so --${flag} does not apply`, "Omit it");
     const folder = operands[0]!;
+    if (folder === "-") throw usageFailure("A snapshot is a folder, so it cannot go to a pipe", "Name a new folder");
     const from = resolve(flags["data"] ?? DEFAULT_DATA_FOLDER);
     const { cluster, keys, bytes, hasTables, isComplete } = await saveSnapshot(
       from,
