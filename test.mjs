@@ -8,7 +8,7 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { requireChromium } from "./tool/install-browsers.mjs";
+import { fetchProxies, requireChromium } from "./tool/install-browsers.mjs";
 import { runLongChecks } from "./tool/long-checks.mjs";
 import { installPackages, requireNode, root } from "./tool/packages.mjs";
 import {
@@ -97,6 +97,7 @@ async function runChecks(parts) {
       console.error(error.message);
       process.exit(1);
     });
+  if (parts.length === 0 || parts.includes("unit")) await fetchProxies();
   const queues = [FOREGROUND_STEPS, BACKGROUND_STEPS].map((steps) => runSteps(steps.filter(isSelected)));
   printSummary((await Promise.all(queues)).flat());
 }

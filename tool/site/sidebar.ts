@@ -16,7 +16,10 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ...docs("api", "applications", "tables", "schemas", "files", "channels", "offline", "access", "sealed"),
     ...docs("frameworks", "inspector", "playwright"),
   ],
-  Operate: [...docs("operations", "node", "cli", "upgrades", "large-rings", "performance"), "SECURITY.md"],
+  Operate: [
+    ...docs("operations", "deployment", "node", "cli", "upgrades", "large-rings", "performance"),
+    "SECURITY.md",
+  ],
   Reference: [...docs("guarantees", "errors", "reference"), "CHANGELOG.md"],
   Internals: [
     ...docs("design", "storage", "paper", "testing"),
