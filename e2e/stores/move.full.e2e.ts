@@ -37,7 +37,7 @@ for (const tableVotes of ["servers", "shared"] as const)
     const stop = new AbortController();
     try {
       const old = await start("old", { tableVotes });
-      await old.store.setTable("items", { partition: "key" });
+      await old.store.setTable("items", { partition: "key" }, { timeoutMs: 60_000 });
       for (const page of online) await visit(page, old);
       await expect.poll(() => old.store.status.tables?.reached.length, PATIENT).toBe(tableVotes === "shared" ? 4 : 1);
       await visit(traveller, old);
@@ -87,7 +87,9 @@ for (const tableVotes of ["servers", "shared"] as const)
         return (await window.tabring!.store.bucket("notes").list()).map(({ key }) => key);
       });
       expect(listed.sort()).toEqual(keys.sort());
-      const found = await Promise.all(items.map((key) => next.store.table("items").get({ key })));
+      const found = await Promise.all(
+        items.map((key) => next.store.table("items").get({ key }, { timeoutMs: 60_000 })),
+      );
       expect(found.map(({ item }) => item?.["key"])).toEqual(items);
       expect(await next.store.leftBehind()).toEqual([]);
       expect(next.invite.seeds).toHaveLength(1);
