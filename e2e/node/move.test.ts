@@ -140,7 +140,7 @@ test.concurrent.for(["servers", "shared"])(
   },
 );
 
-test.concurrent("an idle server that was killed with the only vote leaves, but only after its successor is back", async ({
+test.concurrent("a killed server with the only vote leaves, but only after its successor is back", async ({
   expect,
   onTestFinished,
 }) => {
@@ -203,7 +203,7 @@ test.concurrent("a new server does not report all data while tabs still have the
   await expect.poll(() => notices.at(-1), SOON).toBe("This server has all data now.");
 });
 
-test.concurrent("after a folder was copied to a new address, a server at the old one brings writes and votes back", async ({
+test.concurrent("after a folder was copied, a server at the old address brings writes and votes back", async ({
   expect,
   onTestFinished,
 }) => {

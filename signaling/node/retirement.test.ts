@@ -1,6 +1,6 @@
 /** A short move between two servers. `e2e/node/move.test.ts` runs the whole recipe, in the long checks. */
 
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -9,7 +9,7 @@ import { type ServerOptions, startServer } from "../store-server.ts";
 const PATIENT = { timeoutMs: 60_000 };
 const SOON = { timeout: 60_000 };
 
-test("a server with `leave` waits for a successor, which keeps writing and ends with all data and the vote", async () => {
+test("a server with `leave` waits for a successor, which keeps writing and gets all data and the vote", async () => {
   const root = await mkdtemp(join(tmpdir(), "tabring-leave-"));
   onTestFinished(() => rm(root, { recursive: true }));
   const notices: string[] = [];
@@ -48,5 +48,7 @@ test("a server with `leave` waits for a successor, which keeps writing and ends 
   expect((await notes.list()).map(({ key }) => key).sort()).toEqual(keys.sort());
   expect((await next.store.table("seats").get({ seat: "A1" }, PATIENT)).item).toEqual({ seat: "A1" });
   await expect.poll(() => next.invite.seeds, SOON).toHaveLength(1);
-  await expect(start("old", { leave: true })).rejects.toThrow("belongs to no member of a cluster");
+  for (const name of ["old", "mistyped"])
+    await expect(start(name, { leave: true })).rejects.toThrow("belongs to no member of a cluster");
+  expect(await readdir(root)).not.toContain("mistyped");
 });

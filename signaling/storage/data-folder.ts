@@ -3,6 +3,7 @@
  * of an earlier one.
  */
 
+import { existsSync } from "node:fs";
 import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
@@ -63,6 +64,8 @@ export interface DataFolder {
 /** Rejects with a StorageError if the folder is in use, is corrupt, or belongs to a cluster other than `invite`'s. */
 export async function openDataFolder(options: DataFolderOptions): Promise<DataFolder> {
   const { dataFolder: folder, invite, dataBytesMax, onNotice = () => {} } = options;
+  // Opening would create a folder whose name was mistyped.
+  if (options.leave === true && !existsSync(folder)) throw notMember(folder);
   const storage = new FileStorage({
     folder,
     dataBytesMax,
@@ -156,15 +159,18 @@ export async function renewIdentity(dataFolder: string, onNotice: (text: string)
   }
 }
 
+function notMember(folder: string): StorageError {
+  return new StorageError(
+    `The data folder ${folder} belongs to no member of a cluster: its server has left already, or never joined. ` +
+      "Nothing was changed. Check --data, or omit --leave (the options `dataFolder` and `leave`).",
+  );
+}
+
 /** Checks the folder's identity. Returns the writes that initialize a new log or compensate for lost writes. */
 async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolean): Promise<StorageWrite[]> {
   const { dataFolder: folder, invite, salvage = false } = options;
   // Otherwise the server would create a cluster, or join one, only in order to leave it.
-  if (options.leave === true && nodeStateOf(replay.contents)?.view === undefined)
-    throw new StorageError(
-      `The data folder ${folder} belongs to no member of a cluster: its server has left already, or never joined. ` +
-        "Nothing was changed. Check --data, or omit --leave (the options `dataFolder` and `leave`).",
-    );
+  if (options.leave === true && nodeStateOf(replay.contents)?.view === undefined) throw notMember(folder);
   if (isNew)
     return [
       metaWrite(IDENTITY_KEY, newIdentity(invite)),
