@@ -24,6 +24,13 @@ export function commonFlags(timeoutMs = TIMEOUT_MS): Flags {
   };
 }
 
+/** A command's own flags, followed by the common ones that apply to it and that it does not describe itself. */
+function flagsOf({ flags, isOffline, timeoutMs }: Command): Flags {
+  const omitted = [...Object.keys(flags), ...(isOffline === true ? ["link-file", "timeout"] : [])];
+  const common = Object.entries(commonFlags(timeoutMs)).filter(([name]) => !omitted.includes(name));
+  return { ...flags, ...Object.fromEntries(common) };
+}
+
 export function usageFailure(fault: string, advice: string): CommandFailure {
   return new CommandFailure("usage", `${fault}. Nothing was changed. ${advice}.`);
 }
@@ -42,7 +49,7 @@ export function tokensOf(args: readonly string[], flags: Flags) {
 
 /** `args` excludes the command's name. */
 export function parseCall(name: string, command: Command, args: readonly string[]): Pick<Call, "operands" | "flags"> {
-  const known = { ...command.flags, ...commonFlags() };
+  const known = flagsOf(command);
   const see = `See "tabring ${name} --help"`;
   const operands: string[] = [];
   const flags: Record<string, string> = {};
@@ -110,11 +117,9 @@ function usageOf(name: string, { operands }: Command): string {
 }
 
 export function helpOf(name: string, command: Command): string {
-  const rows = Object.entries({ ...command.flags, ...commonFlags(command.timeoutMs) }).map(
-    ([flag, [value, meaning]]) => {
-      const left = `--${flag} ${value}`;
-      return left.length < 20 ? `  ${left.padEnd(21)}${meaning}` : `  ${left}\n${" ".repeat(23)}${meaning}`;
-    },
-  );
+  const rows = Object.entries(flagsOf(command)).map(([flag, [value, meaning]]) => {
+    const left = `--${flag} ${value}`;
+    return left.length < 20 ? `  ${left.padEnd(21)}${meaning}` : `  ${left}\n${" ".repeat(23)}${meaning}`;
+  });
   return [`Usage: ${usageOf(name, command)} [flags]`, "", command.details, "", ...rows].join("\n");
 }

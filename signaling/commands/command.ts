@@ -15,6 +15,8 @@ export interface Command {
   /** Paragraphs and examples for the command's own `--help`. */
   readonly details: string;
   readonly flags: Flags;
+  /** The command never connects, so it takes neither `--link-file` nor `--timeout`. */
+  readonly isOffline?: boolean;
   /** The default of `--timeout`, if it is not the usual one. */
   readonly timeoutMs?: number;
   /** Resolves with the name of the exit code. Nothing means success. */

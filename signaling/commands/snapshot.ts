@@ -16,18 +16,17 @@ only in place of the original.
 
   tabring snapshot /var/backups/monday --data /var/lib/tabring
   tabring snapshot /var/lib/tabring --data /var/backups/monday`,
-  flags: { partial: ["", "save the snapshot even if the server does not hold all data of the buckets"] },
-  async run({ operands, flags, isJson, terminal }) {
-    for (const flag of ["link-file", "timeout"])
-      if (flag in flags) throw usageFailure(`A snapshot reads only files, so --${flag} does not apply`, "Omit it");
+  flags: {
+    partial: ["", "save the snapshot even if the server does not hold all data of the buckets"],
+    data: ["FOLDER", `the data folder or snapshot to copy (default: ${DEFAULT_DATA_FOLDER})`],
+  },
+  isOffline: true,
+  async run({ operands, flags, isJson, terminal, signal }) {
     const folder = operands[0]!;
     if (folder === "-") throw usageFailure("A snapshot is a folder, so it cannot go to a pipe", "Name a new folder");
     const from = resolve(flags["data"] ?? DEFAULT_DATA_FOLDER);
-    const { cluster, keys, bytes, hasTables, isComplete } = await saveSnapshot(
-      from,
-      resolve(folder),
-      "partial" in flags,
-    );
+    const options = { isPartialOk: "partial" in flags, signal };
+    const { cluster, keys, bytes, hasTables, isComplete } = await saveSnapshot(from, resolve(folder), options);
     const contents = `${counted(keys, "key")} and ${hasTables ? "the" : "no"} tables (${shownSize(bytes)})`;
     if (isJson) await terminal.json({ folder, cluster, keys, bytes, complete: isComplete, tables: hasTables });
     else if (!terminal.isQuiet)

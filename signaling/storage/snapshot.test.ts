@@ -95,6 +95,8 @@ test("a snapshot overwrites nothing, and needs a server with all data unless it 
   await start("plain", { capacity: 0, invite: first.invite });
   await expect(saveSnapshot(at("first"), at("plain"))).rejects.toThrow("is not empty");
   await expect(saveSnapshot(at("none"), at("copy"))).rejects.toThrow("has no tabring.log");
+  await expect(saveSnapshot(at("first", "tabring.log"), at("copy"))).rejects.toThrow("is not a folder");
+  await expect(saveSnapshot(at("first"), at("copy"), { signal: AbortSignal.abort() })).rejects.toThrow("No snapshot");
   await expect(saveSnapshot(at("plain"), at("copy"))).rejects.toThrow("does not hold all data");
-  expect(await saveSnapshot(at("plain"), at("copy"), true)).toMatchObject({ isComplete: false });
+  expect(await saveSnapshot(at("plain"), at("copy"), { isPartialOk: true })).toMatchObject({ isComplete: false });
 });

@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
 import { holds, memberOf } from "../../src/core/membership/membership.ts";
 import { IDENTITY_KEY, nodeOf, parseIdentity, writeIdentityFile } from "../node/seed-identity.ts";
+import { hasCode } from "./folder-lock.ts";
 import type { LogContents } from "./log-contents.ts";
 import { LogReader } from "./log-format.ts";
 import { replayLog } from "./log-replay.ts";
@@ -35,17 +36,23 @@ export interface Snapshot {
   readonly bytes: number;
 }
 
+export interface SnapshotOptions {
+  /** Accepts a server that does not hold all bucket data. */
+  readonly isPartialOk?: boolean;
+  /** Checked between the steps. An aborted snapshot leaves no file. */
+  readonly signal?: AbortSignal;
+}
+
 /**
- * Writes a data folder to `to`, which must be missing or empty, and verifies it. Unless `isPartialOk`, the server must
- * hold all bucket data.
+ * Writes a data folder to `to`, which must be missing or empty, and verifies it.
  *
  * @throws StorageError
  */
-export async function saveSnapshot(from: string, to: string, isPartialOk = false): Promise<Snapshot> {
+export async function saveSnapshot(from: string, to: string, options: SnapshotOptions = {}): Promise<Snapshot> {
   try {
     if (((await unlessMissing(readdir(to))) ?? []).length > 0)
       throw refusal(`${to} is not empty`, "Choose a new folder, or move this one away");
-    const snapshot = await copy(from, to, isPartialOk);
+    const snapshot = await copy(from, to, options);
     // The contents of the source have been released by now, so that the data is in memory only once.
     const keys = await readLog(to).then(({ stores }) => stores.records.size, String);
     if (keys === snapshot.keys) return snapshot;
@@ -57,8 +64,13 @@ export async function saveSnapshot(from: string, to: string, isPartialOk = false
   }
 }
 
-async function copy(from: string, to: string, isPartialOk: boolean): Promise<Snapshot> {
-  const contents = await readLog(from);
+async function copy(from: string, to: string, { isPartialOk = false, signal }: SnapshotOptions): Promise<Snapshot> {
+  const contents = await readLog(from).catch((error: unknown) => {
+    if (hasCode(error, "ENOTDIR")) throw refusal(`${from} is not a folder`, "Set --data to a server's data folder");
+    if (!hasCode(error, "EACCES", "EPERM")) throw error;
+    throw refusal(`This account may not read ${from}`, "Run the command as the server's user");
+  });
+  signal?.throwIfAborted();
   const identity = parseIdentity(contents.stores.meta.get(IDENTITY_KEY));
   if (identity === undefined) throw refusal(`The log in ${from} has no identity`, "Start its server to see why");
   const view = nodeStateOf(contents)?.view;
@@ -75,6 +87,7 @@ async function copy(from: string, to: string, isPartialOk: boolean): Promise<Sna
   try {
     await log.copy();
     await log.finish();
+    signal?.throwIfAborted();
     await writeIdentityFile(to, identity);
     const watermark = await WatermarkFile.open(join(to, WATERMARK_FILE));
     await watermark.set({ lastStart: log.lastStart, end: log.end, hasTables }).finally(() => watermark.close());
