@@ -2,6 +2,7 @@
 
 import { readFile, readdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { type TestContext, describe, test } from "vitest";
 import { WebSocket } from "ws";
 import type { ServerOptions } from "../../signaling/store-server.ts";
@@ -141,6 +142,10 @@ describe.concurrent("export and restore", () => {
 
     for (const broken of [bytes.subarray(0, -9), Buffer.from("a shopping list, not an archive"), new Uint8Array()])
       expect((await restore(broken)).code).toBe(8);
+    expect(await restore(gzipSync(bytes))).toMatchObject({
+      code: 8,
+      errors: expect.stringContaining("gunzip") as string,
+    });
     expect(await values("notes")).toEqual(["new"]);
     expect(await restore(bytes)).toMatchObject({ code: 4, output: expect.stringContaining("notes/changed") as string });
     expect(await values("notes")).toEqual(["new", "old"]);
@@ -149,6 +154,7 @@ describe.concurrent("export and restore", () => {
     expect(await values("monday")).toEqual(["old", "old"]);
     expect((await restore(bytes, "--bucket", "ntoes")).code).toBe(3);
 
+    for (const args of [["-"], [file, "--timeout", "5s"]]) expect((await run("snapshot", ...args)).code).toBe(2);
     expect((await run("export", file, "--bucket", "ntoes")).code).toBe(3);
     expect((await run("export", join(file, "in-no-folder"))).code).toBe(1);
     await writeFile(file, "my link", { flag: "wx" });

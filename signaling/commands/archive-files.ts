@@ -5,6 +5,7 @@ import { createReadStream } from "node:fs";
 import { type FileHandle, mkdtemp, open, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import type { ArchiveManifestInfo } from "../../src/api.ts";
 import { NotAnArchiveError } from "../../src/base/errors.ts";
 import { verifyArchive } from "../../src/store/backup/archive.ts";
@@ -16,6 +17,7 @@ import { CommandFailure } from "./exit-codes.ts";
 
 /** More than the signature at the start of an archive. */
 const SIGNATURE_BYTES = 64;
+const GZIP_SIGNATURE = Buffer.from([0x1f, 0x8b]);
 
 /** An archive that is being written beside its final name, which it gets only when it is complete and verified. */
 export class ArchiveDraft {
@@ -96,14 +98,18 @@ export async function withArchive<Result>(
   let folder: string | undefined;
   try {
     const found = name === "-" ? undefined : await stat(name);
-    if (found?.isDirectory()) throw usageFailure(`${name} is a folder`, 'Name a file that "tabring export" wrote');
-    if (found?.isFile()) return await use(() => createReadStream(name));
+    if (found?.isDirectory())
+      throw usageFailure(
+        `${name} is a folder`,
+        'Name a file that "tabring export" wrote. "tabring snapshot" copies a snapshot back',
+      );
+    if (found?.isFile()) return await use(await sourceAt(name));
     const input = name === "-" ? terminal.input : createReadStream(name, { signal });
     if (input === undefined) throw usageFailure("Standard input is a terminal", "Name a file, or pipe an archive in");
     folder = await mkdtemp(join(tmpdir(), "tabring-"));
     const copy = join(folder, "archive");
     await writeFile(copy, input, { mode: PRIVATE_MODE });
-    return await use(() => createReadStream(copy));
+    return await use(await sourceAt(copy));
   } catch (error) {
     if (hasCode(error, "ENOENT") && folder === undefined)
       throw usageFailure(`${name} does not exist`, "Check the path");
@@ -111,4 +117,14 @@ export async function withArchive<Result>(
   } finally {
     if (folder !== undefined) await rm(folder, { recursive: true, force: true });
   }
+}
+
+/** The help of `export` suggests gzip, and "not an archive" would make an intact backup look lost. */
+async function sourceAt(path: string): Promise<() => AsyncIterable<Uint8Array>> {
+  if ((await buffer(createReadStream(path, { end: GZIP_SIGNATURE.length - 1 }))).equals(GZIP_SIGNATURE))
+    throw new CommandFailure(
+      "badArchive",
+      'The file is compressed with gzip. Nothing was restored. Use "gunzip -c FILE | tabring restore -".',
+    );
+  return () => createReadStream(path);
 }

@@ -1,5 +1,6 @@
 /** Runs the subcommands of `tabring`, which are clients of a cluster. Without one, `main.ts` starts a server. */
 
+import { setMaxListeners } from "node:events";
 import { constants } from "node:os";
 import type { Store } from "../../src/api.ts";
 import { TabringError } from "../../src/base/errors.ts";
@@ -87,6 +88,8 @@ export async function runCommand(
   signal: AbortSignal,
 ): Promise<number> {
   const terminal = new Terminal(host, signal);
+  // Each request in flight listens to the signal, and Node would warn of a leak at the eleventh.
+  setMaxListeners(Infinity, signal);
   let store: Store | undefined;
   // An export notices the signal only between pages, but a closed store ends its wait at once.
   const close = () => store?.close();
