@@ -59,7 +59,7 @@ export async function requireWebKit() {
 }
 
 /**
- * Unpacks Debian's nginx and Caddy if they are missing. This is tried once, until the folder is deleted or `npm ci` runs.
+ * Unpacks Debian's nginx and Caddy if they are missing. This is tried once, until `npm ci` deletes the folder.
  * A failure is not an error: `e2e/node/proxies.test.ts` tests the proxies that it finds, and names the others.
  */
 export async function fetchProxies() {

@@ -89,7 +89,8 @@ test("the response is in the text format, and has nothing that identifies the cl
   const response = await fetch(new URL("metrics", server.address));
   expect(response.headers.get("content-type")).toBe("text/plain; version=0.0.4; charset=utf-8");
   const text = await response.text();
-  const family = String.raw`# HELP (\w+) .+\n# TYPE \1 (counter|gauge|histogram)\n(\1\w*({(\w+="[\w.+-]+",?)+})? [\d.e+-]+\n)+`;
+  const sample = String.raw`\w*({(\w+="[\w.+-]+",?)+})? [\d.e+-]+\n`;
+  const family = String.raw`# HELP (\w+) .+\n# TYPE \1 (counter|gauge|histogram)\n(\1${sample})+`;
   expect(text.replace(new RegExp(family, "g"), "")).toBe("");
   const { cluster, secret } = server.invite;
   for (const word of ["private", cluster, secret, server.store.status.node]) expect(text).not.toContain(word);

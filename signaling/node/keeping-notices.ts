@@ -19,7 +19,7 @@ function onlyServersVote(store: Store): boolean {
   return tables.tableVotes === "servers" && voters.every(({ node }) => servers.includes(node));
 }
 
-/** With the rule "servers", the data is complete only when no tab has a vote, because the operator may then close them. */
+/** With the rule "servers", the data is complete only when no tab has a vote, so that the tabs can be closed. */
 export function noticeKeeping(store: Store, notice: (text: string) => void, rule: TableVotes | undefined): void {
   const complete = "This server has all data now.";
   let last = complete;

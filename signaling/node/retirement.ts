@@ -5,10 +5,10 @@
  */
 
 import type { Store } from "../../src/api.ts";
+import { TabringError } from "../../src/base/errors.ts";
 import { isServer } from "../../src/core/membership/acquaintance.ts";
 import { isKeeper } from "../../src/core/membership/membership.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { DepartedError } from "../../src/store/membership/operator.ts";
 
 const CHECK_MS = 100;
 const PROGRESS_MS = 10_000;
@@ -17,7 +17,7 @@ const PROGRESS_MS = 10_000;
 export function retire(store: Store, notice: (text: string) => void): Promise<void> {
   return leaveToSuccessor(store, notice).catch((error: unknown) => {
     // Another member has removed this server in the meantime.
-    if (error instanceof DepartedError) return;
+    if (error instanceof TabringError && error.code === "departed") return;
     const why = store.status.state === "closed" ? "it was stopped" : String(error);
     notice(`This server has not left its cluster: ${why}. Keep its data folder, and run it with --leave again.`);
   });
