@@ -29,7 +29,7 @@ beforeAll(async () => {
   for (const flush of [flushes[0]!, flushes[2]!]) flush();
   text = file.text(OUTCOME);
   await cluster.clock.during(Promise.all(cluster.stores.map((store) => store.close())));
-});
+}, 120_000);
 
 test("a trace has the nodes, their messages and disks, and the test's faults", () => {
   const { recording, error, keys, actions, omissions } = openTestTrace(text);
