@@ -17,7 +17,7 @@
   async function take(place: number) {
     const { written, item } = await places.put({ trip: TRIP.name, place, name }, { if: "absent" });
     // A double click fails the condition too, but then the place is already the user's.
-    if (!written && item?.name !== name) throw new Error(`${item?.name} took place ${place} first.`);
+    if (!written && item?.name !== name) throw new Error(`${item?.name ?? "Somebody"} took place ${place} first.`);
   }
   const giveUp = (place: number) => places.delete({ trip: TRIP.name, place }, { if: { name } });
 </script>

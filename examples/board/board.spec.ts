@@ -64,9 +64,17 @@ test("an offline rename and a move both survive, and two renames are shown as a 
   await button(bob, "Print a map").click();
   await expect(region(ada, "To do").getByRole("listitem")).toHaveText(["Print a map Edit"]);
 
+  // Saving a form does not undo what somebody else did while it was open.
   await button(ada, "Edit Print a map").click();
+  await edit(bob, "Print a map", { column: "Doing" });
+  await expect(region(ada, "Doing")).toContainText("Print a map");
+  await ada.page.getByLabel("Title").fill("Draw a map");
+  await button(ada, "Save").click();
+  await expect(region(bob, "Doing").getByRole("listitem")).toHaveText(["Draw a map Edit"]);
+
+  await button(ada, "Edit Draw a map").click();
   await button(ada, "Delete").click();
-  await expect(region(bob, "To do").getByRole("listitem")).toHaveCount(0);
+  await expect(region(bob, "Doing").getByRole("listitem")).toHaveCount(0);
   await bob.close();
   await expect(ada.page.getByText("You see nobody else here.")).toBeVisible();
   expect([...ada.errors, ...bob.errors]).toEqual([]);
@@ -81,7 +89,7 @@ test("members share photos and places, which a guest and the report can only rea
   await test.step("a cancelled upload leaves nothing, and a finished one reaches the others", async () => {
     const huge = testInfo.outputPath("huge.png");
     await writeFile(huge, "");
-    await truncate(huge, 100_000_000); // Large enough to be cancelled long before it is stored.
+    await truncate(huge, 30_000_000); // Large enough to be cancelled long before it is stored.
     await upload.setInputFiles(huge);
     await expect(ada.page.getByRole("progressbar", { name: "Upload" })).not.toHaveJSProperty("value", 0);
     await button(ada, "Cancel").click();
