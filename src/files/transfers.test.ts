@@ -158,7 +158,9 @@ test("bad arguments are named errors, and nothing is written", async () => {
   cluster = await testCluster(1);
   const store = cluster.stores[0]!;
   type Unchecked = (...given: unknown[]) => unknown;
-  const [open, photos] = [files as Unchecked, at(0) as unknown as Record<keyof ReturnType<typeof at>, Unchecked>];
+  const untyped: unknown = at(0);
+  const open = files as Unchecked;
+  const photos = untyped as Record<keyof ReturnType<typeof at>, Unchecked>;
   const huge = { size: 100 * 2 ** 20 + 1, type: "", slice: () => BLOB, arrayBuffer: () => BLOB.arrayBuffer() };
   const calls: Record<string, (() => unknown)[]> = {
     "invalid-argument": [
