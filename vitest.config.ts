@@ -51,7 +51,7 @@ if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be 
 
 /** `npm test` leaves these slow tests to the long checks. Vitest's `--exclude` flag has no effect on projects. */
 const SLOW = [
-  "e2e/node/move.test.ts",
+  "e2e/node/{backup-script,move}.test.ts",
   "app/lab/assignments/break-it.test.ts",
   "src/lab/views/request-waterfall.test.ts",
   "src/lab/worlds/simulated-world.test.ts",

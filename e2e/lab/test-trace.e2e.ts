@@ -20,7 +20,7 @@ async function runFailingTest(pages: string): Promise<JSONReportTestResult> {
   return (JSON.parse(report) as JSONReport).suites[0]!.specs[0]!.tests[0]!.results[0]!;
 }
 
-test("the lab shows the messages and faults of a failed test, and rejects a damaged trace", async ({
+test("the lab shows the messages and faults of a failed test, and rejects a damaged trace @long", async ({
   files,
   openPage,
 }) => {
