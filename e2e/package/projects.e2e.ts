@@ -1,8 +1,11 @@
-/** Runs the first example in two tabs, once for each way of building it from the installed package. */
+/** Runs the first example in two tabs, once for each way of building it from the installed package, and its command. */
 
+import { execFile } from "node:child_process";
+import { mkdtempSync } from "node:fs";
+import { promisify } from "node:util";
 import { expect } from "@playwright/test";
 import { test } from "./fixtures.ts";
-import { outside } from "./folders.ts";
+import { outside, USER_ENV } from "./folders.ts";
 
 const PROJECTS = {
   tarball: ["vite", "deep-import", "sveltekit", "webpack", "esbuild"],
@@ -31,3 +34,12 @@ for (const [source, projects] of Object.entries(PROJECTS))
         await device.close();
       });
   });
+
+test("the installed server keeps a value that the installed command writes", async ({ npx }) => {
+  const [cwd, data] = [outside("tarball"), mkdtempSync(outside("data-"))];
+  await npx(cwd, "tabring", "--static", "site", "--port", "0", "--keep", "--data", data);
+  const tabring = (...args: string[]) =>
+    promisify(execFile)("npx", ["--no", "--", "tabring", ...args, "--data", data], { cwd, env: USER_ENV });
+  await tabring("put", "notes/today", '"buy milk"');
+  expect((await tabring("get", "notes/today")).stdout).toContain("buy milk");
+});
