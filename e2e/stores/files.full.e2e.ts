@@ -1,6 +1,9 @@
 /**
  * A 50 MB file reaches a second browser although its writer reloads once. Memory is sampled during the transfer, above
  * its level before: the JS heap with its ArrayBuffers, and the resident size of the renderers, which needs Linux.
+ *
+ * The browser decides when to collect garbage. So one run only reports its peaks, and the other collects garbage before
+ * each sample and checks what the pages really need.
  */
 
 import { randomBytes, createHash } from "node:crypto";
@@ -26,7 +29,16 @@ const PAGE = `
   });
   window.hash = async () => [...new Uint8Array(await crypto.subtle.digest("SHA-256", await got.arrayBuffer()))];`;
 
-test("a large file arrives intact after its writer reloads, within three times its size in memory @full", async () => {
+test("a large file arrives intact after its writer reloads @full", async () => {
+  await transfer({ collectsGarbage: false });
+});
+
+test("apart from garbage, the transfer takes less than three times the file's size in memory @full", async () => {
+  for (const { heap, resident } of await transfer({ collectsGarbage: true }))
+    expect(Math.max(heap, resident)).toBeLessThan(3 * BYTES);
+});
+
+async function transfer({ collectsGarbage }: { collectsGarbage: boolean }) {
   const stdin = { contents: PAGE, resolveDir: new URL("../..", import.meta.url).pathname };
   const { outputFiles } = await build({ stdin, bundle: true, write: false, define: { global: "globalThis" } });
   const http = createServer(({ url }, response) => {
@@ -51,6 +63,7 @@ test("a large file arrives intact after its writer reloads, within three times i
     await load();
     const [tab, browser] = [await context.newCDPSession(page), await context.browser()!.newBrowserCDPSession()];
     const sample = async () => {
+      if (collectsGarbage) await tab.send("HeapProfiler.collectGarbage");
       const { usedSize, backingStorageSize } = await tab.send("Runtime.getHeapUsage");
       const { processInfo } = await browser.send("SystemInfo.getProcessInfo");
       const pagesOf = (id: number) => Number(readFileSync(`/proc/${id}/statm`, "utf8").split(" ")[1]);
@@ -63,7 +76,13 @@ test("a large file arrives intact after its writer reloads, within three times i
     const note = (now: typeof base): void => {
       for (const kind of ["heap", "resident"] as const) peak[kind] = Math.max(peak[kind], now[kind] - base[kind]);
     };
-    const timer = setInterval(() => void sample().then(note, () => undefined), 100);
+    let sampling: Promise<unknown> | undefined;
+    const timer = setInterval(() => {
+      // A sample fails while the page reloads.
+      sampling ??= sample()
+        .then(note, () => undefined)
+        .finally(() => (sampling = undefined));
+    }, 100);
     return { name, page, load, peak, close: () => (clearInterval(timer), context.close()) };
   };
   const devices = [await device("writer"), await device("reader")] as const;
@@ -76,13 +95,13 @@ test("a large file arrives intact after its writer reloads, within three times i
     const { resumedBytes } = await writer.page.evaluate<{ resumedBytes: number }>("put()");
     await reader.page.evaluate(`photos.get("big").then((file) => void (window.got = file))`);
     const peaks = devices.map(({ name, peak }) => ({ name, ...peak }));
-    console.log(JSON.stringify({ resumedBytes, peaks }));
+    console.log(JSON.stringify({ collectsGarbage, resumedBytes, peaks }));
     expect(await reader.page.evaluate("hash()")).toEqual([...createHash("sha256").update(content).digest()]);
     expect(resumedBytes).toBeGreaterThan(BYTES / 3);
-    for (const { heap, resident } of peaks) expect(Math.max(heap, resident)).toBeLessThan(3 * BYTES);
+    return peaks;
   } finally {
     await Promise.all(devices.map(({ close }) => close()));
     await server.close();
     http.close();
   }
-});
+}
