@@ -3,8 +3,10 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { Actor, Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
+import { ringOf } from "../../core/ring/ring.ts";
 import { hintAddress, positionOf, recordAddress } from "../../core/ring/address.ts";
 import { History } from "../clients/client-history.ts";
+import { calmCluster } from "../testing/calm-cluster.ts";
 import { DurabilityChecker } from "./durability-checker.ts";
 import type { Watched } from "./watched.ts";
 
@@ -70,4 +72,28 @@ test("a buffered record that the disk rejects counts as a lost record, even if a
   expect(() => checker.onAcknowledged(operation, 2, 2)).not.toThrow();
   // A put that the node never had in memory is not counted as lost.
   expect(other).toMatchObject({ copiesLost: 0, recordsLost: 0 });
+});
+
+test.each([
+  { owners: ["a"], passes: true },
+  { owners: ["a", "b"], passes: false },
+])("a release during an acknowledgement must leave a copy for each of $owners", ({ owners, passes }) => {
+  const { simulator, nodes } = calmCluster(owners);
+  simulator.runUntil(30_000);
+  const view = simulator.viewOf(nodes[0]!)!;
+  expect(ringOf(view).listOf(key).owners).toHaveLength(owners.length);
+  const world = {
+    nodes: [nodes[0]],
+    nameOf: (name: NodeId) => name,
+    stateOf: () => "running",
+    viewOf: () => view,
+    diskOf: () => ({ get: () => stored, count: () => 0 }),
+  } as unknown as Watched;
+  const { history, operation } = twoPuts();
+  const checker = new DurabilityChecker(world, history);
+  const acknowledge = () => checker.onAcknowledged(operation, 2);
+  expect(acknowledge).toThrow(/durable-before-ack/);
+  checker.onApplied(node, "records", record, stored, null);
+  if (passes) expect(acknowledge).not.toThrow();
+  else expect(acknowledge).toThrow(/durable-before-ack/);
 });

@@ -39,6 +39,8 @@ export class DurabilityChecker {
   readonly #givenToDisk = new WeakSet<DvvSet>();
   /** The unanswered replica puts of each node, indexed by sender and request id, newest last. */
   readonly #pendingPuts = new Map<NodeId, Map<string, ReplicaPut>>();
+  /** For puts that a node released to fewer than N owners before their reply arrived: the number of owners. */
+  readonly #copiesMax = new WeakMap<Operation, number>();
   #leftInBatch = 0;
 
   constructor(world: Watched, history: History) {
@@ -179,6 +181,7 @@ export class DurabilityChecker {
     if (history !== undefined && store === "records" && after === null) this.#checkReaped(history, node, before.set);
     if (history === undefined || history.lastWriteWins) return;
     const most = this.#ownersOf(node, key);
+    if (store === "records" && after === null) this.#onDropped(node, history, before.set);
     // A disk that holds a version also counts as a copy of every put that the version replaced.
     const isKept = before.set.siblings.every(({ operation }) => {
       const own = history.byId.get(operation);
@@ -203,6 +206,17 @@ export class DurabilityChecker {
           `left ${left} copies of ${describePut(operation)}; ${operation.acknowledged.needed} were promised`,
       );
     }
+  }
+
+  /** Records the unacknowledged puts in a record that a node has released to fewer than N owners. */
+  #onDropped(node: NodeId, history: KeyHistory, set: DvvSet): void {
+    const view = this.#world.viewOf(node);
+    if (view === undefined) return;
+    const { owners } = ringOf(view).listOf(history.key);
+    if (owners.length === 0 || owners.length >= view.parameters.n || owners.includes(node)) return;
+    for (const operation of history.operations)
+      if (operation.acknowledged === undefined && history.shows(set, operation))
+        this.#copiesMax.set(operation, owners.length);
   }
 
   /** When a tombstone is removed, no disk may hold anything that it covers. */
@@ -254,7 +268,9 @@ export class DurabilityChecker {
     // The put may have been reaped while its reply was in flight.
     if (operation.reaped || this.#history.of(operation.key).lastWriteWins) return;
     const copies = this.#copies.count(operation);
-    if (copies + operation.copiesLost < needed)
+    // A node that is not an owner may have released its copy while the reply was in flight, as it may afterwards.
+    const most = this.#copiesMax.get(operation) ?? Infinity;
+    if (copies + operation.copiesLost < Math.min(needed, most))
       throw new InvariantViolation(
         "durable-before-ack",
         `${describePut(operation)} was acknowledged with ${needed} promised copies, but is on ${copies} disks`,
@@ -267,7 +283,7 @@ export class DurabilityChecker {
           "not counting hints",
       );
     const flushed = strict === 0 ? 0 : this.#copies.countFlushed(operation);
-    if (flushed + operation.copiesLost < strict)
+    if (flushed + operation.copiesLost < Math.min(strict, most))
       throw new InvariantViolation(
         "durable-before-ack",
         `${describePut(operation)} was acknowledged with ${strict} strict commits, ` +
