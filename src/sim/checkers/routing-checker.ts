@@ -100,7 +100,7 @@ export class RoutingChecker {
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     if (event.kind === "client-put" && event.prefer !== undefined)
-      this.#checkCoordinator(node, event.key, event.prefer, effects);
+      this.#checkCoordinator(node, event.request, event.key, event.prefer, effects);
     if (this.#simulator.isLight(node)) this.#onLight(node, event, effects);
     else this.#onMember(node, event, effects);
   }
@@ -223,7 +223,7 @@ export class RoutingChecker {
       );
   }
 
-  #checkCoordinator(node: NodeId, key: Key, prefer: NodeId, effects: readonly Effect[]): void {
+  #checkCoordinator(node: NodeId, request: RequestId, key: Key, prefer: NodeId, effects: readonly Effect[]): void {
     // A put that needs strict commits is not forwarded to a build that does not support them.
     if ([node, prefer].some((each) => this.#simulator.nodes.includes(each) && isOlder(this.#simulator.configOf(each))))
       return;
@@ -240,7 +240,8 @@ export class RoutingChecker {
     const asked = effects.some(
       (effect) => effect.kind === "send" && effect.to === prefer && effect.message.kind === "coordinate-put",
     );
-    if (!asked)
+    // A put that waits in the node's queue is routed in a later step.
+    if (!asked && !this.#simulator.isQueued(node, request))
       this.#complain(
         node,
         `did not forward a put of ${key} to ${this.#name(prefer)}, which had answered the read first`,

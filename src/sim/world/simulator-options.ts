@@ -30,6 +30,8 @@ export interface SimulatedNode {
   readonly isRouting?: boolean;
   /** The node's own counters. */
   readonly statistics?: StatisticsSnapshot;
+  /** The node's complete state. Expensive. */
+  readonly memory?: unknown;
   /** The writes that the node has acknowledged from memory and that are not on its disk yet. */
   buffered?(): Iterable<readonly [Key, DvvSet]>;
 }

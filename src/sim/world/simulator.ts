@@ -170,6 +170,15 @@ export class Simulator extends EventQueue {
     return this.#hosts.get(node)?.node?.view;
   }
 
+  /** Whether this request of a local client waits in the node's queue (`request-queue.ts`). Expensive. */
+  isQueued(node: NodeId, request: RequestId): boolean {
+    type Caller = { readonly kind: string; readonly request: RequestId; readonly begunAt: Millis | undefined };
+    const memory = this.#hosts.get(node)?.node?.memory as { callers: [Map<RequestId, Caller>] } | undefined;
+    return [...(memory?.callers[0].values() ?? [])].some(
+      (caller) => caller.kind === "client" && caller.request === request && caller.begunAt === undefined,
+    );
+  }
+
   /** Whether the node is running in a ring that is too large for a full mesh of links. */
   isRouting(node: NodeId): boolean {
     return this.#hosts.get(node)?.node?.isRouting === true;
