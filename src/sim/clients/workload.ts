@@ -123,6 +123,7 @@ export class Callers {
   /** The members that clients may send requests to; undefined means all running members. */
   #reach: readonly NodeId[] | undefined;
   #mustSucceed: ((kind: "get" | "put", key: Key) => boolean) | undefined;
+  #isExcused: (() => boolean) | undefined;
 
   constructor(
     simulator: Simulator,
@@ -163,6 +164,11 @@ export class Callers {
   /** Requires further requests with default settings to succeed if `which` selects them. Undefined lifts this. */
   mustSucceed(which: ((kind: "get" | "put", key: Key) => boolean) | undefined): void {
     this.#mustSucceed = which;
+  }
+
+  /** Allows the requests in progress that had to succeed to fail after all, if `when` returns true at that time. */
+  excuse(when: () => boolean): void {
+    this.#isExcused = when;
   }
 
   /** Puts at one node and, after the acknowledgement, reads at another node, which must return the put. */
@@ -284,7 +290,7 @@ export class Callers {
   #assertServed(strict: boolean, what: string, node: NodeId, result: ClientResult | undefined): void {
     if (!strict || result?.outcome === "got" || result?.outcome === "put") return;
     const code = result?.outcome === "failed" ? result.failure.code : undefined;
-    if (code === "too-many-siblings") return;
+    if (code === "too-many-siblings" || (code === "quorum" && this.#isExcused?.() === true)) return;
     // If its peers reject a request, a member can coordinate the request itself, but a light client cannot.
     if (code === "overloaded" && this.#simulator.isLight(node)) return;
     throw new InvariantViolation(

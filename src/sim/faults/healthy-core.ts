@@ -74,6 +74,9 @@ export class HealthyCore {
     callers.mustSucceed(undefined);
     callers.stop();
     yield* this.#agree(core);
+    // The last requests may still be in progress when the other nodes return and change the core's ring.
+    const agreed = simulator.inspect(core[0]!)?.ringDigest;
+    callers.excuse(() => core.some((node) => simulator.inspect(node)?.ringDigest !== agreed));
     callers.reach(simulator.nodes);
     return true;
   }
