@@ -528,8 +528,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A write is based on an outdated record and destroys the newer one.",
       bug: "A key leaves the memory during a write, and is read back as it was before.",
       caughtBy: ["disk-monotonic", "durable-before-ack", "unique-dots"],
-      find: "if (state.waiting === undefined && state.storesInFlight === 0) this.#evict(state);",
-      replace: "if (state.waiting === undefined) this.#evict(state);",
+      find: "if (state.waiting !== undefined || state.storesInFlight > 0) return;",
+      replace: "if (state.waiting !== undefined) return;",
     },
   },
   "core/node.ts": {
