@@ -172,14 +172,14 @@ describe("buckets", () => {
     },
   });
 
-  test("set by a newer build are learned from newer builds, which know all settings", () => {
+  test("set by a linked newer build are learned from newer builds, which know all settings", () => {
     const learned: (readonly BucketEntry[])[] = [];
     const env = envWith([B]);
     const membership: Pick<LocalMembership, "learn"> = {
       learn: (_view, _members, _claims, buckets) => learned.push(buckets),
     };
     const unused = { learnInMemory: () => undefined, storeNow: () => undefined };
-    const gossip = new Gossip(env, { ...membership, ...unused }, { up: () => [] }, { seeds: () => [] });
+    const gossip = new Gossip(env, { ...membership, ...unused }, { up: () => [B, C, D] }, { seeds: () => [] });
     const { parameters } = viewOf(SHAPE);
     const empty = { members: [], claims: undefined, wanted: [], wantsClaims: false, wantsBuckets: false } as const;
     const buckets = [entry("carts", C), entry("sessions", B)];

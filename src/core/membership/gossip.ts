@@ -281,12 +281,14 @@ export class Gossip {
   }
 
   /**
-   * A peer that reads only version 1 does not know all properties of buckets that newer builds have set. Its copies of
-   * those entries are ignored, because the newer builds send the complete entries themselves.
+   * A peer that reads only version 1 does not know all properties of buckets that newer builds have set. Its copy of
+   * such an entry is ignored while the entry's author is linked and can send the complete one. Otherwise the copy may
+   * be the only one left, even if this node is the author. It lacks only `buffered`, so it is safe to use.
    */
   #wholeEntries(from: NodeId, buckets: readonly BucketEntry[]): readonly BucketEntry[] {
     if (this.#env.reads(from, "recent-request")) return buckets;
-    return buckets.filter(({ name, setBy }) => name === MERGE_MARK || !this.#env.reads(setBy, "recent-request"));
+    const newerPeers = this.#detector.up().filter((peer) => this.#env.reads(peer, "recent-request"));
+    return buckets.filter(({ name, setBy }) => name === MERGE_MARK || !newerPeers.includes(setBy));
   }
 
   /** A node without a view sends no versions, and gets the complete view in return. */

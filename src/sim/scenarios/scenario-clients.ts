@@ -100,7 +100,7 @@ export class ScenarioClients {
     const buffered = rest.includes("buffered");
     const [r, w, pr, pw, dw] = ["r", "w", "pr", "pw", "dw"].map((quorum) => numbers.get(quorum));
     this.#bucketsSet.add(name);
-    this.awaitAnswer(node, false, (answer) =>
+    this.awaitAnswer(node, rest.includes("later"), (answer) =>
       this.#world.setBucket(node, name, { r, w, pr, pw, dw, buffered, policy: policy as BucketPolicy }, (refusal) => {
         const fault = refusal?.code === "invalid" ? refusal.fault : refusal?.code;
         answer(refusal?.code ?? "ok", fault === undefined ? "bucket set" : `bucket refused: ${fault}`);
