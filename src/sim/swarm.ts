@@ -408,7 +408,8 @@ export class SeedRun {
       checkLimits(simulator);
       const rest = this.#checkers.convergence.rest();
       const { sinceMs } = rest;
-      const missing = rest.missing ?? this.#checkers.copies.astray() ?? this.#versions.outstanding;
+      const missing =
+        rest.missing ?? this.#checkers.copies.astray() ?? this.#versions.outstanding ?? this.#tables?.outstanding;
       if (missing !== waitsFor) this.#trace?.log(`no rest yet: ${missing ?? "it must last"}`);
       waitsFor = missing;
       const noneOnItsWay = simulator.now - from >= (network.lateProbability > 0 ? network.lateMsMax : 0);

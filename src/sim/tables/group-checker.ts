@@ -48,6 +48,8 @@ export class GroupChecker {
   readonly ballots: Ballots;
   /** The number of table messages and transactions so far. */
   activity = 0;
+  /** When a page of a snapshot was last sent. */
+  snapshotSentAt: Millis = -Infinity;
   readonly #simulator: Simulator;
   readonly #count: (what: string) => void;
   readonly #calls = new Map<string, Call & { readonly at: Millis }>();
@@ -55,6 +57,8 @@ export class GroupChecker {
   readonly #leaders = new Map<string, NodeId>();
   /** The era that was bootstrapped last, keyed by the members that its founder knew. */
   readonly #bootstrapped = new Map<string, string>();
+  /** For each bootstrapped era, the nodes that had joined by then in their own view, but not in the founder's. */
+  readonly #joining = new Map<string, readonly NodeId[]>();
   readonly #branches = new BranchChecker();
   /** The eras in which a disk was rolled back and lost rows. */
   readonly #restored = new Set<string>();
@@ -122,6 +126,7 @@ export class GroupChecker {
       else if (effect.kind === "send" && effect.message.kind === "table-message") {
         const { topic, text } = effect.message;
         if (topic !== "news" || !this.#hasNewPath(node, effect.to, effects)) this.activity++;
+        if (topic === "copy") this.snapshotSentAt = simulator.now;
         if (topic === "vote" || topic === "vote-reply") this.#onVote(node, effect.to, JSON.parse(text) as GroupMessage);
       }
   }
@@ -278,7 +283,8 @@ export class GroupChecker {
     if (note.change === "founded") {
       const members = replica.host.members().map((member) => this.#name(member.node));
       const isPlanned = this.mayBranch("") || this.#plans.some(({ era, source }) => era === "" && source === node);
-      if (!isPlanned) this.#checkBootstrap(node);
+      if (!isPlanned) this.#checkBootstrap(node, replica);
+      this.#joining.set(note.era, this.#joiningUnknownTo(node));
       // If a crash kept a bootstrap from reaching the disk, it elects no leader, and any node may bootstrap again.
       if (this.#leaders.has(`${this.#bootstrapped.get(members.join())} 1`) && !isPlanned)
         throw new InvariantViolation("one-leader", `${members.join(" ")} have bootstrapped two groups`);
@@ -301,14 +307,34 @@ export class GroupChecker {
    * Checks that no second group is bootstrapped. Exempt are clusters that removed members or were created twice,
    * because either gives up the tables that the other side may have.
    */
-  #checkBootstrap(node: NodeId): void {
+  #checkBootstrap(node: NodeId, replica: Replica): void {
     const { members, buckets } = this.#simulator.viewOf(node)!;
     // An operator who recovers before any tables are known accepts that other nodes may be creating some.
     if (this.#plans.some(({ era }) => era === "")) return;
     if (this.#hasOlderBuild || members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
     for (const [era, { index }] of this.tree.committed)
-      if (index > 0 && members.some((member) => era.includes(member.node)))
+      if (index > 0 && members.some((member) => era.includes(member.node)) && !this.#wasCutOff(replica, era))
         throw new InvariantViolation("one-leader", `${this.#name(node)} bootstraps a second group`);
+  }
+
+  #joiningUnknownTo(founder: NodeId): NodeId[] {
+    const simulator = this.#simulator;
+    const knows = (node: NodeId, other: NodeId): boolean =>
+      simulator.viewOf(node)?.members.some((member) => member.node === other) === true;
+    return simulator.running.filter((node) => knows(node, founder) && !knows(founder, node));
+  }
+
+  /**
+   * Whether this is the gap that docs/tables.md states under "Votes": the node is a server that was joining when the
+   * era was bootstrapped, has not heard of tables since, and reaches no member that could tell it.
+   */
+  #wasCutOff({ host }: Replica, era: string): boolean {
+    if (this.#joining.get(era)?.includes(host.self) !== true) return false;
+    return host.members().every(({ node, isServer, acquaintance }) => {
+      if (node === host.self) return isServer;
+      const couldTell = host.reachable(node) && this.#simulator.tablesOf(node)?.isKnown === true;
+      return acquaintance !== "knows-tables" && !couldTell;
+    });
   }
 
   /**

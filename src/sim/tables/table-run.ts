@@ -30,6 +30,8 @@ const SERVED_MS: Millis = 10_000;
 const RETRY_MS: Millis = 100;
 const REST_MS_MAX: Millis = 60_000;
 const QUIET_MS: Millis = 5_000;
+/** A snapshot has been transferred and stored if no page of it was sent for this long. */
+const SNAPSHOT_PAUSE_MS: Millis = 2_000;
 /** After this long without a fault, an operator's plan must be right about whether a recovery is needed. */
 const CALM_MS: Millis = 20_000;
 
@@ -109,6 +111,12 @@ export class TableRun {
     this.#healedAt = Math.min(this.#healedAt, now);
     if (now - this.#healedAt < CALM_MS || this.#hasMajority(this.#callers.members)) return;
     if (this.#checker.tree.committed.size > 0) this.#operate();
+  }
+
+  /** Describes the work that keeps the cluster from being idle. A large snapshot can outlast the buckets' repairs. */
+  get outstanding(): string | undefined {
+    const isSending = this.#simulator.now - this.#checker.snapshotSentAt < SNAPSHOT_PAUSE_MS;
+    return isSending ? "a snapshot of the tables is still being sent" : undefined;
   }
 
   /** Runs the final phases, after the buckets have settled and been checked. */
