@@ -80,6 +80,8 @@ describe.concurrent("a store in Node", () => {
     await holdsAll(holder);
     await notes(holder).put("today", "tea");
     const client = await opened(context, first.invite);
+    // The store is ready with its first link. A read would wait only two seconds for the link to the holder.
+    await linked(client, holder);
     expect(await notes(client).get("today")).toMatchObject({ value: "tea", reached: true });
     const live = notes(client).live("today");
     onTestFinished(live.subscribe(() => {}));
