@@ -48,7 +48,11 @@ test("a restarted writer resumes its upload", async () => {
   cluster = await testCluster(3);
   await suspendedPut();
   expect(await at(1).get("x")).toBeUndefined();
+  // Chunks are read and hashed in real time, which the cluster's clock does not wait for.
+  await expect.poll(chunkKeys, { timeout: 30_000 }).toHaveLength(2);
   await cluster.restart(0);
+  // An upload is resumed only if its witnesses are reachable.
+  await cluster.pass(1_000);
   expect((await at(0).put("x", BLOB)).resumedBytes).toBe(2 * CHUNK);
   await expectFile(at(1).get("x"));
   expect(await chunkKeys()).toHaveLength(4);
