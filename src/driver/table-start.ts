@@ -10,6 +10,9 @@ import { isEnough } from "../core/tables/quorum.ts";
 import { Tables } from "../core/tables/tables.ts";
 import { decodeTableRow, encodeTableRow } from "../wire/table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
+import { onDemand } from "./on-demand.ts";
+
+const dynamoDbCode = onDemand("DynamoDB's requests", () => import("../core/dynamodb/engine.ts"));
 
 const PAGE_ROWS = 4_096;
 
@@ -34,6 +37,7 @@ export class TablesWatch {
   readonly #node: MemberNode | LightClient;
   #before: string | undefined;
   #sources: readonly unknown[] = [];
+  #isLoading = false;
 
   constructor(node: MemberNode | LightClient) {
     this.#node = node;
@@ -61,6 +65,7 @@ export class TablesWatch {
    */
   hasChanged(): boolean {
     const { tables } = this.#node;
+    if (tables?.wantsDynamoDb === true) this.#loadDynamoDb(tables);
     const { era, leader, knownSeats, isDoubtful, suspended, rule } = tables?.group?.replica ?? {};
     // This runs after every step, so compare the inputs cheaply before building the status.
     const sources = [era, leader, knownSeats, isDoubtful, suspended?.size, rule, tables?.peerChanges];
@@ -69,5 +74,16 @@ export class TablesWatch {
     const before = this.#before;
     this.#before = JSON.stringify(this.status);
     return this.#before !== before;
+  }
+
+  /** If loading fails, a waiting request asks again until it times out. */
+  #loadDynamoDb(tables: Tables): void {
+    tables.wantsDynamoDb = false;
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    dynamoDbCode().then(
+      ({ engine }) => (tables.dynamoDb = engine),
+      () => (this.#isLoading = false),
+    );
   }
 }

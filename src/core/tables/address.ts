@@ -13,6 +13,8 @@ export const SETTINGS = "";
 export const LEFT_BEHIND = "~";
 /** The reserved table for declared key types. Builds of protocol 3 replicate its rows without reading them. */
 export const KEY_TYPES = "@";
+/** Precedes the name of a typed table (`core/dynamodb`), so that requests for plain tables cannot refer to it. */
+export const TYPED = "+";
 /** Sorts after every encoded part and every hash. */
 export const END = "t";
 

@@ -2,6 +2,7 @@
 
 import type { Acquaintance } from "../membership/acquaintance.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
+import type { DynamoDbEngine } from "./dynamodb-engine.ts";
 import type { GroupMessage } from "./group-message.ts";
 import type { GroupChange, TableResult, TableVotes } from "./table-request.ts";
 
@@ -48,6 +49,8 @@ export interface GroupHost {
   reachable(node: NodeId): boolean;
   /** Whether the peer speaks protocol 3, and so drops the fields and requests that protocol 4 added. */
   isOlder(node: NodeId): boolean;
+  /** Undefined until the node's host has loaded that code. Calling this asks it to. */
+  dynamoDb?(): DynamoDbEngine | undefined;
   /** Returns a random integer from 0 to `below - 1`. */
   random(below: number): number;
   nextRequest(): RequestId;

@@ -14,12 +14,14 @@ import type { History, TermStart } from "./history.ts";
 import type { Configuration } from "./quorum.ts";
 import {
   ATTRIBUTES_MAX,
+  DYNAMODB_BYTES_MAX,
   ITEM_DEPTH_MAX,
   type Item,
   type Json,
   type KeyPart,
   type LeftItem,
   PAGE_ITEMS_MAX,
+  ROW_LENGTH_MAX,
   TABLE_NAME,
   TRANSACTION_ITEMS_MAX,
   type TableAsk,
@@ -177,7 +179,7 @@ export interface Envelope {
 export type GroupMessage = Body & Envelope;
 export type MessageOf<Type extends Body["type"]> = Extract<GroupMessage, { type: Type }>;
 
-const TEXT_MAX = 2 ** 21;
+const TEXT_MAX = ROW_LENGTH_MAX;
 const LIST_MAX = 2 ** 16;
 
 const maybe = <T>(shape: Shape<T>): Shape<T | undefined> => or(undefined, shape);
@@ -313,6 +315,9 @@ const plan = object({
 // An item has no limit on its number of attributes other than the size of the request.
 const guards = maybe(list(TRANSACTION_ITEMS_MAX, or(null, list(TEXT_MAX, anyText))));
 
+const dynamoDbBody = text(0, DYNAMODB_BYTES_MAX);
+const dynamoDbCall = { action: text(1, 64), body: dynamoDbBody };
+
 export const ask = union<TableAsk>("kind", {
   define: { table: tableName, settings, operation },
   write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards },
@@ -328,6 +333,8 @@ export const ask = union<TableAsk>("kind", {
     isEventual: flag,
   },
   changes: { table: tableName, since: maybe(anyText) },
+  "dynamodb-read": { ...dynamoDbCall, isEventual: flag, atLeast: count },
+  "dynamodb-write": { ...dynamoDbCall, operation, since: count },
   "left-behind": { after: maybe(anyText) },
   "hand-in": { items: leftItems },
   "set-votes": { rule },
@@ -351,6 +358,7 @@ const result = union<TableResult>("outcome", {
   written: { failed: maybe(count), items, report },
   read: { items, next: maybe(anyText), report },
   changes: { changes: list(LIST_MAX, object({ ...found, key: item, cursor: anyText })), cursor: anyText },
+  dynamodb: { isError: flag, body: maybe(dynamoDbBody), report },
   plan: { plan },
   failed: { failure },
 });

@@ -31,6 +31,8 @@ export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial
       // Rules are not filters, and the feed has the changes of every partition key.
       return ifReadable(ask, rights, ask.table);
     case "define":
+    case "dynamodb-read":
+    case "dynamodb-write":
     case "left-behind":
     case "hand-in":
     case "set-votes":

@@ -1,7 +1,7 @@
 /** Distinguishes a retry of a write from a different write that reuses its operation id. */
 
 import { hash52 } from "../../base/hash52.ts";
-import type { ItemWrite, Json } from "./table-request.ts";
+import type { ItemWrite, Json, TableAsk } from "./table-request.ts";
 
 /** Normalizes a value, because a retry may list an object's attributes or a condition's tests in another order. */
 function canonical(value: Json | undefined): unknown {
@@ -21,4 +21,10 @@ export function digestOf(writes: readonly ItemWrite[]): number {
     typeof condition === "object" ? condition.map(textOf).sort() : condition,
   ]);
   return hash52(JSON.stringify(texts)) || 1;
+}
+
+/** Undefined for a request whose operation id is never chosen by the application. */
+export function digestOfAsk(ask: TableAsk): number | undefined {
+  if (ask.kind === "dynamodb-write") return hash52(`${ask.action} ${ask.body}`) || 1;
+  return ask.kind === "write" ? digestOf(ask.writes) : undefined;
 }

@@ -8,7 +8,7 @@ import type { ItemWrite, TableAsk } from "./table-request.ts";
  * treats a path as the name of a single attribute, adds in binary floating point, and ignores a guest's guards.
  */
 export function protocolOf(ask: TableAsk): 3 | 4 {
-  if (ask.kind === "set-votes") return 4;
+  if (ask.kind === "set-votes" || ask.kind === "dynamodb-read" || ask.kind === "dynamodb-write") return 4;
   if ("guards" in ask && ask.guards !== undefined) return 4;
   if (ask.kind === "define") return (ask.settings.partitionType ?? ask.settings.sortType) === undefined ? 3 : 4;
   return ask.kind === "write" && ask.writes.some((write) => hasPath(write) || hasInexactAmount(write)) ? 4 : 3;

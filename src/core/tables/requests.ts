@@ -69,7 +69,7 @@ export interface RequestParts {
   ended(ask: TableAsk, result: TableResult): void;
 }
 
-const isWrite = ({ kind }: TableAsk): boolean => kind === "write" || kind === "define" || kind === "recover";
+const isWrite = (ask: TableAsk): boolean => "operation" in ask || ask.kind === "recover";
 const failed = (failure: TableFailure): TableResult => ({ outcome: "failed", failure });
 
 export class Requests {
@@ -210,9 +210,8 @@ export class Requests {
     const isEventual = "isEventual" in ask && ask.isEventual;
     if (isEventual && log.hasRows && !replica.isDoubtful && !request.tried.has(host.self)) {
       request.tried.add(host.self);
-      const result = read(ask, log, this.#copyReport(), host.wall + replica.clockOffsetMs);
-      // On "no-table", ask the leader: this replica may simply not have the table yet.
-      if (result.outcome !== "failed" || result.failure.code !== "no-table") return this.#end(request, result);
+      const result = this.#readCopy(ask);
+      if (result !== undefined) return this.#end(request, result);
     }
     const service = this.#parts.service();
     if (service !== undefined && ask.kind !== "plan-recovery")
@@ -245,6 +244,23 @@ export class Requests {
     request.tried.clear();
     if (request.caller.kind === "peer") request.tried.add(request.caller.from);
     this.#wake(request, host.now + RETRY_MS);
+  }
+
+  /** Serves an eventual read from this node's replica. Returns undefined if the leader has to be asked instead. */
+  #readCopy(ask: Extract<TableAsk, { isEventual: boolean }>): TableResult | undefined {
+    const { host, log, clockOffsetMs } = this.#replica;
+    const [report, wall] = [this.#copyReport(), host.wall + clockOffsetMs];
+    // An error may only mean that this replica does not have the table or the index yet.
+    if (ask.kind !== "dynamodb-read") {
+      const result = read(ask, log, report, wall);
+      return result.outcome === "failed" && result.failure.code === "no-table" ? undefined : result;
+    }
+    const engine = host.dynamoDb?.();
+    if (engine === undefined || log.commitIndex < ask.atLeast) return undefined;
+    // The leader deletes expired items only when it serves a request.
+    if (this.#replica.reachesLeader && engine.expired(log.rows, wall).length > 0) return undefined;
+    const reply = engine.read(ask, { rows: log.rows, wall });
+    return reply.isError ? undefined : { outcome: "dynamodb", ...reply, report };
   }
 
   /** A node of protocol 3 would drop part of this request and serve the rest, so the request is never sent to it. */

@@ -1,27 +1,23 @@
 /** The state machine: all items as of the last committed entry, and the outcomes of the most recent operations. */
 
 import type { Millis } from "../protocol/identifiers.ts";
+import { END } from "./address.ts";
 import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, batchesOf } from "./entry.ts";
+import { type IndexDefinition, RowIndex } from "./row-index.ts";
+import { SortedList, lowerBound } from "./sorted-list.ts";
 
 const OUTCOME_WEIGHT = 64;
 /** Keeps a page below 64 KiB, the size at which Chromium moves a value into a file of its own. */
 export const PAGE_WEIGHT = 48_000;
 
-/** Binary search: the first index in a sorted array whose element does not satisfy `isBefore`. */
-function lowerBound<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isBefore(sorted[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 export class Rows {
   bytes = 0;
   /** Sorted by address. */
-  readonly #rows: Row[] = [];
+  readonly #rows = new SortedList<Row>();
+  /** The secondary indexes that have been used, by table prefix. Bounded by the rows that define them. */
+  readonly #indexes = new Map<string, RowIndex[]>();
+  /** The table prefix of the indexes that each row defines. */
+  readonly #definitions = new Map<string, string>();
   /** The rows that can expire, sorted by expiry time and then by address. */
   readonly #expiring: Row[] = [];
   /** Oldest first. */
@@ -44,11 +40,11 @@ export class Rows {
   }
 
   get size(): number {
-    return this.#rows.length;
+    return this.#rows.size;
   }
 
   get memory(): unknown {
-    return [this.#rows, this.#outcomes];
+    return [this.#rows.all(), this.#outcomes];
   }
 
   get firstExpiry(): Millis {
@@ -56,18 +52,28 @@ export class Rows {
   }
 
   all(): readonly Row[] {
-    return this.#rows;
+    return this.#rows.all();
   }
 
   get(address: string): Row | undefined {
-    const row = this.#rows[this.#indexOf(address)];
-    return row?.[0] === address ? row : undefined;
+    return this.#rows.get(address);
   }
 
   /** Both bounds are included. */
-  *between(first: string, last: string, isReverse = false): Generator<Row> {
-    const [from, before] = [this.#indexOf(first), lowerBound(this.#rows, ([address]) => address <= last)];
-    for (let i = 0; i < before - from; i++) yield this.#rows[isReverse ? before - 1 - i : from + i]!;
+  between(first: string, last: string, isReverse = false): Generator<Row> {
+    return this.#rows.between(first, last, isReverse);
+  }
+
+  /** Builds the index at its first use, and keeps it up to date from then on. */
+  index(definition: IndexDefinition): RowIndex {
+    const { prefix, name, definedBy } = definition;
+    const indexes = this.#indexes.get(prefix) ?? [];
+    const known = indexes.find((index) => index.definition.name === name);
+    if (known !== undefined) return known;
+    const index = new RowIndex(definition, this.between(prefix, prefix + END));
+    this.#indexes.set(prefix, [...indexes, index]);
+    this.#definitions.set(definedBy, prefix);
+    return index;
   }
 
   expiredAt(clock: Millis): Row[] {
@@ -101,7 +107,7 @@ export class Rows {
   pages(): Page[] {
     const ofOutcomes = batchesOf(this.#outcomes.values(), () => OUTCOME_WEIGHT, PAGE_WEIGHT);
     return [
-      ...batchesOf(this.#rows, rowWeight, PAGE_WEIGHT).map((rows) => ({ rows, outcomes: [], entries: [] })),
+      ...batchesOf(this.#rows.all(), rowWeight, PAGE_WEIGHT).map((rows) => ({ rows, outcomes: [], entries: [] })),
       ...ofOutcomes.map((run) => ({
         rows: [],
         outcomes: run.map(({ outcome }) => outcome),
@@ -117,17 +123,21 @@ export class Rows {
   }
 
   #set(row: Row): void {
-    const at = this.#indexOf(row[0]);
-    const old = this.#rows[at]?.[0] === row[0] ? this.#rows[at] : undefined;
+    const old = row[1] === null ? this.#rows.delete(row[0]) : this.#rows.set(row);
     const kept = row[1] === null ? [] : [row];
-    this.#rows.splice(at, old === undefined ? 0 : 1, ...kept);
+    if (this.#indexes.size > 0) this.#updateIndexes(row);
     this.bytes += (row[1] === null ? 0 : rowWeight(row)) - (old === undefined ? 0 : rowWeight(old));
     if (old !== undefined && old[3] > 0) this.#expiring.splice(this.#expiryIndexOf(old), 1);
     if (row[3] > 0) this.#expiring.splice(this.#expiryIndexOf(row), 0, ...kept);
   }
 
-  #indexOf(wanted: string): number {
-    return lowerBound(this.#rows, ([address]) => address < wanted);
+  #updateIndexes(row: Row): void {
+    const [address] = row;
+    for (const index of this.#indexes.get(address.slice(0, address.indexOf("\0") + 1)) ?? []) index.set(row);
+    const redefined = this.#definitions.get(address);
+    if (redefined === undefined) return;
+    this.#definitions.delete(address);
+    this.#indexes.delete(redefined);
   }
 
   #expiryIndexOf([address, , , expiresAt]: Row): number {

@@ -17,11 +17,13 @@
 import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { define } from "./define.ts";
+import { isDropMarker, remainsOfDropped } from "./drop.ts";
+import { entryOf, replyIn } from "./dynamodb-engine.ts";
 import { type Entry, INVALID, type Row, WRITTEN, entryWeight, foundIn, rowWeight, batchesOf } from "./entry.ts";
 import { Refused, decide } from "./item.ts";
 import type { Leader } from "./leader.ts";
 import { leftRows } from "./left-behind.ts";
-import { digestOf } from "./operations.ts";
+import { digestOfAsk } from "./operations.ts";
 import { guardFailure } from "./partition-guard.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
@@ -36,9 +38,14 @@ const PENDING_WEIGHT_MAX = 1_048_576;
 const RENEW_SHARE = 0.5;
 /** A request for changes is a long poll that waits for this share of its timeout. */
 const WATCH_SHARE = 0.75;
+/** How often a request checks whether the host has loaded the code for DynamoDB's requests. */
+const ENGINE_POLL_MS = 20;
+/** Typed tables count their time to live in seconds. */
+const TTL_CHECK_MS = 1_000;
 
 export type ServedAsk = Exclude<TableAsk, { kind: "plan-recovery" | "resign" }>;
-type WriteAsk = Exclude<ServedAsk, ReadAsk>;
+type AnyReadAsk = ReadAsk | Extract<TableAsk, { kind: "dynamodb-read" }>;
+type WriteAsk = Exclude<ServedAsk, AnyReadAsk>;
 type Decision = Omit<Entry, "term" | "wall">;
 
 interface Served {
@@ -59,8 +66,8 @@ const REUSED: TableResult = {
   failure: { code: "invalid", fault: "The operation id was already used for a different write", isReused: true },
 };
 
-const isRead = (ask: ServedAsk): ask is ReadAsk =>
-  ask.kind === "get" || ask.kind === "query" || ask.kind === "changes" || ask.kind === "left-behind";
+const isRead = (ask: ServedAsk): ask is AnyReadAsk =>
+  "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind";
 
 export class Service {
   readonly #replica: Replica;
@@ -76,6 +83,11 @@ export class Service {
   readonly #operations = new Map<string, number>();
   #pendingWeight = 0;
   #pendingExpiring = 0;
+  /** An earlier leader may have stopped in the middle of a drop. */
+  #mayHaveDropped = true;
+  #enginePollAt: Millis = Infinity;
+  /** When typed items are next checked for expiry, and the last entry that deleted any. */
+  #typedExpiry = { checkAt: 0, index: 0 };
 
   constructor(replica: Replica, leader: Leader, answer: (request: RequestId, result: TableResult) => void) {
     this.#replica = replica;
@@ -84,11 +96,11 @@ export class Service {
   }
 
   get memory(): unknown {
-    return [this.#served, this.#pending];
+    return [this.#served, this.#pending, this.#mayHaveDropped, this.#enginePollAt, this.#typedExpiry];
   }
 
   get wakeAt(): Millis {
-    let at = Infinity;
+    let at = this.#enginePollAt;
     const { now } = this.#replica.host;
     for (const { ask, index, watchUntil } of this.#served.values())
       if (ask.kind === "changes" && index !== undefined && watchUntil > now) at = Math.min(at, watchUntil);
@@ -97,7 +109,7 @@ export class Service {
 
   take(request: RequestId, ask: ServedAsk, ttlMs: Millis): void {
     const watchUntil = this.#replica.host.now + WATCH_SHARE * ttlMs;
-    const digest = ask.kind === "write" ? digestOf(ask.writes) : undefined;
+    const digest = digestOfAsk(ask);
     this.#served.set(request, { ask, round: this.#leader.nextRound, watchUntil, digest });
   }
 
@@ -112,8 +124,10 @@ export class Service {
 
   /** With `isTransferring`, new writes wait so that the target of a leadership transfer can catch up. */
   advance(isTransferring: boolean): void {
-    const { role } = this.#replica;
+    const { role, host } = this.#replica;
+    this.#enginePollAt = Infinity;
     if (role !== "leading") return;
+    if (!isTransferring) this.#finishDrops();
     this.#answerWrites();
     if (this.#served.size === 0) return;
     const leader = this.#leader;
@@ -122,6 +136,10 @@ export class Service {
       const { ask } = served;
       if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#pendingWeight > PENDING_WEIGHT_MAX))
         continue;
+      if ("action" in ask && host.dynamoDb?.() === undefined) {
+        this.#enginePollAt = host.now + ENGINE_POLL_MS;
+        continue;
+      }
       // A write needs a round only to read the voters' clocks for expiry.
       const needsRound = isRead(ask) || this.#hasExpiring();
       const isWatching = ask.kind === "changes" && served.index !== undefined;
@@ -131,6 +149,7 @@ export class Service {
         continue;
       }
       served.clock ??= needsRound ? leader.clockOf(votes) : 0;
+      if ("action" in ask && !isTransferring) this.#expireTyped(needsRound ? votes : lease);
       // A denial is not logged: followers of protocol 3 could not parse it, and a later attempt may be allowed.
       const denial = ask.kind === "write" ? guardFailure(ask, (address) => this.#rowAt(address)) : undefined;
       if (isRead(ask)) this.#read(request, served, ask, this.#report(lease === undefined ? "round" : "lease", votes));
@@ -144,12 +163,16 @@ export class Service {
     this.#answerWrites();
   }
 
-  #read(request: RequestId, served: Served, ask: ReadAsk, report: TableReport): void {
+  #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
     const { log, host } = this.#replica;
     if (log.rows.firstExpiry <= served.clock!) return this.#sweep(served.clock!);
     const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;
     if (mayWatch && served.index === log.commitIndex) return;
-    const result = read(ask, log, report, 0);
+    if (ask.kind === "dynamodb-read" && log.commitIndex < this.#typedExpiry.index) return;
+    const result: TableResult =
+      ask.kind === "dynamodb-read"
+        ? { outcome: "dynamodb", ...host.dynamoDb!()!.read(ask, { rows: log.rows, wall: host.wall }), report }
+        : read(ask, log, report, 0);
     if (mayWatch && result.outcome === "changes" && result.changes.length === 0)
       return void (served.index = log.commitIndex);
     if (report.proof === "lease" && ask.kind !== "changes" && this.#leader.votesOfLease(RENEW_SHARE) === undefined)
@@ -159,7 +182,7 @@ export class Service {
 
   /** Whether an earlier attempt of this write may have been applied so long ago that its outcome is forgotten. */
   #mayHaveForgotten(ask: WriteAsk): boolean {
-    if (ask.kind !== "write" || this.#indexOf(ask.operation) !== undefined) return false;
+    if (!("since" in ask) || this.#indexOf(ask.operation) !== undefined) return false;
     return (ask.since ?? Infinity) < this.#replica.log.rows.forgottenUpTo;
   }
 
@@ -173,7 +196,8 @@ export class Service {
     let decision: Decision;
     try {
       decision = this.#decide(ask, log.last.index + 1, clock);
-      const growth = decision.rows.reduce((sum, row) => sum + weightOf(row) - weightOf(this.#rowAt(row[0])), 0);
+      const written = decision.rows.filter((row) => row[2] === log.last.index + 1);
+      const growth = written.reduce((sum, row) => sum + weightOf(row) - weightOf(this.#rowAt(row[0])), 0);
       // Left-behind items and the group's internal settings must fit even when the group is full.
       const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
       if (growth > 0 && log.rows.bytes + this.#pendingWeight + growth > bytesMax) throw new Refused({ code: "full" });
@@ -181,13 +205,17 @@ export class Service {
       if (!(error instanceof Refused)) throw error;
       decision = { rows: [], failure: error.failure };
     }
-    return this.#append({ ...decision, operation, digest });
+    const index = this.#append({ ...decision, operation, digest });
+    this.#mayHaveDropped ||= decision.rows.some(isDropMarker);
+    this.#finishDrops();
+    return index;
   }
 
   #decide(ask: WriteAsk, index: number, clock: Millis): Decision {
     const { log, host } = this.#replica;
     const view = viewOf(log.rows, this.#latest);
     if (ask.kind === "write") return decide(ask.writes, index, view, host.wall);
+    if (ask.kind === "dynamodb-write") return entryOf(host.dynamoDb!()!.write(ask, { view, index, wall: host.wall }));
     if (ask.kind === "define") return define(ask.table, ask.settings, index, view);
     if (ask.kind === "recover") return { rows: [] };
     if (ask.kind === "set-votes") return { rows: [ruleRow(ask.rule, index)] };
@@ -199,12 +227,30 @@ export class Service {
     if (log.rows.firstExpiry > clock && this.#pendingExpiring === 0) return;
     const committed = log.rows.expiredAt(clock).filter(([address]) => !this.#latest.has(address));
     const pending = [...this.#latest.values()].filter((row) => row[3] > 0 && row[3] <= clock);
-    for (const run of batchesOf(
-      [...committed, ...pending],
-      ([address]) => rowWeight([address, null, 0, 0]),
-      PAGE_WEIGHT,
-    ))
-      this.#append({ rows: run.map(([address]) => [address, null, log.last.index + 1, 0]) });
+    this.#delete([...committed, ...pending].map(([address]) => address));
+  }
+
+  /** Deletes the typed items whose time to live has passed. It needs the clocks of a quorum, but does not wait for them. */
+  #expireTyped(votes: readonly NodeId[] | undefined): void {
+    const { log, host } = this.#replica;
+    if (votes === undefined || host.now < this.#typedExpiry.checkAt) return;
+    const expired = host.dynamoDb!()!.expired(log.rows, this.#leader.clockOf(votes));
+    this.#delete(expired.filter((address) => !this.#latest.has(address)));
+    const index = expired.length > 0 ? log.last.index : this.#typedExpiry.index;
+    this.#typedExpiry = { checkAt: host.now + TTL_CHECK_MS, index };
+  }
+
+  /** Runs before any further write, so that a table of the same name starts empty. */
+  #finishDrops(): void {
+    if (!this.#mayHaveDropped) return;
+    this.#mayHaveDropped = false;
+    this.#delete(remainsOfDropped(viewOf(this.#replica.log.rows, this.#latest)));
+  }
+
+  #delete(addresses: readonly string[]): void {
+    const { log } = this.#replica;
+    for (const run of batchesOf(addresses, (address) => rowWeight([address, null, 0, 0]), PAGE_WEIGHT))
+      this.#append({ rows: run.map((address) => [address, null, log.last.index + 1, 0]) });
   }
 
   #hasExpiring(): boolean {
@@ -242,7 +288,7 @@ export class Service {
     for (const [request, { ask, digest, index = Infinity }] of this.#served)
       if (index <= log.commitIndex && !isRead(ask)) {
         const entry = done.get(index) ?? log.entry(index);
-        const first = entry?.digest ?? (ask.kind === "write" ? log.rows.digestOf(ask.operation) : 0);
+        const first = entry?.digest ?? ("operation" in ask ? log.rows.digestOf(ask.operation) : 0);
         this.#end(request, first !== 0 && first !== digest ? REUSED : this.#resultOf(ask, index, entry));
       }
   }
@@ -252,11 +298,14 @@ export class Service {
     const votes = votersOf(log.config).filter((node) => this.#leader.has(node, index));
     const report = { ...this.#report("log", votes), index };
     if (entry?.failure !== undefined) return { outcome: "failed", failure: entry.failure };
+    if (entry !== undefined && ask.kind === "dynamodb-write") return { outcome: "dynamodb", ...replyIn(entry), report };
     if (entry !== undefined) {
       const items = ask.kind === "hand-in" ? [] : entry.rows.map(foundIn);
       return { outcome: "written", failed: entry.failed, items, report };
     }
     const failed = log.rows.outcomeOf("operation" in ask ? ask.operation : "")?.[2] ?? WRITTEN;
+    if (failed !== INVALID && ask.kind === "dynamodb-write")
+      return { outcome: "dynamodb", isError: failed >= 0, report };
     if (failed !== INVALID) return { outcome: "written", failed: failed < 0 ? undefined : failed, items: [], report };
     return { outcome: "failed", failure: { code: "invalid", fault: "This operation was refused before" } };
   }

@@ -23,6 +23,13 @@ export const PAGE_BYTES_MAX = 1_048_576;
 export const PAGE_ITEMS_MAX = 1_000;
 /** The maximum size of all tables together. Beyond it, writes that add data are rejected. */
 export const GROUP_BYTES_MAX = 16 * 1_048_576;
+/** The maximum length of a row's text. Every build drops a message that has a longer one. */
+export const ROW_LENGTH_MAX = 2 ** 21;
+/**
+ * The maximum size of a DynamoDB request, of its reply and of its log entry, each as a JSON string in UTF-8. It leaves
+ * room in a message for the envelope.
+ */
+export const DYNAMODB_BYTES_MAX = 15 * 1_048_576;
 export const TABLE_NAME = /^[\w.-]{1,64}$/;
 
 /** "mixed" allows both numbers and strings. `12` and `"12"` are then two different keys. */
@@ -100,6 +107,19 @@ export type TableDenial =
   | { readonly why: "value-bytes"; readonly bytes: number }
   | { readonly why: "members-only" | "claim" };
 
+/** A request of DynamoDB's JSON protocol. The node that serves it parses and validates `body`. */
+export interface DynamoDbCall {
+  /** Such as "PutItem". */
+  readonly action: string;
+  readonly body: string;
+}
+
+export interface DynamoDbReply {
+  readonly isError: boolean;
+  /** The body of the HTTP response. */
+  readonly body: string;
+}
+
 export type TableAsk =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
   | { readonly kind: "define"; readonly table: string; readonly settings: TableSettings; readonly operation: string }
@@ -139,6 +159,10 @@ export type TableAsk =
    * as soon as there are changes, or empty shortly before the timeout.
    */
   | { readonly kind: "changes"; readonly table: string; readonly since?: string | undefined }
+  /** Answered by "dynamodb". Only a replica that has reached the index `atLeast` may serve an eventual read. */
+  | ({ readonly kind: "dynamodb-read"; readonly isEventual: boolean; readonly atLeast: number } & DynamoDbCall)
+  /** Answered by "dynamodb". `operation` and `since` are those of "write". */
+  | ({ readonly kind: "dynamodb-write"; readonly operation: string; readonly since: number } & DynamoDbCall)
   /** Answered by "read". Each item is a `LeftItem`. */
   | { readonly kind: "left-behind"; readonly after?: string | undefined }
   /** A node returning from an earlier era gives the leader the items that the current era may lack. */
@@ -269,6 +293,13 @@ export type TableResult =
       readonly outcome: "read";
       readonly items: readonly FoundItem[];
       readonly next?: string | undefined;
+      readonly report: TableReport;
+    }
+  /** `body` is undefined if the operation was retried after its log entry had been compacted. */
+  | {
+      readonly outcome: "dynamodb";
+      readonly isError: boolean;
+      readonly body?: string | undefined;
       readonly report: TableReport;
     }
   | { readonly outcome: "changes"; readonly changes: readonly ItemChanged[]; readonly cursor: string }

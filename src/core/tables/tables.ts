@@ -13,6 +13,7 @@ import type { Happening } from "../protocol/event.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { TableMessage } from "../protocol/message.ts";
 import { reads } from "../protocol/protocol-versions.ts";
+import type { DynamoDbEngine } from "./dynamodb-engine.ts";
 import type { GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
 import { Group } from "./group.ts";
@@ -37,6 +38,9 @@ export class Tables {
   group: Group | undefined;
   /** Counts the link and membership changes that have been passed to the group. */
   peerChanges = 0;
+  /** The host sets this once `wantsDynamoDb` is true. Requests that need it wait until then. */
+  dynamoDb: DynamoDbEngine | undefined;
+  wantsDynamoDb = false;
   readonly #env: Environment;
   readonly #node: TablesNode;
   /** The state read from disk, held until the node has started. */
@@ -195,6 +199,10 @@ export class Tables {
       hasDeparted: isOver,
       reachable: (id) => id === env.self || (env.reachable(id) && env.reads(id, "table-message")),
       isOlder: (id) => id !== env.self && node.versionWith(id) < 4,
+      dynamoDb: () => {
+        this.wantsDynamoDb = this.dynamoDb === undefined;
+        return this.dynamoDb;
+      },
       random: (below) => env.random.below(below),
       nextRequest: () => env.nextRequest(),
       send(to, message) {

@@ -135,7 +135,7 @@ export class TableCallers {
       if (result.outcome === "read") this.#count(`table read by ${result.report.proof}`);
       if (ask.kind === "write" && ask.writes.length > 1 && outcome === "written") this.#count("table transaction");
       if (this.#simulator.isLight(node)) this.#count("table light client answered");
-      if (ask.kind === "get" && ask.keys[0]!.table === "stock")
+      if (ask.kind === "get" && result.outcome === "read" && ask.keys[0]!.table === "stock")
         this.#versions.set(ask.keys[0]!.key["id"] as number, result.items[0]!.version);
     }
   }

@@ -55,7 +55,8 @@ export function formatTableResult(result: TableResult | undefined, nameOf: NameO
     return `${outcome}: needs ${failure.needed} votes, misses ${formatSeats(failure.missing, nameOf)}${effect}`;
   }
   const { by, term, index, proof, votes } = result.report;
-  const items = result.items.map((item) => ` {${formatFound(item)}}`).join("");
+  const items =
+    result.outcome === "dynamodb" ? ` ${result.body}` : result.items.map((item) => ` {${formatFound(item)}}`).join("");
   const voters = votes.length === 0 ? "" : ` of ${votes.map(nameOf).join(",")}`;
   return `${outcome}${items} by ${nameOf(by)} term=${term} entry=${index}, ${proof}${voters}`;
 }

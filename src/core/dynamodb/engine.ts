@@ -1,0 +1,53 @@
+/** Evaluates the requests of DynamoDB's JSON protocol against the rows of the tables. See README.md. */
+
+import type { DynamoDbEngine } from "../tables/dynamodb-engine.ts";
+import type { DynamoDbReply } from "../tables/table-request.ts";
+import { DynamoDbError, unsupported } from "./errors.ts";
+import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
+
+const READS = new Map<string, ReadOperation>([]);
+
+const WRITES = new Map<string, WriteOperation>([]);
+
+export const engine: DynamoDbEngine = {
+  read({ action, body }, context) {
+    try {
+      return success(operationIn(READS, action)(requestIn(body), context));
+    } catch (error) {
+      return failure(error);
+    }
+  },
+  write({ action, body }, context) {
+    try {
+      const { rows, response } = operationIn(WRITES, action)(requestIn(body), context);
+      return { rows, reply: success(response) };
+    } catch (error) {
+      return { rows: [], reply: failure(error) };
+    }
+  },
+  expired: () => [],
+};
+
+function operationIn<Operation>(operations: ReadonlyMap<string, Operation>, action: string): Operation {
+  const operation = operations.get(action);
+  if (operation === undefined) throw unsupported(`the operation ${action}`);
+  return operation;
+}
+
+function requestIn(body: string): Request {
+  let request: unknown;
+  try {
+    request = JSON.parse(body);
+  } catch {
+    // Reported below.
+  }
+  if (typeof request === "object" && request !== null && !Array.isArray(request)) return request as Request;
+  throw new DynamoDbError("SerializationException", "The body of the request is not a JSON object");
+}
+
+const success = (response: object): DynamoDbReply => ({ isError: false, body: JSON.stringify(response) });
+
+/** A bug in an operation fails its request, not the node: operations change no state, so nothing is half done. */
+function failure(error: unknown): DynamoDbReply {
+  return (error instanceof DynamoDbError ? error : new DynamoDbError("InternalServerError", String(error))).reply;
+}

@@ -1,0 +1,28 @@
+/**
+ * Dropping a table, which may have more rows than one log entry can delete. The entry that drops it replaces its
+ * settings with a marker. The leader then appends ordinary deletes for its rows, and finally one for the marker. A new
+ * leader that finds a marker finishes the work.
+ *
+ * Builds of protocol 3 replicate these rows like any others. They cannot parse the marker, so they neither serve the
+ * table nor create it again over its remaining rows.
+ */
+
+import { SETTINGS, parseAddress, tablePrefix } from "./address.ts";
+import type { Row } from "./entry.ts";
+import { settingsAddress } from "./item.ts";
+import type { RowView } from "./row-view.ts";
+
+const DROPPED = '{"dropped":true}';
+
+export const dropMarker = (table: string, index: number): Row => [settingsAddress(table), DROPPED, index, 0];
+
+export const isDropMarker = ([address, text]: Row): boolean =>
+  text === DROPPED && address.startsWith(tablePrefix(SETTINGS));
+
+/** The addresses that remain of dropped tables. Every marker follows its table's rows. */
+export function remainsOfDropped(view: RowView): string[] {
+  return [...view.within(tablePrefix(SETTINGS))].filter(isDropMarker).flatMap(([marker]) => {
+    const table = String(parseAddress(marker).key[0]);
+    return [...[...view.within(tablePrefix(table))].map(([address]) => address), marker];
+  });
+}
