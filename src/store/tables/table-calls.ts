@@ -8,17 +8,13 @@ import type { Got, LeftItem, Page, RecoveryPlan, RequestOptions, TableChange, Wr
 import { toHex } from "../../base/bytes.ts";
 import { NoMajorityError, NotReadyError, OverloadedError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
-import { defaultConfig } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
 import {
   type FoundItem,
   type ItemWrite,
   PAGE_ITEMS_MAX,
   type TableAsk,
-  type TableFailure,
   type TableReport,
-  type TableResult,
-  type VoteCount,
   cursorAt,
 } from "../../core/tables/table-request.ts";
 import { oneOf, parseArgument } from "../../driver/arguments.ts";
@@ -26,7 +22,6 @@ import { within } from "../../driver/time-limit.ts";
 import { untilAborted } from "../../open/shared-stores.ts";
 import type { StoreHost } from "../parts.ts";
 import { CheckedWrites, type Step, type WriteRequests, isChecked } from "./checked-writes.ts";
-import { OperationIds } from "./operation-ids.ts";
 import { factsOf, recoveryPlan } from "./recovery-plan.ts";
 import {
   CHANGES,
@@ -46,23 +41,20 @@ import {
   writesOf,
 } from "./table-arguments.ts";
 import { knownRefusal } from "./table-denials.ts";
-import { tableError } from "./table-errors.ts";
 import { type TableHandle, readItem } from "./table-schema.ts";
+import { type Outcome, TableSender, type WriteOptions } from "./table-sender.ts";
 
 /** How long one request waits for changes. */
 const CHANGES_WAIT_MS: Millis = 10_000;
 /** How long a stopping server waits for another node to take over its vote. Process managers often allow 10 s. */
 const RESIGN_MS: Millis = 5_000;
-const RETRY_MS: Millis = 250;
 const LOSS = oneOf("loss");
 
-type Outcome<Name> = Extract<TableResult, { outcome: Name }>;
-
 export class TableCalls {
+  readonly sender: TableSender;
   readonly #host: StoreHost;
   readonly #over: AbortSignal;
   readonly #owner: { table(name: string): unknown };
-  readonly #operations: OperationIds;
   readonly #checked = new CheckedWrites();
   /** Set while an update under a schema may still be sent. Later writes wait for it, so that they keep their order. */
   #turn: Promise<unknown> | undefined;
@@ -72,7 +64,7 @@ export class TableCalls {
     this.#host = host;
     this.#over = over;
     this.#owner = owner;
-    this.#operations = new OperationIds((bytes) => host.parts().random(bytes));
+    this.sender = new TableSender(host);
   }
 
   async setTable(table: string, given: unknown, options: unknown): Promise<void> {
@@ -80,14 +72,14 @@ export class TableCalls {
     this.#owner.table(table);
     const operation = toHex(this.#host.parts().random(16));
     const ask = { kind: "define", table, settings: settingsOf(given), operation } as const;
-    await this.#ask(ask, optionsOf("setTable", options, REQUEST));
+    await this.sender.ask(ask, optionsOf("setTable", options, REQUEST));
   }
 
   async get(table: TableHandle, key: unknown, given: unknown): Promise<Got<unknown>> {
     const keys = [{ table: table.name, key: itemOf("The key", key) }];
     const options = optionsOf("get", given, READ);
     const isEventual = options.reads === "eventual";
-    const { items, report } = await this.#ask<"read">({ kind: "get", keys, isEventual }, options);
+    const { items, report } = await this.sender.ask<"read">({ kind: "get", keys, isEventual }, options);
     return validOf(gotOf(table, items[0], report));
   }
 
@@ -96,7 +88,7 @@ export class TableCalls {
     const keys = steps.map(({ table, key }) => ({ table: table.name, key }));
     const ask = { kind: "get", keys, isEventual: false } as const;
     assertSendable(ask);
-    const { items, report } = await this.#ask<"read">(ask, optionsOf("together", given, REQUEST));
+    const { items, report } = await this.sender.ask<"read">(ask, optionsOf("together", given, REQUEST));
     return items.map((found, at) => validOf(gotOf(steps[at]!.table, found, report)));
   }
 
@@ -105,7 +97,7 @@ export class TableCalls {
     const options = optionsOf("query", given, QUERY);
     const { from, to, after, reverse: isReverse = false, limit = PAGE_ITEMS_MAX } = options;
     const isEventual = options.reads === "eventual";
-    const { items, next, report } = await this.#ask<"read">(
+    const { items, next, report } = await this.sender.ask<"read">(
       { kind: "query", table, partition: partitionOf(partition), from, to, isReverse, limit, after, isEventual },
       options,
     );
@@ -139,7 +131,7 @@ export class TableCalls {
     const table = handle.name;
     const { since, signal } = optionsOf("changes", given, CHANGES);
     // Send the first request now, not in the loop, so that the feed includes the writes that follow this call.
-    const first = since === undefined ? this.#ask<"changes">({ kind: "changes", table }, { signal }) : undefined;
+    const first = since === undefined ? this.sender.ask<"changes">({ kind: "changes", table }, { signal }) : undefined;
     first?.catch(() => undefined);
     return this.#follow(handle, since, first, signal);
   }
@@ -148,10 +140,10 @@ export class TableCalls {
     const options = optionsOf("leftBehind", given, REQUEST);
     const all: LeftItem[] = [];
     // An explicit timeout covers all pages together. The default timeout applies to each page.
-    const end = options.timeoutMs === undefined ? undefined : this.#endOf(options);
+    const end = options.timeoutMs === undefined ? undefined : this.sender.endOf(options);
     let after: string | undefined;
     do {
-      const page = await this.#ask<"read">({ kind: "left-behind", after }, options, end);
+      const page = await this.sender.ask<"read">({ kind: "left-behind", after }, options, end);
       all.push(...(page.items.map(itemIn) as LeftItem[]));
       after = page.next;
     } while (after !== undefined);
@@ -160,11 +152,11 @@ export class TableCalls {
 
   async planRecovery(given: unknown): Promise<RecoveryPlan> {
     const options = optionsOf("plan", given, REQUEST);
-    const end = this.#endOf(options);
+    const end = this.sender.endOf(options);
     for (;;) {
-      const { plan } = await this.#ask<"plan">({ kind: "plan-recovery" }, options, end);
+      const { plan } = await this.sender.ask<"plan">({ kind: "plan-recovery" }, options, end);
       // Open this browser's closed tabs first, so that a recovery does not discard data that they still have.
-      const spares = plan.isNeeded ? await this.#openSpares(plan, end) : [];
+      const spares = plan.isNeeded ? await this.sender.openSpares(plan, end) : [];
       if (!plan.missing.some(({ node }) => spares.includes(node))) return recoveryPlan(plainCopy(plan));
     }
   }
@@ -172,7 +164,7 @@ export class TableCalls {
   async recover(plan: Readonly<Record<string, unknown>>, given: unknown): Promise<void> {
     const options = optionsOf<RequestOptions & { accept?: string }>("commit", given, { ...REQUEST, accept: LOSS });
     parseArgument("The option `accept` of a recovery", options.accept, LOSS, `${NOTHING} Read the plan's \`summary\`.`);
-    await this.#ask({ kind: "recover", plan: factsOf(plan) }, options);
+    await this.sender.ask({ kind: "recover", plan: factsOf(plan) }, options);
   }
 
   /** Internal: a server calls this before it stops, to hand over its vote. */
@@ -192,14 +184,11 @@ export class TableCalls {
     return (await this.#write([{ table, write: writeOf(table, kind, item, change, options) }], options))[0]!;
   }
 
-  async #write(
-    steps: readonly Step[],
-    options: RequestOptions & { readonly operation?: unknown },
-  ): Promise<Written<unknown>[]> {
+  async #write(steps: readonly Step[], options: WriteOptions): Promise<Written<unknown>[]> {
     const { clock } = this.#host.parts();
     const hasChecks = steps.some(isChecked);
     // The default timeout starts anew for each request, so that a long queue of updates causes no errors.
-    const end = options.timeoutMs === undefined ? undefined : this.#endOf(options);
+    const end = options.timeoutMs === undefined ? undefined : this.sender.endOf(options);
     if (hasChecks || this.#turn) options.signal?.throwIfAborted();
     const before = this.#turn;
     const waiting = before && within(clock, end, untilAborted(before, options.signal), "an earlier update");
@@ -207,7 +196,7 @@ export class TableCalls {
       const writes = steps.map(({ write }) => write);
       return hasChecks
         ? this.#checked.write(steps, options.operation, this.#requestsOf(options, end))
-        : this.#writeOnce(writes, options, end ?? this.#endOf(options));
+        : this.#writeOnce(writes, options, end ?? this.sender.endOf(options));
     };
     const sending = waiting ? waiting.then(send) : send();
     if (hasChecks || before) {
@@ -232,99 +221,26 @@ export class TableCalls {
         const keys = writes.map(({ table, item }) => ({ table, key: item }));
         const ask = { kind: "get", keys, isEventual: false } as const;
         assertSendable(ask);
-        return (await this.#ask<"read">(ask, options, end)).items;
+        return (await this.sender.ask<"read">(ask, options, end)).items;
       },
-      write: (writes, operation) => this.#writeOnce(writes, { ...options, operation }, end ?? this.#endOf(options)),
-      newOperation: () => this.#operations.begin(undefined).operation,
+      write: (writes, operation) =>
+        this.#writeOnce(writes, { ...options, operation }, end ?? this.sender.endOf(options)),
+      newOperation: () => this.sender.operations.begin(undefined).operation,
       backOff: async (msMax) => {
         const ms = this.#host.random().below(msMax);
         if (clock.now() + ms >= (end ?? Infinity)) return false;
-        await this.#pause(ms);
+        await this.sender.pause(ms);
         return true;
       },
     };
   }
 
-  async #writeOnce(
-    writes: readonly ItemWrite[],
-    options: RequestOptions & { readonly operation?: unknown },
-    end: Millis,
-  ): Promise<Outcome<"written">> {
-    const begun = this.#operations.begin(options.operation);
-    const ask = { kind: "write", writes, operation: begun.operation, since: begun.since } as const;
-    assertSendable(ask);
-    const result = await this.#send(ask, options.signal, end);
-    if (result.outcome !== "failed") {
-      const written = result as Outcome<"written">;
-      this.#operations.onApplied(begun, written.report.index);
-      return written;
-    }
-    const { failure } = result;
-    if ("mayTakeEffect" in failure && !failure.mayTakeEffect) {
-      this.#operations.onNotApplied(begun);
-      if (failure.code === "forgotten" && begun.isNew) {
-        // The write is new, and only this store's index was stale, for example after a long pause. Retry.
-        this.#operations.onCommitted(failure.index);
-        return this.#writeOnce(writes, options, end);
-      }
-    }
-    throw tableError(plainCopy(failure), ask, this.#host.guest());
-  }
-
-  async #ask<Name extends TableResult["outcome"]>(
-    ask: TableAsk,
-    options: RequestOptions,
-    end = this.#endOf(options),
-  ): Promise<Outcome<Name>> {
-    const result = await this.#send(ask, options.signal, end);
-    if (result.outcome === "failed") throw tableError(plainCopy(result.failure), ask, this.#host.guest());
-    // The kind of the request decides the kind of its answer.
-    return result as Outcome<Name>;
-  }
-
-  /** Retries within the timeout while this page reopens closed tabs that hold missing votes. */
-  async #send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
-    this.#host.assertOpen();
-    const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
-    const guest = this.#host.guest();
-    const refusal = guest && knownRefusal(guest, ask);
-    if (refusal !== undefined) throw refusal;
-    // Errors keep naming the caller's operation id, because a generated id contains the index that a retry needs.
-    const sent = guest && ask.kind === "write" ? { ...ask, operation: guest.operation(ask.operation) } : ask;
-    const send = () => driver.table(sent, Math.max(0, end - clock.now()), signal);
-    let result = await send();
-    while (result.outcome === "failed") {
-      const { failure } = result;
-      if (failure.code !== "no-majority" || (await this.#openSpares(failure, end)).length === 0) return result;
-      result = await send().then(
-        (next) => (failure.mayTakeEffect ? stillInDoubt(failure, next) : next),
-        (error: unknown) => {
-          throw error instanceof NotReadyError ? tableError(plainCopy(failure), ask) : error;
-        },
-      );
-    }
-    if (result.outcome === "read" || result.outcome === "written") this.#operations.onCommitted(result.report.index);
-    return result;
-  }
-
-  #endOf({ timeoutMs = defaultConfig.requestTimeoutMs }: RequestOptions): Millis {
-    return this.#host.parts().clock.now() + timeoutMs;
-  }
-
-  /**
-   * Returns the open spare nodes, after a short pause for their links to come up. Returns none if the deadline is too
-   * close, but the nodes still open in the background.
-   */
-  async #openSpares(votes: VoteCount, end: Millis): Promise<readonly NodeId[]> {
-    const { clock } = this.#host.parts();
-    const opening = this.#host.spareSeats().then((spares) => spares?.open(votes) ?? []);
-    const leftMs = end - clock.now() - RETRY_MS;
-    if (leftMs <= 0) return [];
-    let cancel = (): void => undefined;
-    const late = new Promise<NodeId[]>((resolve) => (cancel = clock.after(leftMs, () => resolve([]))));
-    const spares = await Promise.race([opening, late]).finally(cancel);
-    if (spares.length > 0) await this.#pause();
-    return spares;
+  #writeOnce(writes: readonly ItemWrite[], options: WriteOptions, end: Millis): Promise<Outcome<"written">> {
+    return this.sender.write(options, end, (id) => {
+      const ask = { kind: "write", writes, ...id } as const;
+      assertSendable(ask);
+      return ask;
+    });
   }
 
   async *#follow(
@@ -343,7 +259,7 @@ export class TableCalls {
         if (isOver()) return;
         // NotReadyError is retried too, because a store is not ready while the user has navigated away from its page.
         if (![NoMajorityError, NotReadyError, OverloadedError].some((each) => error instanceof each)) throw error;
-        await this.#pause();
+        await this.sender.pause();
         continue;
       }
       for (const change of answer.changes) {
@@ -357,7 +273,7 @@ export class TableCalls {
 
   /** A member withholds the reply once a guest has lost its right, so the guest must end the long poll itself. */
   #poll(ask: TableAsk, signal: AbortSignal | undefined): Promise<Outcome<"changes">> {
-    const reply = this.#ask<"changes">(ask, { timeoutMs: CHANGES_WAIT_MS, signal });
+    const reply = this.sender.ask<"changes">(ask, { timeoutMs: CHANGES_WAIT_MS, signal });
     const guest = this.#host.guest();
     if (guest === undefined) return reply;
     return new Promise((resolve, reject) => {
@@ -368,21 +284,6 @@ export class TableCalls {
       reply.finally(stop).then(resolve, reject);
     });
   }
-
-  #pause(ms = RETRY_MS): Promise<void> {
-    return new Promise((resolve) => void this.#host.parts().clock.after(ms, resolve));
-  }
-}
-
-/**
- * If the first attempt may have taken effect, a failed retry must not claim that nothing was written, unless the leader
- * has decided the operation.
- */
-function stillInDoubt(first: TableFailure, next: TableResult): TableResult {
-  if (next.outcome !== "failed") return next;
-  const { failure } = next;
-  if ("mayTakeEffect" in failure) return { ...next, failure: { ...failure, mayTakeEffect: true } };
-  return ["overloaded", "not-ready", "older-node"].includes(failure.code) ? { ...next, failure: first } : next;
 }
 
 function itemIn({ text }: FoundItem): unknown {

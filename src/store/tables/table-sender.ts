@@ -1,0 +1,126 @@
+/**
+ * Sends a store's table requests to its node. It gives writes their operation ids, reopens this browser's closed tabs
+ * if they hold missing votes, and converts failures into errors.
+ */
+
+import type { RequestOptions } from "../../api.ts";
+import { NotReadyError } from "../../base/errors.ts";
+import { plainCopy } from "../../base/plain-copy.ts";
+import { defaultConfig } from "../../core/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { TableAsk, TableFailure, TableResult, VoteCount } from "../../core/tables/table-request.ts";
+import type { StoreHost } from "../parts.ts";
+import { OperationIds } from "./operation-ids.ts";
+import { knownRefusal } from "./table-denials.ts";
+import { tableError } from "./table-errors.ts";
+
+const RETRY_MS: Millis = 250;
+
+export type Outcome<Name> = Extract<TableResult, { outcome: Name }>;
+export type WriteOptions = RequestOptions & { readonly operation?: unknown };
+
+export class TableSender {
+  readonly operations: OperationIds;
+  readonly #host: StoreHost;
+
+  constructor(host: StoreHost) {
+    this.#host = host;
+    this.operations = new OperationIds((bytes) => host.parts().random(bytes));
+  }
+
+  /** Sends the request that `askOf` makes for an operation id, which is `options.operation` or a new one. */
+  async write<Name extends "written" | "dynamodb">(
+    options: WriteOptions,
+    end: Millis,
+    askOf: (id: { readonly operation: string; readonly since: number }) => TableAsk,
+  ): Promise<Outcome<Name>> {
+    const begun = this.operations.begin(options.operation);
+    const ask = askOf({ operation: begun.operation, since: begun.since });
+    const result = await this.send(ask, options.signal, end);
+    if (result.outcome !== "failed") {
+      this.operations.onApplied(begun, (result as Outcome<"written" | "dynamodb">).report.index);
+      return result as Outcome<Name>;
+    }
+    const { failure } = result;
+    if ("mayTakeEffect" in failure && !failure.mayTakeEffect) {
+      this.operations.onNotApplied(begun);
+      if (failure.code === "forgotten" && begun.isNew) {
+        // The write is new, and only this store's index was stale, for example after a long pause. Retry.
+        this.operations.onCommitted(failure.index);
+        return this.write(options, end, askOf);
+      }
+    }
+    throw tableError(plainCopy(failure), ask, this.#host.guest());
+  }
+
+  async ask<Name extends TableResult["outcome"]>(
+    ask: TableAsk,
+    options: RequestOptions,
+    end = this.endOf(options),
+  ): Promise<Outcome<Name>> {
+    const result = await this.send(ask, options.signal, end);
+    if (result.outcome === "failed") throw tableError(plainCopy(result.failure), ask, this.#host.guest());
+    // The kind of the request decides the kind of its answer.
+    return result as Outcome<Name>;
+  }
+
+  /** Retries within the timeout while this page reopens closed tabs that hold missing votes. */
+  async send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
+    this.#host.assertOpen();
+    const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
+    const guest = this.#host.guest();
+    const refusal = guest && knownRefusal(guest, ask);
+    if (refusal !== undefined) throw refusal;
+    // Errors keep naming the caller's operation id, because a generated id contains the index that a retry needs.
+    const sent = guest && ask.kind === "write" ? { ...ask, operation: guest.operation(ask.operation) } : ask;
+    const send = () => driver.table(sent, Math.max(0, end - clock.now()), signal);
+    let result = await send();
+    while (result.outcome === "failed") {
+      const { failure } = result;
+      if (failure.code !== "no-majority" || (await this.openSpares(failure, end)).length === 0) return result;
+      result = await send().then(
+        (next) => (failure.mayTakeEffect ? stillInDoubt(failure, next) : next),
+        (error: unknown) => {
+          throw error instanceof NotReadyError ? tableError(plainCopy(failure), ask) : error;
+        },
+      );
+    }
+    if ("report" in result) this.operations.onCommitted(result.report.index);
+    return result;
+  }
+
+  endOf({ timeoutMs = defaultConfig.requestTimeoutMs }: RequestOptions): Millis {
+    return this.#host.parts().clock.now() + timeoutMs;
+  }
+
+  /**
+   * Returns the open spare nodes, after a short pause for their links to come up. Returns none if the deadline is too
+   * close, but the nodes still open in the background.
+   */
+  async openSpares(votes: VoteCount, end: Millis): Promise<readonly NodeId[]> {
+    const { clock } = this.#host.parts();
+    const opening = this.#host.spareSeats().then((spares) => spares?.open(votes) ?? []);
+    const leftMs = end - clock.now() - RETRY_MS;
+    if (leftMs <= 0) return [];
+    let cancel = (): void => undefined;
+    const late = new Promise<NodeId[]>((resolve) => (cancel = clock.after(leftMs, () => resolve([]))));
+    const spares = await Promise.race([opening, late]).finally(cancel);
+    if (spares.length > 0) await this.pause();
+    return spares;
+  }
+
+  pause(ms = RETRY_MS): Promise<void> {
+    return new Promise((resolve) => void this.#host.parts().clock.after(ms, resolve));
+  }
+}
+
+/**
+ * If the first attempt may have taken effect, a failed retry must not claim that nothing was written, unless the leader
+ * has decided the operation.
+ */
+function stillInDoubt(first: TableFailure, next: TableResult): TableResult {
+  if (next.outcome !== "failed") return next;
+  const { failure } = next;
+  if ("mayTakeEffect" in failure) return { ...next, failure: { ...failure, mayTakeEffect: true } };
+  return ["overloaded", "not-ready", "older-node"].includes(failure.code) ? { ...next, failure: first } : next;
+}
