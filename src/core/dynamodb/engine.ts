@@ -1,8 +1,10 @@
 /** Evaluates the requests of DynamoDB's JSON protocol against the rows of the tables. See README.md. */
 
 import type { DynamoDbEngine } from "../tables/dynamodb-engine.ts";
+import type { Row } from "../tables/entry.ts";
 import type { DynamoDbReply } from "../tables/table-request.ts";
 import { DynamoDbError, unsupported } from "./errors.ts";
+import { checkMessageSize } from "./message-size.ts";
 import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
 
 const READS = new Map<string, ReadOperation>([]);
@@ -20,7 +22,7 @@ export const engine: DynamoDbEngine = {
   write({ action, body }, context) {
     try {
       const { rows, response } = operationIn(WRITES, action)(requestIn(body), context);
-      return { rows, reply: success(response) };
+      return { rows, reply: success(response, rows) };
     } catch (error) {
       return { rows: [], reply: failure(error) };
     }
@@ -45,9 +47,20 @@ function requestIn(body: string): Request {
   throw new DynamoDbError("SerializationException", "The body of the request is not a JSON object");
 }
 
-const success = (response: object): DynamoDbReply => ({ isError: false, body: JSON.stringify(response) });
+function success(response: object, rows?: readonly Row[]): DynamoDbReply {
+  const body = JSON.stringify(response);
+  checkMessageSize(body, rows);
+  return { isError: false, body };
+}
 
 /** A bug in an operation fails its request, not the node: operations change no state, so nothing is half done. */
 function failure(error: unknown): DynamoDbReply {
-  return (error instanceof DynamoDbError ? error : new DynamoDbError("InternalServerError", String(error))).reply;
+  const { reply } = error instanceof DynamoDbError ? error : new DynamoDbError("InternalServerError", String(error));
+  try {
+    // An error can quote the request, or return the items whose conditions failed.
+    checkMessageSize(reply.body);
+    return reply;
+  } catch (tooLarge) {
+    return failure(tooLarge);
+  }
 }
