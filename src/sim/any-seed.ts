@@ -1,12 +1,16 @@
-/** Runs a seed with or without guests. The lab imports `swarm.ts` directly, and so does not load the guests' code. */
+/**
+ * Runs a seed of any kind. The lab imports `swarm.ts` directly, and so loads neither the guests' code nor the tables'
+ * checkers and the DynamoDB engine.
+ */
 
 import { GuestRun } from "./guests/guest-run.ts";
-import { type SeedOptions, type SeedOutcome, runSeed } from "./swarm.ts";
+import { type SeedOptions, type SeedOutcome, SeedRun } from "./swarm.ts";
+import { TableRun } from "./tables/table-run.ts";
 
 export interface AnySeedOptions extends SeedOptions {
   readonly guests?: boolean;
 }
 
 export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutcome {
-  return options.guests === true ? new GuestRun(seed, options).run() : runSeed(seed, options);
+  return (options.guests === true ? new GuestRun(seed, options) : new SeedRun(seed, options, TableRun)).run();
 }

@@ -41,7 +41,7 @@ import { SeedCheckers } from "./seed-checkers.ts";
 import { LOAD_SEED, type PlanOptions, type SeedPlan, sampleSeedPlan } from "./seed-plan.ts";
 import { SeedTrace } from "./seed-trace.ts";
 import { type Phase, SettledCluster } from "./settled-cluster.ts";
-import { TableRun } from "./tables/table-run.ts";
+import type { TableRun } from "./tables/table-run.ts";
 import { SimulationError } from "./world/host.ts";
 import type { Observer } from "./world/simulator-options.ts";
 import { Simulator } from "./world/simulator.ts";
@@ -103,7 +103,8 @@ export interface SeedOutcome {
   readonly actions: readonly string[];
 }
 
-export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
+/** Runs a seed without tables. `any-seed.ts` runs every kind. */
+export function runSeed(seed: number, options: Omit<SeedOptions, "tables"> = {}): SeedOutcome {
   return new SeedRun(seed, options).run();
 }
 
@@ -141,7 +142,8 @@ export class SeedRun {
   #failure: SeedOutcome["failure"];
   #settledMs: Millis | undefined;
 
-  constructor(seed: number, options: SeedOptions = {}) {
+  /** The option `tables` needs `TablePart`. It is not imported here, so that the lab does not load it. */
+  constructor(seed: number, options: SeedOptions = {}, TablePart?: typeof TableRun) {
     this.seed = seed;
     this.#options = options;
     const prng = Prng.fromNumber(seed).fork();
@@ -204,7 +206,7 @@ export class SeedRun {
         this.#buckets?.forgetPromises();
       },
     });
-    this.#tables = tables && new TableRun(simulator, tables, this.#faultInjector, this.#sometimes);
+    this.#tables = tables && new TablePart!(simulator, tables, this.#faultInjector, this.#sometimes);
     this.#core = new HealthyCore({
       simulator,
       history: this.#history,

@@ -33,6 +33,7 @@ import { isSessionKey } from "../clients/workload.ts";
 import { Budget } from "../faults/durability-budget.ts";
 import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
 import { AccessCheckers } from "../guests/access-checkers.ts";
+import { EngineLoader } from "../tables/engine-loader.ts";
 import { GroupChecker } from "../tables/group-checker.ts";
 import type { HostOptions, Observer } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
@@ -62,11 +63,14 @@ export class ScenarioCluster {
   /** Undefined unless the cluster has the option `guests=1`. */
   readonly access: AccessCheckers | undefined;
   afterStep: Observer["stepped"];
+  /** How long a node takes to load the DynamoDB engine, if that is not immediate. */
+  readonly loadingMs = new Map<NodeId, Millis>();
   readonly #shortcuts: ShortcutChecker;
   readonly #dormancy: DormancyChecker;
   readonly #links: LinkChecker;
   #answers: AnswerChecker;
   readonly #tables: GroupChecker;
+  readonly #loader: EngineLoader;
   readonly #hedging = new HedgingChecker();
   readonly #config: Config;
   readonly #parameters: ClusterParameters;
@@ -131,6 +135,7 @@ export class ScenarioCluster {
     this.#dormancy = new DormancyChecker(simulator, () => undefined);
     this.#answers = new AnswerChecker(simulator, { startsAreKept: true });
     this.#tables = new GroupChecker(simulator, () => undefined);
+    this.#loader = new EngineLoader(simulator, (node) => ({ delayMs: this.loadingMs.get(node) ?? 0 }));
     this.transcript.quiet = true;
     // Nodes join one after another. The ring then depends only on their names, and no random choice can change
     // the scenario.
@@ -283,6 +288,7 @@ export class ScenarioCluster {
     this.transcript.onStep(node, event, effects);
     this.#dormancy.onStep(node, event, effects);
     this.#tables.onStep(node, event, effects);
+    this.#loader.onStep(node);
     this.afterStep?.(node, event, effects);
     for (const effect of effects)
       if (effect.kind === "channel-heard") this.heard.push({ node, text: effect.text });

@@ -1,19 +1,20 @@
 import { expect, test } from "vitest";
+import { runAnySeed } from "../any-seed.ts";
 import { describeOptions, parseOptions } from "../shrink.ts";
-import { type SeedOptions, runSeed } from "../swarm.ts";
+import type { SeedOptions } from "../swarm.ts";
 
 // `npm test` runs more seeds by `npm run sim -- --tables`.
 test("a seed with tables holds every invariant, and always writes the same transcript", () => {
   const options: SeedOptions = { tables: "sound-clocks", trace: true, without: ["dormancy"] };
-  const first = runSeed(5, options);
+  const first = runAnySeed(5, options);
   expect(first.failure).toBeUndefined();
   expect(first.sometimes["table answer written"]).toBeGreaterThan(10);
-  expect(runSeed(5, options).transcriptHash).toBe(first.transcriptHash);
+  expect(runAnySeed(5, options).transcriptHash).toBe(first.transcriptHash);
 }, 60_000);
 
 test("a seed without tables never touches them", () => {
   const lines: string[] = [];
-  runSeed(6, { trace: true, onLine: (line) => lines.push(line) });
+  runAnySeed(6, { trace: true, onLine: (line) => lines.push(line) });
   expect(lines.length).toBeGreaterThan(1_000);
   expect(lines.filter((line) => /\btable\b/.test(line))).toEqual([]);
 }, 60_000);
@@ -22,7 +23,7 @@ test("with clocks at twice the speed that the lease tolerates, the checker finds
   const options: SeedOptions = { tables: "fast-clocks", without: ["core", "followers", "exports", "dormancy"] };
   // The first seed finds one. The others are a reserve in case a code change alters that seed's run.
   const seeds = Array.from({ length: 100 }, (_, i) => 87 + i);
-  const found = seeds.some((seed) => /a stale read, by lease/.test(runSeed(seed, options).failure?.message ?? ""));
+  const found = seeds.some((seed) => /a stale read, by lease/.test(runAnySeed(seed, options).failure?.message ?? ""));
   expect(found).toBe(true);
 }, 300_000);
 
