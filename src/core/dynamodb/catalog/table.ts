@@ -1,0 +1,145 @@
+/** A typed table: its settings as they are stored, and the model that operations use. */
+
+import { SETTINGS, TYPED, tablePrefix } from "../../tables/address.ts";
+import { isDropMarker } from "../../tables/drop.ts";
+import type { Row } from "../../tables/entry.ts";
+import { settingsAddress } from "../../tables/item.ts";
+import type { RowView } from "../../tables/row-view.ts";
+import type { Rows } from "../../tables/rows.ts";
+import { DynamoDbError } from "../errors.ts";
+import { arnOf, nameIn } from "./arn.ts";
+
+export type KeyType = "S" | "N" | "B";
+
+export interface KeyAttribute {
+  readonly name: string;
+  readonly type: KeyType;
+}
+
+/** A table or a local index has one partition attribute and at most one sort attribute; a global index, four of each. */
+export interface KeySchema {
+  readonly partition: readonly KeyAttribute[];
+  readonly sort: readonly KeyAttribute[];
+}
+
+/** Read and write units. They are recorded and described, but not enforced. */
+export type Units = readonly [read: number | null, write: number | null];
+
+export interface Capacity {
+  /** Absent if the table is billed per request. */
+  readonly provisioned?: Units | undefined;
+  readonly onDemand?: Units | undefined;
+  readonly warm?: Units | undefined;
+}
+
+export interface IndexSettings extends KeySchema, Capacity {
+  readonly name: string;
+  readonly isGlobal: boolean;
+  readonly projection: "ALL" | "KEYS_ONLY" | "INCLUDE";
+  /** The non-key attributes of the projection "INCLUDE". */
+  readonly included?: readonly string[] | undefined;
+}
+
+/** The JSON in a table's settings row. This is a stored format (docs/storage.md). Times are in milliseconds. */
+export interface TypedSettings {
+  readonly format: "dynamodb";
+  readonly name: string;
+  readonly id: string;
+  readonly createdAt: number;
+  /** Nested, so that no build can take this row for the settings of a plain table. */
+  readonly key: KeySchema;
+  /** The names of the key attributes of the table and its indexes, in the order in which they were defined. */
+  readonly defined: readonly string[];
+  readonly indexes: readonly IndexSettings[];
+  readonly capacity: Capacity;
+  /** When the table last began to be billed per request. */
+  readonly perRequestAt?: number | undefined;
+  readonly ttlAttribute?: string | undefined;
+  readonly isProtected?: boolean | undefined;
+  readonly tableClass?: string | undefined;
+  readonly tags: readonly (readonly [key: string, value: string])[];
+}
+
+export interface TypedIndex extends IndexSettings {
+  /** The partition attributes, followed by the sort attributes. */
+  readonly keys: readonly KeyAttribute[];
+  /** The attributes that the index holds, including all keys; undefined if it holds every attribute. */
+  readonly projected: ReadonlySet<string> | undefined;
+}
+
+export interface TypedTable extends KeySchema {
+  readonly name: string;
+  readonly arn: string;
+  /** The table's name in addresses. */
+  readonly storedName: string;
+  /** The partition attribute, followed by the sort attribute if there is one. */
+  readonly keys: readonly KeyAttribute[];
+  readonly indexes: readonly TypedIndex[];
+  readonly settings: TypedSettings;
+}
+
+/** The latest rows for a write, or the committed rows for a read. */
+export type TableSource = RowView | Rows;
+
+const SETTINGS_START = '{"format":"dynamodb",';
+const ADDRESSES_MAX = 1_024;
+/** Caches, because every request needs its table. Rows are immutable, and an address costs a hash. */
+const tablesByRow = new WeakMap<Row, TypedTable>();
+const addressesByName = new Map<string, string>();
+
+export function settingsAddressOf(name: string): string {
+  let address = addressesByName.get(name);
+  if (address !== undefined) return address;
+  if (addressesByName.size >= ADDRESSES_MAX) addressesByName.clear();
+  addressesByName.set(name, (address = settingsAddress(TYPED + name)));
+  return address;
+}
+
+/** `nameOrArn` must have passed the shape `tableName`. */
+export function findTable(source: TableSource, nameOrArn: string): TypedTable | undefined {
+  const address = settingsAddressOf(nameIn(nameOrArn));
+  const row = "at" in source ? source.at(address) : source.get(address);
+  return row === undefined || isDropMarker(row) ? undefined : tableOfRow(row);
+}
+
+/** Throws the ResourceNotFoundException of operations on items. */
+export function tableIn(source: TableSource, nameOrArn: string): TypedTable {
+  const table = findTable(source, nameOrArn);
+  if (table === undefined) throw new DynamoDbError("ResourceNotFoundException", "Requested resource not found");
+  return table;
+}
+
+/** Throws the ResourceNotFoundException of operations on tables, which names the table. */
+export function namedTableIn(source: TableSource, nameOrArn: string): TypedTable {
+  const table = findTable(source, nameOrArn);
+  if (table !== undefined) return table;
+  const message = `Requested resource not found: Table: ${nameIn(nameOrArn)} not found`;
+  throw new DynamoDbError("ResourceNotFoundException", message);
+}
+
+/** All typed tables, in no particular order. */
+export function tablesIn(view: RowView): TypedTable[] {
+  return [...view.within(tablePrefix(SETTINGS))].filter((row) => row[1]!.startsWith(SETTINGS_START)).map(tableOfRow);
+}
+
+/** The row that stores the settings, for the log entry at `index`. */
+export function settingsRow({ format, ...settings }: TypedSettings, index: number): Row {
+  return [settingsAddressOf(settings.name), JSON.stringify({ format, ...settings }), index, 0];
+}
+
+export function tableOf(settings: TypedSettings): TypedTable {
+  const { name, key } = settings;
+  const keys = [...key.partition, ...key.sort];
+  const indexes = settings.indexes.map((index) => {
+    const own = [...index.partition, ...index.sort];
+    const names = [...keys, ...own].map((attribute) => attribute.name).concat(index.included ?? []);
+    return { ...index, keys: own, projected: index.projection === "ALL" ? undefined : new Set(names) };
+  });
+  return { name, arn: arnOf(name), storedName: TYPED + name, ...key, keys, indexes, settings };
+}
+
+function tableOfRow(row: Row): TypedTable {
+  let table = tablesByRow.get(row);
+  if (table === undefined) tablesByRow.set(row, (table = tableOf(JSON.parse(row[1]!) as TypedSettings)));
+  return table;
+}

@@ -1,0 +1,67 @@
+/** The shapes of members that several operations have. `parseItem` and `parseExpressions` check their contents. */
+
+import { nameIn } from "../catalog/arn.ts";
+import { type Shape, boolean, list, map, oneOf, optional, rawMap, required, structure, text } from "./shape.ts";
+
+/** The name of a table or an index. */
+export const resourceName = text({ pattern: "[a-zA-Z0-9_.-]+", min: 3, max: 255 });
+const nonEmpty = text({ min: 1 });
+
+/** A table's name or ARN, which is returned as it was given. */
+export const tableName: Shape<string> = required(
+  optional((value, path, findings) => {
+    if (value === "") nonEmpty(value, path, findings);
+    else resourceName(typeof value === "string" ? nameIn(value) : value, path, findings);
+    return value as string;
+  }),
+);
+
+/** An item, a key, or the values of an expression. */
+export const attributeMap = rawMap("AttributeValue");
+export const returnConsumedCapacity = oneOf("INDEXES", "TOTAL", "NONE");
+
+const attributeValue = optional((value) => value);
+const attributeValues = list(attributeValue);
+const conditionalOperator = oneOf("OR", "AND");
+const comparisonOperator = oneOf(
+  ...(["IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT"] as const),
+  ...(["NOT_NULL", "NE", "LE", "BEGINS_WITH", "GE", "CONTAINS"] as const),
+);
+const conditions = map(
+  "Condition",
+  structure("Condition", { ComparisonOperator: required(comparisonOperator), AttributeValueList: attributeValues }),
+);
+const names = { ExpressionAttributeNames: rawMap("java.lang.String") };
+const substitutions = { ...names, ExpressionAttributeValues: attributeMap };
+
+/** The members that `parseExpressions` reads, to be spread into an operation's structure. */
+export const PROJECTION = { ProjectionExpression: text(), ...names };
+export const CONDITION = { ConditionExpression: text(), ...substitutions };
+export const FILTER = { FilterExpression: text(), ...substitutions };
+
+/** The same for the parameters from before expressions, which transactions do not have. */
+export const LEGACY_PROJECTION = { AttributesToGet: list(text(), { min: 1, max: 255 }) };
+export const LEGACY_CONDITION = {
+  Expected: map(
+    "ExpectedAttributeValue",
+    structure("ExpectedAttributeValue", {
+      Value: attributeValue,
+      Exists: boolean,
+      ComparisonOperator: comparisonOperator,
+      AttributeValueList: attributeValues,
+    }),
+  ),
+  ConditionalOperator: conditionalOperator,
+};
+export const LEGACY_UPDATE = {
+  AttributeUpdates: map(
+    "AttributeValueUpdate",
+    structure("AttributeValueUpdate", { Value: attributeValue, Action: oneOf("ADD", "PUT", "DELETE") }),
+  ),
+};
+export const LEGACY_QUERY = {
+  KeyConditions: conditions,
+  QueryFilter: conditions,
+  ConditionalOperator: conditionalOperator,
+};
+export const LEGACY_SCAN = { ScanFilter: conditions, ConditionalOperator: conditionalOperator };
