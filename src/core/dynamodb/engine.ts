@@ -3,13 +3,33 @@
 import type { DynamoDbEngine } from "../tables/dynamodb-engine.ts";
 import type { Row } from "../tables/entry.ts";
 import type { DynamoDbReply } from "../tables/table-request.ts";
-import { DynamoDbError, unsupported } from "./errors.ts";
+import { createTable } from "./catalog/create-table.ts";
+import { deleteTable, describeContinuousBackups, describeLimits, describeTable, listTables } from "./catalog/tables.ts";
+import { listTagsOfResource, tagResource, untagResource } from "./catalog/tags.ts";
+import { describeTimeToLive, expired, updateTimeToLive } from "./catalog/time-to-live.ts";
+import { updateTable } from "./catalog/update-table.ts";
+import { DynamoDbError } from "./errors.ts";
+import { missingOperationError } from "./lacking-operations.ts";
 import { checkMessageSize } from "./message-size.ts";
 import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
 
-const READS = new Map<string, ReadOperation>([]);
+const READS = new Map<string, ReadOperation>([
+  ["DescribeTable", describeTable],
+  ["ListTables", listTables],
+  ["DescribeTimeToLive", describeTimeToLive],
+  ["ListTagsOfResource", listTagsOfResource],
+  ["DescribeLimits", describeLimits],
+  ["DescribeContinuousBackups", describeContinuousBackups],
+]);
 
-const WRITES = new Map<string, WriteOperation>([]);
+const WRITES = new Map<string, WriteOperation>([
+  ["CreateTable", createTable],
+  ["UpdateTable", updateTable],
+  ["DeleteTable", deleteTable],
+  ["UpdateTimeToLive", updateTimeToLive],
+  ["TagResource", tagResource],
+  ["UntagResource", untagResource],
+]);
 
 export const engine: DynamoDbEngine = {
   read({ action, body }, context) {
@@ -27,12 +47,12 @@ export const engine: DynamoDbEngine = {
       return { rows: [], reply: failure(error) };
     }
   },
-  expired: () => [],
+  expired,
 };
 
 function operationIn<Operation>(operations: ReadonlyMap<string, Operation>, action: string): Operation {
   const operation = operations.get(action);
-  if (operation === undefined) throw unsupported(`the operation ${action}`);
+  if (operation === undefined) throw missingOperationError(action);
   return operation;
 }
 

@@ -32,12 +32,14 @@ export interface Capacity {
   readonly warm?: Units | undefined;
 }
 
-export interface IndexSettings extends KeySchema, Capacity {
+export interface IndexSettings extends KeySchema {
   readonly name: string;
   readonly isGlobal: boolean;
   readonly projection: "ALL" | "KEYS_ONLY" | "INCLUDE";
   /** The non-key attributes of the projection "INCLUDE". */
   readonly included?: readonly string[] | undefined;
+  /** Only a global index has its own. */
+  readonly capacity?: Capacity | undefined;
 }
 
 /** The JSON in a table's settings row. This is a stored format (docs/storage.md). Times are in milliseconds. */

@@ -1,6 +1,8 @@
 /** The shapes of members that several operations have. `parseItem` and `parseExpressions` check their contents. */
 
 import { nameIn } from "../catalog/arn.ts";
+import { invalid } from "../errors.ts";
+import type { Request } from "../operation.ts";
 import { type Shape, boolean, list, map, oneOf, optional, rawMap, required, structure, text } from "./shape.ts";
 
 /** The name of a table or an index. */
@@ -15,6 +17,12 @@ export const tableName: Shape<string> = required(
     return value as string;
   }),
 );
+
+/** Operations on tables report a missing name in their own words. */
+export function requireTableName({ TableName }: Request): void {
+  if (TableName === undefined || TableName === null)
+    throw invalid("The parameter 'TableName' is required but was not present in the request");
+}
 
 /** An item, a key, or the values of an expression. */
 export const attributeMap = rawMap("AttributeValue");

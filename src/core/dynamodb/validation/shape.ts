@@ -34,17 +34,21 @@ export interface Bounds {
   readonly max?: number;
 }
 
-export function validated<T>(shape: Shape<T | undefined>, request: Request): T {
+/** `precheck` runs once the types are known to be right, and before any constraint is reported. */
+export function validated<T>(shape: Shape<T | undefined>, request: Request, precheck?: (request: Request) => void): T {
   const findings: Findings = { violations: [] };
   const input = shape(request, "", findings)!;
-  const { violations, lacking } = findings;
+  precheck?.(request);
+  const { violations } = findings;
   if (violations.length > 0) throw violationError(violations);
-  if (lacking !== undefined) throw unsupported(lacking);
+  if (findings.lacking !== undefined) throw unsupported(findings.lacking);
   return input;
 }
 
 export const violationError = (violations: readonly string[]): DynamoDbError =>
-  invalid(`${violations.length} validation error${violations.length > 1 ? "s" : ""} detected: ${violations.join("; ")}`);
+  invalid(
+    `${violations.length} validation error${violations.length > 1 ? "s" : ""} detected: ${violations.join("; ")}`,
+  );
 
 export function violate(findings: Findings, value: unknown, path: string, constraint: string): void {
   if (findings.violations.length >= VIOLATIONS_MAX) return;

@@ -1,0 +1,107 @@
+/**
+ * DynamoDB's `TableDescription`. Its counts and sizes are exact, where DynamoDB's are up to six hours old. Finding them
+ * parses the whole table, which GROUP_BYTES_MAX bounds.
+ */
+
+import { tablePrefix } from "../../tables/address.ts";
+import type { RowView } from "../../tables/row-view.ts";
+import type { TypedItem } from "../values/attribute-value.ts";
+import { itemBytes } from "../values/size.ts";
+import { keyAttributesOf } from "./key-schema.ts";
+import { isInIndex, projectedInto } from "./keys.ts";
+import type { Capacity, KeySchema, TypedIndex, TypedTable, Units } from "./table.ts";
+
+type Status = "CREATING" | "ACTIVE" | "UPDATING" | "DELETING";
+
+interface Usage {
+  count: number;
+  bytes: number;
+}
+
+/** A stored table or index is always "ACTIVE". The reply to a change has the status that DynamoDB's reply has. */
+export function descriptionOf(
+  table: TypedTable,
+  view: RowView,
+  status: Status = "ACTIVE",
+  statusOf: (indexName: string) => Status = () => "ACTIVE",
+): object {
+  const { settings } = table;
+  const [usage, ...ofIndexes] = usageOf(table, view);
+  const attributes = keyAttributesOf(settings);
+  const indexes = (isGlobal: boolean): object[] | undefined => {
+    const described = table.indexes.flatMap((index, i) =>
+      index.isGlobal === isGlobal ? [indexDescription(table, index, ofIndexes[i]!, statusOf(index.name))] : [],
+    );
+    return described.length === 0 || status === "DELETING" ? undefined : described;
+  };
+  return {
+    TableName: table.name,
+    TableArn: table.arn,
+    TableId: settings.id,
+    TableStatus: status,
+    CreationDateTime: settings.createdAt / 1_000,
+    AttributeDefinitions: settings.defined.map((name) => ({
+      AttributeName: name,
+      AttributeType: attributes.get(name)!.type,
+    })),
+    KeySchema: elementsOf(table),
+    ItemCount: usage!.count,
+    TableSizeBytes: usage!.bytes,
+    ...capacityDescription(settings.capacity),
+    // DynamoDB omits the summary if the table has always been provisioned.
+    BillingModeSummary: settings.perRequestAt && {
+      BillingMode: settings.capacity.provisioned === undefined ? "PAY_PER_REQUEST" : "PROVISIONED",
+      LastUpdateToPayPerRequestDateTime: status === "CREATING" ? undefined : settings.perRequestAt / 1_000,
+    },
+    LocalSecondaryIndexes: indexes(false),
+    GlobalSecondaryIndexes: indexes(true),
+    TableClassSummary: settings.tableClass && { TableClass: settings.tableClass },
+    DeletionProtectionEnabled: settings.isProtected ?? false,
+  };
+}
+
+const indexDescription = (table: TypedTable, index: TypedIndex, usage: Usage, status: Status): object => ({
+  IndexName: index.name,
+  IndexArn: `${table.arn}/index/${index.name}`,
+  KeySchema: elementsOf(index),
+  Projection: { ProjectionType: index.projection, NonKeyAttributes: index.included },
+  ItemCount: usage.count,
+  IndexSizeBytes: usage.bytes,
+  ...(index.capacity && { IndexStatus: status, ...capacityDescription(index.capacity) }),
+});
+
+const elementsOf = ({ partition, sort }: KeySchema): object[] => [
+  ...partition.map(({ name }) => ({ AttributeName: name, KeyType: "HASH" })),
+  ...sort.map(({ name }) => ({ AttributeName: name, KeyType: "RANGE" })),
+];
+
+const capacityDescription = ({ provisioned = [0, 0], onDemand, warm }: Capacity): object => ({
+  ProvisionedThroughput: {
+    ...named(provisioned, "ReadCapacityUnits", "WriteCapacityUnits"),
+    NumberOfDecreasesToday: 0,
+  },
+  OnDemandThroughput: onDemand && named(onDemand, "MaxReadRequestUnits", "MaxWriteRequestUnits"),
+  WarmThroughput: warm && { ...named(warm, "ReadUnitsPerSecond", "WriteUnitsPerSecond"), Status: "ACTIVE" },
+});
+
+const named = ([read, write]: Units, readName: string, writeName: string): object => ({
+  [readName]: read ?? undefined,
+  [writeName]: write ?? undefined,
+});
+
+/** The table's usage, followed by that of each index. */
+function usageOf(table: TypedTable, view: RowView): Usage[] {
+  const usages = [table, ...table.indexes].map((): Usage => ({ count: 0, bytes: 0 }));
+  const add = (usage: Usage, bytes: number): void => {
+    usage.count++;
+    usage.bytes += bytes;
+  };
+  for (const row of view.within(tablePrefix(table.storedName))) {
+    const item = JSON.parse(row[1]!) as TypedItem;
+    const bytes = itemBytes(item);
+    add(usages[0]!, bytes);
+    for (const [i, index] of table.indexes.entries())
+      if (isInIndex(index, item)) add(usages[i + 1]!, index.projected ? itemBytes(projectedInto(index, item)) : bytes);
+  }
+  return usages;
+}

@@ -1,0 +1,73 @@
+/** DescribeTable, DeleteTable and ListTables, and the descriptions that tools ask for on their own. */
+
+import { dropMarker } from "../../tables/drop.ts";
+import { viewOf } from "../../tables/row-view.ts";
+import { DynamoDbError, invalid } from "../errors.ts";
+import type { ReadOperation, WriteOperation } from "../operation.ts";
+import { requireTableName, resourceName, tableName } from "../validation/members.ts";
+import { integer, structure, validated } from "../validation/shape.ts";
+import { nameIn } from "./arn.ts";
+import { descriptionOf } from "./description.ts";
+import { UNITS_MAX } from "./table-options.ts";
+import { findTable, namedTableIn, tablesIn } from "./table.ts";
+
+const NAMES_MAX = 100;
+
+const DESCRIBE = structure("DescribeTableInput", { TableName: tableName });
+const DELETE = structure("DeleteTableInput", { TableName: tableName });
+const LIST = structure("ListTablesInput", {
+  Limit: integer({ min: 1, max: NAMES_MAX }),
+  ExclusiveStartTableName: resourceName,
+});
+const LIMITS = structure("DescribeLimitsInput", {});
+const BACKUPS = structure("DescribeContinuousBackupsInput", { TableName: tableName });
+
+export const describeTable: ReadOperation = (request, { rows }) => {
+  const table = namedTableIn(rows, validated(DESCRIBE, request, requireTableName).TableName);
+  return { Table: descriptionOf(table, viewOf(rows)) };
+};
+
+export const deleteTable: WriteOperation = (request, { view, index }) => {
+  const table = namedTableIn(view, validated(DELETE, request, requireTableName).TableName);
+  if (table.settings.isProtected === true)
+    throw invalid(
+      "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.",
+    );
+  const TableDescription = descriptionOf(table, view, "DELETING");
+  return { rows: [dropMarker(table.storedName, index)], response: { TableDescription } };
+};
+
+export const listTables: ReadOperation = (request, { rows }) => {
+  const { Limit = NAMES_MAX, ExclusiveStartTableName: after = "" } = validated(LIST, request);
+  const names = tablesIn(viewOf(rows))
+    .map((table) => table.name)
+    .filter((name) => name > after)
+    .sort();
+  return {
+    TableNames: names.slice(0, Limit),
+    LastEvaluatedTableName: names.length > Limit ? names[Limit - 1] : undefined,
+  };
+};
+
+/** There are no quotas on throughput, so each limit is the greatest value that a table may record. */
+export const describeLimits: ReadOperation = (request) => {
+  validated(LIMITS, request);
+  return {
+    AccountMaxReadCapacityUnits: UNITS_MAX,
+    AccountMaxWriteCapacityUnits: UNITS_MAX,
+    TableMaxReadCapacityUnits: UNITS_MAX,
+    TableMaxWriteCapacityUnits: UNITS_MAX,
+  };
+};
+
+export const describeContinuousBackups: ReadOperation = (request, { rows }) => {
+  const { TableName } = validated(BACKUPS, request, requireTableName);
+  if (findTable(rows, TableName) === undefined)
+    throw new DynamoDbError("TableNotFoundException", `Table not found: ${nameIn(TableName)}`);
+  return {
+    ContinuousBackupsDescription: {
+      ContinuousBackupsStatus: "DISABLED",
+      PointInTimeRecoveryDescription: { PointInTimeRecoveryStatus: "DISABLED" },
+    },
+  };
+};

@@ -1,0 +1,73 @@
+/** UpdateTimeToLive, DescribeTimeToLive, and finding the items that have expired. */
+
+import { tablePrefix } from "../../tables/address.ts";
+import type { DynamoDbEngine } from "../../tables/dynamodb-engine.ts";
+import type { RowIndex } from "../../tables/row-index.ts";
+import { viewOf } from "../../tables/row-view.ts";
+import type { Rows } from "../../tables/rows.ts";
+import { invalid } from "../errors.ts";
+import type { ReadOperation, WriteOperation } from "../operation.ts";
+import { requireTableName, tableName } from "../validation/members.ts";
+import { boolean, required, structure, text, validated } from "../validation/shape.ts";
+import { type TypedItem, attributeOf } from "../values/attribute-value.ts";
+import { type TypedTable, namedTableIn, settingsAddressOf, settingsRow, tablesIn } from "./table.ts";
+
+/** DynamoDB keeps an item whose time is more than five years past, since the value is probably not a time at all. */
+const AGE_MAX_MS = 5 * 365.25 * 86_400_000;
+const TIME_DIGITS = 15;
+
+const UPDATE = structure("UpdateTimeToLiveInput", {
+  TableName: tableName,
+  TimeToLiveSpecification: required(
+    structure("TimeToLiveSpecification", {
+      Enabled: required(boolean),
+      AttributeName: required(text({ min: 1, max: 255 })),
+    }),
+  ),
+});
+const DESCRIBE = structure("DescribeTimeToLiveInput", { TableName: tableName });
+
+export const updateTimeToLive: WriteOperation = (request, { view, index }) => {
+  const { TableName, TimeToLiveSpecification } = validated(UPDATE, request, requireTableName);
+  const { Enabled: isEnabled, AttributeName: name } = TimeToLiveSpecification;
+  const { settings } = namedTableIn(view, TableName);
+  const active = settings.ttlAttribute;
+  if (active !== undefined && active !== name)
+    throw invalid(`TimeToLive is active on a different AttributeName: current AttributeName is ${active}`);
+  if (isEnabled === (active !== undefined))
+    throw invalid(`TimeToLive is already ${isEnabled ? "enabled" : "disabled"}`);
+  const row = settingsRow({ ...settings, ttlAttribute: isEnabled ? name : undefined }, index);
+  return { rows: [row], response: { TimeToLiveSpecification } };
+};
+
+export const describeTimeToLive: ReadOperation = (request, { rows }) => {
+  const { ttlAttribute } = namedTableIn(rows, validated(DESCRIBE, request, requireTableName).TableName).settings;
+  const TimeToLiveStatus = ttlAttribute === undefined ? "DISABLED" : "ENABLED";
+  return { TimeToLiveDescription: { TimeToLiveStatus, AttributeName: ttlAttribute } };
+};
+
+/** Costs one search per table that has a time to live, in an index of its items by their expiry time. */
+export const expired: DynamoDbEngine["expired"] = (rows, clock) => {
+  const addresses: string[] = [];
+  for (const table of tablesIn(viewOf(rows))) {
+    if (table.settings.ttlAttribute === undefined) continue;
+    const [first, last] = [timeKey(Math.max(0, clock - AGE_MAX_MS)), `${timeKey(clock)}\u0001`];
+    for (const [, [address]] of expiryIndex(rows, table).between(first, last)) addresses.push(address);
+  }
+  return addresses;
+};
+
+const timeKey = (ms: number): string => String(Math.floor(ms)).padStart(TIME_DIGITS, "0");
+
+const expiryIndex = (rows: Rows, { name, storedName, settings }: TypedTable): RowIndex =>
+  rows.index({
+    prefix: tablePrefix(storedName),
+    // No secondary index can have an empty name.
+    name: "",
+    definedBy: settingsAddressOf(name),
+    keyOf(row) {
+      const seconds = attributeOf(JSON.parse(row[1]!) as TypedItem, settings.ttlAttribute!)?.N;
+      const ms = Math.ceil(Number(seconds ?? 0) * 1_000);
+      return ms > 0 && ms < 10 ** TIME_DIGITS ? timeKey(ms) : undefined;
+    },
+  });
