@@ -1,0 +1,34 @@
+/** Selects parts of an item. The selected elements of a list keep their order and close ranks. */
+
+import { type AttributeValue, type TypedItem, setAttribute } from "../values/attribute-value.ts";
+import { type PathTree, treeOf } from "./paths.ts";
+import type { Projection } from "./syntax-tree.ts";
+
+/** A query projects many items with the same paths. An entry lives as long as its projection. */
+const trees = new WeakMap<Projection, PathTree>();
+
+/** Paths that do not exist in the item are left out. */
+export function project(projection: Projection, item: TypedItem): TypedItem {
+  const tree = trees.get(projection) ?? treeOf(projection);
+  trees.set(projection, tree);
+  return selectAttributes(tree, item) ?? {};
+}
+
+function selectAttributes({ children }: PathTree, map: TypedItem): TypedItem | undefined {
+  let selected: Record<string, AttributeValue> | undefined;
+  for (const name of Object.keys(map)) {
+    const value = select(children!.get(name), map[name]!);
+    if (value !== undefined) setAttribute((selected ??= {}), name, value);
+  }
+  return selected;
+}
+
+function select(tree: PathTree | undefined, value: AttributeValue): AttributeValue | undefined {
+  if (tree?.children === undefined) return tree && value;
+  if (value.M !== undefined) {
+    const M = selectAttributes(tree, value.M);
+    return M && { M };
+  }
+  const L = value.L?.flatMap((element, index) => select(tree.children!.get(index), element) ?? []) ?? [];
+  return L.length === 0 ? undefined : { L };
+}
