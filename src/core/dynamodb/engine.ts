@@ -12,8 +12,12 @@ import { DynamoDbError } from "./errors.ts";
 import { missingOperationError } from "./lacking-operations.ts";
 import { checkMessageSize } from "./message-size.ts";
 import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
+import { query } from "./reading/query.ts";
+import { scan } from "./reading/scan.ts";
 
 const READS = new Map<string, ReadOperation>([
+  ["Query", query],
+  ["Scan", scan],
   ["DescribeTable", describeTable],
   ["ListTables", listTables],
   ["DescribeTimeToLive", describeTimeToLive],

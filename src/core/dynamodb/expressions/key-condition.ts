@@ -11,7 +11,6 @@ export function keyConditionOf(condition: Condition): KeyCondition {
   const comparisons = comparisonsIn(condition);
   if (new Set(comparisons.map(({ attribute }) => attribute)).size < comparisons.length)
     throw invalid("KeyConditionExpressions must only contain one condition per key");
-  checkKeyCount(comparisons.length);
   return comparisons;
 }
 

@@ -43,7 +43,7 @@ export interface KeyComparison {
   readonly values: readonly AttributeValue[];
 }
 
-/** One or two comparisons of distinct attributes. They are not yet checked against the key schema. */
+/** Comparisons of distinct attributes. They are not yet checked against the key schema. */
 export type KeyCondition = readonly KeyComparison[];
 
 /** The paths that a condition reads, that an update writes, or that a projection selects. */
