@@ -12,6 +12,7 @@ import { TabringError } from "../src/base/errors.ts";
 import { serveAccessCalls } from "../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../src/bindings/hint-news.ts";
 import { inviteLink } from "../src/open/invite.ts";
+import { dynamoDbLines } from "./cli/dynamodb-lines.ts";
 import { withoutSecret } from "./cli/invite-file.ts";
 import { inviteLines, linkAt } from "./cli/invite-lines.ts";
 import { COMMANDS_HELP, findCommand, runAndExit } from "./commands/command-line.ts";
@@ -101,7 +102,9 @@ async function main(): Promise<void> {
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
   const lines = welcomeLines(server, pages, settings);
-  for (const line of settings.hideSecret ? await withoutSecret(lines, server.invite.secret, data) : lines) say(line);
+  const shown = settings.hideSecret ? await withoutSecret(lines, server.invite.secret, data) : lines;
+  if (server.dynamodb !== undefined) shown.push(...(await dynamoDbLines(server.dynamodb, data, settings.hideSecret)));
+  for (const line of shown) say(line);
   if (pages !== undefined && isDemo(pages)) {
     emitHintUpdates(store, "carts/");
     serveAccessCalls(store);

@@ -113,6 +113,11 @@ export interface ServerOptions {
    * the result of `metrics()` yourself. False by default.
    */
   readonly metrics?: boolean | undefined;
+  /**
+   * Serves DynamoDB's HTTP API at /dynamodb, to clients that sign their requests with the keys in the server's
+   * `dynamodb` property. With `http`, POST requests to that path no longer reach your own listeners. False by default.
+   */
+  readonly dynamodb?: boolean | undefined;
   /** Refuses the tabs of all clusters except the server's own. By default, the server introduces those too. */
   readonly ownClusterOnly?: boolean | undefined;
   /** Sent to members, light clients and admitted guests. A function is called at startup, then every minute. */
@@ -159,6 +164,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   ),
   leave: FLAG,
   metrics: FLAG,
+  dynamodb: FLAG,
   ownClusterOnly: FLAG,
   iceServers: iceOption(NOTHING_STARTED),
   onNotice: FUNCTION,
@@ -203,6 +209,11 @@ export function checkMemberOptions(options: ServerOptions): void {
   const fault =
     parametersFault(parametersFrom(quorum)) ?? profileFault(options) ?? graceFault({ reapAfterMs, removeAfterMs });
   if (fault !== undefined) throw new InvalidArgumentError(`The options cannot be used: ${fault}. ${NOTHING_STARTED}`);
+  if (options.dynamodb === true && (options.writesProtocol ?? 4) < 4)
+    throw new InvalidArgumentError(
+      "`dynamodb` (--dynamodb) needs protocol 4, which `writesProtocol` (--writes-protocol) disables. " +
+        `${NOTHING_STARTED} Omit one of them.`,
+    );
 }
 
 export function isFolder(path: unknown): boolean {

@@ -10,7 +10,7 @@
  * answers no ping for 30 s, or after three invalid messages. All limits are in `defaultLimits`.
  */
 
-import { type IncomingMessage, type Server, createServer } from "node:http";
+import { type IncomingMessage, type RequestListener, type Server, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
@@ -120,6 +120,8 @@ export interface ServerOptions {
   readonly health?: () => Health;
   /** Returns the body of `/metrics`. Without it, that path is like any other. */
   readonly metrics?: (() => string) | undefined;
+  /** Answers the requests of DynamoDB's clients. */
+  readonly dynamoDb?: RequestListener;
   /** If true, only clusters with a seed on this server get a room. */
   readonly ownClusterOnly?: boolean | undefined;
   /** Called when a limit is reached, at most every ten minutes for each limit. */
@@ -199,6 +201,7 @@ async function startHttp(
     joinCodes: site?.isDemo === true ? new JoinCodes() : undefined,
     health: options.health,
     metrics: options.metrics,
+    dynamoDb: options.dynamoDb,
     base: baseOf(options),
     network: () => addressesOf(http, options).network,
   };

@@ -11,6 +11,9 @@ import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
+import { DYNAMODB_PATH, Endpoint, serveDisabled } from "./dynamodb/endpoint.ts";
+import { SavedWrites } from "./dynamodb/saved-writes.ts";
+import { credentialsOf } from "./dynamodb/signature.ts";
 import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "./rooms/cluster-rooms.ts";
 import { recordAddress } from "./storage/address-file.ts";
@@ -32,6 +35,16 @@ import { noticeTables } from "./node/table-notices.ts";
 export { ListenError, PortTakenError } from "./http/listening.ts";
 export type { ServerOptions } from "./server-options.ts";
 
+/** How to reach a server's DynamoDB endpoint. It can be passed to `new DynamoDBClient` as it is. */
+export interface DynamoDbAccess {
+  /** The server's address, followed by "dynamodb". */
+  readonly endpoint: string;
+  /** The region in the ARNs of tables. The endpoint accepts any region. */
+  readonly region: string;
+  /** Give full access to the tables of the DynamoDB API. They change with the cluster's secret. */
+  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string };
+}
+
 /** A running server. */
 export interface TabringServer {
   /** The `address` option if given, and otherwise the address for a browser on this computer. */
@@ -42,6 +55,8 @@ export interface TabringServer {
   readonly invite: Invite;
   /** The store of the server's own node. Scripts use it to read, write and watch data, just as a tab does. */
   readonly store: Store;
+  /** Undefined unless the server was started with `dynamodb: true`. */
+  readonly dynamodb: DynamoDbAccess | undefined;
   /**
    * Returns what /metrics serves, in Prometheus's text format. Use it to serve the metrics from your own HTTP server.
    * Throws an `InvalidArgumentError` unless the server was started with `metrics: true`.
@@ -65,6 +80,7 @@ export interface TabringServer {
 }
 
 const START_POLL_MS = 10;
+const REGION = "us-east-1";
 
 const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes));
 const clock: Clock = {
@@ -107,11 +123,14 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       ...meter.metrics,
     ]);
   };
-  const routes = { health: () => health(), metrics: meter && metrics };
+  const endpoint = own.dynamodb === true ? new Endpoint(own.address) : undefined;
+  const routes = { health: () => health(), metrics: meter && metrics, dynamoDb: endpoint?.serve ?? serveDisabled };
   const server = await startSignaling({ port: 8787, ...own, ...routes, certificate });
+  if (own.http !== undefined) endpoint?.attach(own.http);
   let closeNode = () => Promise.resolve();
   let closed: Promise<void> | undefined;
-  const close = () => (closed ??= closeNode().finally(() => server.close()));
+  const closeRest = () => Promise.resolve(endpoint?.close()).then(() => server.close());
+  const close = () => (closed ??= closeNode().finally(closeRest));
   try {
     const { storage, node, nodeKey, cluster, secret, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
@@ -121,6 +140,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
         notice(`The certificate was not saved (${String(error)}). After a restart, browsers warn again.`),
       );
     const secretBytes = Buffer.from(secret, "base64url");
+    const savedWrites = endpoint && (await SavedWrites.open(storage));
     const rooms = new ClusterRooms(server.attachSeed(cluster, node, secretBytes), cluster, node, nodeKey, secretBytes);
     const address = signalAddressOf(server.network[0] ?? server.address);
     const isOwn = (other: string) => other === address || other === server.signalAddress;
@@ -181,7 +201,8 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       store
         .resign()
         .catch(onKeptVote)
-        .then(() => store.close());
+        .then(() => Promise.all([savedWrites?.close(), store.close()]))
+        .then(() => undefined);
     health = () => healthOf(store.status.state, storage.trouble);
     metricsOfNode = () => nodeMetrics(store, storage);
     watchServers(store, (seed, wasLast) => {
@@ -197,6 +218,8 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     for (const other of others) rooms.visit(other);
     if (others.length > 0) await remember();
     await leftStarting(store, () => storage.trouble === "failing");
+    const credentials = credentialsOf(cluster, secretBytes);
+    endpoint?.open(store, savedWrites!, credentials);
     if (own.leave === true) {
       const retired = retire(store, notice);
       const closeStore = closeNode;
@@ -211,6 +234,11 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
         return store.invite;
       },
       store,
+      dynamodb: endpoint && {
+        endpoint: server.address + DYNAMODB_PATH,
+        region: REGION,
+        credentials: { ...credentials },
+      },
       metrics,
       close,
     };

@@ -5,6 +5,7 @@ import { resolve, sep } from "node:path";
 import { unescape } from "node:querystring";
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 import { InvalidArgumentError, type Kinds, parseOptions } from "../src/driver/arguments.ts";
+import { dynamoDbLines } from "./cli/dynamodb-lines.ts";
 import { inviteLines } from "./cli/invite-lines.ts";
 import {
   DEFAULT_DATA_FOLDER,
@@ -91,8 +92,9 @@ function attach({ config, middlewares, httpServer }: ViteDevServer | PreviewServ
     const onNotice = (text: string): void => logger.warn(`Tabring: ${text}`);
     const starting = Promise.resolve(closing.get(dataFolder))
       .then(() => startServer({ ...options, dataFolder, http, onNotice }))
-      .then((server) => {
+      .then(async (server) => {
         for (const line of inviteLines(server, base)) logger.info(`  ➜  ${line}`);
+        for (const line of server.dynamodb ? await dynamoDbLines(server.dynamodb, dataFolder) : []) logger.info(line);
         return server;
       }, report);
     http.once("close", () => closing.set(dataFolder, starting.then((server) => server?.close()).catch(report)));

@@ -15,6 +15,7 @@ export const NODE_FLAGS = {
   "table-votes": ["RULE", "who votes for tables: servers or shared (default for new tables with --keep: servers)"],
   "writes-protocol": ["N", "disable the features of later protocol versions, so that you can still downgrade"],
   metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
+  dynamodb: ["", "serve DynamoDB's API at /dynamodb for the AWS SDKs and CLI, and print the endpoint and its keys"],
   leave: ["", "hand the data and the tables to another server with --keep, leave the cluster for good, and exit"],
 } as const;
 
@@ -35,6 +36,7 @@ export type NodeOptions = Pick<
   | "tableVotes"
   | "writesProtocol"
   | "metrics"
+  | "dynamodb"
   | "leave"
 >;
 
@@ -96,6 +98,7 @@ export function nodeOptionsOf(
     quorum: quorum && Object.fromEntries(quorum),
     writesProtocol: single("writes-protocol", COUNT),
     metrics: given.metrics === undefined ? undefined : true,
+    dynamodb: given.dynamodb === undefined ? undefined : true,
     leave: given.leave === undefined ? undefined : true,
   };
 }

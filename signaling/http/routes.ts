@@ -4,7 +4,7 @@
  * No response contains the secret.
  */
 
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { isLoopback } from "../../src/wire/signaling-news.ts";
 import { METRICS_TYPE } from "../metrics/text-format.ts";
 import { HEALTH_TEXTS, type Health } from "./health.ts";
@@ -21,6 +21,7 @@ export interface Routes {
   readonly joinCodes?: JoinCodes | undefined;
   readonly health?: (() => Health) | undefined;
   readonly metrics?: (() => string) | undefined;
+  readonly dynamoDb?: RequestListener | undefined;
 }
 
 const FRESH = { "Cache-Control": "no-store" };
@@ -32,6 +33,9 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   const { url = "/", method } = request;
   const path = requestedPath(url);
   if (path === "/health") return answerHealth(routes, response);
+  // The path does not matter, because some clients drop the path of their endpoint.
+  const isDynamoDb = "x-amz-target" in request.headers || /\/dynamodb\/?$/.test(path ?? "");
+  if (method === "POST" && isDynamoDb && routes.dynamoDb !== undefined) return routes.dynamoDb(request, response);
   const joinCodes = path?.endsWith("/join") === true ? routes.joinCodes : undefined;
   if (joinCodes !== undefined && method === "POST") return joinCodes.answer(request, response);
   if (method !== "GET" && method !== "HEAD")

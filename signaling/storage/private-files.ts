@@ -8,7 +8,7 @@ export const PRIVATE_MODE = 0o600;
 export const LOG_FILE = "tabring.log";
 export const IDENTITY_FILE = "tabring.identity";
 
-const PRIVATE_NAME = /^tabring\.(log|identity|invite|pem)\b/;
+const PRIVATE_NAME = /^tabring\.(log|identity|invite|pem|dynamodb)\b/;
 
 /** Creates an empty file. An existing file is removed first, because it would keep its permissions and open handles. */
 export async function createPrivate(path: string): Promise<FileHandle> {

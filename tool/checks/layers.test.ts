@@ -91,6 +91,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/store.ts",
       "src/open/invite.ts",
       "src/node/",
+      "src/dynamodb/",
       "src/store/expiry.ts",
       "src/store/backup/archive.ts",
       "src/store/buckets/value-cipher.ts",

@@ -6,6 +6,7 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "tabring/react": "src/react.ts",
   "tabring/svelte": "src/svelte.ts",
   "tabring/files": "src/files.ts",
+  "tabring/dynamodb": "src/dynamodb.ts",
   "tabring/inspector": "src/inspector.ts",
   "tabring/yjs": "src/yjs.ts",
   "tabring/keyv": "src/keyv.ts",

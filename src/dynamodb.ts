@@ -1,0 +1,60 @@
+/** `tabring/dynamodb`: connects the AWS SDK's DynamoDB client to a store, without HTTP. See `docs/dynamodb.md`. */
+
+import type { Store } from "./api.ts";
+import { MILLIS, parseOptions } from "./driver/arguments.ts";
+import { Gateway } from "./dynamodb/gateway.ts";
+import { type DynamoDbHandler, handlerOf } from "./dynamodb/sdk-handler.ts";
+import { extensionHost } from "./store/extension-host.ts";
+
+export type { DynamoDbHandler } from "./dynamodb/sdk-handler.ts";
+
+/** The options of `dynamodbConfig`. */
+export interface DynamoDbOptions {
+  /** How long each of the SDK's attempts waits for the tables, for example during an election; 10 s by default. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** A configuration for `DynamoDBClient` of the AWS SDK for JavaScript v3. */
+export interface DynamoDbConfig {
+  /** Passes each request to the store. */
+  requestHandler: DynamoDbHandler;
+  /** The region in the ARNs of tables. */
+  region: string;
+  /** A reserved name that never resolves, so that no request can leave even if the handler is replaced. */
+  endpoint: string;
+  /** Placeholders, which keep the SDK from looking for real credentials. Nothing checks them. */
+  credentials: { accessKeyId: string; secretAccessKey: string };
+  /** Keeps the SDK in Node from asking for instance metadata if the environment sets the mode "auto". */
+  defaultsMode: "standard";
+}
+
+/** The clients of a store share a gateway, so that each reads the writes of the others. */
+const gateways = new WeakMap<Store, Gateway>();
+
+/**
+ * Returns the configuration with which a `DynamoDBClient` uses the tables of the store's cluster, in a page or in Node.
+ * The client then makes no HTTP requests. Throws an `InvalidArgumentError` if an argument is invalid. On a guest's
+ * store, every request fails with an `AccessDeniedException`.
+ *
+ * ```ts
+ * import { DynamoDBClient, ListTablesCommand } from "@aws-sdk/client-dynamodb";
+ *
+ * const client = new DynamoDBClient(dynamodbConfig(store));
+ * console.log((await client.send(new ListTablesCommand())).TableNames);
+ * ```
+ */
+export function dynamodbConfig(store: Store, options?: DynamoDbOptions): DynamoDbConfig {
+  // Called only to validate the argument.
+  extensionHost(store, "dynamodbConfig");
+  const kinds = { timeoutMs: MILLIS };
+  const { timeoutMs } = parseOptions<DynamoDbOptions>("dynamodbConfig", options, kinds, "Nothing was sent.", "refused");
+  const gateway = gateways.get(store) ?? new Gateway(store);
+  gateways.set(store, gateway);
+  return {
+    requestHandler: handlerOf(gateway, timeoutMs),
+    region: "us-east-1",
+    endpoint: "https://tabring.invalid",
+    credentials: { accessKeyId: "tabring", secretAccessKey: "tabring" },
+    defaultsMode: "standard",
+  };
+}
