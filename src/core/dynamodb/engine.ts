@@ -9,6 +9,11 @@ import { listTagsOfResource, tagResource, untagResource } from "./catalog/tags.t
 import { describeTimeToLive, expired, updateTimeToLive } from "./catalog/time-to-live.ts";
 import { updateTable } from "./catalog/update-table.ts";
 import { DynamoDbError } from "./errors.ts";
+import { batchGetItem } from "./items/batch-get.ts";
+import { batchWriteItem } from "./items/batch-write.ts";
+import { deleteItem, getItem, putItem, updateItem } from "./items/single-item.ts";
+import { transactGetItems } from "./items/transact-get.ts";
+import { transactWriteItems } from "./items/transact-write.ts";
 import { missingOperationError } from "./lacking-operations.ts";
 import { checkMessageSize } from "./message-size.ts";
 import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
@@ -16,6 +21,9 @@ import { query } from "./reading/query.ts";
 import { scan } from "./reading/scan.ts";
 
 const READS = new Map<string, ReadOperation>([
+  ["GetItem", getItem],
+  ["BatchGetItem", batchGetItem],
+  ["TransactGetItems", transactGetItems],
   ["Query", query],
   ["Scan", scan],
   ["DescribeTable", describeTable],
@@ -27,6 +35,11 @@ const READS = new Map<string, ReadOperation>([
 ]);
 
 const WRITES = new Map<string, WriteOperation>([
+  ["PutItem", putItem],
+  ["UpdateItem", updateItem],
+  ["DeleteItem", deleteItem],
+  ["BatchWriteItem", batchWriteItem],
+  ["TransactWriteItems", transactWriteItems],
   ["CreateTable", createTable],
   ["UpdateTable", updateTable],
   ["DeleteTable", deleteTable],

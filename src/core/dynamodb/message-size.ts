@@ -14,6 +14,9 @@ const UNIT_BYTES_MAX = 6;
 /** The punctuation, version and expiry time of a row. */
 const ROW_OVERHEAD_BYTES = 64;
 
+/** Room for a batch's capacity and item collection metrics, which repeat the names of tables and partition keys. */
+export const REPORT_BYTES_MAX = 512 * 1_024;
+
 /** The size of a text in a message, where it is a JSON string in UTF-8. */
 export const sentBytes = (text: string): number => utf8Length(JSON.stringify(text));
 
@@ -25,15 +28,16 @@ export function checkRowLength(text: string | null): void {
     throw unsupported(`an item of more than ${ROW_LENGTH_MAX} characters as JSON; this one has ${text.length}`);
 }
 
+/** Whether the rows and a reply of this length fit however they are escaped, as those of nearly every request do. */
+export function fitsUnmeasured(replyLength: number, rows: readonly Row[]): boolean {
+  const length = rows.reduce((sum, [address, text]) => sum + address.length + (text?.length ?? 0), replyLength);
+  return length * UNIT_BYTES_MAX + rows.length * ROW_OVERHEAD_BYTES < DYNAMODB_BYTES_MAX;
+}
+
 /** Throws unless the reply and the rows that its request writes fit into one message. */
 export function checkMessageSize(reply: string, rows: readonly Row[] = []): void {
-  let length = reply.length;
-  for (const [address, text] of rows) {
-    checkRowLength(text);
-    length += ROW_OVERHEAD_BYTES + address.length + (text?.length ?? 0);
-  }
-  // Nearly every request is too short to need measuring.
-  if (length * UNIT_BYTES_MAX < DYNAMODB_BYTES_MAX) return;
+  for (const row of rows) checkRowLength(row[1]);
+  if (fitsUnmeasured(reply.length, rows)) return;
   if (rows.reduce((sum, row) => sum + sentRowBytes(row), sentBytes(reply)) > DYNAMODB_BYTES_MAX)
     throw unsupported(`a request whose response and written items exceed ${DYNAMODB_BYTES_MAX} bytes as escaped JSON`);
 }

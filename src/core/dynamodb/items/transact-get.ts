@@ -1,0 +1,44 @@
+/** TransactGetItems. The committed rows are one snapshot, so it never conflicts with a write. */
+
+import { ConsumedCapacity } from "../capacity.ts";
+import { addressOfKey } from "../catalog/keys.ts";
+import { tableIn } from "../catalog/table.ts";
+import { parseExpressions } from "../expressions/parse-expressions.ts";
+import type { ReadOperation } from "../operation.ts";
+import { PROJECTION, attributeMap, returnConsumedCapacity, tableName } from "../validation/members.ts";
+import { list, required, structure, validated } from "../validation/shape.ts";
+import { parseItem } from "../values/parse-value.ts";
+import { itemBytes } from "../values/size.ts";
+import { readItem } from "./item-read.ts";
+import { checkScalarKeys } from "./key-paths.ts";
+import { ACTION_COUNT, checkPayload, placeAll } from "./transaction.ts";
+import { TRANSACTION_FACTOR } from "./write-report.ts";
+
+const GET = structure("Get", { TableName: tableName, Key: required(attributeMap), ...PROJECTION });
+
+const INPUT = structure("TransactGetItemsInput", {
+  TransactItems: required(list(structure("TransactGetItem", { Get: required(GET) }), ACTION_COUNT)),
+  ReturnConsumedCapacity: returnConsumedCapacity,
+});
+
+export const transactGetItems: ReadOperation = (request, { rows }) => {
+  const input = validated(INPUT, request);
+  const gets = input.TransactItems.map(({ Get }) => ({
+    name: Get.TableName,
+    key: parseItem(Get.Key),
+    projection: parseExpressions(Get, "Get").projection,
+  })).map((get) => ({ ...get, table: tableIn(rows, get.name) }));
+  const placed = placeAll(gets, (get) => {
+    const address = addressOfKey(get.table, get.key);
+    checkScalarKeys(get.table, get.projection);
+    return { ...get, address };
+  });
+  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity);
+  const responses = placed.map(({ name, address, projection }) => {
+    const read = readItem(rows, address, projection);
+    if (capacity.isWanted) capacity.add(name, TRANSACTION_FACTOR * read.units(true));
+    return { Item: read.item };
+  });
+  checkPayload(responses.reduce((bytes, { Item = {} }) => bytes + itemBytes(Item), 0));
+  return { Responses: responses, ...capacity.ofTables("ReadCapacityUnits") };
+};

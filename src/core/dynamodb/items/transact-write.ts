@@ -1,0 +1,82 @@
+/** TransactWriteItems. A transaction is one log entry, so it never conflicts with another request. */
+
+import type { WriteContext } from "../../tables/dynamodb-engine.ts";
+import { ConsumedCapacity, readUnits } from "../capacity.ts";
+import { tableIn } from "../catalog/table.ts";
+import { invalid } from "../errors.ts";
+import { parseExpressions } from "../expressions/parse-expressions.ts";
+import type { WriteOperation } from "../operation.ts";
+import { CONDITION, attributeMap, tableName } from "../validation/members.ts";
+import { type Infer, list, required, structure, text, validated } from "../validation/shape.ts";
+import { parseItem, parseValue } from "../values/parse-value.ts";
+import { itemBytes, valueBytes } from "../values/size.ts";
+import {
+  type ItemWrite,
+  ON_FAILURE,
+  type PlacedWrite,
+  checkItemSize,
+  evaluateWrite,
+  placeWrite,
+  returnsItem,
+} from "./item-write.ts";
+import { claimToken } from "./request-tokens.ts";
+import { itemIn } from "./stored-item.ts";
+import { ACTION_COUNT, checkPayload, evaluateAll, placeAll } from "./transaction.ts";
+import { REPORTS, TRANSACTION_FACTOR, type Wanted, reportOfTransaction } from "./write-report.ts";
+
+const KINDS = ["ConditionCheck", "Put", "Delete", "Update"] as const;
+const COMMON = { TableName: tableName, ...CONDITION, ...ON_FAILURE };
+const BY_KEY = { Key: required(attributeMap), ...COMMON };
+
+const ACTION = structure("TransactWriteItem", {
+  ConditionCheck: structure("ConditionCheck", { ...BY_KEY, ConditionExpression: required(text()) }),
+  Put: structure("Put", { Item: required(attributeMap), ...COMMON }),
+  Delete: structure("Delete", BY_KEY),
+  Update: structure("Update", { ...BY_KEY, UpdateExpression: required(text()) }),
+});
+
+const INPUT = structure("TransactWriteItemsInput", {
+  TransactItems: required(list(ACTION, ACTION_COUNT)),
+  ClientRequestToken: text({ min: 1, max: 36 }),
+  ...REPORTS,
+});
+
+export const transactWriteItems: WriteOperation = (request, context) => {
+  const input = validated(INPUT, request);
+  const actions = input.TransactItems.map(parseAction);
+  checkPayload(actions.reduce((sum, { bytes }) => sum + bytes, 0));
+  const writes = placeAll(
+    actions.map(({ write }) => ({ write, table: tableIn(context.view, write.tableName) })),
+    ({ write, table }) => placeWrite(write, table),
+  );
+  const token = input.ClientRequestToken;
+  const claim = token === undefined ? undefined : claimToken(token, request, context);
+  if (claim === "repeated") return { rows: [], response: reportOfRepeat(writes, input, context) };
+  const changes = evaluateAll(writes, (write) => evaluateWrite(write, context));
+  const rows = changes.flatMap((change) => change.rows);
+  return { rows: claim === undefined ? rows : [...rows, claim], response: reportOfTransaction(changes, input) };
+};
+
+/** `bytes` is the data in the request. The stored items that an action updates or deletes do not count. */
+function parseAction(action: NonNullable<Infer<typeof ACTION>>): { write: ItemWrite; bytes: number } {
+  const [kind, other] = KINDS.filter((each) => action[each] !== undefined);
+  if (kind === undefined || other !== undefined)
+    throw invalid("TransactItems can only contain one of Check, Put, Update or Delete");
+  const given = action[kind]!;
+  const target = "Item" in given ? checkItemSize(parseItem(given.Item)) : parseItem(given.Key);
+  const { condition, update } = parseExpressions(given, kind);
+  const values = Object.values(given.ExpressionAttributeValues ?? {});
+  return {
+    write: { kind, tableName: given.TableName, target, condition, update, returnsItem: returnsItem(given) },
+    bytes: values.reduce<number>((sum, value) => sum + valueBytes(parseValue(value)), itemBytes(target)),
+  };
+}
+
+/** A repeated transaction is charged for reading its items. */
+function reportOfRepeat(writes: readonly PlacedWrite[], wanted: Wanted, { view }: WriteContext): object {
+  const capacity = new ConsumedCapacity(wanted.ReturnConsumedCapacity);
+  if (capacity.isWanted)
+    for (const { tableName: name, address } of writes)
+      capacity.add(name, TRANSACTION_FACTOR * readUnits(itemBytes(itemIn(view.at(address)) ?? {}), true));
+  return capacity.ofTables("ReadCapacityUnits");
+}
