@@ -3,7 +3,9 @@
 import { nameIn } from "../catalog/arn.ts";
 import { invalid } from "../errors.ts";
 import type { Request } from "../operation.ts";
-import { type Shape, boolean, list, map, oneOf, optional, rawMap, required, structure, text } from "./shape.ts";
+import { asMap, asString, isAbsent } from "../values/json-types.ts";
+import { parseItem, parseValue } from "../values/parse-value.ts";
+import { type Shape, boolean, deferred, list, map, oneOf, optional, required, structure, text } from "./shape.ts";
 
 /** The name of a table or an index. */
 export const resourceName = text({ pattern: "[a-zA-Z0-9_.-]+", min: 3, max: 255 });
@@ -20,15 +22,14 @@ export const tableName: Shape<string> = required(
 
 /** Operations on tables report a missing name in their own words. */
 export function requireTableName({ TableName }: Request): void {
-  if (TableName === undefined || TableName === null)
-    throw invalid("The parameter 'TableName' is required but was not present in the request");
+  if (isAbsent(TableName)) throw invalid("The parameter 'TableName' is required but was not present in the request");
 }
 
 /** An item, a key, or the values of an expression. */
-export const attributeMap = rawMap("AttributeValue");
+export const attributeMap = deferred((value) => asMap(value, "AttributeValue"), parseItem);
 export const returnConsumedCapacity = oneOf("INDEXES", "TOTAL", "NONE");
 
-const attributeValue = optional((value) => value);
+const attributeValue = deferred((value) => value, parseValue);
 const attributeValues = list(attributeValue);
 const conditionalOperator = oneOf("OR", "AND");
 const comparisonOperator = oneOf(
@@ -39,7 +40,12 @@ const conditions = map(
   "Condition",
   structure("Condition", { ComparisonOperator: required(comparisonOperator), AttributeValueList: attributeValues }),
 );
-const names = { ExpressionAttributeNames: rawMap("java.lang.String") };
+const names = {
+  ExpressionAttributeNames: deferred(
+    (value) => asMap(value, "String"),
+    (each) => Object.values(each).map(asString),
+  ),
+};
 const substitutions = { ...names, ExpressionAttributeValues: attributeMap };
 
 /** The members that `parseExpressions` reads, to be spread into an operation's structure. */

@@ -8,18 +8,18 @@
 
 import { DynamoDbError, invalid, unsupported } from "../errors.ts";
 import type { Request } from "../operation.ts";
+import { asBoolean, asList, asMap, asString, asStructure, excerpt, isAbsent, malformed } from "../values/json-types.ts";
 
 /** DynamoDB lists no more violations than this. */
 const VIOLATIONS_MAX = 10;
-/** Bounds the part of an error message that quotes the request. */
-const QUOTE_LENGTH_MAX = 4_096;
-const MODEL = "com.amazonaws.dynamodb.v20120810";
 
 /** What one pass over a request has found. */
 export interface Findings {
   readonly violations: string[];
   /** The first member or value that Tabring lacks. */
   lacking?: string;
+  /** Set for the second pass over a request that has violations; see `deferred`. */
+  readonly isThorough?: boolean;
 }
 
 /** Returns the checked value. `path` is the member's place as DynamoDB prints it, such as `keySchema.1.member`. */
@@ -34,13 +34,15 @@ export interface Bounds {
   readonly max?: number;
 }
 
-/** `precheck` runs once the types are known to be right, and before any constraint is reported. */
+/** `precheck` may throw a more specific error for a request that has violations. */
 export function validated<T>(shape: Shape<T | undefined>, request: Request, precheck?: (request: Request) => void): T {
   const findings: Findings = { violations: [] };
   const input = shape(request, "", findings)!;
-  precheck?.(request);
-  const { violations } = findings;
-  if (violations.length > 0) throw violationError(violations);
+  if (findings.violations.length > 0) {
+    shape(request, "", { violations: [], isThorough: true });
+    precheck?.(request);
+    throw violationError(findings.violations);
+  }
   if (findings.lacking !== undefined) throw unsupported(findings.lacking);
   return input;
 }
@@ -52,8 +54,8 @@ export const violationError = (violations: readonly string[]): DynamoDbError =>
 
 export function violate(findings: Findings, value: unknown, path: string, constraint: string): void {
   if (findings.violations.length >= VIOLATIONS_MAX) return;
-  const quote = isAbsent(value) ? "null" : `'${printed(value).slice(0, QUOTE_LENGTH_MAX)}'`;
-  findings.violations.push(`Value ${quote} at '${path}' failed to satisfy constraint: ${constraint}`);
+  const quote = isAbsent(value) ? "null" : `'${quoted(value)}'`;
+  findings.violations.push(`Value ${quote} at '${excerpt(path)}' failed to satisfy constraint: ${constraint}`);
 }
 
 export const required =
@@ -78,8 +80,8 @@ export const lacking = (what: string): Shape<undefined> =>
 export function text(constraints: Bounds & { readonly pattern?: string } = {}): Shape<string | undefined> {
   const { pattern } = constraints;
   const expression = pattern === undefined ? undefined : new RegExp(`^(?:${pattern})$`);
-  return optional((value, path, findings) => {
-    if (typeof value !== "string") throw scalarError(value, "String");
+  return optional((given, path, findings) => {
+    const value = asString(given);
     if (expression?.test(value) === false)
       violate(findings, value, path, `Member must satisfy regular expression pattern: ${pattern}`);
     checkBounds("length", value.length, constraints, value, path, findings);
@@ -89,8 +91,8 @@ export function text(constraints: Bounds & { readonly pattern?: string } = {}): 
 
 /** List the values in the order in which DynamoDB's message does. */
 export const oneOf = <const T extends string>(...values: readonly T[]): Shape<T | undefined> =>
-  optional((value, path, findings) => {
-    if (typeof value !== "string") throw scalarError(value, "String");
+  optional((given, path, findings) => {
+    const value = asString(given);
     if (!values.includes(value as T))
       violate(findings, value, path, `Member must satisfy enum value set: [${values.join(", ")}]`);
     return value as T;
@@ -99,25 +101,22 @@ export const oneOf = <const T extends string>(...values: readonly T[]): Shape<T 
 /** Like DynamoDB, it drops a fraction. */
 export const integer = (bounds: Bounds = {}, type: "Integer" | "Long" = "Integer"): Shape<number | undefined> =>
   optional((value, path, findings) => {
-    if (typeof value !== "number") throw scalarError(value, type);
+    if (typeof value !== "number") throw notANumber(value, type);
     const whole = Math.trunc(value);
     checkBounds("value", whole, bounds, whole, path, findings);
     return whole;
   });
 
 /** Like DynamoDB, it accepts the usual words for true and false too. */
-export const boolean: Shape<boolean | undefined> = optional((value) => {
-  if (typeof value === "boolean") return value;
-  if (typeof value !== "string") throw scalarError(value, "Boolean");
-  if (/^(?:true|yes|1|false|no|0)$/i.test(value)) return /^[ty1]/i.test(value);
-  throw malformed("Unexpected token received from parser");
-});
+export const boolean: Shape<boolean | undefined> = optional((value) =>
+  typeof value === "string" && /^(?:true|yes|1|false|no|0)$/i.test(value) ? /^[ty1]/i.test(value) : asBoolean(value),
+);
 
 /** An element may not be null. */
 export function list<T>(element: Shape<T | undefined>, bounds: Bounds = {}): Shape<readonly T[] | undefined> {
   const present = required(element);
-  return optional((value, path, findings) => {
-    if (!Array.isArray(value)) throw malformed(typeof value === "object" ? UNEXPECTED_OBJECT : UNEXPECTED_SCALAR);
+  return optional((given, path, findings) => {
+    const value = asList(given);
     checkBounds("length", value.length, bounds, value, path, findings);
     return value.map((each, i) => present(each, `${path}.${i + 1}.member`, findings));
   });
@@ -129,21 +128,27 @@ export function map<T>(
   element: Shape<T | undefined>,
   bounds: Bounds = {},
 ): Shape<ReadonlyMap<string, T> | undefined> {
-  const [present, object] = [required(element), rawMap(type)];
+  const present = required(element);
   return optional((value, path, findings) => {
-    const entries = Object.entries(object(value, path, findings)!);
+    const entries = Object.entries(asMap(value, type));
     checkBounds("length", entries.length, bounds, value, path, findings);
     return new Map(entries.map(([key, each]) => [key, present(each, `${path}.${key}.member`, findings)]));
   });
 }
 
-/** A map whose values are checked elsewhere, such as an item. */
-export const rawMap = (type: string): Shape<Request | undefined> =>
-  optional((value) => {
-    if (typeof value !== "object") throw malformed(UNEXPECTED_SCALAR);
-    if (!Array.isArray(value)) return value as Request;
-    const name = type.includes(".") ? type : `${MODEL}.${type}`;
-    throw malformed(`Unrecognized collection type java.util.Map<java.lang.String, ${name}>`);
+/**
+ * A member whose contents the operation parses later. A wrong JSON type in it still comes before any violation, so
+ * `parse` runs here too if the request has one.
+ */
+export const deferred = <T>(cast: (value: unknown) => T, parse: (value: T) => unknown): Shape<T | undefined> =>
+  optional((given, _path, { isThorough }) => {
+    const value = cast(given);
+    try {
+      if (isThorough === true) parse(value);
+    } catch (error) {
+      if (!(error instanceof DynamoDbError) || error.type !== "ValidationException") throw error;
+    }
+    return value;
   });
 
 /** `type` is the structure's name in DynamoDB's API model. */
@@ -152,31 +157,21 @@ export function structure<M extends Members>(type: string, members: M): Shape<St
     ([name, shape]) => [name, name[0]!.toLowerCase() + name.slice(1), shape] as const,
   );
   return optional((value, path, findings) => {
-    if (typeof value !== "object")
-      throw malformed(path.endsWith(".member") ? "Unexpected value type in payload" : UNEXPECTED_SCALAR);
-    if (Array.isArray(value)) throw malformed(`Unrecognized collection type class ${MODEL}.${type}`);
-    const [given, result] = [value as Request, {} as Record<string, unknown>];
+    if (typeof value !== "object" && !path.endsWith(".member")) throw malformed("Unexpected field type");
+    const [given, result] = [asStructure(value, type), {} as Record<string, unknown>];
     for (const [name, step, shape] of fields)
       result[name] = shape(given[name], path === "" ? step : `${path}.${step}`, findings);
     for (const name in given)
       if (!Object.hasOwn(members, name) && !isAbsent(given[name]))
-        findings.lacking ??= `the parameter ${JSON.stringify(name.slice(0, 255))} of ${type}`;
+        findings.lacking ??= `the parameter ${JSON.stringify(excerpt(name))} of ${type}`;
     return result as Structure<M>;
   });
 }
 
-const UNEXPECTED_OBJECT = "Start of structure or map found where not expected";
-const UNEXPECTED_SCALAR = "Unexpected field type";
-
-const isAbsent = (value: unknown): value is null | undefined => value === undefined || value === null;
-
-const malformed = (message: string): DynamoDbError => new DynamoDbError("SerializationException", message);
-
-function scalarError(value: unknown, type: string): DynamoDbError {
+function notANumber(value: unknown, type: string): DynamoDbError {
   if (Array.isArray(value)) return malformed(`Unrecognized collection type class java.lang.${type}`);
-  if (typeof value === "object") return malformed(UNEXPECTED_OBJECT);
-  const ofNumber = Number.isInteger(value) ? "NUMBER" : "DECIMAL";
-  const token = typeof value === "number" ? ofNumber : typeof value === "string" ? "STRING" : value ? "TRUE" : "FALSE";
+  if (typeof value === "object") return malformed("Start of structure or map found where not expected");
+  const token = typeof value === "string" ? "STRING" : value === true ? "TRUE" : "FALSE";
   return malformed(`${token}_VALUE cannot be converted to ${type}`);
 }
 
@@ -190,6 +185,13 @@ function checkBounds(
 ): void {
   if (measure < min) violate(findings, value, path, `Member must have ${what} greater than or equal to ${min}`);
   if (measure > max) violate(findings, value, path, `Member must have ${what} less than or equal to ${max}`);
+}
+
+/** A long list or map keeps its closing brackets. */
+function quoted(value: unknown): string {
+  const whole = printed(value);
+  const start = excerpt(whole);
+  return start === whole || typeof value === "string" ? start : start + whole.slice(-2);
 }
 
 /** Prints a value as Java does. The depth is bounded, because the value has not been validated. */
