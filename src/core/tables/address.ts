@@ -13,8 +13,12 @@ export const SETTINGS = "";
 export const LEFT_BEHIND = "~";
 /** The reserved table for declared key types. Builds of protocol 3 replicate its rows without reading them. */
 export const KEY_TYPES = "@";
+/** The reserved table for the definitions of secondary indexes, which those builds treat likewise. */
+export const INDEXES = "%";
 /** Precedes the name of a typed table (`core/dynamodb`), so that requests for plain tables cannot refer to it. */
 export const TYPED = "+";
+/** The address of the rows that carry a reply in a log entry. They have version 0, so no build applies them. */
+export const REPLY_ADDRESS = "?\0";
 /** Sorts after every encoded part and every hash. */
 export const END = "t";
 

@@ -9,7 +9,9 @@
 
 import { SETTINGS, parseAddress, tablePrefix } from "./address.ts";
 import type { Row } from "./entry.ts";
-import { settingsAddress } from "./item.ts";
+import { indexesAddress, withoutIndex } from "./indexes.ts";
+import { settingsAddress, settingsOf } from "./item.ts";
+import { typesAddress } from "./key-checker.ts";
 import type { RowView } from "./row-view.ts";
 
 const DROPPED = '{"dropped":true}';
@@ -18,6 +20,14 @@ export const dropMarker = (table: string, index: number): Row => [settingsAddres
 
 export const isDropMarker = ([address, text]: Row): boolean =>
   text === DROPPED && address.startsWith(tablePrefix(SETTINGS));
+
+/** Evaluates a "drop" request. Returns the rows for the log entry at `index`. */
+export function drop(table: string, indexName: string | undefined, index: number, view: RowView): { rows: Row[] } {
+  settingsOf(table, (address) => view.at(address));
+  if (indexName !== undefined) return { rows: [withoutIndex(table, indexName, index, view)] };
+  const sideRows = [typesAddress(table), indexesAddress(table)].filter((address) => view.at(address) !== undefined);
+  return { rows: [dropMarker(table, index), ...sideRows.map((address): Row => [address, null, index, 0])] };
+}
 
 /** The addresses that remain of dropped tables. Every marker follows its table's rows. */
 export function remainsOfDropped(view: RowView): string[] {

@@ -4,6 +4,7 @@
  */
 
 import type { Millis } from "../protocol/identifiers.ts";
+import { REPLY_ADDRESS } from "./address.ts";
 import type { Entry, Row } from "./entry.ts";
 import type { RowView } from "./row-view.ts";
 import type { Rows } from "./rows.ts";
@@ -31,8 +32,6 @@ export interface DynamoDbEngine {
   expired(rows: Rows, clock: Millis): readonly string[];
 }
 
-/** "?" is not a valid name for a table, so this address cannot collide. */
-const REPLY_ADDRESS = "?\0";
 /** Well below the limit on a row's text, which builds of protocol 3 enforce too. */
 const REPLY_PART_LENGTH = 2 ** 20;
 const EMPTY_REPLY = "{}";

@@ -14,8 +14,11 @@ import type { History, TermStart } from "./history.ts";
 import type { Configuration } from "./quorum.ts";
 import {
   ATTRIBUTES_MAX,
+  BATCH_ITEMS_MAX,
   DYNAMODB_BYTES_MAX,
+  INDEXES_MAX,
   ITEM_DEPTH_MAX,
+  type IndexSettings,
   type Item,
   type Json,
   type KeyPart,
@@ -185,7 +188,7 @@ const LIST_MAX = 2 ** 16;
 const maybe = <T>(shape: Shape<T>): Shape<T | undefined> => or(undefined, shape);
 export const count = integer(0);
 export const flag = oneOf(true, false);
-const anyText = text(0, TEXT_MAX);
+export const anyText = text(0, TEXT_MAX);
 const finite = only<number>(Number.isFinite);
 const tableName = text(1, 64, TABLE_NAME);
 const operation = text(32, 32);
@@ -199,6 +202,7 @@ function isJson(given: unknown, depth: number): boolean {
 const isItem = (given: unknown): given is Item =>
   typeof given === "object" && given !== null && !Array.isArray(given) && isJson(given, ITEM_DEPTH_MAX);
 const json = only<Json>((given) => isJson(given, ITEM_DEPTH_MAX));
+const record = only<object>((given) => typeof given === "object" && given !== null && !Array.isArray(given));
 export const item = only<Item>(isItem);
 
 function tuple<T>(...parts: readonly Shape<unknown>[]): Shape<T> {
@@ -265,11 +269,18 @@ const attribute = text(1, 256);
 const keyType = oneOf("string", "number", "mixed");
 const keyTypeFields = { partitionType: maybe(keyType), sortType: maybe(keyType) };
 export const keyTypes = object(keyTypeFields);
+const namedIndexes = list(
+  INDEXES_MAX,
+  tuple<[string, IndexSettings]>(tableName, object({ partition: attribute, sort: maybe(attribute) })),
+);
+export const indexes: Shape<Record<string, IndexSettings>> = (given, path) =>
+  Object.fromEntries(namedIndexes(Object.entries(record(given, path)), path));
 export const settings: Shape<TableSettings> = object({
   partition: attribute,
   sort: maybe(attribute),
   expires: maybe(attribute),
   ...keyTypeFields,
+  indexes: maybe(indexes),
 });
 export const leftItem: Shape<LeftItem> = object({
   era,
@@ -313,25 +324,36 @@ const plan = object({
 });
 
 // An item has no limit on its number of attributes other than the size of the request.
-const guards = maybe(list(TRANSACTION_ITEMS_MAX, or(null, list(TEXT_MAX, anyText))));
+const guards = maybe(list(BATCH_ITEMS_MAX, or(null, list(TEXT_MAX, anyText))));
 
 const dynamoDbBody = text(0, DYNAMODB_BYTES_MAX);
 const dynamoDbCall = { action: text(1, 64), body: dynamoDbBody };
 
+export const positions = list(BATCH_ITEMS_MAX, count);
+const paging = {
+  table: tableName,
+  index: maybe(tableName),
+  limit: integer(1, PAGE_ITEMS_MAX),
+  after: maybe(anyText),
+  isEventual: flag,
+};
+
 export const ask = union<TableAsk>("kind", {
   define: { table: tableName, settings, operation },
   write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards },
+  batch: { writes: list(BATCH_ITEMS_MAX, write), operation, since: maybe(count), guards },
+  drop: { table: tableName, index: maybe(tableName), operation, since: maybe(count) },
+  tables: { isEventual: flag },
   get: { keys: list(TRANSACTION_ITEMS_MAX, object({ table: tableName, key: item })), isEventual: flag, guards },
   query: {
-    table: tableName,
+    ...paging,
+    isConfined: maybe(flag),
     partition: keyPart,
     from: maybe(keyPart),
     to: maybe(keyPart),
     isReverse: flag,
-    limit: integer(1, PAGE_ITEMS_MAX),
-    after: maybe(anyText),
-    isEventual: flag,
   },
+  scan: paging,
   changes: { table: tableName, since: maybe(anyText) },
   "dynamodb-read": { ...dynamoDbCall, isEventual: flag, atLeast: count },
   "dynamodb-write": { ...dynamoDbCall, operation, since: count },
@@ -355,8 +377,9 @@ const report = object({
   heardAgoMs: maybe(finite),
 });
 const result = union<TableResult>("outcome", {
-  written: { failed: maybe(count), items, report },
+  written: { failed: maybe(count), refused: maybe(positions), items, report },
   read: { items, next: maybe(anyText), report },
+  tables: { tables: list(LIST_MAX, object({ name: anyText, typed: flag, settings: maybe(settings) })), report },
   changes: { changes: list(LIST_MAX, object({ ...found, key: item, cursor: anyText })), cursor: anyText },
   dynamodb: { isError: flag, body: maybe(dynamoDbBody), report },
   plan: { plan },

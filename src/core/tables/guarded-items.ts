@@ -1,8 +1,8 @@
-/** Lists the items of a transaction or a multi-get, each with the right that a guest needs for it. */
+/** Lists the items of a transaction, a batch or a multi-get, each with the right that a guest needs for it. */
 
 import type { Item, TableAction, TableAsk } from "./table-request.ts";
 
-export type ItemsAsk = Extract<TableAsk, { kind: "get" | "write" }>;
+export type ItemsAsk = Extract<TableAsk, { kind: "get" | "write" | "batch" }>;
 
 export function guardedItems(ask: ItemsAsk): { action: TableAction; table: string; item: Item }[] {
   if (ask.kind === "get") return ask.keys.map(({ table, key }) => ({ action: "read-table", table, item: key }));

@@ -125,7 +125,7 @@ export class GuestRequests {
 const denied = (denial: TableDenial): TableFailure => ({ code: "denied", mayTakeEffect: false, denial });
 
 function writeDenial(ask: TableAsk, bytes: number, { limits, terms }: Rights): TableDenial | undefined {
-  if (ask.kind !== "write") return undefined;
+  if (!("writes" in ask)) return undefined;
   if (bytes > limits.valueBytes) return { why: "value-bytes", bytes };
   // With another caller's operation id, a guest could read that write's result, or use up the id before the write.
   return ask.operation.startsWith(operationPrefix(terms.person)) ? undefined : { why: "claim" };

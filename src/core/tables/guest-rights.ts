@@ -16,6 +16,7 @@ import type { Item, PartitionGuard, TableAction, TableAsk, TableDenial } from ".
 export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial {
   switch (ask.kind) {
     case "get":
+    case "batch":
     case "write": {
       const guards: PartitionGuard[] = [];
       for (const { action, table, item } of guardedItems(ask))
@@ -25,12 +26,18 @@ export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial
       if (guards.length === 0) return { why: "members-only" };
       return { ...ask, guards: guards.every((guard) => guard === null) ? undefined : guards };
     }
-    case "query":
-      return ifReadable(ask, rights, `${ask.table}/${ask.partition}`);
+    case "query": {
+      // An index may group the items by another attribute. Only the serving replica knows whether this one does.
+      const query = ask.index === undefined ? ask : { ...ask, isConfined: !rights.can("read-table", ask.table) };
+      return ifReadable(query, rights, `${ask.table}/${ask.partition}`);
+    }
+    case "scan":
     case "changes":
-      // Rules are not filters, and the feed has the changes of every partition key.
+      // Rules are not filters, and these requests return the items of every partition key.
       return ifReadable(ask, rights, ask.table);
     case "define":
+    case "drop":
+    case "tables":
     case "dynamodb-read":
     case "dynamodb-write":
     case "left-behind":
@@ -48,13 +55,14 @@ export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial
 /** Whether `rights` allow everything that was allowed when `authorize` returned this request. */
 export function isStillAuthorized(ask: TableAsk, rights: Rights): boolean {
   const again = authorize(ask, rights);
-  if ("why" in again) return false;
+  if ("why" in again || (isConfined(again) && !isConfined(ask))) return false;
   return guardsOf(again).every((guard, i) => {
     const names = new Set(guard);
     return guard === null || guardsOf(ask)[i]?.every((name) => names.has(name)) === true;
   });
 }
 
+const isConfined = (ask: TableAsk): boolean => ask.kind === "query" && ask.isConfined === true;
 const guardsOf = (ask: TableAsk): readonly PartitionGuard[] => ("guards" in ask ? (ask.guards ?? []) : []);
 
 function ifReadable(ask: TableAsk, rights: Rights, target: string): TableAsk | TableDenial {

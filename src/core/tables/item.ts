@@ -60,40 +60,65 @@ export function keyItem(settings: TableSettings, key: readonly KeyPart[]): Item 
   return Object.fromEntries(keyNames(settings).map((name, i) => [name, key[i] ?? null]));
 }
 
-/** Returns the rows for the log entry at `index`. If a condition fails, all rows are returned unchanged. */
+/**
+ * Returns the rows for the log entry at `index`, one for each write, and the positions of the writes whose condition
+ * failed. A transaction stops at the first of them and returns all rows unchanged. A batch leaves only those unchanged.
+ */
 export function decide(
   writes: readonly ItemWrite[],
   index: number,
   view: RowView,
   wall: Millis,
-): { rows: Row[]; failed?: number } {
+  isBatch = false,
+): { rows: Row[]; failed?: number; refused?: number[] } {
   const checker = new KeyChecker(view);
-  const targets = writes.map((write) => {
+  const each = <From, To>(all: readonly From[], step: (one: From, position: number) => To): To[] =>
+    all.map(isBatch ? namingPosition(step) : step);
+  const addresses = new Set<string>();
+  const targets = each(writes, (write) => {
     const settings = settingsOf(write.table, (address) => view.at(address));
     const key = keyOf(settings, write.item);
     const address = addressOf(write.table, key);
     const stored = view.at(address);
     if (stored === undefined) checker.assertKnownTypes(write.table, settings, key);
+    if (addresses.has(address))
+      throw new Refused(`The ${isBatch ? "batch" : "transaction"} refers to the same item twice`);
+    addresses.add(address);
     const row: Row = stored ?? [address, null, 0, 0];
     return { write, settings, key, row };
   });
-  if (new Set(targets.map(({ row }) => row[0])).size < targets.length)
-    throw new Refused("The transaction refers to the same item twice");
-  const failed = targets.findIndex(
-    ({ write, settings, row }) =>
-      (write.version ?? row[2]) !== row[2] || (write.condition !== undefined && !holds(settings, write, itemIn(row))),
-  );
-  const rows = targets.map(({ write, settings, row }): Row => {
-    if (failed >= 0 || write.kind === "check") return row;
+  const refused = new Set<number>();
+  const isStopped = (position: number): boolean => (isBatch ? refused.has(position) : refused.size > 0);
+  each(targets, ({ write, settings, row }, i) => {
+    if (isStopped(i)) return;
+    if ((write.version ?? row[2]) !== row[2] || (write.condition !== undefined && !holds(settings, write, itemIn(row))))
+      refused.add(i);
+  });
+  const rows = each(targets, ({ write, settings, row }, i): Row => {
+    if (isStopped(i) || write.kind === "check") return row;
     if (write.kind === "delete") return row[1] === null ? row : [row[0], null, index, 0];
     const next = write.kind === "put" ? write.item : changed(settings, write, row[1]);
     const expiresAt = settings.expires === undefined ? 0 : expiryOf(settings.expires, next, () => itemIn(row), wall);
     return [row[0], textOf(next), index, expiresAt];
   });
-  for (const [i, { write, settings, key, row }] of targets.entries())
+  each(targets, ({ write, settings, key, row }, i) => {
     if (row[1] === null && rows[i]![1] !== null) checker.assertNewKey(write.table, settings, key, rows);
+  });
   assertPage(rows);
-  return failed < 0 ? { rows } : { rows, failed };
+  const [failed] = refused;
+  return failed === undefined ? { rows } : { rows, failed, ...(isBatch && { refused: [...refused] }) };
+}
+
+/** A batch may have a thousand writes, so its rejection says which of them is invalid. */
+function namingPosition<From, To>(step: (one: From, position: number) => To): typeof step {
+  return (one, position) => {
+    try {
+      return step(one, position);
+    } catch (error) {
+      if (!(error instanceof Refused) || error.failure.code !== "invalid") throw error;
+      throw new Refused(`${error.failure.fault} (in the write at index ${position})`);
+    }
+  };
 }
 
 export function assertPage(rows: readonly (Row | undefined)[]): void {

@@ -26,5 +26,7 @@ export function digestOf(writes: readonly ItemWrite[]): number {
 /** Undefined for a request whose operation id is never chosen by the application. */
 export function digestOfAsk(ask: TableAsk): number | undefined {
   if (ask.kind === "dynamodb-write") return hash52(`${ask.action} ${ask.body}`) || 1;
+  if (ask.kind === "drop") return hash52(JSON.stringify([ask.kind, ask.table, ask.index])) || 1;
+  if (ask.kind === "batch") return hash52(`${ask.kind} ${digestOf(ask.writes)}`) || 1;
   return ask.kind === "write" ? digestOf(ask.writes) : undefined;
 }

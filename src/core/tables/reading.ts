@@ -1,14 +1,17 @@
 /** Evaluates reads against a replica's committed state. The caller must ensure that this state is recent enough. */
 
 import type { Millis } from "../protocol/identifiers.ts";
-import { END, LEFT_BEHIND, addressOf, encodePart, parseAddress, tablePrefix } from "./address.ts";
+import { addressOf, parseAddress, tablePrefix } from "./address.ts";
+import { isDropMarker } from "./drop.ts";
 import { type Row, foundIn, rowWeight } from "./entry.ts";
-import { type RowAt, checkedPart, assertPage, keyItem, keyOf, settingsOf } from "./item.ts";
+import { type RowAt, assertPage, keyItem, keyOf, settingsAddress, settingsOf } from "./item.ts";
 import { KeyChecker } from "./key-checker.ts";
 import type { Log } from "./log.ts";
+import { pageOf } from "./pages.ts";
 import { guardFailure } from "./partition-guard.ts";
 import { Refused } from "./refused.ts";
 import { viewOf } from "./row-view.ts";
+import { listTables } from "./table-list.ts";
 import {
   type ItemChanged,
   PAGE_BYTES_MAX,
@@ -20,7 +23,7 @@ import {
 } from "./table-request.ts";
 
 type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
-export type ReadAsk = AskOf<"get" | "query" | "left-behind" | "changes">;
+export type ReadAsk = AskOf<"get" | "query" | "scan" | "tables" | "left-behind" | "changes">;
 
 /** Items that have expired by `clock` are hidden. */
 export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis): TableResult {
@@ -28,22 +31,9 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
   const rowAt: RowAt = (address) => rows.get(address);
   const checker = new KeyChecker(viewOf(rows));
   const isShown = (row: Row | undefined): boolean => row !== undefined && (row[3] === 0 || row[3] > clock);
-  const page = (prefix: string, all: Iterable<Row>, limit: number, after: string | undefined): TableResult => {
-    const taken: Row[] = [];
-    let weight = 0;
-    let next: string | undefined;
-    for (const row of all) {
-      if (!isShown(row) || (after !== undefined && row[0] === prefix + after)) continue;
-      if (taken.length === limit || ((weight += rowWeight(row)) > PAGE_BYTES_MAX && taken.length > 0)) {
-        next = taken.at(-1)![0].slice(prefix.length);
-        break;
-      }
-      taken.push(row);
-    }
-    return { outcome: "read", items: taken.map(foundIn), next, report };
-  };
   try {
     if (ask.kind === "changes") return changesOf(ask, log, report.era, rowAt);
+    if (ask.kind === "tables") return { outcome: "tables", tables: listTables(viewOf(rows)), report };
     if (ask.kind === "get") {
       const denial = guardFailure(ask, rowAt);
       if (denial !== undefined) throw new Refused(denial);
@@ -57,24 +47,7 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
       assertPage(found);
       return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
     }
-    const { after } = ask;
-    if (ask.kind === "left-behind") {
-      const prefix = tablePrefix(LEFT_BEHIND);
-      return page(prefix, rows.between(prefix + (after ?? ""), prefix + END), PAGE_ITEMS_MAX, after);
-    }
-    const settings = settingsOf(ask.table, rowAt);
-    const { partition, sort } = settings;
-    if (sort === undefined && (ask.from ?? ask.to) !== undefined)
-      throw new Refused("The table has no sort key, so a query cannot use `from` or `to`");
-    if (after !== undefined && !/^[ns]/.test(after))
-      throw new Refused("`after` must be the `next` of a previous query");
-    const prefix = addressOf(ask.table, [checkedPart(partition, ask.partition)]);
-    for (const bound of [ask.from, ask.to]) checker.assertKnownTypes(ask.table, settings, [ask.partition, bound]);
-    let first = ask.from === undefined ? "" : encodePart(ask.from);
-    let last = ask.to === undefined ? END : encodePart(ask.to);
-    if (after !== undefined && ask.isReverse && after < last) last = after;
-    if (after !== undefined && !ask.isReverse && after > first) first = after;
-    return page(prefix, rows.between(prefix + first, prefix + last, ask.isReverse), ask.limit, after);
+    return { outcome: "read", ...pageOf(ask, rows, isShown), report };
   } catch (error) {
     if (error instanceof Refused) return { outcome: "failed", failure: error.failure };
     throw error;
@@ -82,13 +55,16 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
 }
 
 function changesOf({ table, since }: AskOf<"changes">, log: Log, era: string, rowAt: RowAt): TableResult {
-  const settings = settingsOf(table, rowAt);
-  if (since === undefined) return { outcome: "changes", changes: [], cursor: cursorAt(era, log.commitIndex + 1) };
+  if (since === undefined) {
+    settingsOf(table, rowAt);
+    return { outcome: "changes", changes: [], cursor: cursorAt(era, log.commitIndex + 1) };
+  }
   const [, ofEra, from, skipped] = /^([\d.a-f]+):(\d{1,16}):(\d{1,6})$/.exec(since) ?? [];
   if (ofEra === undefined) throw new Refused("`since` must be the cursor of a previous change");
   const first = Number(from);
-  if (ofEra !== era || first <= log.base.index || first > log.commitIndex + 1)
+  if (ofEra !== era || first <= log.base.index || first > log.commitIndex + 1 || isDroppedSince(table, first, log))
     throw new Refused({ code: "changes-gone" });
+  const settings = settingsOf(table, rowAt);
   const changes: ItemChanged[] = [];
   let index = first;
   // End a page only between entries, so that it never splits a transaction.
@@ -101,4 +77,13 @@ function changesOf({ table, since }: AskOf<"changes">, log: Log, era: string, ro
       changes.push({ ...foundIn(row), version: index, key, cursor: cursorAt(era, index, i + 1) });
     }
   return { outcome: "changes", changes, cursor: cursorAt(era, index) };
+}
+
+/** Whether an entry from `first` on is part of a drop of this table. The log must still have those entries. */
+function isDroppedSince(table: string, first: number, log: Log): boolean {
+  const address = settingsAddress(table);
+  const current = log.rows.get(address);
+  if (current !== undefined && current[2] < first) return false;
+  const isOfDrop = (row: Row): boolean => row[0] === address && (row[1] === null || isDropMarker(row));
+  return log.entriesFrom(first, Infinity, log.commitIndex).some(({ rows }) => rows.some(isOfDrop));
 }

@@ -3,14 +3,28 @@
 import { mayBePath } from "./attribute-path.ts";
 import type { ItemWrite, TableAsk } from "./table-request.ts";
 
+const NEW_KINDS: readonly TableAsk["kind"][] = [
+  "batch",
+  "drop",
+  "scan",
+  "tables",
+  "set-votes",
+  "dynamodb-read",
+  "dynamodb-write",
+];
+
 /**
- * Returns 4 for a request that a leader of protocol 3 would silently misread. Such a leader drops declared key types,
- * treats a path as the name of a single attribute, adds in binary floating point, and ignores a guest's guards.
+ * Returns 4 for a request that a node of protocol 3 would drop or silently misread. Such a node ignores declared key
+ * types, indexes and a guest's guards, treats a path as the name of a single attribute, and adds in binary floating
+ * point.
  */
 export function protocolOf(ask: TableAsk): 3 | 4 {
-  if (ask.kind === "set-votes" || ask.kind === "dynamodb-read" || ask.kind === "dynamodb-write") return 4;
+  if (NEW_KINDS.includes(ask.kind) || ("index" in ask && ask.index !== undefined)) return 4;
   if ("guards" in ask && ask.guards !== undefined) return 4;
-  if (ask.kind === "define") return (ask.settings.partitionType ?? ask.settings.sortType) === undefined ? 3 : 4;
+  if (ask.kind === "define") {
+    const { partitionType, sortType, indexes = {} } = ask.settings;
+    return (partitionType ?? sortType ?? Object.keys(indexes)[0]) === undefined ? 3 : 4;
+  }
   return ask.kind === "write" && ask.writes.some((write) => hasPath(write) || hasInexactAmount(write)) ? 4 : 3;
 }
 

@@ -253,7 +253,8 @@ export class Requests {
     // An error may only mean that this replica does not have the table or the index yet.
     if (ask.kind !== "dynamodb-read") {
       const result = read(ask, log, report, wall);
-      return result.outcome === "failed" && result.failure.code === "no-table" ? undefined : result;
+      const usesIndex = "index" in ask && ask.index !== undefined;
+      return result.outcome === "failed" && (usesIndex || result.failure.code === "no-table") ? undefined : result;
     }
     const engine = host.dynamoDb?.();
     if (engine === undefined || log.commitIndex < ask.atLeast) return undefined;

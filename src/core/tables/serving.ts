@@ -16,8 +16,9 @@
 
 import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import { batchEntry, batchResult } from "./batch.ts";
 import { define } from "./define.ts";
-import { isDropMarker, remainsOfDropped } from "./drop.ts";
+import { drop, isDropMarker, remainsOfDropped } from "./drop.ts";
 import { entryOf, replyIn } from "./dynamodb-engine.ts";
 import { type Entry, INVALID, type Row, WRITTEN, entryWeight, foundIn, rowWeight, batchesOf } from "./entry.ts";
 import { Refused, decide } from "./item.ts";
@@ -151,7 +152,7 @@ export class Service {
       served.clock ??= needsRound ? leader.clockOf(votes) : 0;
       if ("action" in ask && !isTransferring) this.#expireTyped(needsRound ? votes : lease);
       // A denial is not logged: followers of protocol 3 could not parse it, and a later attempt may be allowed.
-      const denial = ask.kind === "write" ? guardFailure(ask, (address) => this.#rowAt(address)) : undefined;
+      const denial = "writes" in ask ? guardFailure(ask, (address) => this.#rowAt(address)) : undefined;
       if (isRead(ask)) this.#read(request, served, ask, this.#report(lease === undefined ? "round" : "lease", votes));
       else if (denial !== undefined) this.#end(request, { outcome: "failed", failure: denial });
       else if (this.#mayHaveForgotten(ask)) {
@@ -215,6 +216,8 @@ export class Service {
     const { log, host } = this.#replica;
     const view = viewOf(log.rows, this.#latest);
     if (ask.kind === "write") return decide(ask.writes, index, view, host.wall);
+    if (ask.kind === "batch") return batchEntry(ask.writes, index, view, host.wall);
+    if (ask.kind === "drop") return drop(ask.table, ask.index, index, view);
     if (ask.kind === "dynamodb-write") return entryOf(host.dynamoDb!()!.write(ask, { view, index, wall: host.wall }));
     if (ask.kind === "define") return define(ask.table, ask.settings, index, view);
     if (ask.kind === "recover") return { rows: [] };
@@ -299,6 +302,7 @@ export class Service {
     const report = { ...this.#report("log", votes), index };
     if (entry?.failure !== undefined) return { outcome: "failed", failure: entry.failure };
     if (entry !== undefined && ask.kind === "dynamodb-write") return { outcome: "dynamodb", ...replyIn(entry), report };
+    if (entry !== undefined && ask.kind === "batch") return { outcome: "written", ...batchResult(entry), report };
     if (entry !== undefined) {
       const items = ask.kind === "hand-in" ? [] : entry.rows.map(foundIn);
       return { outcome: "written", failed: entry.failed, items, report };
@@ -306,6 +310,7 @@ export class Service {
     const failed = log.rows.outcomeOf("operation" in ask ? ask.operation : "")?.[2] ?? WRITTEN;
     if (failed !== INVALID && ask.kind === "dynamodb-write")
       return { outcome: "dynamodb", isError: failed >= 0, report };
+    if (failed === WRITTEN && ask.kind === "batch") return { outcome: "written", refused: [], items: [], report };
     if (failed !== INVALID) return { outcome: "written", failed: failed < 0 ? undefined : failed, items: [], report };
     return { outcome: "failed", failure: { code: "invalid", fault: "This operation was refused before" } };
   }

@@ -10,6 +10,8 @@ export interface Item {
 export type KeyPart = string | number;
 
 export const TABLES_MAX = 64;
+/** The maximum number of secondary indexes of one table. */
+export const INDEXES_MAX = 20;
 /** The maximum size of an item, as JSON in UTF-8. */
 export const ITEM_BYTES_MAX = 256 * 1_024;
 export const ITEM_DEPTH_MAX = 32;
@@ -18,7 +20,8 @@ export const ATTRIBUTES_MAX = 1_024;
 /** The maximum size of the partition key and the sort key together. */
 export const TABLE_KEY_BYTES_MAX = 1_024;
 export const TRANSACTION_ITEMS_MAX = 32;
-/** The maximum size of a transaction, and of a page of results. */
+export const BATCH_ITEMS_MAX = 1_000;
+/** The maximum size of a transaction, of a batch, and of a page of results. */
 export const PAGE_BYTES_MAX = 1_048_576;
 export const PAGE_ITEMS_MAX = 1_000;
 /** The maximum size of all tables together. Beyond it, writes that add data are rejected. */
@@ -35,6 +38,17 @@ export const TABLE_NAME = /^[\w.-]{1,64}$/;
 /** "mixed" allows both numbers and strings. `12` and `"12"` are then two different keys. */
 export type KeyType = "string" | "number" | "mixed";
 
+/**
+ * The key of a secondary index. Each name is an attribute, or a path such as `"hold.by"`. An item is in the index only
+ * if each of them holds a number or a string.
+ */
+export interface IndexSettings {
+  /** The attribute whose value selects the items of a query. */
+  readonly partition: string;
+  /** The attribute that orders those items. Items with equal values keep a fixed order. */
+  readonly sort?: string | undefined;
+}
+
 export interface TableSettings {
   /** The attribute whose value is the partition key. A query reads the items that share one such value. */
   readonly partition: string;
@@ -49,6 +63,17 @@ export interface TableSettings {
   readonly partitionType?: KeyType | undefined;
   /** The type of the sort key, with the same default. */
   readonly sortType?: KeyType | undefined;
+  /** Secondary indexes by name. `setTable` adds those that the table lacks, and never removes one. */
+  readonly indexes?: Readonly<Record<string, IndexSettings>> | undefined;
+}
+
+/** One table, as listed by `store.tables()`. */
+export interface TableInfo {
+  readonly name: string;
+  /** True for a table that was created through the DynamoDB API. */
+  readonly typed: boolean;
+  /** The settings, including declared key types and indexes, as `setTable` accepts them. Absent for a typed table. */
+  readonly settings?: TableSettings | undefined;
 }
 
 /**
@@ -135,6 +160,27 @@ export type TableAsk =
       readonly since?: number | undefined;
       readonly guards?: readonly PartitionGuard[] | undefined;
     }
+  /**
+   * Like "write", but a failed condition stops only its own write. Answered by "written" with `refused`. If any write
+   * is invalid or denied, nothing is written.
+   */
+  | {
+      readonly kind: "batch";
+      readonly writes: readonly ItemWrite[];
+      readonly operation: string;
+      readonly since?: number | undefined;
+      readonly guards?: readonly PartitionGuard[] | undefined;
+    }
+  /** Drops a table with its items, or only its index `index`. Answered by "written". `since` is that of "write". */
+  | {
+      readonly kind: "drop";
+      readonly table: string;
+      readonly index?: string | undefined;
+      readonly operation: string;
+      readonly since?: number | undefined;
+    }
+  /** Answered by "tables". */
+  | { readonly kind: "tables"; readonly isEventual: boolean }
   /** Reads all keys at a single point in time. Answered by "read", with one item per key. */
   | {
       readonly kind: "get";
@@ -146,10 +192,23 @@ export type TableAsk =
   | {
       readonly kind: "query";
       readonly table: string;
+      /** With an index, `partition`, `from` and `to` are values of the index's attributes. */
+      readonly index?: string | undefined;
+      /** The guest may read only this partition key of the table, so the index must have the same partition key. */
+      readonly isConfined?: boolean | undefined;
       readonly partition: KeyPart;
       readonly from?: KeyPart | undefined;
       readonly to?: KeyPart | undefined;
       readonly isReverse: boolean;
+      readonly limit: number;
+      readonly after?: string | undefined;
+      readonly isEventual: boolean;
+    }
+  /** Answered by "read": a page of the whole table or index. A page may be short, or empty, and still have a `next`. */
+  | {
+      readonly kind: "scan";
+      readonly table: string;
+      readonly index?: string | undefined;
       readonly limit: number;
       readonly after?: string | undefined;
       readonly isEventual: boolean;
@@ -283,6 +342,11 @@ export type TableResult =
       /** The position of the first write whose condition failed; undefined if all were written. */
       readonly failed?: number | undefined;
       /**
+       * For a batch, the positions of all writes whose condition failed. Undefined if there are some, but the batch was
+       * retried after its log entry had been compacted.
+       */
+      readonly refused?: readonly number[] | undefined;
+      /**
        * The resulting state of each item; a deleted item has version 0. Empty if the operation was retried after its
        * log entry had been compacted.
        */
@@ -302,6 +366,8 @@ export type TableResult =
       readonly body?: string | undefined;
       readonly report: TableReport;
     }
+  /** Sorted by name. */
+  | { readonly outcome: "tables"; readonly tables: readonly TableInfo[]; readonly report: TableReport }
   | { readonly outcome: "changes"; readonly changes: readonly ItemChanged[]; readonly cursor: string }
   | { readonly outcome: "plan"; readonly plan: RecoveryPlan }
   | { readonly outcome: "failed"; readonly failure: TableFailure };

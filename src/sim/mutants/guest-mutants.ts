@@ -448,7 +448,7 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "A query is not checked.",
       caughtBy: ["guest-rights", "no-leak"],
       guestSeed: 1,
-      find: "ifReadable(ask, rights, `${ask.table}/${ask.partition}`)",
+      find: "ifReadable(query, rights, `${ask.table}/${ask.partition}`)",
       replace: "ask",
     },
     "guest-follows-a-whole-table": {
