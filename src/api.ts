@@ -44,9 +44,11 @@ import type { StoreStatus } from "./api/status.ts";
 import type {
   Got,
   LeftItem,
+  ReadOptions,
   RecoveryPlan,
   RequestOptions,
   Table,
+  TableInfo,
   TableRead,
   TableSettings,
   TableWrite,
@@ -271,14 +273,45 @@ export interface Store extends AsyncDisposable {
    * Creates a table, and resolves when it exists for all nodes. The call is idempotent, so every tab can make it at
    * startup. A name has 1 to 64 characters from a-z, A-Z, 0-9, `_`, `.` and `-`.
    *
-   * Rejects with an `InvalidTableRequestError` if the table exists with different settings or there are already 64
-   * tables, and with a `NoMajorityError` if a majority of the votes cannot be reached.
+   * It adds the `indexes` that the table lacks, and leaves its other indexes in place.
+   *
+   * Rejects with an `InvalidTableRequestError` if the table or an index exists with different settings or there are
+   * already 64 tables, and with a `NoMajorityError` if a majority of the votes cannot be reached.
    *
    * ```ts
    * await store.setTable("messages", { partition: "room", sort: "at" });
    * ```
    */
   setTable(name: string, settings: TableSettings, options?: RequestOptions): Promise<void>;
+  /**
+   * Permanently deletes a table with its items and indexes. `setTable` can then create an empty table of that name,
+   * with any settings. Rejects with a `NoTableError` if there is no such table.
+   *
+   * ```ts
+   * await store.setTable("drafts", { partition: "id" });
+   * await store.dropTable("drafts");
+   * ```
+   */
+  dropTable(name: string, options?: TransactOptions): Promise<void>;
+  /**
+   * Removes a secondary index, and keeps the items. Rejects with an `InvalidTableRequestError` if the table has no such
+   * index.
+   *
+   * ```ts
+   * await store.setTable("pets", { partition: "id", indexes: { byOwner: { partition: "owner" } } });
+   * await store.dropIndex("pets", "byOwner");
+   * ```
+   */
+  dropIndex(table: string, index: string, options?: TransactOptions): Promise<void>;
+  /**
+   * Lists the cluster's tables, sorted by name. Rejects with a `NoMajorityError` if a majority of the votes cannot be
+   * reached.
+   *
+   * ```ts
+   * for (const { name, settings } of await store.tables()) console.log(name, settings?.indexes);
+   * ```
+   */
+  tables(options?: ReadOptions): Promise<TableInfo[]>;
   /**
    * Returns a table that was created with `setTable` on any node. Unlike a bucket, a table has a single history, so it
    * supports conditional writes. In exchange, it works only where a majority of its votes can be reached.
@@ -306,6 +339,21 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   transact<Items extends readonly unknown[]>(
+    writes: { readonly [At in keyof Items]: TableWrite<Items[At]> },
+    options?: TransactOptions,
+  ): Promise<{ -readonly [At in keyof Items]: Written<Items[At]> }>;
+  /**
+   * Sends up to 1,000 independent writes to distinct items in one request of at most 1 MiB. A failed condition stops
+   * only its own write. Rejects with the same errors as the methods of {@link Table}; if one write is invalid, none is
+   * applied.
+   *
+   * ```ts
+   * const table = store.table("users");
+   * const results = await store.batch(["ada", "bob"].map((name) => ({ table, put: { name }, if: "absent" })));
+   * console.log(results.filter(({ written }) => written).length);
+   * ```
+   */
+  batch<Items extends readonly unknown[]>(
     writes: { readonly [At in keyof Items]: TableWrite<Items[At]> },
     options?: TransactOptions,
   ): Promise<{ -readonly [At in keyof Items]: Written<Items[At]> }>;

@@ -327,8 +327,12 @@ export class TabringStore implements Store {
   personOf: Store["personOf"] = personOf;
 
   setTable: Store["setTable"] = (...given) => this.#tables.call("setTable", ...given);
+  dropTable: Store["dropTable"] = (...given) => this.#tables.call("dropTable", ...given);
+  dropIndex: Store["dropIndex"] = (...given) => this.#tables.call("dropIndex", ...given);
+  tables: Store["tables"] = (...given) => this.#tables.call("tables", ...given);
   table: Store["table"] = (name, options) => this.#tables.table(name, options) as never;
   transact: Store["transact"] = (...given) => this.#tables.call("transact", ...given);
+  batch: Store["batch"] = (...given) => this.#tables.call("batch", ...given);
   together: Store["together"] = (...given) => this.#tables.call("together", ...given);
   leftBehind: Store["leftBehind"] = (options) => this.#tables.call("leftBehind", options);
   /** For a server that is about to stop: transfers its vote for the tables to another server, if there is one. */

@@ -3,11 +3,13 @@
 import type { SchemaError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type {
+  IndexSettings,
   KeyPart,
   KeyType,
   LeftItem,
   RecoveryPlan as RecoveryFacts,
   Seat,
+  TableInfo,
   TableReport,
   TableSettings,
   TableVotes,
@@ -15,7 +17,18 @@ import type {
 } from "../core/tables/table-request.ts";
 import type { NestedValues } from "./attribute-paths.ts";
 
-export type { KeyPart, KeyType, LeftItem, Seat, TableReport, TableSettings, TableVotes, VoteCount };
+export type {
+  IndexSettings,
+  KeyPart,
+  KeyType,
+  LeftItem,
+  Seat,
+  TableInfo,
+  TableReport,
+  TableSettings,
+  TableVotes,
+  VoteCount,
+};
 
 /** Options for every table request. An unknown option causes an error. */
 export interface RequestOptions {
@@ -35,21 +48,27 @@ export interface ReadOptions extends RequestOptions {
   readonly reads?: "strong" | "eventual" | undefined;
 }
 
-/** Options for {@link Table.query}. */
-export interface QueryOptions extends ReadOptions {
-  /** The lowest sort key, inclusive. It must have the same type as the table's sort keys. */
-  readonly from?: KeyPart | undefined;
-  /** The highest sort key, inclusive. */
-  readonly to?: KeyPart | undefined;
-  /** Returns the items in descending order of sort key. */
-  readonly reverse?: boolean | undefined;
+/** Options for {@link Table.scan}. */
+export interface ScanOptions extends ReadOptions {
+  /** The name of a secondary index to read instead of the table. Keys and order are then those of the index. */
+  readonly index?: string | undefined;
   /** The maximum number of items in the page, 1 to 1,000. Defaults to 1,000. A page is also limited to 1 MiB. */
   readonly limit?: number | undefined;
   /** The `next` value of the previous page. Keep the other options unchanged. */
   readonly after?: string | undefined;
 }
 
-/** Options for {@link Store.transact}. */
+/** Options for {@link Table.query}. */
+export interface QueryOptions extends ScanOptions {
+  /** The lowest sort key, inclusive. It must have the same type as the table's sort keys. */
+  readonly from?: KeyPart | undefined;
+  /** The highest sort key, inclusive. */
+  readonly to?: KeyPart | undefined;
+  /** Returns the items in descending order of sort key. */
+  readonly reverse?: boolean | undefined;
+}
+
+/** Options for {@link Store.transact} and other writes. */
 export interface TransactOptions extends RequestOptions {
   /**
    * An idempotency key for this write: 32 hexadecimal digits, random by default. A write that is retried with the same
@@ -126,7 +145,7 @@ export interface Got<Item> {
 
 /** The result of a write. `item` and `version` are the current state, whether or not the write was applied. */
 export interface Written<Item> extends Got<Item> {
-  /** False if a condition failed. In that case, no write of the transaction was applied. */
+  /** False if a condition failed. No write of a transaction is then applied, but the other writes of a batch are. */
   readonly written: boolean;
   /** True if this write's own condition failed. In a transaction, it is set only for the first such write. */
   readonly refused: boolean;
@@ -134,9 +153,9 @@ export interface Written<Item> extends Got<Item> {
   readonly error?: SchemaError;
 }
 
-/** One page of results from {@link Table.query}. */
+/** One page of results from {@link Table.query} or {@link Table.scan}. */
 export interface Page<Item> {
-  /** The items in order of their sort keys, read from one consistent snapshot. */
+  /** The items, read from one consistent snapshot. A query returns them in order of their sort keys. */
   readonly items: Item[];
   /** With a schema: an error for each item that is omitted because it is invalid. Its `value` is the stored item. */
   readonly unreadable?: readonly SchemaError[];
@@ -214,7 +233,7 @@ export interface Table<Item = Record<string, unknown>, Input = Item> {
    */
   delete(key: Partial<Item>, options?: WriteOptions<Item>): Promise<Written<Item>>;
   /**
-   * Reads a page of the items that have this partition key.
+   * Reads a page of the items that have this partition key, in the table or in the option `index`.
    *
    * ```ts
    * const { items, next } = await store.table("messages").query("room-7", { reverse: true, limit: 50 });
@@ -222,9 +241,18 @@ export interface Table<Item = Record<string, unknown>, Input = Item> {
    */
   query(partition: KeyPart, options?: QueryOptions): Promise<Page<Item>>;
   /**
+   * Reads a page of all items. The order of partition keys is fixed but arbitrary; an index is read in ascending order
+   * of its keys. A page may have fewer items than `limit`, so continue until `next` is undefined.
+   *
+   * ```ts
+   * const { items, next } = await store.table("users").scan({ limit: 100 });
+   * ```
+   */
+  scan(options?: ScanOptions): Promise<Page<Item>>;
+  /**
    * Yields each change to the table exactly once, in order. Waits while the table is unreachable, and ends when the
-   * store closes. Throws a `ChangesGoneError` if the log no longer reaches back to the cursor; in that case, read the
-   * items again.
+   * store closes. Throws a `ChangesGoneError` if the log no longer reaches back to the cursor, or if the table has
+   * been dropped since; in that case, read the items again.
    *
    * ```ts
    * for await (const { key, item } of store.table("users").changes()) console.log(key, item ?? "deleted");
@@ -233,7 +261,7 @@ export interface Table<Item = Record<string, unknown>, Input = Item> {
   changes(options?: ChangesOptions): AsyncIterable<TableChange<Item>>;
 }
 
-/** One write in a transaction. A `check` only tests a condition and writes nothing. */
+/** One write in a transaction or a batch. A `check`, in a transaction only, tests a condition and writes nothing. */
 export type TableWrite<Item = Record<string, unknown>> = InTable<Item> &
   WriteConditions<NoInfer<Item>> &
   (

@@ -1,7 +1,7 @@
 /** `liveQuery`: the result of a table query as a `Live`. `query-follower.ts` keeps the result up to date. */
 
 import type { KeyPart, Live, Store, Table } from "../api.ts";
-import { AccessError, type SchemaError } from "../base/errors.ts";
+import { AccessError, NoTableError, type SchemaError } from "../base/errors.ts";
 import { FLAG, type Kinds, isPlain, kind, parseArgument, parseOptions } from "../driver/arguments.ts";
 import { WeakValues } from "../store/buckets/weak-values.ts";
 import { extensionHost } from "../store/extension-host.ts";
@@ -11,6 +11,8 @@ import { type QueryRange, type QueryResult, followQuery } from "./query-follower
 
 /** Options for {@link liveQuery}. An unknown option causes an error. */
 export interface LiveQueryOptions {
+  /** The name of a secondary index to query. The query is then read again after every change to the table. */
+  readonly index?: string | undefined;
   /** The lowest sort key, inclusive. It must have the same type as the table's sort keys. */
   readonly from?: KeyPart | undefined;
   /** The highest sort key, inclusive. */
@@ -36,6 +38,7 @@ const TABLE = kind(
   (given) => isPlain(given) && typeof given["query"] === "function" && typeof given["changes"] === "function",
 );
 const OPTIONS: Kinds<LiveQueryOptions> = {
+  index: kind("the name of an index", (given) => typeof given === "string"),
   from: KEY,
   to: KEY,
   reverse: FLAG,
@@ -78,6 +81,7 @@ export function liveQuery<Item = Record<string, unknown>>(
   parseArgument("The table of liveQuery", own, TABLE, NOTHING);
   parseArgument("The partition key of liveQuery", partition, KEY, NOTHING);
   const {
+    index,
     from,
     to,
     reverse = false,
@@ -85,8 +89,8 @@ export function liveQuery<Item = Record<string, unknown>>(
   } = parseOptions("liveQuery", options, OPTIONS, NOTHING, "refused");
   const queries = queriesOfTables.get(own) ?? { all: new WeakValues(), running: new Map() };
   queriesOfTables.set(own, queries);
-  const range = { table: own, partition, from, to, reverse, limit };
-  const name = JSON.stringify([partition, from, to, reverse]);
+  const range = { table: own, index, partition, from, to, reverse, limit };
+  const name = JSON.stringify([index, partition, from, to, reverse]);
   return queries.all.of(`${limit} ${name}`, () => newQuery(store, range, name, queries.running)) as LiveQuery<Item>;
 }
 
@@ -99,7 +103,8 @@ function newQuery(store: Store, range: QueryRange, name: string, running: Querie
   const show = (state: Live<unknown>["state"], result?: QueryResult, failure?: Error): void => {
     const error = failure?.message === source.error?.message ? source.error : failure;
     if (error !== undefined && error !== source.error) warnAside(range.table.name, error);
-    const next = error instanceof AccessError ? { items: [], hasMore: false, unreadable: [] } : result;
+    const isGone = error instanceof AccessError || error instanceof NoTableError;
+    const next = isGone ? { items: [], hasMore: false, unreadable: [] } : result;
     const before = source.current;
     const items = next === undefined ? before : reusing(before, next.items);
     const isSame = summaryOf(next ?? rest) === summaryOf(rest) && areSame(items, before);

@@ -30,6 +30,7 @@ const STARTING_MS: Millis = 2_000;
 
 export interface QueryRange {
   readonly table: Pick<Table<unknown>, "name" | "query" | "changes">;
+  readonly index: string | undefined;
   readonly partition: KeyPart;
   readonly from: KeyPart | undefined;
   readonly to: KeyPart | undefined;
@@ -121,14 +122,15 @@ class QueryFollower {
 
   /** Shows the result, and follows one feed. Returns when that feed cannot continue, and throws if a read fails. */
   async #follow(signal: AbortSignal): Promise<void> {
-    const { table, partition } = this.#range;
+    const { table, index, partition } = this.#range;
     let shown = await this.#refresh();
     let changedAt = 0;
     let ended: { readonly error?: unknown } | undefined;
     const listen = async (): Promise<void> => {
       for await (const { key, version } of table.changes({ since: shown.cursor, signal })) {
         // The name of the partition attribute is unknown here. An equal sort key only causes a needless read.
-        if (version <= shown.index || !Object.values(key).includes(partition)) continue;
+        // A change does not say where the item was in an index before, so any change may affect an index query.
+        if (version <= shown.index || (index === undefined && !Object.values(key).includes(partition))) continue;
         changedAt = version;
         this.wake();
       }
@@ -160,8 +162,8 @@ class QueryFollower {
 
   /** Reads one item, valid or not. It throws if the table is unavailable. */
   async #probe(): Promise<void> {
-    const { table, partition, from, to } = this.#range;
-    await table.query(partition, { from, to, limit: 1, signal: this.#over });
+    const { table, index, partition, from, to } = this.#range;
+    await table.query(partition, { index, from, to, limit: 1, signal: this.#over });
   }
 
   /** A copy of the tables may be older than a result that was already shown, so it provides only the first result. */
@@ -174,13 +176,14 @@ class QueryFollower {
 
   /** Returns the position of the first page, so that a write between two pages causes another read. */
   async #read(reads: "strong" | "eventual", limit: number) {
-    const { table, partition, from, to, reverse } = this.#range;
+    const { table, partition, index, from, to, reverse } = this.#range;
+    const options = { index, from, to, reverse, reads, signal: this.#over };
     const items: unknown[] = [];
     const unreadable: SchemaError[] = [];
     const nextPage = async (after?: string) => {
       // Pages grow with the number of invalid items, or else each of them could cost a request.
       const size = Math.min(limit - items.length + unreadable.length, PAGE_ITEMS_MAX);
-      const page = await table.query(partition, { from, to, reverse, limit: size, after, reads, signal: this.#over });
+      const page = await table.query(partition, { ...options, limit: size, after });
       items.push(...page.items);
       unreadable.push(...(page.unreadable ?? []));
       return page;

@@ -310,6 +310,7 @@ const write = object({
   change: maybe(object({ set: maybe(item), add: maybe(amounts), remove: maybe(list(ATTRIBUTES_MAX, anyText)) })),
   condition: maybe((given, path) => (given === "absent" || given === "present" ? given : tests(given, path))),
   version: maybe(count),
+  readVersion: maybe(count),
   knowsPaths: maybe(flag),
 });
 const plan = object({

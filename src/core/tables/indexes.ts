@@ -27,7 +27,8 @@ export function indexOf(table: string, name: string, view: RowView): IndexSettin
   const indexes = indexesOf(table, view);
   const index = indexes.get(name);
   if (index !== undefined) return index;
-  const others = indexes.size === 0 ? "no indexes" : `only ${[...indexes.keys()].map((each) => `"${each}"`).join(", ")}`;
+  const others =
+    indexes.size === 0 ? "no indexes" : `only ${[...indexes.keys()].map((each) => `"${each}"`).join(", ")}`;
   throw new Refused(`The table "${table}" has no index "${name}"; it has ${others}`);
 }
 

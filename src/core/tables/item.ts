@@ -87,6 +87,8 @@ export function decide(
     const row: Row = stored ?? [address, null, 0, 0];
     return { write, settings, key, row };
   });
+  const stale = isBatch ? targets.findIndex(({ write, row }) => (write.readVersion ?? row[2]) !== row[2]) : -1;
+  if (stale >= 0) return { rows: [], failed: stale, refused: [] };
   const refused = new Set<number>();
   const isStopped = (position: number): boolean => (isBatch ? refused.has(position) : refused.size > 0);
   each(targets, ({ write, settings, row }, i) => {

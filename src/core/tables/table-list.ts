@@ -6,7 +6,7 @@ import { indexesOf } from "./indexes.ts";
 import { settingsOf } from "./item.ts";
 import { declaredTypes } from "./key-checker.ts";
 import type { RowView } from "./row-view.ts";
-import type { TableInfo } from "./table-request.ts";
+import type { TableInfo, TableSettings } from "./table-request.ts";
 
 /** The names as they appear in addresses, so those of typed tables begin with TYPED. */
 export function tableNames(view: RowView): string[] {
@@ -18,15 +18,19 @@ export function tableNames(view: RowView): string[] {
 export function listTables(view: RowView): TableInfo[] {
   const tables = tableNames(view).map((name): TableInfo => {
     if (name.startsWith(TYPED)) return { name: name.slice(TYPED.length), typed: true };
-    const [partitionType, sortType] = declaredTypes(name, view);
-    const indexes = indexesOf(name, view);
-    const settings = {
-      ...settingsOf(name, (address) => view.at(address)),
-      ...(partitionType && { partitionType }),
-      ...(sortType && { sortType }),
-      ...(indexes.size > 0 && { indexes: Object.fromEntries(indexes) }),
-    };
-    return { name, typed: false, settings };
+    return { name, typed: false, settings: completeSettings(name, view) };
   });
   return tables.sort((a, b) => (a.name === b.name ? Number(a.typed) - Number(b.typed) : a.name < b.name ? -1 : 1));
+}
+
+/** The settings with which `define` would create this plain table again. They are stored in up to three rows. */
+export function completeSettings(table: string, view: RowView): TableSettings {
+  const [partitionType, sortType] = declaredTypes(table, view);
+  const indexes = indexesOf(table, view);
+  return {
+    ...settingsOf(table, (address) => view.at(address)),
+    ...(partitionType && { partitionType }),
+    ...(sortType && { sortType }),
+    ...(indexes.size > 0 && { indexes: Object.fromEntries(indexes) }),
+  };
 }

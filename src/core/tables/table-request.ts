@@ -109,6 +109,11 @@ export interface ItemWrite {
   /** The item must have this version; 0 if it must be absent. */
   readonly version?: number | undefined;
   /**
+   * Only in a batch: the version against which the caller has validated this write. If the item has another version,
+   * none of the batch is written, and the result has `failed` with an empty `refused`.
+   */
+  readonly readVersion?: number | undefined;
+  /**
    * Set by callers of protocol 4 on a write that contains a path. Older callers do not support paths, so for them a
    * dotted name still creates an attribute of that name unless it leads into an object of the item.
    */

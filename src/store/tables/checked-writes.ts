@@ -3,6 +3,8 @@
  * validates the result of the change, and sends the change on condition that the item still has the version that was
  * read. If another write came between, it starts again. What is stored is therefore what was validated.
  *
+ * A batch starts again as a whole too, so that an error on a later attempt still means that nothing was written.
+ *
  * The leader accepts a retry only if it equals the first attempt, so the versions of each attempt are remembered. An
  * attempt that lost the race has used up its operation id; the next id is derived from it, so that a retry follows the
  * same chain of attempts.
@@ -36,6 +38,7 @@ export type WriteOutcome = Extract<TableResult, { outcome: "written" }>;
 
 /** The requests of one call. */
 export interface WriteRequests {
+  readonly isBatch?: boolean;
   read(writes: readonly ItemWrite[]): Promise<readonly FoundItem[]>;
   write(writes: readonly ItemWrite[], operation: string): Promise<WriteOutcome>;
   newOperation(): string;
@@ -65,7 +68,11 @@ export class CheckedWrites {
       // A generated id contains the latest known log index, which the read has just brought up to date.
       const id: string = (operation ??= requests.newOperation());
       this.#remember(id, { digest, versions });
-      const writes = steps.map(({ write }, at) => ({ ...write, version: versions[at] ?? write.version }));
+      const writes = steps.map(({ write }, at) =>
+        requests.isBatch
+          ? { ...write, readVersion: versions[at] }
+          : { ...write, version: versions[at] ?? write.version },
+      );
       const outcome = await requests.write(writes, id).catch((error: unknown) => {
         if (!(error instanceof OperationReusedError) || earlier?.digest === digest) throw error;
         // The id belongs to another attempt, which a retry must still find here.
@@ -73,7 +80,8 @@ export class CheckedWrites {
         else this.#remember(id, earlier);
         throw earlier === undefined ? unknownOutcome(id) : error;
       });
-      const { failed, items } = outcome;
+      const { failed, refused, items } = outcome;
+      if (requests.isBatch && refused?.length !== 0) return outcome;
       // If the item still has the version that was read, the caller's own condition has failed.
       if (failed === undefined || versions[failed] === undefined) return outcome;
       if (items[failed]?.version === versions[failed] && steps[failed]!.write.condition !== undefined) return outcome;

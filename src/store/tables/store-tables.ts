@@ -23,7 +23,8 @@ const NAME = kind(
 const COPY_DEPTH_MAX = 48;
 /** The position of the options argument in each call. */
 const OPTIONS_AT: Partial<Record<keyof TableCalls, number>> = {
-  ...{ leftBehind: 0, planRecovery: 0, transact: 1, together: 1, recover: 1 },
+  ...{ leftBehind: 0, planRecovery: 0, tables: 0, transact: 1, together: 1, recover: 1, batch: 1, dropTable: 1 },
+  ...{ scan: 1, dropIndex: 2 },
   ...{ setTable: 2, get: 2, put: 2, delete: 2, query: 2, update: 3 },
 };
 
@@ -76,7 +77,7 @@ class StoreTable {
     this.validator = validator;
     this.name = name;
     this.owner = owner;
-    for (const call of ["get", "put", "update", "delete", "query"] as const)
+    for (const call of ["get", "put", "update", "delete", "query", "scan"] as const)
       Object.assign(this, { [call]: (...given: unknown[]) => owner.call(call, this, ...given) });
   }
 

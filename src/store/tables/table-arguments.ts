@@ -3,15 +3,25 @@
  * need the table's settings, such as whether a key is complete, are made by the node that serves the request.
  */
 
-import type { ChangesOptions, QueryOptions, ReadOptions, RequestOptions, TransactOptions } from "../../api.ts";
+import type {
+  ChangesOptions,
+  QueryOptions,
+  ReadOptions,
+  RequestOptions,
+  ScanOptions,
+  TransactOptions,
+} from "../../api.ts";
 import { utf8Length } from "../../base/bytes.ts";
 import { ValueTooLargeError } from "../../base/errors.ts";
 import { hasPath } from "../../core/tables/request-protocol.ts";
 import {
   ATTRIBUTES_MAX,
   type AttributeTest,
+  BATCH_ITEMS_MAX,
+  INDEXES_MAX,
   ITEM_BYTES_MAX,
   ITEM_DEPTH_MAX,
+  type IndexSettings,
   type Item,
   type ItemChange,
   type ItemWrite,
@@ -20,6 +30,7 @@ import {
   PAGE_BYTES_MAX,
   PAGE_ITEMS_MAX,
   TABLE_KEY_BYTES_MAX,
+  TABLE_NAME,
   TRANSACTION_ITEMS_MAX,
   type TableSettings,
 } from "../../core/tables/table-request.ts";
@@ -43,8 +54,8 @@ import { type TableHandle, itemToStore } from "./table-schema.ts";
 
 export const NOTHING = "Nothing was sent.";
 const ATTRIBUTE_LENGTH_MAX = 255;
-/** A query cursor contains a whole key. */
-const CURSOR_LENGTH_MAX = 8 * TABLE_KEY_BYTES_MAX;
+/** A cursor contains an item's escaped key in an index, which only the size of an item limits. */
+const CURSOR_LENGTH_MAX = 3 * ITEM_BYTES_MAX;
 
 const isString = (given: unknown, lengthMax: number): given is string =>
   typeof given === "string" && given.length <= lengthMax;
@@ -65,9 +76,9 @@ const LIMIT = kind(
   `a whole number from 1 to ${PAGE_ITEMS_MAX}`,
   (given) => Number.isInteger(given) && Number(given) >= 1 && Number(given) <= PAGE_ITEMS_MAX,
 );
-const LIST = kind(
-  `an array of 1 to ${TRANSACTION_ITEMS_MAX} entries`,
-  (given) => Array.isArray(given) && given.length >= 1 && given.length <= TRANSACTION_ITEMS_MAX,
+export const INDEX_NAME = kind(
+  `a string that matches ${TABLE_NAME}`,
+  (given) => typeof given === "string" && TABLE_NAME.test(given),
 );
 
 interface Conditions {
@@ -77,14 +88,8 @@ interface Conditions {
 
 export const REQUEST: Kinds<RequestOptions> = { timeoutMs: MILLIS, signal: SIGNAL };
 export const READ: Kinds<ReadOptions> = { ...REQUEST, reads: oneOf("strong", "eventual") };
-export const QUERY: Kinds<QueryOptions> = {
-  ...READ,
-  from: KEY_PART,
-  to: KEY_PART,
-  reverse: FLAG,
-  limit: LIMIT,
-  after: CURSOR,
-};
+export const SCAN: Kinds<ScanOptions> = { ...READ, index: INDEX_NAME, limit: LIMIT, after: CURSOR };
+export const QUERY: Kinds<QueryOptions> = { ...SCAN, from: KEY_PART, to: KEY_PART, reverse: FLAG };
 export const CHANGES: Kinds<ChangesOptions> = { since: CURSOR, signal: SIGNAL };
 export const TRANSACT: Kinds<TransactOptions> = { ...REQUEST, operation: ANY };
 /** Uses `ANY`, so that a null condition is rejected later instead of being treated as omitted. */
@@ -98,7 +103,9 @@ const SETTINGS: Kinds<TableSettings> = {
   expires: ATTRIBUTE,
   partitionType: KEY_TYPE,
   sortType: KEY_TYPE,
+  indexes: RECORD,
 };
+const INDEX: Kinds<IndexSettings> = { partition: ATTRIBUTE, sort: ATTRIBUTE };
 const CHANGE: Kinds<ItemChange> = { set: RECORD, add: RECORD, remove: TEXTS };
 const TESTS = { is: ANY, not: ANY, atLeast: BOUND, atMost: BOUND, exists: FLAG };
 const WRITE_KINDS = ["put", "update", "delete", "check"] as const;
@@ -106,8 +113,6 @@ const STEP = { table: ANY, put: ANY, update: ANY, change: ANY, delete: ANY, chec
 
 /** DynamoDB options that tables do not support, with advice for each. */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
-  indexes: "Keep a second table with the other key, and write to both with `transact`.",
-  index: "Query a second table that has the other key.",
   capacity: "Omit it: a table serves as many requests as its leader can.",
 };
 
@@ -127,7 +132,25 @@ export function settingsOf(given: unknown): TableSettings {
     throw new InvalidArgumentError(`The settings name one attribute twice. ${NOTHING} Use distinct attributes.`);
   if (settings.sort === undefined && settings.sortType !== undefined)
     throw new InvalidArgumentError(`The settings have a \`sortType\`, but no \`sort\`. ${NOTHING} Name the sort key.`);
-  return settings;
+  const indexes = Object.entries(settings.indexes ?? {});
+  if (indexes.length > INDEXES_MAX)
+    throw new InvalidArgumentError(
+      `The settings have ${indexes.length} indexes, over the limit of ${INDEXES_MAX}. ${NOTHING}`,
+    );
+  if (indexes.length === 0) return { ...settings, indexes: undefined };
+  return { ...settings, indexes: Object.fromEntries(indexes.map(([name, index]) => [name, indexOf(name, index)])) };
+}
+
+function indexOf(name: string, given: unknown): IndexSettings {
+  parseArgument("The name of an index", name, INDEX_NAME, NOTHING);
+  const what = `the index "${name}"`;
+  const index = optionsOf(what, parseArgument(`The settings of ${what}`, given, RECORD, NOTHING), INDEX);
+  parseArgument(`The setting \`partition\` of ${what}`, index.partition, ATTRIBUTE, NOTHING);
+  if (index.partition === index.sort)
+    throw new InvalidArgumentError(
+      `The settings of ${what} name one attribute twice. ${NOTHING} Use distinct attributes.`,
+    );
+  return index;
 }
 
 /** Throws unless `given` is a plain JSON object within the item limits. `what` is the subject of the error message. */
@@ -258,23 +281,33 @@ function tableOf(table: unknown, owner: object): TableHandle {
 }
 
 function stepsOf(call: string, given: unknown): unknown[] {
-  if (Array.isArray(given) && LIST.own(given, {}) === undefined)
+  const [min, max] = call === "batch" ? [0, BATCH_ITEMS_MAX] : [1, TRANSACTION_ITEMS_MAX];
+  if (Array.isArray(given) && (given.length < min || given.length > max))
     throw new InvalidArgumentError(
-      `The array of ${call} has ${given.length} entries, but must have 1 to ${TRANSACTION_ITEMS_MAX}. ${NOTHING}`,
+      `The array of ${call} has ${given.length} entries, but must have ${min} to ${max}. ${NOTHING}`,
     );
-  return Array.from(parseArgument<unknown[]>(`The first argument of ${call}`, given, LIST, NOTHING), (step) =>
+  const list = kind(`an array of ${min} to ${max} entries`, Array.isArray);
+  return Array.from(parseArgument<unknown[]>(`The first argument of ${call}`, given, list, NOTHING), (step) =>
     parseArgument(`An entry of ${call}`, step, RECORD, NOTHING),
   );
 }
 
-export function writesOf(given: unknown, owner: object): { table: TableHandle; write: ItemWrite }[] {
-  return stepsOf("transact", given).map((each) => {
-    const step = optionsOf<Partial<Record<keyof typeof STEP, unknown>>>("a write of transact", each, STEP);
+export function writesOf(
+  call: "transact" | "batch",
+  given: unknown,
+  owner: object,
+): { table: TableHandle; write: ItemWrite }[] {
+  return stepsOf(call, given).map((each) => {
+    const step = optionsOf<Partial<Record<keyof typeof STEP, unknown>>>(`a write of ${call}`, each, STEP);
     const [kind, second] = WRITE_KINDS.filter((name) => name in step);
     if (kind === undefined || second !== undefined || (kind !== "update" && "change" in step))
       throw new InvalidArgumentError(
-        `A write of transact must have exactly one of \`put\`, \`update\` with \`change\`, \`delete\` and \`check\`. ` +
+        `A write of ${call} must have exactly one of \`put\`, \`update\` with \`change\`, \`delete\` and \`check\`. ` +
           NOTHING,
+      );
+    if (kind === "check" && call === "batch")
+      throw new InvalidArgumentError(
+        `A \`check\` cannot guard the other writes of a batch, which are independent. ${NOTHING} Use \`transact\`.`,
       );
     if (kind === "check" && step.if === undefined && step.version === undefined)
       throw new InvalidArgumentError(`A \`check\` has nothing to check. ${NOTHING} Give it \`if\` or \`version\`.`);

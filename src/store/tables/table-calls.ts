@@ -4,15 +4,17 @@
  * call.
  */
 
-import type { Got, LeftItem, Page, RecoveryPlan, RequestOptions, TableChange, Written } from "../../api.ts";
+import type { Got, LeftItem, Page, RecoveryPlan, RequestOptions, TableChange, TableInfo, Written } from "../../api.ts";
 import { toHex } from "../../base/bytes.ts";
-import { NoMajorityError, NotReadyError, OverloadedError } from "../../base/errors.ts";
+import { NoMajorityError, NotReadyError, OutcomeUnknownError, OverloadedError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
+import { batchesOf } from "../../core/tables/entry.ts";
 import {
   type FoundItem,
   type ItemWrite,
   PAGE_ITEMS_MAX,
+  TRANSACTION_ITEMS_MAX,
   type TableAsk,
   type TableReport,
   cursorAt,
@@ -25,10 +27,12 @@ import { CheckedWrites, type Step, type WriteRequests, isChecked } from "./check
 import { factsOf, recoveryPlan } from "./recovery-plan.ts";
 import {
   CHANGES,
+  INDEX_NAME,
   NOTHING,
   QUERY,
   READ,
   REQUEST,
+  SCAN,
   TRANSACT,
   WRITE,
   assertSendable,
@@ -49,6 +53,8 @@ const CHANGES_WAIT_MS: Millis = 10_000;
 /** How long a stopping server waits for another node to take over its vote. Process managers often allow 10 s. */
 const RESIGN_MS: Millis = 5_000;
 const LOSS = oneOf("loss");
+
+type WriteKind = "write" | "batch";
 
 export class TableCalls {
   readonly sender: TableSender;
@@ -75,6 +81,22 @@ export class TableCalls {
     await this.sender.ask(ask, optionsOf("setTable", options, REQUEST));
   }
 
+  dropTable(table: string, options: unknown): Promise<void> {
+    return this.#drop(table, undefined, optionsOf("dropTable", options, TRANSACT));
+  }
+
+  dropIndex(table: string, index: unknown, options: unknown): Promise<void> {
+    const name = parseArgument<string>("The name of an index", index, INDEX_NAME, NOTHING);
+    return this.#drop(table, name, optionsOf("dropIndex", options, TRANSACT));
+  }
+
+  async tables(given: unknown): Promise<readonly TableInfo[]> {
+    const options = optionsOf("tables", given, READ);
+    const ask = { kind: "tables", isEventual: options.reads === "eventual" } as const;
+    // `plainCopy` would lose an index named "__proto__".
+    return JSON.parse(JSON.stringify((await this.sender.ask<"tables">(ask, options)).tables)) as TableInfo[];
+  }
+
   async get(table: TableHandle, key: unknown, given: unknown): Promise<Got<unknown>> {
     const keys = [{ table: table.name, key: itemOf("The key", key) }];
     const options = optionsOf("get", given, READ);
@@ -95,20 +117,18 @@ export class TableCalls {
   async query(handle: TableHandle, partition: unknown, given: unknown): Promise<Page<unknown>> {
     const table = handle.name;
     const options = optionsOf("query", given, QUERY);
-    const { from, to, after, reverse: isReverse = false, limit = PAGE_ITEMS_MAX } = options;
+    const { index, from, to, after, reverse: isReverse = false, limit = PAGE_ITEMS_MAX } = options;
     const isEventual = options.reads === "eventual";
-    const { items, next, report } = await this.sender.ask<"read">(
-      { kind: "query", table, partition: partitionOf(partition), from, to, isReverse, limit, after, isEventual },
-      options,
-    );
-    const read = items.map((found) => readItem(handle, found));
-    return {
-      items: read.filter(({ error }) => !error).map(({ item }) => item),
-      ...(handle.validator && { unreadable: read.flatMap(({ error }) => error ?? []) }),
-      next,
-      cursor: cursorAt(report.era, report.index + 1),
-      report: plainCopy(report),
-    };
+    const range = { partition: partitionOf(partition), from, to, isReverse };
+    const ask = { kind: "query", table, index, ...range, limit, after, isEventual } as const;
+    return pageOf(handle, await this.sender.ask<"read">(ask, options));
+  }
+
+  async scan(handle: TableHandle, given: unknown): Promise<Page<unknown>> {
+    const options = optionsOf("scan", given, SCAN);
+    const { index, after, limit = PAGE_ITEMS_MAX, reads } = options;
+    const ask = { kind: "scan", table: handle.name, index, limit, after, isEventual: reads === "eventual" } as const;
+    return pageOf(handle, await this.sender.ask<"read">(ask, options));
   }
 
   put(table: TableHandle, item: unknown, options: unknown): Promise<Written<unknown>> {
@@ -124,7 +144,12 @@ export class TableCalls {
   }
 
   transact(writes: unknown, options: unknown): Promise<Written<unknown>[]> {
-    return this.#write(writesOf(writes, this.#owner), optionsOf("transact", options, TRANSACT));
+    return this.#write(writesOf("transact", writes, this.#owner), optionsOf("transact", options, TRANSACT));
+  }
+
+  async batch(writes: unknown, given: unknown): Promise<Written<unknown>[]> {
+    const [steps, options] = [writesOf("batch", writes, this.#owner), optionsOf("batch", given, TRANSACT)];
+    return steps.length === 0 ? [] : this.#write(steps, options, "batch");
   }
 
   changes(handle: TableHandle, given: unknown): AsyncIterable<TableChange<unknown>> {
@@ -179,12 +204,18 @@ export class TableCalls {
     if (votes !== undefined) spares?.watch(votes);
   }
 
+  async #drop(table: string, index: string | undefined, options: WriteOptions): Promise<void> {
+    // Called only to validate the name.
+    this.#owner.table(table);
+    await this.sender.write(options, this.sender.endOf(options), (id) => ({ kind: "drop", table, index, ...id }));
+  }
+
   async #writeOne(table: TableHandle, kind: ItemWrite["kind"], item: unknown, change: unknown, given: unknown) {
     const options = optionsOf(kind, given, WRITE);
     return (await this.#write([{ table, write: writeOf(table, kind, item, change, options) }], options))[0]!;
   }
 
-  async #write(steps: readonly Step[], options: WriteOptions): Promise<Written<unknown>[]> {
+  async #write(steps: readonly Step[], options: WriteOptions, kind: WriteKind = "write"): Promise<Written<unknown>[]> {
     const { clock } = this.#host.parts();
     const hasChecks = steps.some(isChecked);
     // The default timeout starts anew for each request, so that a long queue of updates causes no errors.
@@ -195,8 +226,8 @@ export class TableCalls {
     const send = () => {
       const writes = steps.map(({ write }) => write);
       return hasChecks
-        ? this.#checked.write(steps, options.operation, this.#requestsOf(options, end))
-        : this.#writeOnce(writes, options, end ?? this.sender.endOf(options));
+        ? this.#checked.write(steps, options.operation, this.#requestsOf(kind, options, end))
+        : this.#writeOnce(kind, writes, options, end ?? this.sender.endOf(options));
     };
     const sending = waiting ? waiting.then(send) : send();
     if (hasChecks || before) {
@@ -206,25 +237,29 @@ export class TableCalls {
       });
       this.#turn = turn;
     }
-    const { failed, items, report } = await sending;
+    const { failed, refused, items, report } = await sending;
     return steps.map(({ table }, at) => ({
-      written: failed === undefined,
-      refused: failed === at,
+      written: refused ? !refused.includes(at) : failed === undefined,
+      refused: refused ? refused.includes(at) : failed === at,
       ...gotOf(table, items[at], report),
     }));
   }
 
-  #requestsOf(options: RequestOptions, end: Millis | undefined): WriteRequests {
+  #requestsOf(kind: WriteKind, options: RequestOptions, end: Millis | undefined): WriteRequests {
     const { clock } = this.#host.parts();
     return {
+      isBatch: kind === "batch",
       read: async (writes) => {
-        const keys = writes.map(({ table, item }) => ({ table, key: item }));
-        const ask = { kind: "get", keys, isEventual: false } as const;
-        assertSendable(ask);
-        return (await this.sender.ask<"read">(ask, options, end)).items;
+        const all = writes.map(({ table, item }) => ({ table, key: item }));
+        const reads = batchesOf(all, () => 1, TRANSACTION_ITEMS_MAX).map(async (keys) => {
+          const ask = { kind: "get", keys, isEventual: false } as const;
+          assertSendable(ask);
+          return (await this.sender.ask<"read">(ask, options, end)).items;
+        });
+        return (await Promise.all(reads)).flat();
       },
       write: (writes, operation) =>
-        this.#writeOnce(writes, { ...options, operation }, end ?? this.sender.endOf(options)),
+        this.#writeOnce(kind, writes, { ...options, operation }, end ?? this.sender.endOf(options)),
       newOperation: () => this.sender.operations.begin(undefined).operation,
       backOff: async (msMax) => {
         const ms = this.#host.random().below(msMax);
@@ -235,12 +270,20 @@ export class TableCalls {
     };
   }
 
-  #writeOnce(writes: readonly ItemWrite[], options: WriteOptions, end: Millis): Promise<Outcome<"written">> {
-    return this.sender.write(options, end, (id) => {
-      const ask = { kind: "write", writes, ...id } as const;
+  async #writeOnce(kind: WriteKind, writes: readonly ItemWrite[], options: WriteOptions, end: Millis) {
+    let operation = "";
+    const outcome = await this.sender.write<"written">(options, end, (id) => {
+      const ask = { kind, writes, ...id };
       assertSendable(ask);
+      ({ operation } = id);
       return ask;
     });
+    if (kind === "write" || outcome.refused !== undefined) return outcome;
+    throw new OutcomeUnknownError(
+      "This retry is too old: a condition of the batch failed, but the tables no longer remember which of its " +
+        "writes were applied. Nothing was applied again. Read the items to find out.",
+      operation,
+    );
   }
 
   async *#follow(
@@ -288,6 +331,17 @@ export class TableCalls {
 
 function itemIn({ text }: FoundItem): unknown {
   return text === undefined ? undefined : JSON.parse(text);
+}
+
+function pageOf(table: TableHandle, { items, next, report }: Outcome<"read">): Page<unknown> {
+  const read = items.map((found) => readItem(table, found));
+  return {
+    items: read.filter(({ error }) => !error).map(({ item }) => item),
+    ...(table.validator && { unreadable: read.flatMap(({ error }) => error ?? []) }),
+    next,
+    cursor: cursorAt(report.era, report.index + 1),
+    report: plainCopy(report),
+  };
 }
 
 function gotOf(table: TableHandle, found: FoundItem = { version: 0 }, report: TableReport) {

@@ -23,7 +23,7 @@ export function denialError(guest: GuestHost, ask: TableAsk, denial: TableDenial
   if (denial.why === "members-only" || subject === undefined)
     return new AccessError(
       `Guests, including those of the role "${role}", can only read and write the items of tables. ${NOTHING} ` +
-        "Create tables, recover them and read left-behind items at a member.",
+        "Create, list, drop and recover tables, and read left-behind items, at a member.",
       { reason: "members-only", role },
     );
   if (denial.why === "value-bytes")
@@ -52,7 +52,8 @@ export function refusedAfter({ mayTakeEffect }: { readonly mayTakeEffect: boolea
 
 /** The first table of a request; undefined for the requests that only members may make. */
 function subjectOf(ask: TableAsk): { action: TableAction; target: string } | undefined {
-  if (ask.kind === "query" || ask.kind === "changes") return { action: "read-table", target: ask.table };
-  const [first] = ask.kind === "get" || ask.kind === "write" ? guardedItems(ask) : [];
+  if (ask.kind === "query" || ask.kind === "scan" || ask.kind === "changes")
+    return { action: "read-table", target: ask.table };
+  const [first] = ask.kind === "get" || "writes" in ask ? guardedItems(ask) : [];
   return first && { action: first.action, target: first.table };
 }

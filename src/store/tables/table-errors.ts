@@ -60,9 +60,7 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
     case "older-node":
       return new InvalidTableRequestError(
         `The node ${failure.node.slice(0, 6)}, which would serve this request, runs an older version of Tabring and ` +
-          (guest === undefined ? "" : "cannot confine a guest to its partition keys, or ") +
-          `would misread its nested path, key type or fractional amount. ${NOTHING} Reload that tab, or upgrade ` +
-          "that server.",
+          `${lackOf(ask, guest !== undefined)}. ${NOTHING} Reload that tab, or upgrade that server.`,
       );
     case "invalid":
       if (failure.isReused === true) return new OperationReusedError(operationOf(ask)!);
@@ -78,9 +76,9 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
       );
     case "changes-gone":
       return new ChangesGoneError(
-        "The log no longer has the changes after this cursor: they are too old, or the tables were recovered or " +
-          "restored since. The items are safe. Read them again with `query`, and continue from the `cursor` of its " +
-          "first page.",
+        "The log no longer has the changes after this cursor: they are too old, the tables were recovered or " +
+          "restored since, or this table was dropped. Read the items again with `query` or `scan`, and continue from " +
+          "the `cursor` of the first page.",
       );
     case "overloaded":
       return new OverloadedError();
@@ -93,6 +91,15 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
 
 const operationOf = (ask: TableAsk): string | undefined => ("operation" in ask ? ask.operation : undefined);
 
+/** Why a node of protocol 3 cannot serve this request. */
+function lackOf(ask: TableAsk, isGuest: boolean): string {
+  if (ask.kind === "batch" || ask.kind === "scan") return `has no \`${ask.kind}\``;
+  if (ask.kind === "tables" || ask.kind === "drop") return "cannot list or drop tables and indexes";
+  if (ask.kind === "query" || (ask.kind === "define" && ask.settings.indexes)) return "has no secondary indexes";
+  const misreading = "would misread its nested path, key type or fractional amount";
+  return isGuest ? `cannot confine a guest to its partition keys, or ${misreading}` : misreading;
+}
+
 function adviceFor({ kind }: TableAsk): string {
   if (kind === "recover") return "Create a new plan.";
   return kind === "define" ? "Keep the table's existing settings, or choose another name." : "Correct the request.";
@@ -100,7 +107,7 @@ function adviceFor({ kind }: TableAsk): string {
 
 function noMajority(failure: TableFailure & { code: "no-majority" }, ask: TableAsk): NoMajorityError {
   const { needed, reached, missing, mayTakeEffect, hasTables, countedBy } = failure;
-  const operation = ask.kind === "write" ? ask.operation : undefined;
+  const operation = "writes" in ask || ask.kind === "drop" ? ask.operation : undefined;
   const isEnough = reached.length > 0 && votesOf(reached) >= needed;
   const who = hasTables ? undefined : "No tables are known yet. Finding or creating them needs";
   const happened = isEnough

@@ -72,7 +72,7 @@ export class TableSender {
     const refusal = guest && knownRefusal(guest, ask);
     if (refusal !== undefined) throw refusal;
     // Errors keep naming the caller's operation id, because a generated id contains the index that a retry needs.
-    const sent = guest && ask.kind === "write" ? { ...ask, operation: guest.operation(ask.operation) } : ask;
+    const sent = guest && "writes" in ask ? { ...ask, operation: guest.operation(ask.operation) } : ask;
     const send = () => driver.table(sent, Math.max(0, end - clock.now()), signal);
     let result = await send();
     while (result.outcome === "failed") {
