@@ -13,6 +13,8 @@ const NAMESPACES: Readonly<Record<string, string>> = {
   MissingAuthenticationTokenException: "com.amazon.coral.service",
   UnrecognizedClientException: "com.amazon.coral.service",
 };
+/** These errors have the member `Message` instead of `message`, and some SDKs read only that spelling. */
+const CAPITALIZED = ["SerializationException", "TransactionCanceledException", "IdempotentParameterMismatchException"];
 
 export class DynamoDbError extends Error {
   /** Such as "ResourceNotFoundException". */
@@ -27,7 +29,12 @@ export class DynamoDbError extends Error {
   }
 
   get reply(): DynamoDbReply {
-    const body = { __type: `${NAMESPACES[this.type] ?? SERVICE}#${this.type}`, message: this.message, ...this.details };
+    const member = CAPITALIZED.includes(this.type) ? "Message" : "message";
+    const body = {
+      __type: `${NAMESPACES[this.type] ?? SERVICE}#${this.type}`,
+      [member]: this.message,
+      ...this.details,
+    };
     return { isError: true, body: JSON.stringify(body) };
   }
 }

@@ -2,9 +2,8 @@
 
 import type { TypedTable } from "../catalog/table.ts";
 import { invalid, invalidParameter } from "../errors.ts";
-import type { Path, Update } from "../expressions/syntax-tree.ts";
-import { pathsOf } from "../expressions/syntax-tree.ts";
-import { type AttributeValue, typeOf } from "../values/attribute-value.ts";
+import { type Path, type Term, type Update, pathsOf } from "../expressions/syntax-tree.ts";
+import { type ValueType, typeOf } from "../values/attribute-value.ts";
 
 export function checkScalarKeys(table: TypedTable, paths: readonly Path[] = []): void {
   for (const [attribute, step] of paths) {
@@ -24,18 +23,23 @@ export function checkUpdatedKeys(table: TypedTable, update: Update): void {
       throw invalidParameter(`Cannot update attribute ${name}. This attribute is part of the key`);
   for (const index of table.indexes)
     for (const { name, type } of index.keys) {
-      const value = literalFor(update, name);
-      if (value === undefined || typeOf(value) === type) continue;
-      const types = `Expected: ${type} Actual: ${typeOf(value)}`;
+      const actual = assignedType(update, name);
+      if (actual === undefined || actual === type) continue;
+      const types = `Expected: ${type} Actual: ${actual}`;
       throw invalidParameter(`Type mismatch for Index Key ${name} ${types} IndexName: ${index.name}`);
     }
-  checkScalarKeys(table, paths);
+  checkScalarKeys(table, [...paths, ...update.flatMap((action) => ("term" in action ? pathsIn(action.term) : []))]);
 }
 
-/** The value from the request that the update assigns to a top-level attribute, adds to it or deletes from it. */
-function literalFor(update: Update, name: string): AttributeValue | undefined {
+const pathsIn = (term: Term): Path[] =>
+  term.kind === "path" ? [term.path] : term.kind === "value" ? [] : term.operands.flatMap(pathsIn);
+
+/** The type that the update gives a top-level attribute, if the request alone determines it. */
+function assignedType(update: Update, name: string): ValueType | undefined {
   const action = update.find(({ path }) => path.length === 1 && path[0] === name);
   if (action === undefined || action.kind === "REMOVE") return undefined;
-  if (action.kind !== "SET") return action.value;
-  return action.term.kind === "value" ? action.term.value : undefined;
+  if (action.kind !== "SET") return typeOf(action.value);
+  const { term } = action;
+  if (term.kind === "value") return typeOf(term.value);
+  return term.kind === "+" || term.kind === "-" ? "N" : term.kind === "list_append" ? "L" : undefined;
 }

@@ -67,6 +67,5 @@ function reasonFor(error: unknown): Reason {
 function cancellation(reasons: readonly Reason[]): DynamoDbError {
   const codes = reasons.map(({ Code }) => Code).join(", ");
   const message = `Transaction cancelled, please refer cancellation reasons for specific reasons [${codes}]`;
-  // The API model spells this error's message with a capital, and some SDKs read only that spelling.
-  return new DynamoDbError("TransactionCanceledException", message, { Message: message, CancellationReasons: reasons });
+  return new DynamoDbError("TransactionCanceledException", message, { CancellationReasons: reasons });
 }

@@ -1,9 +1,10 @@
 /** Which attributes a Query or Scan filters and returns, and the rules that an index's projection imposes on them. */
 
-import type { TypedIndex, TypedTable } from "../catalog/table.ts";
+import type { TypedIndex } from "../catalog/table.ts";
 import { invalid, invalidParameter } from "../errors.ts";
 import type { Expressions } from "../expressions/parse-expressions.ts";
 import { type Condition, type Projection, pathsOf } from "../expressions/syntax-tree.ts";
+import { checkScalarKeys } from "../items/key-paths.ts";
 import { excerpt } from "../values/json-types.ts";
 import type { Source } from "./source.ts";
 
@@ -45,8 +46,8 @@ export function selectionOf({ table, index }: Source, select: Select | undefined
       `Select type ALL_ATTRIBUTES is not supported for global secondary index ${index.name} ` +
         "because its projection type is not ALL",
     );
-  checkKeyPaths(table, projection);
-  checkKeyPaths(table, filter);
+  checkScalarKeys(table, projection && pathsOf(projection));
+  checkScalarKeys(table, filter && pathsOf(filter));
   const missing = unprojected(index, projection);
   if (missing !== undefined && index!.isGlobal)
     throw invalidParameter(`Global secondary index ${index!.name} does not project ${missing}`);
@@ -62,16 +63,4 @@ export function unprojected(
   if (projected === undefined || tree === undefined) return undefined;
   const names = new Set(pathsOf(tree).flatMap(([name]) => (projected.has(name) ? [] : name)));
   return names.size === 0 ? undefined : `[${excerpt([...names].sort().join(", "))}]`;
-}
-
-function checkKeyPaths(table: TypedTable, tree: Condition | Projection | undefined): void {
-  const nested = tree === undefined ? [] : pathsOf(tree).filter((path) => path.length > 1);
-  if (nested.length === 0) return;
-  for (const schema of [table, ...table.indexes])
-    for (const { name } of schema.keys)
-      if (nested.some((path) => path[0] === name))
-        throw invalid(
-          "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: " +
-            `${schema === table ? "Key" : "IndexKey"}: ${name}`,
-        );
 }

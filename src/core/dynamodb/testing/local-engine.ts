@@ -70,6 +70,10 @@ export const attributeDefinitions = (types: Readonly<Record<string, string>>): o
   Object.entries(types).map(([name, type]) => ({ AttributeName: name, AttributeType: type }));
 
 function errorIn(body: string): Response & { type: string; message: string } {
-  const { __type, ...rest } = JSON.parse(body) as { __type: string; message: string };
-  return { type: __type.slice(__type.indexOf("#") + 1), ...rest };
+  const { __type, Message, message, ...rest } = JSON.parse(body) as {
+    __type: string;
+    Message?: string;
+    message: string;
+  };
+  return { type: __type.slice(__type.indexOf("#") + 1), message: Message ?? message, ...rest };
 }
