@@ -6,9 +6,11 @@
 
 import { utf8Length } from "../../base/bytes.ts";
 import type { Row } from "../tables/entry.ts";
-import { DYNAMODB_BYTES_MAX, ROW_LENGTH_MAX } from "../tables/table-request.ts";
+import { DYNAMODB_BYTES_MAX } from "../tables/table-request.ts";
 import { unsupported } from "./errors.ts";
 
+/** Below ROW_LENGTH_MAX, because an item that is left behind is stored in one row together with its key. */
+const ITEM_LENGTH_MAX = 2_000_000;
 /** The most that one UTF-16 unit can take in a message, as in `\u0000`. */
 const UNIT_BYTES_MAX = 6;
 /** The punctuation, version and expiry time of a row. */
@@ -24,8 +26,8 @@ export const sentRowBytes = ([address, text]: Row): number =>
   ROW_OVERHEAD_BYTES + sentBytes(address) + sentBytes(text ?? "");
 
 export function checkRowLength(text: string | null): void {
-  if (text !== null && text.length > ROW_LENGTH_MAX)
-    throw unsupported(`an item of more than ${ROW_LENGTH_MAX} characters as JSON; this one has ${text.length}`);
+  if (text !== null && text.length > ITEM_LENGTH_MAX)
+    throw unsupported(`an item of more than ${ITEM_LENGTH_MAX} characters as JSON; this one has ${text.length}`);
 }
 
 /** Whether the rows and a reply of this length fit however they are escaped, as those of nearly every request do. */
