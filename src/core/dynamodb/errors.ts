@@ -7,6 +7,7 @@ const SERVICE = "com.amazonaws.dynamodb.v20120810";
 const NAMESPACES: Readonly<Record<string, string>> = {
   ValidationException: "com.amazon.coral.validate",
   SerializationException: "com.amazon.coral.service",
+  AccessDeniedException: "com.amazon.coral.service",
   UnknownOperationException: "com.amazon.coral.service",
   IncompleteSignatureException: "com.amazon.coral.service",
   InvalidSignatureException: "com.amazon.coral.service",

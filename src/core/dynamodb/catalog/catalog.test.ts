@@ -4,7 +4,7 @@ import { LocalEngine, attributeDefinitions, keySchema } from "../testing/local-e
 import { TYPED_TABLES_MAX } from "./create-table.ts";
 
 const TableName = "books";
-const ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/books";
+const ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/books";
 const units = (count) => ({ ReadCapacityUnits: count, WriteCapacityUnits: count });
 const index = (IndexName, ...keys) => ({
   IndexName,
@@ -61,6 +61,10 @@ describe("tables", () => {
       TableSizeBytes: 16,
       GlobalSecondaryIndexes: [{ IndexName: "authors", IndexStatus: "ACTIVE", ItemCount: 1, IndexSizeBytes: 7 }],
     });
+  });
+
+  test("an ARN of another account is denied", () => {
+    expect(() => books().call("Scan", { TableName: ARN.replace("1234", "4321") })).toThrow("AccessDeniedException");
   });
 
   test("a deleted table leaves no rows, and a protected table cannot be deleted", () => {
