@@ -1,14 +1,15 @@
 import { expect, test } from "vitest";
 import { readUint, startDecoding } from "../../src/wire/primitives.ts";
+import { DYNAMODB_TARGETS } from "./dynamodb-targets.ts";
 import { type Target, fuzz, unlessRejected } from "./fuzzer.ts";
 import { LINK_TARGETS } from "./link-targets.ts";
 import { mutateFields, mutateJson } from "./mutations.ts";
 import { TEXT_TARGETS } from "./text-targets.ts";
 
-test.each(Object.entries({ ...LINK_TARGETS, ...TEXT_TARGETS }))(
+test.each(Object.entries({ ...LINK_TARGETS, ...TEXT_TARGETS, ...DYNAMODB_TARGETS }))(
   "%s survives a short run, in which some inputs are accepted and others rejected",
   (name, target) => {
-    const cases = name === "handshake" || name === "frames" ? 40 : 200;
+    const cases = ["handshake", "frames", "dynamodb"].includes(name) ? 40 : 200;
     const accepted = fuzz(name, target, 1, cases);
     expect(accepted).toBeGreaterThan(cases / 20);
     expect(accepted).toBeLessThan(cases);

@@ -7,6 +7,7 @@
 
 import { parseArgs } from "node:util";
 import { Prng } from "../../src/base/prng.ts";
+import { DYNAMODB_TARGETS } from "./dynamodb-targets.ts";
 import { fuzz } from "./fuzzer.ts";
 import { LINK_TARGETS } from "./link-targets.ts";
 import { TEXT_TARGETS } from "./text-targets.ts";
@@ -22,7 +23,7 @@ function integerOption(name: "seconds" | "seed" | "case", fallback: number): num
   return Number(values[name] ?? fallback);
 }
 
-const all = { ...LINK_TARGETS, ...TEXT_TARGETS };
+const all = { ...LINK_TARGETS, ...TEXT_TARGETS, ...DYNAMODB_TARGETS };
 const targets = Object.entries(all).filter(([name]) => name === (values.target ?? name));
 if (targets.length === 0) throw new Error(`--target must be one of ${Object.keys(all).join(", ")}.`);
 const isReplay = values.case !== undefined;
