@@ -15,6 +15,7 @@ import {
   setAttribute,
   typeOf,
 } from "../values/attribute-value.ts";
+import { memoized } from "../values/memoized.ts";
 import { calculate } from "../values/number.ts";
 import { nestedTooDeeply } from "../values/parse-value.ts";
 import { valueBytes } from "../values/size.ts";
@@ -23,6 +24,8 @@ import { type Term, type Update, type UpdateAction, pathsOf } from "./syntax-tre
 
 const WRONG_TYPE = "An operand in the update expression has an incorrect data type";
 const TOO_LARGE = "Item size to update has exceeded the maximum allowed size";
+
+const memberSet = memoized((set: AttributeValue) => new Set(membersOf(set)));
 
 /** The new value of each action's path; undefined removes it. */
 type Results = readonly (AttributeValue | undefined)[];
@@ -50,9 +53,11 @@ function resultOf(action: UpdateAction, item: TypedItem): AttributeValue | undef
   if (old[type] === undefined) throw invalid(action.isLegacy ? "Type mismatch for attribute to update" : WRONG_TYPE);
   if (type === "N") return { N: calculate(old.N!, "+", value.N!) };
   if (type === "L") return { L: old.L!.concat(value.L!) };
-  const members = new Set(membersOf(old));
-  for (const member of membersOf(value)!) members[action.kind === "ADD" ? "add" : "delete"](member);
-  return members.size === 0 ? undefined : { [type]: [...members] };
+  const members =
+    action.kind === "ADD"
+      ? [...new Set([...membersOf(old)!, ...membersOf(value)!])]
+      : membersOf(old)!.filter((member) => !memberSet(value).has(member));
+  return members.length === 0 ? undefined : { [type]: members };
 }
 
 function evaluate(term: Term, item: TypedItem): AttributeValue {

@@ -25,7 +25,7 @@ import { checkKeyCount, isKeyOperator } from "./key-condition.ts";
 import { LEGACY_OPERANDS_MAX } from "./limits.ts";
 import type { Condition, KeyCondition, Operand, Projection, Test, Update, UpdateAction } from "./syntax-tree.ts";
 
-/** Each ComparisonOperator's test, number of values and types of values, in the order of DynamoDB's messages. */
+/** Each ComparisonOperator's test, number of values and types of values. */
 const OPERATORS = {
   IN: ["IN", "some", SCALAR_TYPES],
   NULL: ["attribute_not_exists", 0, []],
@@ -52,7 +52,7 @@ interface Comparison {
 
 /** Translates Expected, QueryFilter or ScanFilter. An empty map is no condition. */
 export function legacyCondition(request: JsonObject, member: string): Condition | undefined {
-  const kind = oneOf(request["ConditionalOperator"] ?? "AND", ["OR", "AND"], "conditionalOperator");
+  const kind = oneOf(request["ConditionalOperator"] ?? "AND", ["OR", "AND"]);
   const conditions = comparisonsIn(request[member] ?? {}, member).map(conditionOf);
   if (conditions.length === 0 && !isAbsent(request["ConditionalOperator"]))
     throw invalid("ConditionalOperator can only be used when Filter or Expected has two or more elements");
@@ -75,14 +75,13 @@ export function legacyProjection(given: unknown): Projection {
     if (names.has(name)) throw invalidParameter(`Duplicate value in attribute name: ${excerpt(name)}`);
     names.add(name);
   }
-  if (names.size === 0) throw violation("'[]'", "attributesToGet", "have length greater than or equal to 1");
   return [...names].map((name) => [name]);
 }
 
 export function legacyUpdate(given: unknown): Update {
   return entriesOf(given, "AttributeValueUpdate").map(([name, { Action, Value }]): UpdateAction => {
     const path = [name] as const;
-    const kind = oneOf(Action ?? "PUT", ["ADD", "PUT", "DELETE"], `attributeUpdates.${excerpt(name)}.member.action`);
+    const kind = oneOf(Action ?? "PUT", ["ADD", "PUT", "DELETE"]);
     if (isAbsent(Value)) {
       if (kind === "DELETE") return { kind: "REMOVE", path };
       throw invalidParameter("Only DELETE action is allowed when no attribute value is specified");
@@ -109,8 +108,7 @@ function comparisonsIn(given: unknown, member: string): Comparison[] {
     const [name, list] = isExpected
       ? expectationOf(attribute, entry)
       : [entry["ComparisonOperator"], entry["AttributeValueList"]];
-    const at = `${member[0]!.toLowerCase()}${member.slice(1)}.${excerpt(attribute)}.member.comparisonOperator`;
-    const operator = oneOf(name, OPERATOR_NAMES, at);
+    const operator = oneOf(name, OPERATOR_NAMES);
     const values = asList(list ?? []).map(parseValue);
     if ((operands += 1 + values.length) > LEGACY_OPERANDS_MAX)
       throw invalidParameter(`${member} has more than ${LEGACY_OPERANDS_MAX} attributes and values`);
@@ -163,12 +161,8 @@ function conditionOf({ attribute, operator, values }: Comparison): Condition {
   return { kind: "AND", conditions: [exists, { kind: "NOT", conditions: [test] }] };
 }
 
-function oneOf<Name extends string>(given: unknown, names: readonly Name[], at: string): Name {
-  if (isAbsent(given)) throw violation("null", at, "not be null");
-  const name = asString(given) as Name;
-  if (!names.includes(name)) throw violation(`'${excerpt(name)}'`, at, `satisfy enum value set: [${names.join(", ")}]`);
-  return name;
+/** An operation's shape (`validation/members.ts`) reports these faults first, in DynamoDB's words. */
+function oneOf<Name extends string>(given: unknown, names: readonly Name[]): Name {
+  if (!names.includes(given as Name)) throw invalid(`Member must satisfy enum value set: [${names.join(", ")}]`);
+  return given as Name;
 }
-
-const violation = (value: string, at: string, rule: string): Error =>
-  invalid(`1 validation error detected: Value ${value} at '${at}' failed to satisfy constraint: Member must ${rule}`);

@@ -3,9 +3,12 @@
 import { unreachable } from "../../../base/assert.ts";
 import { type AttributeValue, type TypedItem, membersOf, typeOf } from "../values/attribute-value.ts";
 import { binaryLength } from "../values/binary.ts";
-import { attributeCount, beginsWith, compareValues, contains, equalValues } from "../values/compare.ts";
+import { beginsWith, compareValues, contains, equalValues } from "../values/compare.ts";
+import { memoized } from "../values/memoized.ts";
 import { valueAt } from "./paths.ts";
 import type { Condition, Operand, Test } from "./syntax-tree.ts";
+
+const attributeCount = memoized((map: TypedItem) => Object.keys(map).length);
 
 /** An item that does not exist has no attributes. */
 export function matches(condition: Condition, item: TypedItem = {}): boolean {

@@ -249,7 +249,6 @@ describe("legacy parameters", () => {
     ["Scan", { ScanFilter: { a: comparison("BETWEEN", TWO, ONE) } }, "lower bound is greater than the upper bound"],
     ["Scan", { ScanFilter: { a: comparison("IN", ...Array(2_048).fill(ONE)) } }, "more than 2048"],
     ["GetItem", { AttributesToGet: ["a", "a"] }, "Duplicate value in attribute name: a"],
-    ["GetItem", { AttributesToGet: [] }, "length greater than or equal to 1"],
     ["UpdateItem", { AttributeUpdates: { a: {} } }, "Only DELETE action is allowed"],
     ["UpdateItem", { AttributeUpdates: { a: { Action: "ADD", Value: TEXT } } }, "not supported for the type S"],
     ["UpdateItem", { AttributeUpdates: { a: { Action: "SET", Value: TEXT } } }, "Member must satisfy enum value set"],

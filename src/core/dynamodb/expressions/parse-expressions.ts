@@ -58,7 +58,7 @@ export type ExpressionAction = keyof typeof MEMBERS;
 
 const PROJECTION_GRAMMAR: Grammar = { keywords: [], faults: ["reserved", "name", "overlap"] };
 
-/** Validates every member that it reads, including its JSON type. Members of other actions are not read. */
+/** Reads only the members that `action` has. Input of any JSON type is refused with a `DynamoDbError`. */
 export function parseExpressions(request: Request, action: ExpressionAction): Expressions {
   checkParameterStyles(request, action);
   const [expressions, legacy]: Members = MEMBERS[action];

@@ -1,17 +1,15 @@
-/** Selects parts of an item. The selected elements of a list keep their order and close ranks. */
+/** Selects parts of an item. The selected elements of a list keep their order, without gaps. */
 
 import { type AttributeValue, type TypedItem, setAttribute } from "../values/attribute-value.ts";
+import { memoized } from "../values/memoized.ts";
 import { type PathTree, treeOf } from "./paths.ts";
 import type { Projection } from "./syntax-tree.ts";
 
-/** A query projects many items with the same paths. An entry lives as long as its projection. */
-const trees = new WeakMap<Projection, PathTree>();
+const treeOfProjection = memoized<Projection, PathTree>(treeOf);
 
 /** Paths that do not exist in the item are left out. */
 export function project(projection: Projection, item: TypedItem): TypedItem {
-  const tree = trees.get(projection) ?? treeOf(projection);
-  trees.set(projection, tree);
-  return selectAttributes(tree, item) ?? {};
+  return selectAttributes(treeOfProjection(projection), item) ?? {};
 }
 
 function selectAttributes({ children }: PathTree, map: TypedItem): TypedItem | undefined {

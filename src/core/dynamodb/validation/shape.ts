@@ -107,10 +107,7 @@ export const integer = (bounds: Bounds = {}, type: "Integer" | "Long" = "Integer
     return whole;
   });
 
-/** Like DynamoDB, it accepts the usual words for true and false too. */
-export const boolean: Shape<boolean | undefined> = optional((value) =>
-  typeof value === "string" && /^(?:true|yes|1|false|no|0)$/i.test(value) ? /^[ty1]/i.test(value) : asBoolean(value),
-);
+export const boolean: Shape<boolean | undefined> = optional(asBoolean);
 
 /** An element may not be null. */
 export function list<T>(element: Shape<T | undefined>, bounds: Bounds = {}): Shape<readonly T[] | undefined> {

@@ -1,45 +1,36 @@
-/**
- * Equality, order and containment of values. The time of a comparison depends on the smaller value only, because a
- * filter compares one large operand with many small items.
- */
+/** Equality, order and containment of values. None of these takes quadratic time, whatever the values are. */
 
 import { utf8Encode } from "../../../base/bytes.ts";
-import { type AttributeValue, type TypedItem, attributeOf, membersOf, typeOf } from "./attribute-value.ts";
+import { type AttributeValue, membersOf, typeOf } from "./attribute-value.ts";
 import { binaryLength, byteAt, decodeBinary } from "./binary.ts";
+import { memoized } from "./memoized.ts";
 import { compareNumbers } from "./number.ts";
 
 /** Up to this length, the quadratic worst case of `String.includes` is harmless. */
 const NATIVE_SEARCH_LENGTH_MAX = 32;
-const UNCACHED_ATTRIBUTES_MAX = 32;
 
-/** Counting a map's attributes takes linear time, so the counts of large maps are kept as long as the maps live. */
-const attributeCounts = new WeakMap<TypedItem, number>();
+const textOf = (value: AttributeValue): string => JSON.stringify(sorted(value));
+const canonicalText = memoized(textOf);
+const elementTexts = memoized((list: readonly AttributeValue[]) => new Set(list.map(textOf)));
+const bytesOf = memoized(({ S, B }: AttributeValue) => (S === undefined ? decodeBinary(B!) : utf8Encode(S)));
 
-export function attributeCount(map: TypedItem): number {
-  const count = attributeCounts.get(map) ?? Object.keys(map).length;
-  if (count > UNCACHED_ATTRIBUTES_MAX) attributeCounts.set(map, count);
-  return count;
-}
+const isFlat = (value: AttributeValue): boolean =>
+  (value.S ?? value.N ?? value.B ?? value.BOOL ?? value.NULL) !== undefined;
 
 /** Sets and maps are equal regardless of their order. */
 export function equalValues(a: AttributeValue, b: AttributeValue): boolean {
-  if (a.S !== undefined) return a.S === b.S;
-  if (a.N !== undefined) return a.N === b.N;
-  if (a.L !== undefined) return a.L.length === b.L?.length && a.L.every((each, i) => equalValues(each, b.L![i]!));
-  if (a.M !== undefined) return b.M !== undefined && equalMaps(a.M, b.M);
-  const [type, members, others] = [typeOf(a), membersOf(a), membersOf(b)];
-  if (members === undefined) return a[type] === b[type];
-  if (b[type] === undefined || members.length !== others?.length) return false;
-  const set = new Set(members);
-  return others.every((member) => set.has(member));
+  if (a.S !== b.S || a.N !== b.N || a.B !== b.B || a.BOOL !== b.BOOL || a.NULL !== b.NULL) return false;
+  if (isFlat(a)) return true;
+  return (a.L ?? membersOf(a))?.length === (b.L ?? membersOf(b))?.length && canonicalText(a) === canonicalText(b);
 }
 
-function equalMaps(a: TypedItem, b: TypedItem): boolean {
-  if (attributeCount(a) !== attributeCount(b)) return false;
-  return Object.keys(a).every((name) => {
-    const other = attributeOf(b, name);
-    return other !== undefined && equalValues(a[name]!, other);
-  });
+/** A form of the value whose JSON is the same for equal values. */
+function sorted(value: AttributeValue): unknown {
+  const { L, M } = value;
+  if (L !== undefined) return L.map(sorted);
+  if (M === undefined) return { [typeOf(value)]: membersOf(value)?.slice().sort() ?? value[typeOf(value)] };
+  const names = Object.keys(M).sort();
+  return { names, values: names.map((name) => sorted(M[name]!)) };
 }
 
 /**
@@ -56,15 +47,22 @@ export function compareValues(a: AttributeValue, b: AttributeValue): number {
 
 /** The order of UTF-8 bytes is the order of code points. JavaScript's `<` compares UTF-16 units instead. */
 function compareStrings(a: string, b: string): number {
-  for (let i = 0; i < a.length && i < b.length; i++)
-    if (a.charCodeAt(i) !== b.charCodeAt(i)) return a.codePointAt(i)! - b.codePointAt(i)!;
-  return a.length - b.length;
+  const at = commonLength(a, b);
+  return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1);
 }
 
+/** Compares the first `length` bytes. Four equal characters of base64 are three equal bytes, which are skipped. */
 function compareBytes(a: string, b: string, length: number): number {
   let difference = 0;
-  for (let i = 0; i < length && difference === 0; i++) difference = byteAt(a, i) - byteAt(b, i);
+  for (let i = 3 * (commonLength(a, b) >> 2); i < length && difference === 0; i++)
+    difference = byteAt(a, i) - byteAt(b, i);
   return difference;
+}
+
+function commonLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length)) length++;
+  return length;
 }
 
 export function beginsWith(value: AttributeValue, prefix: AttributeValue): boolean {
@@ -76,16 +74,19 @@ export function beginsWith(value: AttributeValue, prefix: AttributeValue): boole
 
 /** Whether `part` is a substring of a string or of binary data, a member of a set, or an element of a list. */
 export function contains(whole: AttributeValue, part: AttributeValue): boolean {
-  if (whole.L !== undefined) return whole.L.some((element) => equalValues(element, part));
+  if (whole.L !== undefined)
+    return isFlat(part)
+      ? whole.L.some((element) => equalValues(element, part))
+      : elementTexts(whole.L).has(canonicalText(part));
   if (part.N !== undefined) return whole.NS?.includes(part.N) ?? false;
   if (part.B !== undefined) {
     if (whole.B === undefined) return whole.BS?.includes(part.B) ?? false;
-    return part.B.length <= whole.B.length && includesBytes(decodeBinary(whole.B), decodeBinary(part.B));
+    return part.B.length <= whole.B.length && includesBytes(bytesOf(whole), bytesOf(part));
   }
   if (part.S === undefined) return false;
   if (whole.S === undefined) return whole.SS?.includes(part.S) ?? false;
   if (part.S.length <= NATIVE_SEARCH_LENGTH_MAX) return whole.S.includes(part.S);
-  return part.S.length <= whole.S.length && includesBytes(utf8Encode(whole.S), utf8Encode(part.S));
+  return part.S.length <= whole.S.length && includesBytes(bytesOf(whole), bytesOf(part));
 }
 
 /** The Knuth-Morris-Pratt search, which takes linear time for any input. */

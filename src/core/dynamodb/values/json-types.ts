@@ -30,7 +30,9 @@ export function asString(given: unknown): string {
   return given;
 }
 
+/** Like DynamoDB, it accepts the usual words for true and false too. */
 export function asBoolean(given: unknown): boolean {
+  if (typeof given === "string" && /^(?:true|yes|1|false|no|0)$/i.test(given)) return /^[ty1]/i.test(given);
   if (typeof given !== "boolean") throw notConvertible(given, "Boolean");
   return given;
 }

@@ -7,12 +7,13 @@ import Big from "big.js";
 import { invalid } from "../errors.ts";
 import { excerpt } from "./json-types.ts";
 
-export const NUMBER_DIGITS_MAX = 38;
+const NUMBER_DIGITS_MAX = 38;
 export const EXPONENT_MIN = -130;
 export const EXPONENT_MAX = 125;
 
 const SHORT_AND_NORMALIZED = /^-?[1-9]\d{0,18}(?:\.\d{0,18}[1-9])?$/;
 const DECIMAL = /^[+-]?(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
+const ZEROS = "0".repeat(-EXPONENT_MIN);
 const NOT_A_NUMBER = "The parameter cannot be converted to a numeric value";
 const OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range";
 const UNDERFLOW = "Number underflow. Attempting to store a number with magnitude smaller than supported range";
@@ -28,7 +29,7 @@ export interface Scientific {
   readonly exponent: number;
 }
 
-/** Takes linear time and allocates no digit array, so it can check input of any length before big.js sees it. */
+/** Unlike big.js, this allocates no array of digits, so the input may have any length. */
 export function scientificOf(text: string): Scientific {
   const match = DECIMAL.exec(text);
   if (match === null) throw invalid(text === "" ? NOT_A_NUMBER : `${NOT_A_NUMBER}: ${excerpt(text)}`);
@@ -50,14 +51,21 @@ export function normalizeNumber(text: string): string {
   if (exponent < EXPONENT_MIN) throw invalid(UNDERFLOW);
   if (digits.length > NUMBER_DIGITS_MAX)
     throw invalid(`Attempting to store more than ${NUMBER_DIGITS_MAX} significant digits in a Number`);
-  return new Decimal(`${isNegative ? "-" : ""}0.${digits}e${exponent + 1}`).toFixed();
+  return (isNegative ? "-" : "") + plainDecimal(digits, exponent + 1);
+}
+
+/** Not big.js's `toFixed`, which appends zeros one by one: its result for 1e125 occupies kilobytes of memory. */
+function plainDecimal(digits: string, point: number): string {
+  if (point <= 0) return `0.${ZEROS.slice(0, -point)}${digits}`;
+  if (point >= digits.length) return digits + ZEROS.slice(0, point - digits.length);
+  return `${digits.slice(0, point)}.${digits.slice(point)}`;
 }
 
 /** The result is exact. If it needs too many digits, DynamoDB reports an overflow instead of rounding. */
 export function calculate(a: string, operator: "+" | "-", b: string): string {
   const result = operator === "+" ? new Decimal(a).plus(b) : new Decimal(a).minus(b);
   if (result.c.length > NUMBER_DIGITS_MAX) throw invalid(OVERFLOW);
-  return normalizeNumber(result.toFixed());
+  return normalizeNumber(result.toExponential());
 }
 
 export function compareNumbers(a: string, b: string): number {

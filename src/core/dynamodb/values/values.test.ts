@@ -94,7 +94,7 @@ describe("parsing", () => {
     [null, "Supplied AttributeValue is empty"],
     [{ s: "a" }, "Supplied AttributeValue is empty"],
     [{ S: "a", N: "1" }, "more than one datatypes"],
-    [{ NULL: false }, "must have the value of true"],
+    [{ NULL: "no" }, "must have the value of true"],
     [{ SS: [] }, "string set  may not be empty"],
     [{ NS: [] }, "number set  may not be empty"],
     [{ BS: [] }, "Binary sets should not be empty"],
@@ -112,7 +112,7 @@ describe("parsing", () => {
 
   test.each<unknown>([
     ...["YQ", "YR==", "YWJ=", "Y===", "====", "YQ==YQ==", "YW-_", "YW J", "YWé="].map((B) => ({ B })),
-    ...[{ N: 1 }, { S: true }, { B: 1 }, { BOOL: "true" }, { SS: "a" }, { SS: [null] }, { L: {} }, { M: [] }, "a"],
+    ...[{ N: 1 }, { S: true }, { B: 1 }, { BOOL: "maybe" }, { SS: "a" }, { SS: [null] }, { L: {} }, { M: [] }, "a"],
   ])("%j is a SerializationException", (given) => {
     expect(() => parseValue(given)).toThrow(expect.objectContaining({ type: "SerializationException" }));
   });
