@@ -117,13 +117,14 @@ class ExpressionWriter {
 
   update(): string {
     const prng = this.#prng;
-    const list = (depth: number): string => (depth === 0 ? "l" : `list_append(${list(depth - 1)},${list(depth - 1)})`);
+    const list = (depth: number): string =>
+      depth === 0 ? "l" : `if_not_exists(x,list_append(${list(depth - 1)},${list(depth - 1)}))`;
     const assignment = (): string =>
       `${this.#path()} = ${oneOf(
         prng,
         this.#operand,
         () => `(if_not_exists(n, ${this.#number()}) ${prng.pick(["+", "-"])} ${this.#number()})`,
-        () => list(prng.pick([1, 1, 2, 7])!),
+        () => list(prng.pick([1, 1, 2, 6])!),
       )}`;
     const sections = [
       () => `SET ${some(prng, 2, assignment).join()}`,
@@ -192,7 +193,7 @@ export function someLegacyParameters(prng: Prng, kinds: readonly ExpressionKind[
   const change = (): Members => ({ Action: prng.pick(["PUT", "PUT", "ADD", "DELETE"]), Value: someValue(prng) });
   const parameters = {
     KeyCondition: () => ({ KeyConditions: { pk: { ComparisonOperator: "EQ", AttributeValueList: [{ S: "a" }] } } }),
-    Condition: () => ({ Expected: byAttribute(prng, expectation), ConditionalOperator: prng.pick(["OR", null]) }),
+    Condition: () => ({ Expected: byAttribute(prng, expectation), ConditionalOperator: prng.pick(["OR", null, null]) }),
     Filter: () => ({ [kinds.includes("KeyCondition") ? "QueryFilter" : "ScanFilter"]: byAttribute(prng, comparison) }),
     Update: () => ({ AttributeUpdates: byAttribute(prng, change) }),
     Projection: () => ({ AttributesToGet: some(prng, 3, () => prng.pick(ATTRIBUTES)) }),

@@ -45,7 +45,7 @@ describe("updates", () => {
     ["SET n = n + :fifth", { n: N(0.3) }],
     ["SET n = s, s = n", { n: ITEM["s"], s: ITEM["n"] }],
     ["SET a = if_not_exists(a, :1) - :3, n = if_not_exists(n, absent)", { a: N(-2) }],
-    ["SET l = list_append(:l, list_append(l, :l))", { l: L(9, 1, 2, 3, 9) }],
+    ["SET l = list_append(:l, if_not_exists(l, :l))", { l: L(9, 1, 2, 3) }],
     ["SET l[9] = :1, l[5] = :3 REMOVE l[7]", { l: L(1, 2, 3, 3, 1) }],
     ["REMOVE l[0], l[1] SET l[2] = :1", { l: L(1) }],
     ["REMOVE n, absent, m.k", { n: undefined, m: { M: {} } }],
@@ -78,10 +78,10 @@ describe("updates", () => {
 
   test("an update that multiplies a large value stops at the size limit", () => {
     const item = { l: { L: Array<AttributeValue>(150_000).fill({ NULL: true }) } };
-    const doubled = (times: number): string =>
-      times === 0 ? "l" : `list_append(${doubled(times - 1)},${doubled(times - 1)})`;
-    for (const text of ["SET a = l, b = l", `SET a = ${doubled(8)}`])
-      expect(() => updated(text, item)).toThrow("Item size to update has exceeded");
+    expect(() => updated("SET a = l, b = l", item)).toThrow("Item size to update has exceeded");
+    // The second operand is never evaluated, so only the check of the first can report this error.
+    const text = "SET a = list_append(if_not_exists(a, list_append(l, if_not_exists(a, list_append(l, l)))), absent)";
+    expect(() => updated(text, item)).toThrow("Item size to update has exceeded");
   });
 
   test("the legacy ADD also appends to a list, and has its own error", () => {

@@ -54,8 +54,12 @@ interface Comparison {
 export function legacyCondition(request: JsonObject, member: string): Condition | undefined {
   const kind = oneOf(request["ConditionalOperator"] ?? "AND", ["OR", "AND"]);
   const conditions = comparisonsIn(request[member] ?? {}, member).map(conditionOf);
-  if (conditions.length === 0 && !isAbsent(request["ConditionalOperator"]))
-    throw invalid("ConditionalOperator can only be used when Filter or Expected has two or more elements");
+  if (conditions.length < 2 && !isAbsent(request["ConditionalOperator"]))
+    throw invalid(
+      conditions.length === 0
+        ? "ConditionalOperator cannot be used without Filter or Expected"
+        : "ConditionalOperator can only be used when Filter or Expected has two or more elements",
+    );
   return conditions.length > 1 ? { kind, conditions } : conditions[0];
 }
 

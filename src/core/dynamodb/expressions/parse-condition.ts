@@ -16,23 +16,24 @@ import { compareValues } from "../values/compare.ts";
 import { excerpt } from "../values/json-types.ts";
 import { IN_OPERANDS_MAX } from "./limits.ts";
 import { describePath } from "./paths.ts";
-import { type Grammar, Scanner, type Source } from "./scanner.ts";
+import { ARITIES, type Grammar, Scanner, type Source } from "./scanner.ts";
 import type { Condition, Operand, Test } from "./syntax-tree.ts";
 
 type Node = Condition | Operand;
 
 const GRAMMAR: Grammar = {
+  name: "a condition",
   keywords: ["AND", "OR", "NOT", "BETWEEN", "IN"],
   faults: ["parentheses", "function", "misuse", "reserved"],
 };
-const ARITIES = {
-  attribute_exists: 1,
-  attribute_not_exists: 1,
-  attribute_type: 2,
-  begins_with: 2,
-  contains: 2,
-  size: 1,
-};
+const FUNCTIONS = [
+  "attribute_exists",
+  "attribute_not_exists",
+  "attribute_type",
+  "begins_with",
+  "contains",
+  "size",
+] as const;
 const INFIX_OPERATORS: readonly string[] = ["=", "<>", "<", "<=", ">", ">=", "BETWEEN", "IN"];
 /** The operators that are not listed accept every type. */
 const OPERAND_TYPES = new Map<string, readonly ValueType[]>([
@@ -81,7 +82,7 @@ function comparison(scanner: Scanner): Node {
 
 function primary(scanner: Scanner): Node {
   if (scanner.token === "(") return scanner.group(() => chain(scanner, "OR"));
-  const call = scanner.call(ARITIES, () => operand(scanner));
+  const call = scanner.call(FUNCTIONS, () => operand(scanner));
   if (call === undefined) return scanner.leaf();
   if (call.operands.length === ARITIES[call.kind]) checkOperands(scanner, call.kind, call.operands);
   return call;
@@ -91,18 +92,14 @@ const operand = (scanner: Scanner): Operand => asOperand(scanner, primary(scanne
 
 function asOperand(scanner: Scanner, node: Node): Operand {
   if ("conditions" in node || INFIX_OPERATORS.includes(node.kind)) throw scanner.syntaxError();
-  if ("operands" in node && node.kind !== "size") noteMisuse(scanner, node.kind);
+  if ("operands" in node && node.kind !== "size") scanner.noteMisuse(node.kind);
   return node as Operand;
 }
 
 function asCondition(scanner: Scanner, node: Node): Condition {
   if ("path" in node || "value" in node) throw scanner.syntaxError();
-  if (node.kind === "size") noteMisuse(scanner, node.kind);
+  if (node.kind === "size") scanner.noteMisuse(node.kind);
   return node as Condition;
-}
-
-function noteMisuse(scanner: Scanner, name: string): void {
-  scanner.note("misuse", `The function is not allowed to be used this way in an expression; function: ${name}`);
 }
 
 /** The type of a path is not known before the condition is evaluated. */

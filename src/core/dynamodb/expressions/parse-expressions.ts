@@ -56,7 +56,7 @@ const MEMBERS = {
 
 export type ExpressionAction = keyof typeof MEMBERS;
 
-const PROJECTION_GRAMMAR: Grammar = { keywords: [], faults: ["reserved", "name", "overlap"] };
+const PROJECTION_GRAMMAR: Grammar = { name: "a projection", keywords: [], faults: ["reserved", "name", "overlap"] };
 
 /** Reads only the members that `action` has. Input of any JSON type is refused with a `DynamoDbError`. */
 export function parseExpressions(request: Request, action: ExpressionAction): Expressions {

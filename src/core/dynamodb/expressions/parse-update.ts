@@ -13,10 +13,11 @@ import { type Term, type Update, type UpdateAction, pathsOf } from "./syntax-tre
 type Section = UpdateAction["kind"];
 
 const GRAMMAR: Grammar = {
+  name: "an update",
   keywords: ["SET", "REMOVE", "ADD", "DELETE"],
   faults: ["parentheses", "reserved", "function", "section", "name", "value", "overlap", "conflict", "action"],
 };
-const ARITIES = { if_not_exists: 2, list_append: 2 };
+const FUNCTIONS = ["if_not_exists", "list_append"] as const;
 /** The types that ADD and DELETE can refuse, as their error messages spell them. Both accept sets. */
 const TYPE_NAMES: Partial<Record<ValueType, string>> = {
   S: "STRING",
@@ -74,8 +75,11 @@ function sum(scanner: Scanner): Term {
 
 function operand(scanner: Scanner): Term {
   if (scanner.token === "(") return scanner.group(() => operand(scanner));
-  const call = scanner.call(ARITIES, () => operand(scanner));
-  if (call?.kind === "list_append") checkValues(scanner, call.kind, call.operands, "L");
+  const call = scanner.call(FUNCTIONS, () => operand(scanner));
+  if (call?.kind === "list_append") {
+    checkValues(scanner, call.kind, call.operands, "L");
+    if (call.operands.some(({ kind }) => kind === "list_append")) scanner.noteMisuse(call.kind);
+  }
   if (call?.kind === "if_not_exists" && call.operands[0]!.kind !== "path") scanner.noteMissingPath(call.kind);
   return call ?? scanner.leaf();
 }

@@ -27,6 +27,8 @@ export type Fault =
   | "operand";
 
 export interface Grammar {
+  /** For error messages. */
+  readonly name: "a condition" | "an update" | "a projection";
   /** In upper case. These words cannot be attribute names. */
   readonly keywords: readonly string[];
   /** The most serious first. The faults that are not listed follow, in the order in which they were found. */
@@ -39,6 +41,18 @@ export interface Source {
   readonly text: string;
   readonly placeholders: Placeholders;
 }
+
+/** The number of operands of each function. */
+export const ARITIES = {
+  attribute_exists: 1,
+  attribute_not_exists: 1,
+  attribute_type: 2,
+  begins_with: 2,
+  contains: 2,
+  size: 1,
+  if_not_exists: 2,
+  list_append: 2,
+};
 
 /** Any other character is a token by itself, which no rule accepts. At the end of the text, the token is empty. */
 const TOKEN = /[ \t\r\n]*([#:]\w+|[A-Za-z]\w*|\d+|<[=>]|>=|.?)/suy;
@@ -134,17 +148,19 @@ export class Scanner {
     return isWord(this.token) && !this.#grammar.keywords.includes(this.upper);
   }
 
-  /** Parses a call if one follows. `arities` has the number of operands of each function of the grammar. */
-  call<Name extends string, T>(
-    arities: Readonly<Record<Name, number>>,
+  /** Parses a call if one follows. `functions` are those that the grammar allows. */
+  call<Name extends keyof typeof ARITIES, T>(
+    functions: readonly Name[],
     operand: () => T,
   ): { kind: Name; operands: T[] } | undefined {
     if (!this.#isAtName || this.#tokenAfterCurrent() !== "(") return undefined;
     const kind = this.token as Name;
     this.acceptOperator(this.upper);
     const operands = this.inParentheses(() => this.list(operand));
-    if (!Object.hasOwn(arities, kind)) this.note("function", `Invalid function name; function: ${kind}`);
-    else if (operands.length !== arities[kind])
+    if (!Object.hasOwn(ARITIES, kind)) this.note("function", `Invalid function name; function: ${kind}`);
+    else if (!functions.includes(kind))
+      this.note("function", `The function is not allowed in ${this.#grammar.name} expression; function: ${kind}`);
+    else if (operands.length !== ARITIES[kind])
       this.note(
         "operand",
         "Incorrect number of operands for operator or function; " +
@@ -220,6 +236,10 @@ export class Scanner {
       "operand",
       `Incorrect operand type for operator or function; operator or function: ${operator}, operand type: ${type}`,
     );
+  }
+
+  noteMisuse(name: string): void {
+    this.note("misuse", `The function is not allowed to be used this way in an expression; function: ${name}`);
   }
 
   noteMissingPath(operator: string): void {
