@@ -149,7 +149,6 @@ describe("key conditions", () => {
     [":1 = :2", "No key attribute specified"],
     ["begins_with(:s, a)", "must have the key attribute as its first operand"],
     ["a > :1 AND a < :2", "must only contain one condition per key"],
-    ["a = :1 AND b = :1 AND c = :1", "Conditions can be of length 1 or 2 only"],
   ])("%j is refused", (text, message) => {
     expect(refusalOf(() => parse("KeyCondition", text))).toContain(message);
   });
@@ -239,6 +238,7 @@ describe("legacy parameters", () => {
     ],
     ["Query", {}, "Either the KeyConditions or KeyConditionExpression parameter must be specified"],
     ["Query", { KeyConditions: { a: comparison("NE", ONE) } }, "not an indexable operation"],
+    ["Query", { KeyConditions: {} }, "Conditions can be of length 1 or 2 only"],
     ["PutItem", { Expected: { a: {} } }, "Value must be provided when Exists is null for Attribute: a"],
     ["PutItem", { Expected: { a: { Exists: false, Value: ONE } } }, "Value cannot be used when Exists is false"],
     ["PutItem", { Expected: { a: { Exists: true, ComparisonOperator: "NULL" } } }, "cannot be used together"],
