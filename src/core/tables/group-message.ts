@@ -243,7 +243,7 @@ const failure = union<TableFailure>("code", {
   forgotten: { mayTakeEffect: flag, index: count },
   "older-node": { node },
   denied: { mayTakeEffect: flag, denial },
-  "no-table": { table: tableName },
+  "no-table": { table: tableName, isTyped: maybe(flag) },
   full: {},
   overloaded: {},
   "changes-gone": {},

@@ -2,7 +2,7 @@
 
 import { utf8Length } from "../../base/bytes.ts";
 import type { Millis } from "../protocol/identifiers.ts";
-import { SETTINGS, addressOf } from "./address.ts";
+import { SETTINGS, TYPED, addressOf } from "./address.ts";
 import { childOf } from "./attribute-path.ts";
 import { holds } from "./condition.ts";
 import { type Row, rowWeight } from "./entry.ts";
@@ -36,7 +36,10 @@ const parsedSettings = new WeakMap<Row, TableSettings>();
 export function settingsOf(table: string, rowAt: RowAt): TableSettings {
   const row = rowAt(settingsAddress(table));
   const settings = row && (parsedSettings.get(row) ?? shapes.parsed(shapes.settings, row[1]));
-  if (settings === undefined) throw new Refused({ code: "no-table", table });
+  if (settings === undefined) {
+    const isTyped = rowAt(settingsAddress(TYPED + table)) !== undefined;
+    throw new Refused({ code: "no-table", table, ...(isTyped && { isTyped }) });
+  }
   parsedSettings.set(row!, settings);
   return settings;
 }

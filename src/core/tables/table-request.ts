@@ -338,7 +338,8 @@ export type TableFailure =
   | { readonly code: "older-node"; readonly node: NodeId }
   /** Only for guests. `mayTakeEffect` means that another attempt may have been allowed and applied. */
   | { readonly code: "denied"; readonly mayTakeEffect: boolean; readonly denial: TableDenial }
-  | { readonly code: "no-table"; readonly table: string }
+  /** `isTyped` means that a typed table has this name. */
+  | { readonly code: "no-table"; readonly table: string; readonly isTyped?: boolean | undefined }
   | { readonly code: "full" | "overloaded" | "changes-gone" | "not-ready" };
 
 export type TableResult =

@@ -135,18 +135,20 @@ export const tableMutants = mutantsIn<Mutant>({
       find: "index <= log.commitIndex && !isRead(ask)",
       replace: "(index <= log.commitIndex || log.entry(index)?.failed !== undefined) && !isRead(ask)",
     },
+    "retry-adds-twice": {
+      trap: "A write is applied twice.",
+      bug: "The leader does not check whether it already knows the operation id.",
+      ...by("retry-counts-once"),
+      find: "if (known !== undefined) return known;",
+    },
+  },
+  "core/tables/pending-entries.ts": {
     "condition-on-committed-state": {
       trap: SOLD_TWICE,
       bug: "A condition does not see uncommitted writes.",
       ...by("two-at-once"),
       find: "viewOf(log.rows, this.#latest)",
       replace: "viewOf(log.rows)",
-    },
-    "retry-adds-twice": {
-      trap: "A write is applied twice.",
-      bug: "The leader does not check whether it already knows the operation id.",
-      ...by("retry-counts-once"),
-      find: "if (known !== undefined) return known;",
     },
   },
   "core/tables/reading.ts": {

@@ -66,6 +66,11 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
       if (failure.isReused === true) return new OperationReusedError(operationOf(ask)!);
       return new InvalidTableRequestError(`${failure.fault}. ${NOTHING} ${adviceFor(ask)}`);
     case "no-table":
+      if (failure.isTyped === true)
+        return new NoTableError(
+          `The table "${failure.table}" was created through the DynamoDB API, and only that API can read, write or ` +
+            `delete it. ${NOTHING} Use the AWS SDK with \`tabring/dynamodb\`.`,
+        );
       return new NoTableError(
         `There is no table "${failure.table}". ${NOTHING} Check the name, or create it with \`setTable\` first.`,
       );

@@ -1,0 +1,86 @@
+/**
+ * The deletes that the leader appends of its own accord: expired items, and the rows of dropped tables.
+ *
+ * Expired items are deleted through the log before a request would see them, so that the next leader's clocks cannot
+ * bring them back.
+ */
+
+import type { Millis } from "../protocol/identifiers.ts";
+import { isDropMarker, remainsOfDropped } from "./drop.ts";
+import { batchesOf, rowWeight } from "./entry.ts";
+import type { Decision, PendingEntries } from "./pending-entries.ts";
+import type { Replica } from "./replica.ts";
+import { PAGE_WEIGHT } from "./rows.ts";
+
+/** Typed tables count their time to live in seconds. */
+const TTL_CHECK_MS = 1_000;
+
+export class Sweeper {
+  readonly #replica: Replica;
+  readonly #pending: PendingEntries;
+  /** An earlier leader may have stopped in the middle of a drop. */
+  #mayHaveDropped = true;
+  /** The last entry that deleted rows of a dropped table. */
+  #droppedUpTo = 0;
+  /** When typed items are next checked for expiry, and the last entry that deleted any. */
+  #typedExpiry = { checkAt: 0, index: 0 };
+
+  constructor(replica: Replica, pending: PendingEntries) {
+    this.#replica = replica;
+    this.#pending = pending;
+  }
+
+  get memory(): unknown {
+    return [this.#mayHaveDropped, this.#droppedUpTo, this.#typedExpiry];
+  }
+
+  /** Whether any row, committed or not, can expire. */
+  get hasExpiring(): boolean {
+    return this.#replica.log.rows.firstExpiry < Infinity || this.#pending.expiring > 0;
+  }
+
+  /** Whether the committed rows still include some of a dropped table. */
+  get isDropping(): boolean {
+    return this.#replica.log.commitIndex < this.#droppedUpTo;
+  }
+
+  /** Whether the committed rows still include typed items that have been found expired. */
+  get isExpiringTyped(): boolean {
+    return this.#replica.log.commitIndex < this.#typedExpiry.index;
+  }
+
+  /** Deletes the rows that have expired by `clock`. */
+  expire(clock: Millis): void {
+    const { log } = this.#replica;
+    const { rows, expiring } = this.#pending;
+    if (log.rows.firstExpiry > clock && expiring === 0) return;
+    const committed = log.rows.expiredAt(clock).filter(([address]) => !rows.has(address));
+    const pending = [...rows.values()].filter((row) => row[3] > 0 && row[3] <= clock);
+    this.#delete([...committed, ...pending].map(([address]) => address));
+  }
+
+  /** Deletes the typed items whose time to live has passed. The host must have loaded the engine. */
+  expireTyped(clock: () => Millis): void {
+    const { log, host } = this.#replica;
+    if (host.now < this.#typedExpiry.checkAt) return;
+    const expired = host.dynamoDb!()!.expired(log.rows, clock());
+    this.#delete(expired.filter((address) => !this.#pending.rows.has(address)));
+    const index = expired.length > 0 ? log.last.index : this.#typedExpiry.index;
+    this.#typedExpiry = { checkAt: host.now + TTL_CHECK_MS, index };
+  }
+
+  /** Must run before any further write, so that a table of the same name starts empty. */
+  finishDrops(appended?: Decision): void {
+    if (!this.#mayHaveDropped && appended?.rows.some(isDropMarker) !== true) return;
+    this.#mayHaveDropped = false;
+    const remains = remainsOfDropped(this.#pending.view);
+    this.#delete(remains);
+    if (remains.length > 0) this.#droppedUpTo = this.#replica.log.last.index;
+  }
+
+  #delete(addresses: readonly string[]): void {
+    const { log } = this.#replica;
+    for (const run of batchesOf(addresses, (address) => rowWeight([address, null, 0, 0]), PAGE_WEIGHT))
+      this.#pending.append({ rows: run.map((address) => [address, null, log.last.index + 1, 0]) });
+  }
+}

@@ -1,0 +1,68 @@
+/** Evaluates every kind of write into a log entry, and turns that entry into the reply once it is committed. */
+
+import type { Millis } from "../protocol/identifiers.ts";
+import { batchEntry, batchResult } from "./batch.ts";
+import { define } from "./define.ts";
+import { drop } from "./drop.ts";
+import { entryOf, replyIn } from "./dynamodb-engine.ts";
+import { type Entry, INVALID, type Outcome, type Row, WRITTEN, foundIn, rowWeight } from "./entry.ts";
+import { Refused, decide } from "./item.ts";
+import { leftRows } from "./left-behind.ts";
+import type { Decision, PendingEntries } from "./pending-entries.ts";
+import type { ReadAsk } from "./reading.ts";
+import type { Replica } from "./replica.ts";
+import type { RowView } from "./row-view.ts";
+import { GROUP_BYTES_MAX, type TableAsk, type TableReport, type TableResult } from "./table-request.ts";
+import { ruleRow } from "./vote-rule.ts";
+
+export type WriteAsk = Exclude<TableAsk, ReadAsk | { kind: "dynamodb-read" | "plan-recovery" | "resign" }>;
+
+/** The next entry of the log: the rows that the request writes, or its rejection. `clock` is the time of expiry. */
+export function decisionOf(ask: WriteAsk, replica: Replica, pending: PendingEntries, clock: Millis): Decision {
+  const { log } = replica;
+  const { view } = pending;
+  const index = log.last.index + 1;
+  try {
+    const decision = evaluate(ask, replica, view, index, clock);
+    const written = decision.rows.filter((row) => row[2] === index);
+    const growth = written.reduce((sum, row) => sum + weightOf(row) - weightOf(view.at(row[0])), 0);
+    // Left-behind items and the group's internal settings must fit even when the group is full.
+    const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
+    if (growth > 0 && log.rows.bytes + pending.weight + growth > bytesMax) throw new Refused({ code: "full" });
+    return decision;
+  } catch (error) {
+    if (error instanceof Refused) return { rows: [], failure: error.failure };
+    throw error;
+  }
+}
+
+function evaluate(ask: WriteAsk, { host }: Replica, view: RowView, index: number, clock: Millis): Decision {
+  if (ask.kind === "write") return decide(ask.writes, index, view, host.wall);
+  if (ask.kind === "batch") return batchEntry(ask.writes, index, view, host.wall);
+  if (ask.kind === "dynamodb-write") return entryOf(host.dynamoDb!()!.write(ask, { view, index, wall: host.wall }));
+  if (ask.kind === "define") return define(ask.table, ask.settings, index, view);
+  if (ask.kind === "drop") return drop(ask.table, ask.index, index, view);
+  if (ask.kind === "recover") return { rows: [] };
+  if (ask.kind === "set-votes") return { rows: [ruleRow(ask.rule, index)] };
+  return { rows: leftRows(ask.items, index, Math.max(clock, host.wall)) };
+}
+
+const weightOf = (row: Row | undefined): number => (typeof row?.[1] === "string" ? rowWeight(row) : 0);
+
+export function resultOfEntry(ask: WriteAsk, entry: Entry, report: TableReport): TableResult {
+  if (entry.failure !== undefined) return { outcome: "failed", failure: entry.failure };
+  if (ask.kind === "dynamodb-write") return { outcome: "dynamodb", ...replyIn(entry), report };
+  if (ask.kind === "batch") return { outcome: "written", ...batchResult(entry), report };
+  const items = ask.kind === "hand-in" ? [] : entry.rows.map(foundIn);
+  return { outcome: "written", failed: entry.failed, items, report };
+}
+
+/** The reply to a retry whose entry has been compacted, so that only its outcome is left. */
+export function resultOfOutcome(ask: WriteAsk, outcome: Outcome | undefined, report: TableReport): TableResult {
+  const failed = outcome?.[2] ?? WRITTEN;
+  if (failed === INVALID)
+    return { outcome: "failed", failure: { code: "invalid", fault: "This operation was refused before" } };
+  if (ask.kind === "dynamodb-write") return { outcome: "dynamodb", isError: failed >= 0, report };
+  if (ask.kind === "batch" && failed === WRITTEN) return { outcome: "written", refused: [], items: [], report };
+  return { outcome: "written", failed: failed < 0 ? undefined : failed, items: [], report };
+}
