@@ -2,18 +2,20 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { SortedList } from "./sorted-list.ts";
 
-const keyOf = (number) => String(number).padStart(4, "0");
+type Item = [key: string, value: number];
+
+const keyOf = (number: number) => String(number).padStart(4, "0");
 const number = fc.nat(2_500);
 // Runs of keys are long enough to split leaves and to empty them.
 const run = fc.tuple(fc.boolean(), number, fc.nat(1_200), fc.integer({ min: 1, max: 3 }));
 
 test("a sorted list behaves like a sorted map", () => {
-  const check = (runs, ranges) => {
-    const [list, model] = [new SortedList(), new Map()];
+  const check = (runs: [boolean, number, number, number][], ranges: [number, number][]) => {
+    const [list, model] = [new SortedList<Item>(), new Map<string, Item>()];
     const wrong = [];
     for (const [isSet, first, count, step] of runs)
       for (let i = 0; i < count; i++) {
-        const item = [keyOf(first + i * step), i];
+        const item: Item = [keyOf(first + i * step), i];
         const old = isSet ? list.set(item) : list.delete(item[0]);
         if (old !== model.get(item[0]) || list.get(item[0]) !== (isSet ? item : undefined)) wrong.push(item);
         if (isSet) model.set(item[0], item);
@@ -21,7 +23,7 @@ test("a sorted list behaves like a sorted map", () => {
       }
     const sorted = [...model.values()].sort(([a], [b]) => (a < b ? -1 : 1));
     expect([wrong, list.size, list.all().join()]).toEqual([[], sorted.length, sorted.join()]);
-    for (const [first, last] of ranges.map((range) => range.map(keyOf))) {
+    for (const [first, last] of ranges.map(([from, to]) => [keyOf(from), keyOf(to)] as const)) {
       const within = sorted.filter(([key]) => key >= first && key <= last);
       expect([...list.between(first, last)].join()).toBe(within.join());
       expect([...list.between(first, last, true)].join()).toBe(within.reverse().join());
