@@ -1,26 +1,25 @@
 import { expect, test } from "vitest";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { entry, parsed } from "../tables/group-message.ts";
+import type { LocalEngine } from "./testing/local-engine.ts";
 import { shop, typed } from "./testing/shop.ts";
 
 /** As JSON, each of these characters takes six, and seven in a message. */
-const escaped = (length) => "\u0001".repeat(length);
+const escaped = (length: number) => "\u0001".repeat(length);
 /** About 2.1 MB in a message, so that seven fit and eight do not. */
-const heavy = (i) => typed({ id: `${i}`, text: escaped(300_000) });
+const heavy = (i: number) => typed({ id: `${i}`, text: escaped(300_000) });
 const ids = [0, 1, 2, 3, 4, 5, 6, 7];
-const keyOf = (i) => typed({ id: `${i}` });
+const keyOf = (i: number) => typed({ id: `${i}` });
 
-function expectReceivable(db) {
+function expectReceivable(db: LocalEngine) {
   const text = JSON.stringify(db.lastEntry);
   expect(Buffer.byteLength(text)).toBeLessThan(MESSAGE_BYTES_MAX);
   expect(parsed(entry, text) !== undefined).toBe(true);
 }
 
-function filled() {
-  const db = shop();
-  for (const i of ids) db.call("PutItem", { TableName: "stock", Item: heavy(i) });
-  return db;
-}
+/** The tests that share these items do not change them. */
+const filled = shop();
+for (const i of ids) filled.call("PutItem", { TableName: "stock", Item: heavy(i) });
 
 test("an item of less than 400 KB whose JSON is too long for a row is refused by name", () => {
   const Item = typed({ id: "a", text: escaped(400_000) });
@@ -35,20 +34,20 @@ test("a batch of writes leaves what does not fit into one entry, and a repeat fi
   const puts = items.map((Item) => ({ PutRequest: { Item } }));
   const { UnprocessedItems } = db.call("BatchWriteItem", { RequestItems: { stock: puts } });
   expectReceivable(db);
-  expect([db.lastEntry.rows.filter((row) => row[2] > 0).length, UnprocessedItems]).toEqual([
+  expect([db.lastEntry!.rows.filter((row) => row[2] > 0).length, UnprocessedItems]).toEqual([
     7,
     { stock: puts.slice(7) },
   ]);
   expect(db.call("BatchWriteItem", { RequestItems: UnprocessedItems })).toEqual({ UnprocessedItems: {} });
-  expect(db.lastEntry.rows.filter((row) => row[2] > 0).length).toBe(2);
+  expect(db.lastEntry!.rows.filter((row) => row[2] > 0).length).toBe(2);
 });
 
 test("a batch of reads leaves the keys that do not fit into one reply, with their options", () => {
   const options = { ConsistentRead: true, ProjectionExpression: "#t", ExpressionAttributeNames: { "#t": "text" } };
   const orders = { Keys: [typed({ customer: "ada", at: 1 })] };
   const RequestItems = { stock: { Keys: ids.map(keyOf), ...options }, orders };
-  const { Responses, UnprocessedKeys } = filled().call("BatchGetItem", { RequestItems });
-  expect(Responses.stock.length).toBe(7);
+  const { Responses, UnprocessedKeys } = filled.call("BatchGetItem", { RequestItems });
+  expect((Responses as { stock: object[] }).stock.length).toBe(7);
   expect(UnprocessedKeys).toEqual({ stock: { Keys: [keyOf(7)], ...options }, orders });
 });
 
@@ -56,9 +55,8 @@ test.each([
   ["rows", {}],
   ["cancellation reasons", { ConditionExpression: "a = b", ReturnValuesOnConditionCheckFailure: "ALL_OLD" }],
 ])("a transaction whose %s do not fit into one entry is refused by name", (_, more) => {
-  const db = filled();
   const update = { TableName: "stock", UpdateExpression: "SET a = id", ...more };
   const TransactItems = ids.map((i) => ({ Update: { ...update, Key: keyOf(i) } }));
-  expect(db.errorOf("TransactWriteItems", { TransactItems }).message).toMatch(/does not support a request whose/);
-  expectReceivable(db);
+  expect(filled.errorOf("TransactWriteItems", { TransactItems }).message).toMatch(/does not support a request whose/);
+  expectReceivable(filled);
 });

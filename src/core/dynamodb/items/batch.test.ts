@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { shop, typed } from "../testing/shop.ts";
 
 const ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/stock";
-const keys = (count) => Array.from({ length: count }, (_, i) => typed({ id: `${i}` }));
-const puts = (count) => keys(count).map((Item) => ({ PutRequest: { Item } }));
+const keys = (count: number) => Array.from({ length: count }, (_, i) => typed({ id: `${i}` }));
+const puts = (count: number) => keys(count).map((Item) => ({ PutRequest: { Item } }));
 
 test.each([
   ["no table", {}, "The requestItems parameter is required"],

@@ -81,10 +81,10 @@ function updated(
   { table, target: key, update = [] }: PlacedWrite,
   before: TypedItem | undefined,
 ): TypedItem | undefined {
-  const after = applyUpdate(update, before ?? key);
   // An update that only removes does not create its item, although one without any action does.
   if (before === undefined && update.length > 0 && update.every(({ kind }) => kind === "REMOVE" || kind === "DELETE"))
     return undefined;
+  const after = applyUpdate(update, before ?? key);
   for (const { name, type } of table.indexes.flatMap((index) => index.keys)) {
     const [value, old] = [attributeOf(after, name), attributeOf(before ?? {}, name)];
     // An item that is older than an index may keep a value of another type.

@@ -1,11 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { shop, typed } from "../testing/shop.ts";
+import type { LocalEngine } from "../testing/local-engine.ts";
+import { type Members, shop, typed } from "../testing/shop.ts";
 
 const emma = { TableName: "stock", Key: typed({ id: "emma" }) };
 const order = { TableName: "orders", Key: typed({ customer: "ada", at: 1 }) };
-const put = (db, { TableName, Key }, attributes, more = {}) =>
+const put = (db: LocalEngine, { TableName, Key }: typeof emma, attributes: Members, more = {}) =>
   db.call("PutItem", { TableName, Item: { ...Key, ...typed(attributes) }, ...more });
-const updating = (target, UpdateExpression, values, more = {}) => ({
+const updating = (target: object, UpdateExpression: string, values: Members | undefined, more = {}) => ({
   ...target,
   UpdateExpression,
   ExpressionAttributeValues: values && typed(values),
@@ -28,7 +29,7 @@ describe("results", () => {
 
   test("an update that only removes does not create its item, but an empty update does", () => {
     const db = shop();
-    expect(db.call("UpdateItem", updating(emma, "REMOVE a", undefined, { ReturnValues: "ALL_NEW" }))).toEqual({});
+    expect(db.call("UpdateItem", updating(emma, "REMOVE a.b", undefined, { ReturnValues: "ALL_NEW" }))).toEqual({});
     expect(db.call("GetItem", emma)).toEqual({});
     expect(db.call("UpdateItem", { ...emma, ReturnValues: "UPDATED_NEW" })).toEqual({});
     expect(db.call("GetItem", emma)).toEqual({ Item: emma.Key });
@@ -43,7 +44,7 @@ describe("results", () => {
   test("equal numbers are the same key, and an ARN is the same table", () => {
     const db = shop();
     put(db, order, {});
-    const TableName = "arn:aws:dynamodb:eu-west-1:123456789012:table/orders";
+    const TableName = "arn:aws:dynamodb:eu-west-1:000000000000:table/orders";
     const Key = typed({ customer: "ada", at: { N: "0.10e1" } });
     expect(db.call("GetItem", { TableName, Key })).toEqual({ Item: order.Key });
   });
@@ -116,13 +117,20 @@ describe("refusals", () => {
   });
 });
 
+interface Units {
+  CapacityUnits: number;
+  Table?: Units;
+  LocalSecondaryIndexes?: Record<string, Units>;
+  GlobalSecondaryIndexes?: Record<string, Units>;
+}
+
 describe("consumed capacity", () => {
   const total = { ReturnConsumedCapacity: "TOTAL" };
 
   test("a write costs a unit per KB of the larger item, and a read one per 4 KB of the whole item", () => {
     const db = shop();
-    const unitsOf = (response) => response.ConsumedCapacity.CapacityUnits;
-    const get = (more) => unitsOf(db.call("GetItem", { ...emma, ...total, ...more }));
+    const unitsOf = (response: Members) => (response.ConsumedCapacity as Units).CapacityUnits;
+    const get = (more: object) => unitsOf(db.call("GetItem", { ...emma, ...total, ...more }));
     expect([get({}), unitsOf(db.call("DeleteItem", { ...emma, ...total }))]).toEqual([0.5, 1]);
     expect(unitsOf(put(db, emma, { a: "x".repeat(4_096 - 7) }, total))).toBe(4);
     expect(get({ ConsistentRead: true })).toBe(1);
@@ -133,8 +141,8 @@ describe("consumed capacity", () => {
 
   test("an index costs units only if its entry changes, and twice if its key does", () => {
     const db = shop();
-    const unitsOf = (attributes) => {
-      const units = put(db, order, attributes, { ReturnConsumedCapacity: "INDEXES" }).ConsumedCapacity;
+    const unitsOf = (attributes: Members) => {
+      const units = put(db, order, attributes, { ReturnConsumedCapacity: "INDEXES" }).ConsumedCapacity as Units;
       const parts = [units, units.Table, units.LocalSecondaryIndexes?.byTotal, units.GlobalSecondaryIndexes?.byState];
       return parts.map((part) => part?.CapacityUnits);
     };

@@ -1,15 +1,17 @@
 import { describe, expect, test } from "vitest";
-import { shop, typed } from "../testing/shop.ts";
+import type { LocalEngine } from "../testing/local-engine.ts";
+import { type Members, shop, typed } from "../testing/shop.ts";
 
-const at = (id) => ({ TableName: "stock", Key: typed({ id }) });
-const put = (item, TableName = "stock") => ({ Put: { TableName, Item: typed(item) } });
-const add = (id, more = {}) => ({
+const at = (id: string) => ({ TableName: "stock", Key: typed({ id }) });
+const put = (item: Members, TableName = "stock") => ({ Put: { TableName, Item: typed(item) } });
+const add = (id: string, more = {}) => ({
   Update: { ...at(id), UpdateExpression: "ADD n :v", ExpressionAttributeValues: typed({ ":v": 1 }), ...more },
 });
 const exists = { ConditionExpression: "attribute_exists(id)" };
-const write = (db, TransactItems, more = {}) => db.call("TransactWriteItems", { TransactItems, ...more });
-const refusal = (db, TransactItems) => db.errorOf("TransactWriteItems", { TransactItems });
-const countOf = (db, id) => db.call("GetItem", at(id)).Item?.n.N;
+const write = (db: LocalEngine, TransactItems: object[], more = {}) =>
+  db.call("TransactWriteItems", { TransactItems, ...more });
+const refusal = (db: LocalEngine, TransactItems: object[]) => db.errorOf("TransactWriteItems", { TransactItems });
+const countOf = (db: LocalEngine, id: string) => (db.call("GetItem", at(id)).Item as { n: { N: string } }).n.N;
 
 describe("cancellation", () => {
   test("every action has a reason, and a failed condition can return its item", () => {
@@ -18,7 +20,9 @@ describe("cancellation", () => {
     const absent = { ConditionExpression: "attribute_not_exists(id)", ReturnValuesOnConditionCheckFailure: "ALL_OLD" };
     expect(refusal(db, [add("a"), put({ id: "c" }), { ConditionCheck: { ...at("b"), ...absent } }])).toEqual({
       type: "TransactionCanceledException",
-      message: expect.stringContaining("[ValidationError, None, ConditionalCheckFailed]"),
+      message:
+        "Transaction cancelled, please refer cancellation reasons for specific reasons " +
+        "[ValidationError, None, ConditionalCheckFailed]",
       CancellationReasons: [
         { Code: "ValidationError", Message: "An operand in the update expression has an incorrect data type" },
         { Code: "None" },
@@ -42,7 +46,7 @@ describe("cancellation", () => {
   ])("%s is invalid instead", (_, actions, message) => {
     expect(refusal(shop(), actions)).toEqual({
       type: "ValidationException",
-      message: expect.stringContaining(message),
+      message: expect.stringContaining(message) as string,
     });
   });
 });
@@ -65,7 +69,7 @@ test("a transaction costs twice the units in its tables, and a repeat costs read
   const db = shop();
   const more = { ReturnConsumedCapacity: "TOTAL", ClientRequestToken: "t" };
   const actions = [put({ id: "a", n: "x".repeat(2_000) }), put({ customer: "ada", at: 1, state: "open" }, "orders")];
-  const units = (name, stock, orders) =>
+  const units = (name: string, stock: number, orders: number) =>
     Object.entries({ stock, orders }).map(([TableName, sum]) => ({ TableName, CapacityUnits: sum, [name]: sum }));
   expect(write(db, actions, more).ConsumedCapacity).toEqual(units("WriteCapacityUnits", 4, 3));
   expect(write(db, actions, more).ConsumedCapacity).toEqual(units("ReadCapacityUnits", 2, 2));
@@ -106,7 +110,7 @@ describe("ClientRequestToken", () => {
 
   test("tokens that share a row expire separately", () => {
     const db = shop();
-    const useAll = (prefix) => {
+    const useAll = (prefix: string) => {
       for (let i = 0; i < 200; i++) write(db, [add(prefix)], { ClientRequestToken: `${prefix}${i}` });
     };
     useAll("early");
@@ -122,11 +126,11 @@ describe("ClientRequestToken", () => {
 
   test("a full row drops its oldest token", () => {
     const db = shop();
-    const rowOfLast = () => db.lastEntry.rows.at(-1);
+    const rowOfLast = () => db.lastEntry!.rows.at(-1)!;
     write(db, [add("a")], token);
     const [address, text] = rowOfLast();
-    const others = Array.from({ length: 32 }, (_, i) => `${i}${text}`);
-    db.rows.apply(0, { rows: [[address, others.join(" "), 0, 0]] });
+    const others = Array.from({ length: 32 }, (_, i) => `${i}${text!}`);
+    db.rows.apply(0, { term: 1, wall: db.wall, rows: [[address, others.join(" "), 0, 0]] });
     write(db, [add("a")], token);
     expect(rowOfLast()[1]).toBe([...others.slice(1), text].join(" "));
   });

@@ -2,8 +2,10 @@
 
 import { LocalEngine, attributeDefinitions, keySchema } from "./local-engine.ts";
 
+export type Members = Readonly<Record<string, unknown>>;
+
 /** Turns strings and numbers into typed values, and leaves values that are typed already. */
-export const typed = (item: Readonly<Record<string, unknown>>): object =>
+export const typed = (item: Members): Members =>
   Object.fromEntries(
     Object.entries(item).map(([name, value]) => [
       name,
