@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { entry, parsed } from "../tables/group-message.ts";
 import type { LocalEngine } from "./testing/local-engine.ts";
-import { shop, typed } from "./testing/shop.ts";
+import { ARN, shop, typed } from "./testing/shop.ts";
 
 /** As JSON, each of these characters takes six, and seven in a message. */
 const escaped = (length: number) => "\u0001".repeat(length);
@@ -42,13 +42,9 @@ test("a batch of writes leaves what does not fit into one entry, and a repeat fi
   expect(db.lastEntry!.rows.filter((row) => row[2] > 0).length).toBe(2);
 });
 
-test("a batch of reads leaves the keys that do not fit into one reply, with their options", () => {
-  const options = { ConsistentRead: true, ProjectionExpression: "#t", ExpressionAttributeNames: { "#t": "text" } };
-  const orders = { Keys: [typed({ customer: "ada", at: 1 })] };
-  const RequestItems = { stock: { Keys: ids.map(keyOf), ...options }, orders };
-  const { Responses, UnprocessedKeys } = filled.call("BatchGetItem", { RequestItems });
-  expect((Responses as { stock: object[] }).stock.length).toBe(7);
-  expect(UnprocessedKeys).toEqual({ stock: { Keys: [keyOf(7)], ...options }, orders });
+test("a batch of reads leaves the keys that do not fit into one reply", () => {
+  const RequestItems = { stock: { Keys: ids.slice(0, 4).map(keyOf) }, [ARN]: { Keys: ids.slice(4).map(keyOf) } };
+  expect(filled.call("BatchGetItem", { RequestItems }).UnprocessedKeys).toEqual({ [ARN]: { Keys: [keyOf(7)] } });
 });
 
 test.each([

@@ -1,15 +1,15 @@
 /** BatchGetItem. All items are read at one moment, which is more than DynamoDB promises. */
 
 import { DYNAMODB_BYTES_MAX } from "../../tables/table-request.ts";
-import { ConsumedCapacity } from "../capacity.ts";
+import { ConsumedCapacity, readUnits } from "../capacity.ts";
 import { addressOfKey } from "../catalog/keys.ts";
 import { tableIn } from "../catalog/table.ts";
 import { parseExpressions } from "../expressions/parse-expressions.ts";
 import { REPORT_BYTES_MAX, sentBytes } from "../message-size.ts";
-import type { ReadOperation, Request } from "../operation.ts";
+import type { ReadOperation } from "../operation.ts";
 import { LEGACY_PROJECTION, PROJECTION, attributeMap, returnConsumedCapacity } from "../validation/members.ts";
 import { boolean, list, required, structure, validated, violationError } from "../validation/shape.ts";
-import type { TypedItem } from "../values/attribute-value.ts";
+import { TYPED_ITEM_BYTES_MAX, type TypedItem } from "../values/attribute-value.ts";
 import { parseItem } from "../values/parse-value.ts";
 import { checkCount, checkDistinct, requestItems } from "./batch-members.ts";
 import { canonicalJson } from "./canonical-json.ts";
@@ -17,6 +17,8 @@ import { readItem } from "./item-read.ts";
 import { checkScalarKeys } from "./key-paths.ts";
 
 const KEYS_MAX = 100;
+/** DynamoDB reads up to 1 MB and one further item from each partition, and a table of our size has one partition. */
+const TABLE_BYTES_MAX = 1_048_576 + TYPED_ITEM_BYTES_MAX;
 
 const INPUT = structure("BatchGetItemInput", {
   RequestItems: requestItems(
@@ -60,23 +62,25 @@ export const batchGetItem: ReadOperation = (request, { rows }) => {
   const unprocessed = new Map<string, object>();
   // The response may have to repeat nearly the whole request.
   let room = DYNAMODB_BYTES_MAX - REPORT_BYTES_MAX - sentBytes(JSON.stringify(given));
-  let isFirst = true;
+  let processed = 0;
   for (const { name, part, projection, addresses } of placed) {
     const items: TypedItem[] = [];
-    const left: Request[] = [];
-    for (const [i, address] of addresses.entries()) {
-      const read = isFirst || room > 0 ? readItem(rows, address, projection) : undefined;
-      if (read?.item !== undefined) room -= sentBytes(JSON.stringify(read.item));
+    let [count, tableBytes] = [0, 0];
+    for (const address of addresses) {
+      const read = readItem(rows, address, projection);
+      const bytes = read.bytes();
+      const sent = read.item === undefined ? 0 : sentBytes(JSON.stringify(read.item));
       // The first key is always processed, so that a caller who repeats the rest makes progress.
-      if (read === undefined || (room < 0 && !isFirst)) left.push(part.Keys[i]!);
-      else {
-        if (read.item !== undefined) items.push(read.item);
-        if (capacity.isWanted) capacity.add(name, read.units(part.ConsistentRead === true));
-      }
-      isFirst = false;
+      if (processed > 0 && (sent > room || tableBytes + bytes > TABLE_BYTES_MAX)) break;
+      if (read.item !== undefined) items.push(read.item);
+      capacity.add(name, readUnits(bytes, part.ConsistentRead === true));
+      room -= sent;
+      tableBytes += bytes;
+      count++;
+      processed++;
     }
     responses.set(name, items);
-    if (left.length > 0) unprocessed.set(name, { ...part, Keys: left });
+    if (count < addresses.length) unprocessed.set(name, { ...part, Keys: part.Keys.slice(count) });
   }
   return {
     Responses: Object.fromEntries(responses),

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
-import { shop, typed } from "../testing/shop.ts";
+import { ARN, shop, typed } from "../testing/shop.ts";
 
-const ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/stock";
 const keys = (count: number) => Array.from({ length: count }, (_, i) => typed({ id: `${i}` }));
 const puts = (count: number) => keys(count).map((Item) => ({ PutRequest: { Item } }));
 
@@ -47,4 +46,18 @@ test("a batch rounds up the units of each item, and reports them by table", () =
       { TableName: "orders", CapacityUnits: 1 },
     ],
   });
+});
+
+test("a batch reads about 1.4 MB of one table, and returns the other keys with their options", () => {
+  const db = shop();
+  for (const key of keys(5))
+    db.call("PutItem", { TableName: "stock", Item: typed({ ...key, large: "x".repeat(400_000) }) });
+  const options = { ConsistentRead: true, ProjectionExpression: "#i", ExpressionAttributeNames: { "#i": "id" } };
+  const first = db.call("BatchGetItem", { RequestItems: { stock: { Keys: keys(5), ...options } } });
+  expect(first).toEqual({
+    Responses: { stock: keys(3) },
+    UnprocessedKeys: { stock: { Keys: keys(5).slice(3), ...options } },
+  });
+  const second = db.call("BatchGetItem", { RequestItems: first.UnprocessedKeys });
+  expect(second).toEqual({ Responses: { stock: keys(5).slice(3) }, UnprocessedKeys: {} });
 });

@@ -44,7 +44,7 @@ describe("results", () => {
   test("equal numbers are the same key, and an ARN is the same table", () => {
     const db = shop();
     put(db, order, {});
-    const TableName = "arn:aws:dynamodb:eu-west-1:000000000000:table/orders";
+    const TableName = "arn:aws:dynamodb:eu-west-1:123456789012:table/orders";
     const Key = typed({ customer: "ada", at: { N: "0.10e1" } });
     expect(db.call("GetItem", { TableName, Key })).toEqual({ Item: order.Key });
   });

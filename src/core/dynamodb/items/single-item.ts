@@ -1,7 +1,7 @@
 /** GetItem, PutItem, UpdateItem and DeleteItem. */
 
 import type { WriteContext } from "../../tables/dynamodb-engine.ts";
-import { ConsumedCapacity } from "../capacity.ts";
+import { ConsumedCapacity, readUnits } from "../capacity.ts";
 import { addressOfKey } from "../catalog/keys.ts";
 import { tableIn } from "../catalog/table.ts";
 import { invalid } from "../errors.ts";
@@ -65,7 +65,7 @@ export const getItem: ReadOperation = (request, { rows }) => {
   checkScalarKeys(table, projection);
   const read = readItem(rows, address, projection);
   const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity);
-  if (capacity.isWanted) capacity.add(input.TableName, read.units(input.ConsistentRead === true));
+  if (capacity.isWanted) capacity.add(input.TableName, readUnits(read.bytes(), input.ConsistentRead === true));
   return { Item: read.item, ...capacity.ofTable() };
 };
 

@@ -1,6 +1,6 @@
 /** TransactGetItems. The committed rows are one snapshot, so it never conflicts with a write. */
 
-import { ConsumedCapacity } from "../capacity.ts";
+import { ConsumedCapacity, readUnits } from "../capacity.ts";
 import { addressOfKey } from "../catalog/keys.ts";
 import { tableIn } from "../catalog/table.ts";
 import { parseExpressions } from "../expressions/parse-expressions.ts";
@@ -36,7 +36,7 @@ export const transactGetItems: ReadOperation = (request, { rows }) => {
   const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity);
   const responses = placed.map(({ name, address, projection }) => {
     const read = readItem(rows, address, projection);
-    if (capacity.isWanted) capacity.add(name, TRANSACTION_FACTOR * read.units(true));
+    if (capacity.isWanted) capacity.add(name, TRANSACTION_FACTOR * readUnits(read.bytes(), true));
     return { Item: read.item };
   });
   checkPayload(responses.reduce((bytes, { Item = {} }) => bytes + itemBytes(Item), 0));

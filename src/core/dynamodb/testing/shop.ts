@@ -1,6 +1,9 @@
 /** The tables and the shorthand that the tests of the operations on items use. */
 
+import { arnOf } from "../catalog/arn.ts";
 import { LocalEngine, attributeDefinitions, keySchema } from "./local-engine.ts";
+
+export const ARN = arnOf("stock");
 
 export type Members = Readonly<Record<string, unknown>>;
 
