@@ -2,7 +2,7 @@
 
 import { type Measurement, rowsOf } from "./measurements.ts";
 import { conditionsOf } from "./summary.ts";
-import { nameOf, several, table } from "./tables.ts";
+import { bothEndpoints, nameOf, several, table } from "./tables.ts";
 
 const DRIVERS = 3;
 
@@ -30,6 +30,13 @@ function librariesOf(all: readonly Measurement[]): string {
 export function manualTablesOf(all: readonly Measurement[]): Record<string, string> {
   return {
     Libraries: librariesOf(all),
+    DynamoDB: table(rowsOf(all, "dynamodb"), {
+      request: (row) => row.request,
+      "in flight": (row) => row.inFlight,
+      "requests/s, Tabring / dynalite": bothEndpoints("perSecond"),
+      ratio: (row) => row.ratio,
+      "server's CPU per request, µs": bothEndpoints("cpuMicros"),
+    }),
     Rings: table(rowsOf(all, "ring"), {
       tabs: (row) => row.drivers,
       "requests/s": (row) => row.throughput,

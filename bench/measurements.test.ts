@@ -28,9 +28,9 @@ test("all parts run by default, and only the closed loop with one of its flags",
   expect(planOf(["--quick"])).toMatchObject({ parts: ["closed"], keys: 1_000 });
 });
 
-test("--tables runs that part alone, or beside the parts that are named", () => {
-  expect(planOf(["--tables", "--quick", "--in-flight", "8"]).parts).toEqual(["tables"]);
-  expect(planOf(["--tables", "--parts", "live"]).parts).toEqual(["live", "tables"]);
+test("--tables runs the two parts on tables alone, or beside the parts that are named", () => {
+  expect(planOf(["--tables", "--quick", "--in-flight", "8"]).parts).toEqual(["tables", "dynamodb"]);
+  expect(planOf(["--tables", "--parts", "live"]).parts).toEqual(["live", "tables", "dynamodb"]);
 });
 
 test.each(["--workload c", "--keys 100,000", "--drivers 4", "--rounds x", "--fast"])("%s is refused", (line) => {

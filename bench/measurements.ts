@@ -5,6 +5,7 @@ import type { ClosedRow, KeysRow, UncachedRow } from "./parts/closed.ts";
 import type { ConvergedRow } from "./parts/converged.ts";
 import type { ListsRow } from "./parts/lists.ts";
 import type { ClosedMembersRow, CrowdRow, RoutedRow } from "./parts/crowds.ts";
+import type { DynamoDbRow } from "./parts/dynamodb.ts";
 import type { LiveRow } from "./parts/live.ts";
 import type { OpenRow } from "./parts/open.ts";
 import type { PeerRow } from "./parts/peers.ts";
@@ -40,6 +41,7 @@ export type Row =
   | ReopenRow
   | RingRow
   | TablesRow
+  | DynamoDbRow
   | SimulatedRow;
 
 /** The results of one benchmark part for one system. */

@@ -19,6 +19,7 @@ export const PARTS = [
   "scale",
   "counts",
   "tables",
+  "dynamodb",
   "crowds",
   "simulated",
 ] as const;
@@ -28,13 +29,15 @@ export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/
 
   --parts LIST      ${PARTS.join(",")}
                     All by default; only closed with --quick, --workload, --in-flight or --profile
-  --tables          the same as --parts tables: compares a table with a bucket
+  --tables          the same as --parts tables,dynamodb: a table beside a bucket, and the AWS SDK beside dynalite
   --systems LIST    tabring,${PEER_NAMES.join(",")}; the baseline runs with tabring
   --workload LIST   YCSB's a (half reads) and b (95 % reads)
-  --in-flight LIST  concurrent requests: 1,32,128. The parts keys, uncached, rings and scale use the highest
+  --in-flight LIST  concurrent requests: 1,32,128. The parts keys, uncached, rings and scale use the highest,
+                    and dynamodb the lowest two
   --drivers LIST    how many tabs send requests: 3,1
-  --keys N          10000. keys, uncached and lists also take ten times as many; peers, rings, scale and tables a tenth
-  --rounds N        3. closed runs three times as many
+  --keys N          10000. keys, uncached and lists also take ten times as many; peers, rings, scale, tables and
+                    dynamodb a tenth
+  --rounds N        3. closed and dynamodb run three times as many
   --round-ms N      1000. Other durations and the size of a burst are in proportion
   --rates LIST      open: requests per second, 250 to 8000
   --records LIST    reopen: 100000,1000000
@@ -134,7 +137,7 @@ export function planOf(args: string[]): Plan {
   const isNarrow = quick || profile || given.workload !== undefined || given["in-flight"] !== undefined;
   const parts = names("parts", PARTS, tables ? [] : isNarrow ? ["closed"] : PARTS);
   return {
-    parts: PARTS.filter((part) => parts.includes(part) || (tables && part === "tables")),
+    parts: PARTS.filter((part) => parts.includes(part) || (tables && (part === "tables" || part === "dynamodb"))),
     systems: names("systems", ["tabring", ...PEER_NAMES]),
     workloads: names("workload", ["a", "b"]),
     drivers: numbers("drivers", 1, 3, quick ? [3] : [1, 3]).reverse(),

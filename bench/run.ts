@@ -49,7 +49,10 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
   rings,
   scale,
   tables,
-  // These parts are imported lazily, because loading the simulator takes seconds.
+  // These parts are imported lazily, because loading the SDK or the simulator takes seconds.
+  async *dynamodb(job) {
+    yield* (await import("./parts/dynamodb.ts")).dynamodb(job);
+  },
   async *counts(job) {
     yield* (await import("./parts/counts.ts")).counts(job);
   },

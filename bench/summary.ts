@@ -106,6 +106,7 @@ export function conditionsOf(all: readonly Measurement[]): string {
   const versions = [
     ...each(({ browser }) => browser && `Chromium ${browser}`),
     ...each(({ subject, version }) => version && `${nameOf(subject)} ${version}`),
+    ...new Set(rowsOf(all, "dynamodb").map(({ dynaliteVersion }) => `dynalite ${dynaliteVersion}`)),
   ];
   const disturbed = each(({ part, subject, stolen = 0 }) =>
     stolen > STOLEN_MAX ? `${part}, ${nameOf(subject)} (${Math.round(100 * stolen)} %)` : undefined,

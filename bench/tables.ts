@@ -6,6 +6,7 @@ import { VALUE_BYTES } from "./items.ts";
 import { type Measurement, rowsOf } from "./measurements.ts";
 import type { SystemName } from "./page.ts";
 import type { Compared } from "./parts/closed.ts";
+import type { DynamoDbRow, EndpointFigures } from "./parts/dynamodb.ts";
 import type { SimulatedRow } from "./parts/simulated.ts";
 import type { RequestName, TablesRow } from "./parts/tables.ts";
 import type { IdleFigures, Setting } from "./rounds.ts";
@@ -61,6 +62,10 @@ const speedsOf = (what: string, ...names: RequestName[]): Columns<TablesRow> => 
   "p50 ms": (row) => several(...names.map((name) => row[name].p50Ms)),
   "p99 ms": (row) => several(...names.map((name) => row[name].p99Ms)),
 });
+export const bothEndpoints =
+  (name: keyof EndpointFigures) =>
+  (row: DynamoDbRow): string =>
+    several(row.tabring[name], row.dynalite[name]);
 const costOf = ({ messages, bytes, micros }: SimulatedRow["idle"]): string => several(messages, bytes, micros);
 const perThousand = (bytes: number, keys: number): string => several(bytes / 1e6, bytes / keys);
 
@@ -231,6 +236,17 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
     "Reads, strong / eventual / bucket": table(rowsOf(all, "tables"), {
       ...LEADER,
       ...speedsOf("reads", "strongGet", "eventualGet", "bucketGet"),
+    }),
+    "Through the AWS SDK, Tabring / dynalite": table(rowsOf(all, "dynamodb"), {
+      request: (row) => row.request,
+      "in flight": (row) => row.inFlight,
+      "requests/s": bothEndpoints("perSecond"),
+      ratio: (row) => row.ratio,
+      "range of ratios": (row) => row.spread.map(shown).join(" to "),
+      "p50 ms": bothEndpoints("p50Ms"),
+      "p99 ms": bothEndpoints("p99Ms"),
+      "server's CPU µs": bothEndpoints("cpuMicros"),
+      "CPU ratio": (row) => row.tabring.cpuMicros / row.dynalite.cpuMicros,
     }),
     "Idle beside closed members": table(rowsOf(all, "closed-members"), {
       open: (row) => row.open,

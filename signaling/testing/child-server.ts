@@ -44,7 +44,8 @@ export class ChildServer {
     return ChildServer.launch(args, ["--import", pathToFileURL(path).href]);
   }
 
-  private constructor(args: readonly string[]) {
+  /** Runs Node with these arguments, for a server other than Tabring's. */
+  constructor(args: readonly string[]) {
     const { PORT: _, ...env } = process.env;
     this.process = spawn(process.execPath, args, { cwd: ROOT, env, stdio: ["ignore", "pipe", "pipe"] });
     this.process.stdout?.setEncoding("utf8").on("data", (text: string) => (this.output += text));

@@ -1,0 +1,78 @@
+/** Starts the two DynamoDB endpoints of the benchmark, each in its own process, on loopback and with its data on disk. */
+
+import { exec } from "node:child_process";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { ChildServer } from "../signaling/testing/child-server.ts";
+import type { Scope } from "./scope.ts";
+
+export const DYNALITE_VERSION = "4.0.0";
+
+/** Runs in both servers before their own code. It reports the CPU time of all threads on a port of its own. */
+const CPU_REPORTER = `
+import { createServer } from "node:http";
+const reporter = createServer((_, response) => response.end(JSON.stringify(process.cpuUsage())));
+reporter.unref().listen(0, "127.0.0.1", () => console.log("CPU time on port", reporter.address().port));
+`;
+/** Dynalite's own command cannot choose a free port. */
+const DYNALITE_MAIN = `${CPU_REPORTER}
+import dynalite from "dynalite";
+const server = dynalite({ path: process.argv[2], createTableMs: 0 });
+server.listen(0, "127.0.0.1", () => console.log(\`AWS_ENDPOINT_URL=http://127.0.0.1:\${server.address().port}\`));
+`;
+
+export interface Endpoint {
+  readonly endpoint: string;
+  readonly region: string;
+  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string };
+  /** The CPU time of the server's process so far. */
+  cpuMicros(): Promise<number>;
+}
+
+const variable = (server: ChildServer, name: string): Promise<string> =>
+  server.printed(new RegExp(`${name}=(\\S+)\\s`));
+
+async function watched(scope: Scope, server: ChildServer): Promise<Pick<Endpoint, "endpoint" | "cpuMicros">> {
+  scope.defer(() => server.ended("SIGKILL"));
+  server.process.stderr?.pipe(process.stderr);
+  const reporter = `http://127.0.0.1:${await server.printed(/CPU time on port (\d+)\s/)}`;
+  return {
+    endpoint: await variable(server, "AWS_ENDPOINT_URL"),
+    async cpuMicros() {
+      const { user, system } = (await (await fetch(reporter)).json()) as NodeJS.CpuUsage;
+      return user + system;
+    },
+  };
+}
+
+/** A new cluster whose only member is the server. Its keys are valid for nothing else. */
+export async function startTabring(scope: Scope): Promise<Endpoint> {
+  const folder = await scope.folder("tabring");
+  const args = ["--port", "0", "--data", join(folder, "data"), "--keep", "--dynamodb"];
+  const server = await ChildServer.start(folder, args, CPU_REPORTER);
+  return {
+    ...(await watched(scope, server)),
+    region: await variable(server, "AWS_REGION"),
+    credentials: {
+      accessKeyId: await variable(server, "AWS_ACCESS_KEY_ID"),
+      secretAccessKey: await variable(server, "AWS_SECRET_ACCESS_KEY"),
+    },
+  };
+}
+
+/** Installs dynalite into a temporary folder first. Its LevelDB binding is prebuilt, so no install script needs to run. */
+export async function startDynalite(scope: Scope): Promise<Endpoint> {
+  const folder = await scope.folder("dynalite");
+  const main = join(folder, "main.mjs");
+  await writeFile(main, DYNALITE_MAIN);
+  await writeFile(join(folder, "package.json"), JSON.stringify({ dependencies: { dynalite: DYNALITE_VERSION } }));
+  await promisify(exec)("npm install --prefix . --prefer-offline --ignore-scripts --no-audit --no-fund", {
+    cwd: folder,
+  });
+  return {
+    ...(await watched(scope, new ChildServer([main, join(folder, "data")]))),
+    region: "us-east-1",
+    credentials: { accessKeyId: "dummy", secretAccessKey: "dummy" },
+  };
+}
