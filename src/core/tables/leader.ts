@@ -7,12 +7,12 @@
  * round that a quorum has acknowledged, and lasts `leaseMs` from when that round was sent. It is measured on both the
  * monotonic clock and the wall clock, because the monotonic clock may stand still while the computer sleeps.
  *
- * Limits: one follower for each voter and learner; BATCH_WEIGHT per message.
+ * Limits: one follower for each voter and learner; BATCH_WEIGHT per message, or one heavier entry.
  */
 
 import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
-import type { Entry } from "./entry.ts";
+import { type Entry, entryWeight } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
 import type { Snapshot } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
@@ -21,6 +21,12 @@ import type { Replica } from "./replica.ts";
 const BATCH_WEIGHT = 256 * 1_024;
 const RETRY_MS = 400;
 const RETRY_MS_MAX = 1_000;
+/**
+ * One entry can have many megabytes. Resending it while it is still on its way would overflow the link's queue, so the
+ * weight above the first figure gets the time that it needs at 2 Mbit/s.
+ */
+const PROMPT_WEIGHT_MAX = 1_048_576;
+const WEIGHT_PER_MS = 250;
 /**
  * A follower is unresponsive once a message has been sent more often than this without a reply. Count retries, not
  * elapsed time, because the leader itself may have been suspended.
@@ -331,9 +337,11 @@ export class Leader {
       const { pages, ...whole } = snapshot;
       const page = { page: pages[number]!, number, count: pages.length };
       follower.sentCommitIndex = -1;
+      inFlight.retryAt += transferMs(page.page.entries);
       return replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, history: log.history });
     }
     const entries = log.entriesFrom(follower.nextIndex, BATCH_WEIGHT, this.#lastToSend);
+    inFlight.retryAt += transferMs(entries);
     const committed = log.commitIndex;
     const clock = this.clockOf(this.votesOfLease() ?? []);
     follower.sentCommitIndex = Math.min(committed, index + entries.length);
@@ -341,4 +349,9 @@ export class Leader {
     const unchecked = follower.history !== "accepted" && { history: log.history };
     replica.sendNow(node, { type: "append", round: round.number, before, entries, committed, clock, ...unchecked });
   }
+}
+
+function transferMs(entries: readonly Entry[]): Millis {
+  const weight = entries.reduce((sum, entry) => sum + entryWeight(entry), 0);
+  return Math.ceil(Math.max(0, weight - PROMPT_WEIGHT_MAX) / WEIGHT_PER_MS);
 }
