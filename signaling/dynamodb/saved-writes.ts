@@ -7,7 +7,7 @@
 import * as v from "valibot";
 import type { Storage, StorageWrite } from "../../src/driver/ports.ts";
 import { BLOCKS_MAX, type Block, SeenWrites } from "../../src/dynamodb/seen-writes.ts";
-import { decodeTableRow, encodeTableRow } from "../../src/wire/table-row.ts";
+import { decodeTableRow, encodeTableRow } from "../../src/driver/table-row.ts";
 
 /** A key in the `meta` store, and the prefix of the blocks' keys. Earlier releases leave them alone. */
 const KEY = "dynamodb-writes";

@@ -12,7 +12,7 @@ import * as v from "valibot";
 import type { Invite } from "../../src/api.ts";
 import { InvalidArgumentError } from "../../src/driver/arguments.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
-import { decodeTableRow, encodeTableRow } from "../../src/wire/table-row.ts";
+import { decodeTableRow, encodeTableRow } from "../../src/driver/table-row.ts";
 
 /** A key in the `meta` store. Earlier releases leave it alone. */
 export const SECRETS_KEY = "seed-secrets";

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vit
 import { StorageError } from "../../src/base/errors.ts";
 import { LeafJournal } from "../../src/driver/leaf-journal.ts";
 import { STORE_NAMES } from "../../src/driver/memory-storage.ts";
-import { decodeTableRow } from "../../src/wire/table-row.ts";
+import { decodeTableRow } from "../../src/driver/table-row.ts";
 import { type DataFolderOptions, openDataFolder, renewIdentity } from "./data-folder.ts";
 import { LogReader } from "./log-format.ts";
 import { replayLog } from "./log-replay.ts";

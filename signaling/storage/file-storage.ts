@@ -11,6 +11,7 @@
  * reopened. For limits, see the constants below and `data-limit.ts`.
  */
 
+import { fstatSync } from "node:fs";
 import { mkdir, rename, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
@@ -271,7 +272,7 @@ export class FileStorage implements Storage {
     if (this.#state === "broken") throw this.#refusal;
     if (writes.length === 0) return;
     const log = this.#log!;
-    await this.#assertOwnLog(log);
+    this.#assertOwnLog(log);
     const entry = encodeEntry(this.#number, writes);
     try {
       await writeAll(log, entry, this.#end);
@@ -300,10 +301,11 @@ export class FileStorage implements Storage {
 
   /**
    * The lock does not catch everything: a server in another container may use the same folder, and the file can be
-   * deleted at any time.
+   * deleted at any time. The call is synchronous, because the inode of an open file is in memory, and a trip through
+   * the thread pool would delay every commit by a turn of the event loop.
    */
-  async #assertOwnLog(log: FileHandle): Promise<void> {
-    const { size, nlink } = await log.stat();
+  #assertOwnLog(log: FileHandle): void {
+    const { size, nlink } = fstatSync(log.fd);
     if (size === this.#end && nlink > 0) return;
     throw this.#refuse(
       `${this.#logPath} was ${nlink > 0 ? "written by another program" : "deleted or replaced"} while this ` +
@@ -384,7 +386,7 @@ export class FileStorage implements Storage {
   async #switchTo(rewrite: LogRewrite): Promise<FileHandle> {
     const [old, watermark, hasTables] = [this.#log!, this.#watermark!, this.#hasTables];
     await rewrite.finish();
-    await this.#assertOwnLog(old);
+    this.#assertOwnLog(old);
     // A crash can leave either file in place, so the watermark must first be valid for both.
     await watermark.set({ lastStart: 0, end: 0, hasTables });
     await rename(rewrite.path, this.#logPath);

@@ -9,7 +9,7 @@
  */
 
 import type { FileHandle } from "node:fs/promises";
-import { crc32 } from "../../src/base/crc32.ts";
+import { crc32 } from "node:zlib";
 import { StorageError } from "../../src/base/errors.ts";
 import { STORE_NAMES } from "../../src/driver/memory-storage.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
@@ -56,7 +56,7 @@ export function encodeEntry(number: number, writes: readonly StorageWrite[]): Ui
 /** Undefined if the header is incomplete or its checksum does not match. */
 export function decodeHeader(bytes: Buffer): EntryHeader | undefined {
   if (bytes.length < HEADER_BYTES || bytes.readUInt32LE(0) !== MAGIC) return undefined;
-  if (bytes.readUInt32LE(16) !== crc32(bytes, 0, 0, 16)) return undefined;
+  if (bytes.readUInt32LE(16) !== crc32(bytes.subarray(0, 16))) return undefined;
   return { number: bytes.readUInt32LE(4), length: bytes.readUInt32LE(8), sum: bytes.readUInt32LE(12) };
 }
 

@@ -20,7 +20,7 @@ import { type MemoryDisk, MemoryStorage } from "../../src/driver/memory-storage.
 import { ACCESS_KEY, META_KEY } from "../../src/driver/node-disk.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
 import { decodeMeta, decodeRecord, encodeMeta } from "../../src/wire/record.ts";
-import { decodeTableRow, encodeTableRow } from "../../src/wire/table-row.ts";
+import { decodeTableRow, encodeTableRow } from "../../src/driver/table-row.ts";
 import { SECRETS_KEY } from "../node/secret-change.ts";
 import type { WriteCheck } from "./log-salvage.ts";
 

@@ -53,6 +53,8 @@ export function utf8Encode(text: string): Uint8Array {
  * the memory.
  */
 const FLAT_LENGTH_MAX = 128;
+/** Longer strings are built from runs of ASCII. A run is passed as arguments, which must fit on the stack. */
+const RUN_LENGTH_MAX = 4_096;
 /** One reusable array of character codes for each string length. */
 const codeLists = Array.from<number[] | undefined>({ length: FLAT_LENGTH_MAX + 1 });
 
@@ -78,7 +80,9 @@ export function textBetween(bytes: Uint8Array, start: number, end: number): stri
   while (i < end) {
     const first = bytes[i++]!;
     if (first < 0x80) {
-      text += String.fromCharCode(first);
+      const from = i - 1;
+      while (i < end && i - from < RUN_LENGTH_MAX && bytes[i]! < 0x80) i++;
+      text += Reflect.apply(String.fromCharCode, null, bytes.subarray(from, i)) as string;
       continue;
     }
     const more =

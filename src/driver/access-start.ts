@@ -6,7 +6,7 @@
 import { StorageError } from "../base/errors.ts";
 import { MemberAccess } from "../core/member-access.ts";
 import type { MemberNode } from "../core/node.ts";
-import { decodeTableRow, encodeTableRow } from "../wire/table-row.ts";
+import { decodeTableRow, encodeTableRow } from "./table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
 
 /** Returns an error to report if the stored list is corrupt. The node then starts with an empty list. */

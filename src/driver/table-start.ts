@@ -8,7 +8,7 @@ import { memberOf } from "../core/membership/membership.ts";
 import type { MemberNode } from "../core/node.ts";
 import { isEnough } from "../core/tables/quorum.ts";
 import { Tables } from "../core/tables/tables.ts";
-import { decodeTableRow, encodeTableRow } from "../wire/table-row.ts";
+import { decodeTableRow, encodeTableRow } from "./table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 

@@ -13,9 +13,10 @@ import type { TableVotes } from "./table-request.ts";
 const ADDRESS = addressOf("#", ["votes"]);
 const RULES = ["servers", "shared"] as const;
 const textOf = (votes: TableVotes): string => JSON.stringify({ votes });
+const BY_TEXT = new Map<unknown, TableVotes>(RULES.map((rule) => [textOf(rule), rule]));
 
-export const ruleIn = (rows: Rows): TableVotes | undefined =>
-  RULES.find((rule) => rows.get(ADDRESS)?.[1] === textOf(rule));
+/** Called several times in every step. */
+export const ruleIn = (rows: Rows): TableVotes | undefined => BY_TEXT.get(rows.get(ADDRESS)?.[1]);
 
 export const ruleRow = (rule: TableVotes, index: number): Row => [ADDRESS, textOf(rule), index, 0];
 
