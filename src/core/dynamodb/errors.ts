@@ -15,7 +15,12 @@ const NAMESPACES: Readonly<Record<string, string>> = {
   UnrecognizedClientException: "com.amazon.coral.service",
 };
 /** These errors have the member `Message` instead of `message`, and some SDKs read only that spelling. */
-const CAPITALIZED = ["SerializationException", "TransactionCanceledException", "IdempotentParameterMismatchException"];
+const CAPITALIZED = [
+  "SerializationException",
+  "AccessDeniedException",
+  "TransactionCanceledException",
+  "IdempotentParameterMismatchException",
+];
 
 export class DynamoDbError extends Error {
   /** Such as "ResourceNotFoundException". */

@@ -215,6 +215,6 @@ test("tags are added, replaced and removed, up to 50", () => {
   call("TagResource", { Tags: tags({ b: "3", constructor: "" }) });
   call("UntagResource", { TagKeys: ["a", "absent"] });
   expect(() => call("TagResource", { Tags: tags(Array(49).fill("")) })).toThrow("limit of 50");
-  expect(() => call("TagResource", { ResourceArn: TableName, Tags: tags({ a: "" }) })).toThrow("Invalid TableArn");
+  expect(() => call("TagResource", { ResourceArn: TableName, Tags: tags({ a: "" }) })).toThrow("ARNs must start");
   expect(call("ListTagsOfResource").Tags).toEqual(tags({ b: "3", constructor: "" }));
 });

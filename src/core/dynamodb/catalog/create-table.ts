@@ -8,7 +8,7 @@ import { requireTableName, tableName } from "../validation/members.ts";
 import { type Infer, lacking, list, required, structure, validated } from "../validation/shape.ts";
 import { nameIn } from "./arn.ts";
 import { descriptionOf } from "./description.ts";
-import { GLOBAL_INDEX, LOCAL_INDEX, attributeDefinitions, checkDefinitions, checkIndexes } from "./key-schema.ts";
+import { GLOBAL_INDEX, LOCAL_INDEX, attributeDefinitions, checkIndexes, checkUnique, checkUsed } from "./key-schema.ts";
 import { indexOf, keyAttributesOf, keySchema, keySchemaOf, namesIn } from "./key-schema.ts";
 import { CAPACITY, TABLE_OPTIONS, capacityAfter, refuseLackingOptions } from "./table-options.ts";
 import { type IndexSettings, type KeySchema, type TypedSettings, findTable, settingsRow } from "./table.ts";
@@ -40,6 +40,7 @@ export const createTable: WriteOperation = (request, { view, index, wall }) => {
   const capacity = capacityAfter({}, input, isPerRequest);
   if (elements.length > definitions.length)
     throw invalid("Invalid KeySchema: Some index key attribute have no definition");
+  checkUnique(definitions);
   const key = keySchemaOf(elements, definitions);
   if (
     (input.LocalSecondaryIndexes ?? input.GlobalSecondaryIndexes) === undefined &&
@@ -49,7 +50,7 @@ export const createTable: WriteOperation = (request, { view, index, wall }) => {
       "Number of attributes in KeySchema does not exactly match number of attributes defined in AttributeDefinitions",
     );
   const indexes = indexesIn(input, key, isPerRequest);
-  checkDefinitions(definitions, keyAttributesOf({ key, indexes }));
+  checkUsed(definitions, keyAttributesOf({ key, indexes }));
   const settings: TypedSettings = {
     format: "dynamodb",
     name,

@@ -32,19 +32,13 @@ export function descriptionOf(
     const described = table.indexes.flatMap((index, i) =>
       index.isGlobal === isGlobal ? [indexDescription(table, index, ofIndexes[i]!, statusOf(index.name))] : [],
     );
-    return described.length === 0 || status === "DELETING" ? undefined : described;
+    return described.length === 0 ? undefined : described;
   };
   return {
     TableName: table.name,
     TableArn: table.arn,
     TableId: settings.id,
     TableStatus: status,
-    CreationDateTime: settings.createdAt / 1_000,
-    AttributeDefinitions: settings.defined.map((name) => ({
-      AttributeName: name,
-      AttributeType: attributes.get(name)!.type,
-    })),
-    KeySchema: elementsOf(table),
     ItemCount: usage!.count,
     TableSizeBytes: usage!.bytes,
     ...capacityDescription(settings.capacity),
@@ -53,8 +47,17 @@ export function descriptionOf(
       BillingMode: settings.capacity.provisioned === undefined ? "PAY_PER_REQUEST" : "PROVISIONED",
       LastUpdateToPayPerRequestDateTime: status === "CREATING" ? undefined : settings.perRequestAt / 1_000,
     },
-    LocalSecondaryIndexes: indexes(false),
-    GlobalSecondaryIndexes: indexes(true),
+    // DynamoDB describes a table that it is deleting without these.
+    ...(status !== "DELETING" && {
+      CreationDateTime: settings.createdAt / 1_000,
+      AttributeDefinitions: settings.defined.map((name) => ({
+        AttributeName: name,
+        AttributeType: attributes.get(name)!.type,
+      })),
+      KeySchema: elementsOf(table),
+      LocalSecondaryIndexes: indexes(false),
+      GlobalSecondaryIndexes: indexes(true),
+    }),
     TableClassSummary: settings.tableClass && { TableClass: settings.tableClass },
     DeletionProtectionEnabled: settings.isProtected ?? false,
   };

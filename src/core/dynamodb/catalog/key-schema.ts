@@ -106,11 +106,13 @@ export function checkIndexes(indexes: readonly IndexSettings[]): void {
     );
 }
 
-/** Requires each definition to be unique and in use. */
-export function checkDefinitions(definitions: Definitions, used: ReadonlyMap<string, KeyAttribute>): void {
-  const names = namesIn(definitions);
-  const repeated = repeatedIn(names);
+export function checkUnique(definitions: Definitions): void {
+  const repeated = repeatedIn(namesIn(definitions));
   if (repeated !== undefined) throw invalidParameter(`Duplicate AttributeName in AttributeDefinitions: ${repeated}`);
+}
+
+export function checkUsed(definitions: Definitions, used: ReadonlyMap<string, KeyAttribute>): void {
+  const names = namesIn(definitions);
   if (names.some((name) => !used.has(name)))
     throw invalidParameter(
       `Some AttributeDefinitions are not used. AttributeDefinitions: [${names.join(", ")}], ` +

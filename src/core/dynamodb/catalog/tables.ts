@@ -4,7 +4,7 @@ import { dropMarker } from "../../tables/drop.ts";
 import { viewOf } from "../../tables/row-view.ts";
 import { DynamoDbError, invalid } from "../errors.ts";
 import type { ReadOperation, WriteOperation } from "../operation.ts";
-import { requireTableName, resourceName, tableName } from "../validation/members.ts";
+import { checkTableName, resourceName, tableName } from "../validation/members.ts";
 import { integer, structure, validated } from "../validation/shape.ts";
 import { nameIn } from "./arn.ts";
 import { descriptionOf } from "./description.ts";
@@ -23,12 +23,12 @@ const LIMITS = structure("DescribeLimitsInput", {});
 const BACKUPS = structure("DescribeContinuousBackupsInput", { TableName: tableName });
 
 export const describeTable: ReadOperation = (request, { rows }) => {
-  const table = namedTableIn(rows, validated(DESCRIBE, request, requireTableName).TableName);
+  const table = namedTableIn(rows, validated(DESCRIBE, request, checkTableName).TableName);
   return { Table: descriptionOf(table, viewOf(rows)) };
 };
 
 export const deleteTable: WriteOperation = (request, { view, index }) => {
-  const table = namedTableIn(view, validated(DELETE, request, requireTableName).TableName);
+  const table = namedTableIn(view, validated(DELETE, request, checkTableName).TableName);
   if (table.settings.isProtected === true)
     throw invalid(
       "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.",
@@ -61,7 +61,7 @@ export const describeLimits: ReadOperation = (request) => {
 };
 
 export const describeContinuousBackups: ReadOperation = (request, { rows }) => {
-  const { TableName } = validated(BACKUPS, request, requireTableName);
+  const { TableName } = validated(BACKUPS, request, checkTableName);
   if (findTable(rows, TableName) === undefined)
     throw new DynamoDbError("TableNotFoundException", `Table not found: ${nameIn(TableName)}`);
   return {

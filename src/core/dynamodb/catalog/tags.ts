@@ -63,6 +63,7 @@ function requireArn(request: Request): void {
 }
 
 function checkArn(arn: string): void {
+  if (!arn.startsWith("arn:")) throw invalidParameter(`ARNs must start with 'arn:': ${arn}`);
   const name = nameIn(arn);
   if (name === arn || name.length < 3) throw invalid(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`);
 }

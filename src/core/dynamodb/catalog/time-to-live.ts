@@ -7,7 +7,7 @@ import { viewOf } from "../../tables/row-view.ts";
 import type { Rows } from "../../tables/rows.ts";
 import { invalid } from "../errors.ts";
 import type { ReadOperation, WriteOperation } from "../operation.ts";
-import { requireTableName, tableName } from "../validation/members.ts";
+import { checkTableName, tableName } from "../validation/members.ts";
 import { boolean, required, structure, text, validated } from "../validation/shape.ts";
 import { type TypedItem, attributeOf } from "../values/attribute-value.ts";
 import { type TypedTable, namedTableIn, settingsAddressOf, settingsRow, tablesIn } from "./table.ts";
@@ -28,7 +28,7 @@ const UPDATE = structure("UpdateTimeToLiveInput", {
 const DESCRIBE = structure("DescribeTimeToLiveInput", { TableName: tableName });
 
 export const updateTimeToLive: WriteOperation = (request, { view, index }) => {
-  const { TableName, TimeToLiveSpecification } = validated(UPDATE, request, requireTableName);
+  const { TableName, TimeToLiveSpecification } = validated(UPDATE, request, checkTableName);
   const { Enabled: isEnabled, AttributeName: name } = TimeToLiveSpecification;
   const { settings } = namedTableIn(view, TableName);
   const active = settings.ttlAttribute;
@@ -41,7 +41,7 @@ export const updateTimeToLive: WriteOperation = (request, { view, index }) => {
 };
 
 export const describeTimeToLive: ReadOperation = (request, { rows }) => {
-  const { ttlAttribute } = namedTableIn(rows, validated(DESCRIBE, request, requireTableName).TableName).settings;
+  const { ttlAttribute } = namedTableIn(rows, validated(DESCRIBE, request, checkTableName).TableName).settings;
   const TimeToLiveStatus = ttlAttribute === undefined ? "DISABLED" : "ENABLED";
   return { TimeToLiveDescription: { TimeToLiveStatus, AttributeName: ttlAttribute } };
 };

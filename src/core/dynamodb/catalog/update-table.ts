@@ -2,10 +2,10 @@
 
 import { DynamoDbError, invalid, invalidParameter } from "../errors.ts";
 import type { WriteOperation } from "../operation.ts";
-import { requireTableName, resourceName, tableName } from "../validation/members.ts";
+import { checkTableName, resourceName, tableName } from "../validation/members.ts";
 import { type Infer, lacking, list, required, structure, validated } from "../validation/shape.ts";
 import { descriptionOf } from "./description.ts";
-import { GLOBAL_INDEX, GLOBAL_INDEXES_MAX, attributeDefinitions, checkDefinitions } from "./key-schema.ts";
+import { GLOBAL_INDEX, GLOBAL_INDEXES_MAX, attributeDefinitions, checkUnique, checkUsed } from "./key-schema.ts";
 import { checkIndexes, indexOf, keyAttributesOf, namesIn, repeatedIn } from "./key-schema.ts";
 import { CAPACITY, TABLE_OPTIONS, capacityAfter, checkUnits, refuseLackingOptions } from "./table-options.ts";
 import { type Capacity, type IndexSettings, type TypedSettings, namedTableIn, settingsRow, tableOf } from "./table.ts";
@@ -30,7 +30,7 @@ const INPUT = structure("UpdateTableInput", {
 type Input = NonNullable<Infer<typeof INPUT>>;
 
 export const updateTable: WriteOperation = (request, { view, index, wall }) => {
-  const input = validated(INPUT, request, requireTableName);
+  const input = validated(INPUT, request, checkTableName);
   checkRequest(input);
   const before = namedTableIn(view, input.TableName).settings;
   const wasPerRequest = before.capacity.provisioned === undefined;
@@ -41,7 +41,9 @@ export const updateTable: WriteOperation = (request, { view, index, wall }) => {
   const definitions = input.AttributeDefinitions ?? [];
   for (const { AttributeName: name, AttributeType: type } of definitions)
     if (known.has(name) && known.get(name)!.type !== type)
-      throw invalidParameter(`Attribute ${name} is already defined with type ${known.get(name)!.type}, not ${type}`);
+      throw invalidParameter(
+        `Attributes cannot be redefined. ${name} has the type ${known.get(name)!.type}, not ${type}`,
+      );
   const settings: TypedSettings = {
     ...before,
     defined: [...new Set([...before.defined, ...namesIn(definitions)])].filter((name) => used.has(name)),
@@ -51,7 +53,7 @@ export const updateTable: WriteOperation = (request, { view, index, wall }) => {
     isProtected: input.DeletionProtectionEnabled ?? before.isProtected,
     tableClass: input.TableClass ?? before.tableClass,
   };
-  checkDefinitions(definitions, new Map([...known, ...used]));
+  checkUsed(definitions, new Map([...known, ...used]));
   if (input.ProvisionedThroughput !== undefined && JSON.stringify(settings) === JSON.stringify(before))
     throw unchanged(capacity);
   const isNew = (name: string): boolean => !before.indexes.some((each) => each.name === name);
@@ -74,6 +76,7 @@ function checkRequest(input: Input): void {
   if (input.BillingMode === "PROVISIONED" && input.ProvisionedThroughput === undefined)
     throw invalidParameter("ProvisionedThroughput must be specified when BillingMode is PROVISIONED");
   checkUnits(input);
+  checkUnique(input.AttributeDefinitions ?? []);
   const actions = updates.map((update) => Object.values(update).filter((action) => action !== undefined));
   if (actions.some(({ length }) => length === 0))
     throw invalidParameter(

@@ -7,11 +7,10 @@ import { type Condition, pathsOf } from "../expressions/syntax-tree.ts";
 import type { ReadOperation } from "../operation.ts";
 import { LEGACY_QUERY } from "../validation/members.ts";
 import { type Shape, boolean, structure, text, validated } from "../validation/shape.ts";
-import { parseItem } from "../values/parse-value.ts";
 import { type KeyRange, keyRangeOf } from "./key-range.ts";
 import { PAGE_MEMBERS, readPage } from "./page.ts";
 import { checkSelect, selectionOf, unprojected } from "./selection.ts";
-import { Source, asStartKey, isWithin, rangeAfter } from "./source.ts";
+import { Source, isWithin, rangeAfter, startKeyIn } from "./source.ts";
 
 /** For this one member, DynamoDB's message has neither the value nor the usual spelling. */
 const limit: Shape<number | undefined> = (value, path, findings) => {
@@ -33,7 +32,7 @@ const INPUT = structure("QueryInput", {
 export const query: ReadOperation = (request, { rows }) => {
   const input = validated(INPUT, request);
   checkParameterStyles(request, "Query");
-  const startKey = input.ExclusiveStartKey && asStartKey(() => parseItem(input.ExclusiveStartKey));
+  const startKey = startKeyIn(request, "QueryFilter");
   const expressions = parseExpressions(request, "Query");
   // Only a global index can have more than two key attributes.
   if (input.IndexName === undefined) checkKeyCount(expressions.keyCondition!.length);

@@ -6,10 +6,9 @@ import { checkParameterStyles, parseExpressions } from "../expressions/parse-exp
 import type { ReadOperation } from "../operation.ts";
 import { LEGACY_SCAN } from "../validation/members.ts";
 import { integer, structure, validated } from "../validation/shape.ts";
-import { parseItem } from "../values/parse-value.ts";
 import { PAGE_MEMBERS, readPage } from "./page.ts";
 import { checkSelect, selectionOf } from "./selection.ts";
-import { INVALID_START, type Range, Source, asStartKey, isWithin, rangeAfter } from "./source.ts";
+import { INVALID_START, type Range, Source, isWithin, rangeAfter, startKeyIn } from "./source.ts";
 
 const SEGMENTS_MAX = 1_000_000;
 /** A position begins with a hash of eight hexadecimal digits. */
@@ -26,19 +25,19 @@ export const scan: ReadOperation = (request, { rows }) => {
   const input = validated(INPUT, request);
   const { Segment: segment = 0, TotalSegments: total = 1 } = input;
   checkParameterStyles(request, "Scan");
-  const startKey = input.ExclusiveStartKey && asStartKey(() => parseItem(input.ExclusiveStartKey));
+  const startKey = startKeyIn(request, "ScanFilter");
   checkSegment(input.Segment, input.TotalSegments);
   const expressions = parseExpressions(request, "Scan");
   checkSelect(input, expressions);
   const source = new Source(rows, input.TableName, input.IndexName, input.ConsistentRead === true);
   const start = startKey && source.positionOf(startKey, "Scan");
-  const selection = selectionOf(source, input.Select, expressions);
   const whole = rangeOfSegment(tablePrefix(source.storedName), segment, total);
   if (start !== undefined && !isWithin(whole, start))
     throw invalid(
       `${INVALID_START}: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment. ` +
         `TotalSegments: ${total} Segment: ${segment}`,
     );
+  const selection = selectionOf(source, input.Select, expressions);
   const range = start === undefined ? whole : rangeAfter(whole, start, false);
   return readPage(source, { range, isReverse: false, looksAhead: false }, selection, input);
 };

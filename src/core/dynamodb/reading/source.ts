@@ -10,7 +10,11 @@ import type { Rows } from "../../tables/rows.ts";
 import { KEY_MISMATCH, addressIn, checkKeyValues, indexKeyOf } from "../catalog/keys.ts";
 import { type KeyAttribute, type TypedIndex, type TypedTable, settingsAddressOf, tableIn } from "../catalog/table.ts";
 import { DynamoDbError, invalid } from "../errors.ts";
+import { legacyCondition, legacyProjection } from "../expressions/legacy.ts";
+import type { Request } from "../operation.ts";
 import { type TypedItem, attributeOf } from "../values/attribute-value.ts";
+import { isAbsent } from "../values/json-types.ts";
+import { parseItem } from "../values/parse-value.ts";
 
 export const INVALID_START = "The provided starting key is invalid";
 
@@ -54,8 +58,10 @@ export class Source {
     if (Object.keys(key).length !== this.cursorKeys.length)
       throw invalid(isTableScan ? `${INVALID_START}: ${KEY_MISMATCH}` : INVALID_START);
     if (!isTableScan) {
-      if (this.schema.keys.some(({ name }) => attributeOf(key, name) === undefined)) throw invalid(INVALID_START);
-      checkKeyValues(this.schema, key);
+      for (const attribute of this.schema.keys) {
+        if (attributeOf(key, attribute.name) === undefined) throw invalid(INVALID_START);
+        checkKeyValues({ ...this.schema, keys: [attribute] }, key);
+      }
     }
     asStartKey(() => checkKeyValues(table, key));
     const address = addressIn(table.storedName, table, key);
@@ -76,8 +82,17 @@ export class Source {
   }
 }
 
+/** Parses the ExclusiveStartKey. `filterMember` is the legacy filter, whose faults DynamoDB reports first. */
+export function startKeyIn(request: Request, filterMember: string): TypedItem | undefined {
+  const { ExclusiveStartKey: given, AttributesToGet: names } = request;
+  if (isAbsent(given)) return undefined;
+  if (!isAbsent(names)) legacyProjection(names);
+  legacyCondition(request, filterMember);
+  return asStartKey(() => parseItem(given));
+}
+
 /** Says in the message of a ValidationException that it concerns the ExclusiveStartKey. */
-export function asStartKey<T>(check: () => T): T {
+function asStartKey<T>(check: () => T): T {
   try {
     return check();
   } catch (error) {

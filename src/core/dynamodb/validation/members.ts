@@ -25,6 +25,14 @@ export function requireTableName({ TableName }: Request): void {
   if (isAbsent(TableName)) throw invalid("The parameter 'TableName' is required but was not present in the request");
 }
 
+/** Apart from CreateTable, they do the same for the length of the name. */
+export function checkTableName(request: Request): void {
+  requireTableName(request);
+  const { length } = nameIn(asString(request["TableName"]));
+  if (length < 3 || length > 255)
+    throw invalid("TableName must be at least 3 characters long and at most 255 characters long");
+}
+
 /** An item, a key, or the values of an expression. */
 export const attributeMap = deferred((value) => asMap(value, "AttributeValue"), parseItem);
 export const returnConsumedCapacity = oneOf("INDEXES", "TOTAL", "NONE");
