@@ -1,7 +1,7 @@
 /** Narrows a parsed KeyConditionExpression to the comparisons that a key range can answer. */
 
 import { invalid } from "../errors.ts";
-import type { Condition, KeyComparison, KeyCondition } from "./syntax-tree.ts";
+import type { Condition, KeyComparison, KeyCondition, KeyOperator } from "./syntax-tree.ts";
 
 const INVALID_CONDITION = "Invalid condition in KeyConditionExpression";
 /** The operator with the same meaning when the operands are swapped, as in `:v < key`. */
@@ -18,7 +18,7 @@ export function checkKeyCount(count: number): void {
   if (count !== 1 && count !== 2) throw invalid("Conditions can be of length 1 or 2 only");
 }
 
-export const isKeyOperator = (kind: string): kind is KeyComparison["operator"] => Object.hasOwn(MIRRORED, kind);
+export const isKeyOperator = (kind: string): kind is KeyOperator => Object.hasOwn(MIRRORED, kind);
 
 function comparisonsIn(condition: Condition): KeyComparison[] {
   if (condition.kind === "AND") return condition.conditions.flatMap(comparisonsIn);
@@ -26,7 +26,7 @@ function comparisonsIn(condition: Condition): KeyComparison[] {
   if ("conditions" in condition || !isKeyOperator(kind))
     throw invalid(`Invalid operator used in KeyConditionExpression: ${kind}`);
   const { operands } = condition;
-  const operator = operands[0]!.kind === "path" ? kind : (MIRRORED[kind] as KeyComparison["operator"] | undefined);
+  const operator = operands[0]!.kind === "path" ? kind : (MIRRORED[kind] as KeyOperator | undefined);
   if (operator === undefined)
     throw invalid(`${INVALID_CONDITION}: ${kind} operator must have the key attribute as its first operand`);
   let attribute: string | undefined;

@@ -1,4 +1,7 @@
-/** Translates the parameters that are older than expressions into the same trees. Their names are never paths. */
+/**
+ * Translates the parameters that are older than expressions into the same trees. Their names are never paths. Only the
+ * size of the request limits them: each attribute occurs once, so evaluating them takes linear time.
+ */
 
 import { invalid, invalidParameter } from "../errors.ts";
 import {
@@ -22,7 +25,6 @@ import {
 } from "../values/json-types.ts";
 import { checkName, parseValue } from "../values/parse-value.ts";
 import { checkKeyCount, isKeyOperator } from "./key-condition.ts";
-import { LEGACY_OPERANDS_MAX } from "./limits.ts";
 import type { Condition, KeyCondition, Operand, Projection, Test, Update, UpdateAction } from "./syntax-tree.ts";
 
 /** Each ComparisonOperator's test, number of values and types of values. */
@@ -68,8 +70,7 @@ export function legacyKeyCondition(given: unknown): KeyCondition {
   checkKeyCount(comparisons.length);
   return comparisons.map(({ attribute, operator, values }) => {
     const [test] = OPERATORS[operator];
-    if (!isKeyOperator(test)) throw invalid("Attempted conditional constraint is not an indexable operation");
-    return { attribute, operator: test, values };
+    return { attribute, operator: isKeyOperator(test) ? test : undefined, values };
   });
 }
 
@@ -107,15 +108,12 @@ function entriesOf(given: unknown, type: string): [string, JsonObject][] {
 
 function comparisonsIn(given: unknown, member: string): Comparison[] {
   const isExpected = member === "Expected";
-  let operands = 0;
   return entriesOf(given, isExpected ? "ExpectedAttributeValue" : "Condition").map(([attribute, entry]) => {
     const [name, list] = isExpected
       ? expectationOf(attribute, entry)
       : [entry["ComparisonOperator"], entry["AttributeValueList"]];
     const operator = oneOf(name, OPERATOR_NAMES);
     const values = asList(list ?? []).map(parseValue);
-    if ((operands += 1 + values.length) > LEGACY_OPERANDS_MAX)
-      throw invalidParameter(`${member} has more than ${LEGACY_OPERANDS_MAX} attributes and values`);
     checkValues(operator, values);
     return { attribute, operator, values };
   });

@@ -14,5 +14,3 @@ export const SUBSTITUTIONS_BYTES_MAX = 2 * 1_048_576;
 
 /** Open parentheses. An expression within OPERATORS_MAX needs more only if some of them are redundant. */
 export const NESTING_MAX = OPERATORS_MAX + 2;
-/** The conditions and values in one legacy parameter, such as ScanFilter, which has no text whose length is limited. */
-export const LEGACY_OPERANDS_MAX = 2_048;

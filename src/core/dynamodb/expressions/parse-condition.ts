@@ -81,7 +81,12 @@ function comparison(scanner: Scanner): Node {
 }
 
 function primary(scanner: Scanner): Node {
-  if (scanner.token === "(") return scanner.group(() => chain(scanner, "OR"));
+  if (scanner.token === "(") {
+    const node = scanner.group(() => chain(scanner, "OR"));
+    // A path may continue after a parenthesis, as in `(a.b).c`.
+    const continues = node.kind === "path" && (scanner.token === "." || scanner.token === "[");
+    return continues ? { kind: "path", path: scanner.path(node.path) } : node;
+  }
   const call = scanner.call(FUNCTIONS, () => operand(scanner));
   if (call === undefined) return scanner.leaf();
   if (call.operands.length === ARITIES[call.kind]) checkOperands(scanner, call.kind, call.operands);

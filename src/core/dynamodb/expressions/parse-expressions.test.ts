@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { LocalEngine } from "../testing/local-engine.ts";
 import { type ExpressionKind, parseOne } from "../testing/parse-one.ts";
 import { type ExpressionAction, parseExpressions } from "./parse-expressions.ts";
 import { pathsOf } from "./syntax-tree.ts";
@@ -97,8 +98,8 @@ describe.each(Object.entries(FAULTS))("%sExpression", (kind, faults) => {
 });
 
 test("keywords have any case, and parentheses may surround a condition, an operand or a sum", () => {
-  expect(parse("Condition", "((a) between :1 aNd (:2)) or\nnot (b in (:1))")).toEqual(
-    parse("Condition", "a BETWEEN :1 AND :2 OR NOT b IN (:1)"),
+  expect(parse("Condition", "((a) between :1 aNd (:2)) or\nnot ((b).c in (:1))")).toEqual(
+    parse("Condition", "a BETWEEN :1 AND :2 OR NOT b.c IN (:1)"),
   );
   expect(parse("Update", "set #a = (if_not_exists(#a, :1) - :2)")).toEqual(
     parse("Update", "SET a=if_not_exists(a,:1)-:2"),
@@ -223,6 +224,13 @@ describe("legacy parameters", () => {
     expect(parseExpressions(request, "Query")).toMatchObject({ keyCondition: [{}], projection: [["b"]] });
   });
 
+  test("a query with an operator that no key range can answer is refused", () => {
+    const engine = new LocalEngine();
+    engine.createTable("books", { a: "N", b: "N" });
+    const KeyConditions = { a: comparison("EQ", ONE), b: comparison("NE", ONE) };
+    expect(() => engine.call("Query", { TableName: "books", KeyConditions })).toThrow("not an indexable operation");
+  });
+
   test("AttributeUpdates becomes an update", () => {
     const AttributeUpdates = { a: { Value: ONE }, b: { Action: "DELETE" }, c: { Action: "ADD", Value: TWO } };
     expect(parseExpressions({ AttributeUpdates }, "UpdateItem").update).toMatchObject(
@@ -237,7 +245,6 @@ describe("legacy parameters", () => {
       "Non-expression parameters: {Expected} Expression parameters: {UpdateExpression}",
     ],
     ["Query", {}, "Either the KeyConditions or KeyConditionExpression parameter must be specified"],
-    ["Query", { KeyConditions: { a: comparison("NE", ONE) } }, "not an indexable operation"],
     ["Query", { KeyConditions: {} }, "Conditions can be of length 1 or 2 only"],
     ["PutItem", { Expected: { a: {} } }, "Value must be provided when Exists is null for Attribute: a"],
     ["PutItem", { Expected: { a: { Exists: false, Value: ONE } } }, "Value cannot be used when Exists is false"],
@@ -250,7 +257,6 @@ describe("legacy parameters", () => {
     ["Scan", { ScanFilter: { a: comparison("IN", ONE, TEXT) } }, "must be of same type"],
     ["Scan", { ScanFilter: { a: comparison("BEGINS_WITH", ONE) } }, "BEGINS_WITH is not valid for N"],
     ["Scan", { ScanFilter: { a: comparison("BETWEEN", TWO, ONE) } }, "lower bound is greater than the upper bound"],
-    ["Scan", { ScanFilter: { a: comparison("IN", ...Array(2_048).fill(ONE)) } }, "more than 2048"],
     ["GetItem", { AttributesToGet: ["a", "a"] }, "Duplicate value in attribute name: a"],
     ["UpdateItem", { AttributeUpdates: { a: {} } }, "Only DELETE action is allowed"],
     ["UpdateItem", { AttributeUpdates: { a: { Action: "ADD", Value: TEXT } } }, "not supported for the type S"],

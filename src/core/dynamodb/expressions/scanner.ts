@@ -185,8 +185,9 @@ export class Scanner {
     return value ?? UNDEFINED;
   }
 
-  path(): Path {
-    const path: [string, ...Step[]] = [this.#name()];
+  /** With `start`, parses the steps that follow it. */
+  path(start: Path = [this.#name()]): Path {
+    const path: [string, ...Step[]] = [...start];
     while (this.token === "." || this.token === "[") path.push(this.take() === "." ? this.#name() : this.#index());
     if (path.length > PATH_DEPTH_MAX)
       this.note("operand", `The document path has too many nesting levels; nesting levels: ${path.length}`);

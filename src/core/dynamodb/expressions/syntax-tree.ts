@@ -36,9 +36,12 @@ export type UpdateAction =
 export type Update = readonly UpdateAction[];
 export type Projection = readonly Path[];
 
+export type KeyOperator = Exclude<Comparator, "<>"> | "BETWEEN" | "begins_with";
+
 export interface KeyComparison {
   readonly attribute: string;
-  readonly operator: Exclude<Comparator, "<>"> | "BETWEEN" | "begins_with";
+  /** Undefined for another operator in KeyConditions, which DynamoDB refuses only after it has found the table. */
+  readonly operator: KeyOperator | undefined;
   /** Two for BETWEEN, otherwise one. */
   readonly values: readonly AttributeValue[];
 }

@@ -4,7 +4,7 @@ import { END, addressOf, encodePart } from "../../tables/address.ts";
 import { checkKeyValue, joinedParts } from "../catalog/keys.ts";
 import { invalid, invalidParameter } from "../errors.ts";
 import { checkKeyCount } from "../expressions/key-condition.ts";
-import type { KeyComparison, KeyCondition } from "../expressions/syntax-tree.ts";
+import type { KeyComparison, KeyCondition, KeyOperator } from "../expressions/syntax-tree.ts";
 import { type Range, type Source, justBefore } from "./source.ts";
 
 const NOT_SUPPORTED = "Query key condition not supported";
@@ -29,11 +29,11 @@ export function keyRangeOf({ schema, storedName }: Source, condition: KeyConditi
   const stem = start + encodePart(fixed.length === 0 ? "" : `${joinedParts(fixed)}\0`);
   const { operator, values: bounds } = comparisons.at(-1)!;
   const [low, high] = [stem + joinedParts(bounds.slice(0, 1)), stem + joinedParts(bounds.slice(-1))];
-  const [first, last] = boundsOf(operator, stem, low, high);
+  const [first, last] = boundsOf(operator!, stem, low, high);
   return { first, last, partition, hasSortCondition: true };
 }
 
-function boundsOf(operator: KeyComparison["operator"], stem: string, low: string, high: string): [string, string] {
+function boundsOf(operator: KeyOperator, stem: string, low: string, high: string): [string, string] {
   switch (operator) {
     case "=":
     case "BETWEEN":
@@ -65,6 +65,8 @@ function comparisonsIn(schema: Source["schema"], condition: KeyCondition): KeyCo
       : ". Every RANGE key attribute before the last one in the condition needs an equality condition";
     const hint = isMultiple ? rule : "";
     if (comparison === undefined) throw invalid(`Query condition missed key schema element: ${key.name}${hint}`);
+    if (comparison.operator === undefined)
+      throw invalid("Attempted conditional constraint is not an indexable operation");
     for (const value of comparison.values) {
       if (!(key.type in value)) throw invalidParameter("Condition parameter type does not match schema type");
       checkKeyValue(schema, key, value);

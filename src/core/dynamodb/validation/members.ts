@@ -39,6 +39,8 @@ export const returnConsumedCapacity = oneOf("INDEXES", "TOTAL", "NONE");
 
 const attributeValue = deferred((value) => value, parseValue);
 const attributeValues = list(attributeValue);
+/** DynamoDB's message for a wrong JSON type differs between a structure's field and a list's element. */
+const valueField = deferred((value) => (Array.isArray(value) ? value : asMap(value, "AttributeValue")), parseValue);
 const conditionalOperator = oneOf("OR", "AND");
 const comparisonOperator = oneOf(
   ...(["IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT"] as const),
@@ -67,7 +69,7 @@ export const LEGACY_CONDITION = {
   Expected: map(
     "ExpectedAttributeValue",
     structure("ExpectedAttributeValue", {
-      Value: attributeValue,
+      Value: valueField,
       Exists: boolean,
       ComparisonOperator: comparisonOperator,
       AttributeValueList: attributeValues,
@@ -78,7 +80,7 @@ export const LEGACY_CONDITION = {
 export const LEGACY_UPDATE = {
   AttributeUpdates: map(
     "AttributeValueUpdate",
-    structure("AttributeValueUpdate", { Value: attributeValue, Action: oneOf("ADD", "PUT", "DELETE") }),
+    structure("AttributeValueUpdate", { Value: valueField, Action: oneOf("ADD", "PUT", "DELETE") }),
   ),
 };
 export const LEGACY_QUERY = {
