@@ -175,3 +175,19 @@ test("a guest that may read one partition key follows it, and loses the items wi
   expect(first.value).toHaveLength(1);
   await loop.return?.();
 });
+
+test("a query of an index follows items that enter, move and leave, and is emptied by a drop", async () => {
+  vi.spyOn(console, "warn").mockReturnValue();
+  const { cluster, store } = await open();
+  const indexes = { buyer: { partition: "by", sort: "seat" } };
+  await store.setTable("seats", { partition: "show", sort: "seat", indexes });
+  const live = liveQuery<Seat>(cluster.stores[1]!, "seats", "ada", { index: "buyer" });
+  expect(liveQuery(cluster.stores[1]!, "seats", "ada")).not.toBe(live);
+  const shown = follow(live);
+  const after = async (call: Promise<unknown>) => (await call, await cluster.pass(1_000), shown());
+  const sell = (show: string, seat: number, by: string) => after(store.table("seats").put({ show, seat, by }));
+  expect(await sell("hamlet", 2, "ada")).toBe("live 2");
+  expect(await sell("lear", 1, "ada")).toBe("live 1 2");
+  expect(await sell("hamlet", 2, "bob")).toBe("live 1");
+  expect([await after(store.dropTable("seats")), live.error]).toEqual(["offline", expect.any(NoTableError)]);
+});

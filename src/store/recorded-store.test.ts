@@ -210,3 +210,45 @@ test.each([1, 2, 3])("under random partitions and upgrades, each add is applied 
   for (const n of members) expect(await leftAt(n)).toBe(operations.length);
   expect(refusals).toEqual([]);
 });
+
+test("an old leader serves a table with indexes, is sent nothing that it lacks, and keeps a drop", async () => {
+  const { cluster, add, restart, addOne, leaderBuild, refusals } = await mixedCluster("new", "old", "old");
+  const indexes = { left: { partition: "left" } };
+  await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn", indexes }));
+  await cluster.run(cluster.at(1).setTable("gone", { partition: "isbn", indexes }));
+  const table = cluster.at(1).table("gone");
+  await cluster.run(
+    cluster.at(1).batch([
+      { table, put: EMMA },
+      { table, delete: { isbn: "none" }, if: "present" },
+    ]),
+  );
+  await cluster.run(cluster.at(1).dropTable("gone"));
+  cluster.cutOff(1);
+  await cluster.clock.pass(15_000);
+  await cluster.run(cluster.at(2).setTable("stock", { partition: "isbn" }));
+  await cluster.run(cluster.at(2).setTable("gone", { partition: "isbn" }));
+  expect((await cluster.run(cluster.at(3).table("gone").get(EMMA))).item).toBeUndefined();
+  await addOne(3);
+  cluster.hub.heal();
+  await cluster.clock.pass(30_000);
+  expect(leaderBuild(1)).toBe("old");
+  for (const store of [cluster.at(1), cluster.at(await add("new", true))]) {
+    const stock = store.table("stock");
+    for (const call of [
+      () => stock.query(1, { index: "left" }),
+      () => stock.scan(),
+      () => store.batch([{ table: stock, delete: EMMA }]),
+      () => store.tables(),
+      () => store.dropTable("stock"),
+      () => store.dropIndex("stock", "left"),
+      () => store.setTable("stock", { partition: "isbn", indexes }),
+    ])
+      expect((await cluster.failure(call())).message).toMatch(/older version.* Nothing was changed/);
+  }
+  const byLeft = (reads: "eventual" | "strong") => cluster.run(cluster.stock(1).query(1, { index: "left", reads }));
+  expect((await byLeft("eventual")).items).toEqual([{ ...EMMA, left: 1 }]);
+  for (const n of [2, 3]) await restart(n, "new");
+  expect((await byLeft("strong")).items).toEqual([{ ...EMMA, left: 1 }]);
+  expect(refusals).toEqual([]);
+});

@@ -62,10 +62,11 @@ function shop(size = 1, role = ROLE) {
   const asMember = (ask: TableAsk) =>
     bench.deliver(ids[0]!, { kind: "client-table", request: 1e6 + ++serial, ask, timeoutMs: 9_000 });
   bench.changeAccess(ids[0]!, { kind: "set-role", name: "buyer", role });
+  const settings = { partition: "buyer", sort: "n", indexes: { seller: { partition: "seller" } } };
   for (const table of ["orders", "books", "wages"])
-    asMember({ kind: "define", table, settings: { partition: "buyer", sort: "n" }, operation: operationOf("") });
+    asMember({ kind: "define", table, settings, operation: operationOf("") });
   bench.run(10_000);
-  const bobs = { ...write(put({ ...BOBS, card: "private" })), operation: operationOf("") };
+  const bobs = { ...write(put({ ...BOBS, seller: ADA, card: "private" })), operation: operationOf("") };
   asMember(bobs);
   bench.run(100);
   const viewOf = (node = ids[0]!) => bench.nodes.get(node)!.tables!.group!.view!;
@@ -93,6 +94,10 @@ test("each item's real partition key is checked at a leader, a follower and a me
       get(MINE, decoy),
       { ...get(decoy), isEventual: true, guards: [["buyer"]] },
       query("bob"),
+      { ...write(put(MINE), put(decoy)), kind: "batch", guards: [null, null] },
+      { ...query(ADA), index: "seller", isConfined: false },
+      { ...query(ADA), index: "seller", isEventual: true },
+      { kind: "scan", table: "orders", limit: 9, isEventual: false },
       { kind: "changes", table: "orders" },
       write(put(MINE, "wages")),
       write(put(MINE, "missing")),
@@ -116,7 +121,8 @@ test("neither a cursor, a malformed key nor an update leads out of the partition
 test("another caller's operation id is refused in the same way whether or not it has been used", () => {
   const { guest, bobs } = shop();
   for (const operation of [bobs.operation, operationOf("b")])
-    expect(brief(guest.ask({ ...write(put(MINE)), operation }))).toBe("claim");
+    for (const kind of ["write", "batch"] as const)
+      expect(brief(guest.ask({ ...write(put(MINE)), kind, operation }))).toBe("claim");
 });
 
 test("even with every table, a guest's administrative requests and Raft messages change nothing", () => {
@@ -125,6 +131,8 @@ test("even with every table, a guest's administrative requests and Raft messages
   const plan = { ...before, isNeeded: true, source: ids[0]!, lastWallMs: 0, isLastLeader: true };
   const asks: TableAsk[] = [
     { kind: "define", table: "mine", settings: { partition: "id" }, operation: write().operation },
+    { kind: "drop", table: "orders", operation: write().operation },
+    { kind: "tables", isEventual: false },
     { kind: "left-behind" },
     { kind: "hand-in", items: [] },
     { kind: "set-votes", rule: "servers" },

@@ -15,7 +15,7 @@ const CURSOR = "000001.98299999993999.00000000000000000000000000000001.0.0:9:0";
 test.each([
   [1, 2],
   [2, 3],
-])("nodes %i and %i have their items, versions, changes and known operations", async (...nodes) => {
+])("nodes %i and %i keep their data, and their tables can be indexed and dropped", async (...nodes) => {
   const cluster = await TableCluster.bare(0);
   for (const n of nodes) cluster.disks.set(n, new MemoryDisk());
   for (const line of readFileSync(new URL("recorded-rows-1.tsv", import.meta.url), "utf8")
@@ -40,4 +40,13 @@ test.each([
   expect(await cluster.run(stock.get(emma))).toMatchObject({ item: { left: 1 }, version: 4 });
   await cluster.clock.pass(100_000);
   expect((await cluster.run(lines.query(7))).items).toEqual([lasting]);
+
+  const store = cluster.at(2);
+  expect(await cluster.run(store.tables())).toMatchObject([{ name: "lines" }, { name: "stock" }]);
+  await cluster.run(store.setTable("stock", { partition: "isbn", indexes: { left: { partition: "left" } } }));
+  expect((await cluster.run(stock.query(1, { index: "left" }))).items).toMatchObject([emma]);
+  expect((await cluster.run(lines.scan())).items).toEqual([lasting]);
+  await cluster.run(store.dropTable("lines"));
+  await cluster.run(store.setTable("lines", { partition: "room", sort: "at" }));
+  expect((await cluster.run(lines.scan())).items).toEqual([]);
 });

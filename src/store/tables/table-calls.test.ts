@@ -166,7 +166,7 @@ test("requests that do not match the table are rejected, and repeating setTable 
   expect((await cluster.run(stock.get({ isbn: "a" }))).item).toEqual({ isbn: "a", title: "A" });
 });
 
-test("full tables reject a write that adds data, and accept it after a delete", async () => {
+test("full tables reject a write that adds data, and accept it after a delete or a drop", async () => {
   const cluster = await TableCluster.stocked(1);
   const put = (isbn: number) => cluster.stock(1).put({ isbn: `${isbn}`, title: "x".repeat(260_000) });
   for (let isbn = 0; isbn < 64; isbn++) await cluster.run(put(isbn));
@@ -174,6 +174,10 @@ test("full tables reject a write that adds data, and accept it after a delete", 
   expect(await cluster.failure(put(65))).toBeInstanceOf(TablesFullError);
   for (const isbn of ["0", "1"]) await cluster.run(cluster.stock(1).delete({ isbn }));
   expect((await cluster.run(put(65))).written).toBe(true);
+  await cluster.run(put(66).catch(() => undefined));
+  expect(await cluster.failure(put(67))).toBeInstanceOf(TablesFullError);
+  const store = cluster.at(1);
+  await cluster.run(Promise.all([store.dropTable("stock"), store.setTable("stock", { partition: "isbn" }), put(67)]));
 });
 
 test("arguments are copied at the call, calls keep their order, and results are copies", async () => {

@@ -85,3 +85,40 @@ test("a write that loses its reply and then its right does not claim that nothin
   expect(message).toMatch(/may not write.*may have taken effect/);
   expect(message).not.toContain("Nothing was changed");
 });
+
+test("an index or a scan never shows a guest the items of another partition key", async () => {
+  const { cluster, owner, guest, define, orders, buyer } = await shop();
+  await define();
+  const indexes = { count: { partition: "buyer", sort: "count" }, note: { partition: "note" } };
+  await cluster.run(owner.setTable("orders", { partition: "buyer", sort: "n", indexes }));
+  await cluster.run(owner.setTable("stock", { partition: "isbn", indexes }));
+  await cluster.run(owner.table("orders").put({ buyer: "bob", n: 1, count: 1, note: buyer }));
+  await cluster.run(orders.put({ buyer, n: 1, count: 5 }));
+  for (const reads of ["strong", "eventual"] as const) {
+    expect((await cluster.run(orders.query(buyer, { index: "count", reads }))).items).toMatchObject([{ count: 5 }]);
+    for (const call of [
+      () => orders.query(buyer, { index: "note", reads }),
+      () => orders.query("bob", { index: "count", reads }),
+      () => orders.scan({ reads }),
+      () => orders.scan({ index: "count", reads }),
+    ])
+      expect(await cluster.failure(call())).toMatchObject(refusedAs("rights"));
+  }
+  await cluster.run(Promise.all([stockOf(guest).scan(), stockOf(guest).query("any", { index: "note" })]));
+  for (const call of [() => guest.tables(), () => guest.dropTable("orders"), () => guest.dropIndex("orders", "note")])
+    expect(await cluster.failure(call())).toMatchObject(refusedAs("members-only"));
+});
+
+test("a guest's batch needs the right to every item, and has the guest's own operation ids", async () => {
+  const { cluster, owner, guest, define, orders, buyer } = await shop();
+  await define();
+  const own = { table: orders, put: { buyer, n: 1 } };
+  const refusal = await cluster.failure(
+    guest.batch([own, { table: orders, put: { buyer: "bob", n: 1, note: buyer } }]),
+  );
+  expect(refusal).toMatchObject({ ...refusedAs("rights"), target: "orders/bob" });
+  expect((await cluster.run(owner.table("orders").scan())).items).toEqual([]);
+  const operation = "1".repeat(32);
+  await cluster.run(stockOf(owner).put({ isbn: "a" }, { operation }));
+  expect(await cluster.run(guest.batch([own], { operation }))).toMatchObject([{ written: true, item: { buyer } }]);
+});
