@@ -1,6 +1,6 @@
 /**
- * Fuzzes the parsers that a stranger or a guest can reach, and gives each the same time. `npm run fuzz` starts this
- * with a heap of 256 MiB. It exits with an error at the first failure.
+ * Fuzzes the parsers that a stranger, a guest or a DynamoDB client can reach, and gives each the same time.
+ * `npm run fuzz` starts this with a heap of 256 MiB. It exits with an error at the first failure.
  *
  *     npm run fuzz -- [--seconds 600] [--seed 1] [--target NAME] [--case NUMBER]
  */

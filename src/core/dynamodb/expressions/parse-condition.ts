@@ -84,7 +84,7 @@ function primary(scanner: Scanner): Node {
   if (scanner.token === "(") {
     const node = scanner.group(() => chain(scanner, "OR"));
     // A path may continue after a parenthesis, as in `(a.b).c`.
-    const continues = node.kind === "path" && (scanner.token === "." || scanner.token === "[");
+    const continues = node.kind === "path" && [".", "["].includes(scanner.token);
     return continues ? { kind: "path", path: scanner.path(node.path) } : node;
   }
   const call = scanner.call(FUNCTIONS, () => operand(scanner));
