@@ -163,6 +163,13 @@ export class Replica {
     return leaders !== undefined && hasDiverged(this.log.history, this.log.commitIndex, leaders);
   }
 
+  /** See `Rows.unlessBuilding`. A hidden tab builds an index at once, because its timers fire only once a second. */
+  unlessBuilding<Result>(read: () => Result): Result | "building" {
+    const { host, log } = this;
+    const isHidden = host.members().some((member) => member.node === host.self && member.isHidden);
+    return isHidden ? read() : log.rows.unlessBuilding(host.now, read);
+  }
+
   note(change: GroupChange): void {
     this.host.note(change, this.era, this.term);
   }

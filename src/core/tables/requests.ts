@@ -19,6 +19,7 @@ import { read } from "./reading.ts";
 import type { Recovery } from "./recovery.ts";
 import type { Replica } from "./replica.ts";
 import { protocolOf } from "./request-protocol.ts";
+import { SLICE_PAUSE_MS } from "./rows.ts";
 import type { Service } from "./serving.ts";
 import type { TableAsk, TableFailure, TableResult, VoteCount } from "./table-request.ts";
 
@@ -209,8 +210,9 @@ export class Requests {
     if (ask.kind === "resign") return this.#end(request, failed({ code: "not-ready" }));
     const isEventual = "isEventual" in ask && ask.isEventual;
     if (isEventual && log.hasRows && !replica.isDoubtful && !request.tried.has(host.self)) {
+      const result = replica.unlessBuilding(() => this.#readCopy(ask));
+      if (result === "building") return this.#wake(request, host.now + SLICE_PAUSE_MS);
       request.tried.add(host.self);
-      const result = this.#readCopy(ask);
       if (result !== undefined) return this.#end(request, result);
     }
     const service = this.#parts.service();

@@ -3,7 +3,8 @@
  * log entries, needs no backfill and never lags.
  */
 
-import type { Row } from "./entry.ts";
+import { END } from "./address.ts";
+import { type Row, rowWeight } from "./entry.ts";
 import { SortedList } from "./sorted-list.ts";
 
 export interface IndexDefinition {
@@ -25,10 +26,33 @@ export class RowIndex {
   readonly #entries = new SortedList<IndexEntry>();
   /** Each row's position by its address, so that removing a row does not parse it again. */
   readonly #positions = new Map<string, string>();
+  /** The address at which building continues; undefined once the index has every row. */
+  #next: string | undefined;
 
-  constructor(definition: IndexDefinition, rows: Iterable<Row>) {
+  constructor(definition: IndexDefinition) {
     this.definition = definition;
-    for (const row of rows) this.set(row);
+    this.#next = definition.prefix;
+  }
+
+  get isComplete(): boolean {
+    return this.#next === undefined;
+  }
+
+  /**
+   * Adds further rows until their weight reaches `weightMax`, and returns that weight. Rows that change between two
+   * calls must be passed to `set`, whether or not building has reached them.
+   */
+  build(rows: Pick<SortedList<Row>, "between">, weightMax: number): number {
+    let weight = 0;
+    if (this.#next === undefined) return weight;
+    for (const row of rows.between(this.#next, this.definition.prefix + END)) {
+      this.#next = row[0];
+      if (weight >= weightMax) return weight;
+      this.set(row);
+      weight += rowWeight(row);
+    }
+    this.#next = undefined;
+    return weight;
   }
 
   get size(): number {

@@ -1,7 +1,6 @@
 /** The state machine: all items as of the last committed entry, and the outcomes of the most recent operations. */
 
 import type { Millis } from "../protocol/identifiers.ts";
-import { END } from "./address.ts";
 import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, batchesOf } from "./entry.ts";
 import { type IndexDefinition, RowIndex } from "./row-index.ts";
 import { SortedList, lowerBound } from "./sorted-list.ts";
@@ -9,6 +8,10 @@ import { SortedList, lowerBound } from "./sorted-list.ts";
 const OUTCOME_WEIGHT = 64;
 /** Keeps a page below 64 KiB, the size at which Chromium moves a value into a file of its own. */
 export const PAGE_WEIGHT = 48_000;
+/** Building the index of a full table at once would block the node for a second, and a phone for long enough to fail. */
+const SLICE_WEIGHT = 256 * 1_024;
+/** The pause between two slices. */
+export const SLICE_PAUSE_MS = 1;
 
 export class Rows {
   bytes = 0;
@@ -25,6 +28,10 @@ export class Rows {
   readonly #outcomesMax: number;
   /** The index of the oldest outcome. */
   #oldest = Infinity;
+  /** The time of the latest slice of index building, and the weight that it may still add. */
+  #slice = { at: -Infinity, weightLeft: 0 };
+  /** Defined during `unlessBuilding`. */
+  #reading: { isComplete: boolean } | undefined;
 
   constructor(outcomesMax: number, pages: readonly Page[] = []) {
     this.#outcomesMax = outcomesMax;
@@ -68,12 +75,32 @@ export class Rows {
   index(definition: IndexDefinition): RowIndex {
     const { prefix, name, definedBy } = definition;
     const indexes = this.#indexes.get(prefix) ?? [];
-    const known = indexes.find((index) => index.definition.name === name);
-    if (known !== undefined) return known;
-    const index = new RowIndex(definition, this.between(prefix, prefix + END));
-    this.#indexes.set(prefix, [...indexes, index]);
-    this.#definitions.set(definedBy, prefix);
-    return index;
+    let index = indexes.find((each) => each.definition.name === name);
+    if (index === undefined) {
+      index = new RowIndex(definition);
+      this.#indexes.set(prefix, [...indexes, index]);
+      this.#definitions.set(definedBy, prefix);
+    }
+    this.#slice.weightLeft -= index.build(this.#rows, this.#reading ? this.#slice.weightLeft : Infinity);
+    if (index.isComplete) return index;
+    this.#reading!.isComplete = false;
+    // The result of this read is discarded, so give it nothing to work through.
+    return new RowIndex(definition);
+  }
+
+  /**
+   * Runs a read, which must have no side effects, and builds at most one slice of the indexes that it needs. Returns
+   * "building" if that was not enough; repeat the read after SLICE_PAUSE_MS. All reads at one time share a slice.
+   */
+  unlessBuilding<Result>(now: Millis, read: () => Result): Result | "building" {
+    if (now !== this.#slice.at) this.#slice = { at: now, weightLeft: SLICE_WEIGHT };
+    const reading = (this.#reading = { isComplete: true });
+    try {
+      const result = read();
+      return reading.isComplete ? result : "building";
+    } finally {
+      this.#reading = undefined;
+    }
   }
 
   expiredAt(clock: Millis): Row[] {

@@ -20,6 +20,7 @@ import { PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
 import type { Replica } from "./replica.ts";
+import { SLICE_PAUSE_MS } from "./rows.ts";
 import { Sweeper } from "./sweeper.ts";
 import type { TableAsk, TableReport, TableResult } from "./table-request.ts";
 import { type WriteAsk, decisionOf, resultOfEntry, resultOfOutcome } from "./writing.ts";
@@ -64,6 +65,8 @@ export class Service {
   readonly #pending: PendingEntries;
   readonly #sweeper: Sweeper;
   #enginePollAt: Millis = Infinity;
+  /** When a request continues to build an index. */
+  #nextSliceAt: Millis = Infinity;
 
   constructor(replica: Replica, leader: Leader, answer: (request: RequestId, result: TableResult) => void) {
     this.#replica = replica;
@@ -74,11 +77,11 @@ export class Service {
   }
 
   get memory(): unknown {
-    return [this.#served, this.#pending.memory, this.#sweeper.memory, this.#enginePollAt];
+    return [this.#served, this.#pending.memory, this.#sweeper.memory, this.#enginePollAt, this.#nextSliceAt];
   }
 
   get wakeAt(): Millis {
-    let at = this.#enginePollAt;
+    let at = Math.min(this.#enginePollAt, this.#nextSliceAt);
     const { now } = this.#replica.host;
     for (const { ask, index, watchUntil } of this.#served.values())
       if (ask.kind === "changes" && index !== undefined && watchUntil > now) at = Math.min(at, watchUntil);
@@ -103,7 +106,7 @@ export class Service {
   /** With `isTransferring`, new writes wait so that the target of a leadership transfer can catch up. */
   advance(isTransferring: boolean): void {
     const { role, host } = this.#replica;
-    this.#enginePollAt = Infinity;
+    this.#enginePollAt = this.#nextSliceAt = Infinity;
     if (role !== "leading") return;
     if (!isTransferring) this.#sweeper.finishDrops();
     this.#answerWrites();
@@ -128,7 +131,10 @@ export class Service {
       served.clock ??= needsRound ? leader.clockOf(votes) : 0;
       // The expiry of typed items needs the clocks of a quorum, but a write does not wait for them.
       const clocks = needsRound ? votes : lease;
-      if ("action" in ask && !isTransferring && clocks) this.#sweeper.expireTyped(() => leader.clockOf(clocks));
+      if ("action" in ask && !isTransferring && clocks && !this.#sweeper.expireTyped(() => leader.clockOf(clocks))) {
+        this.#nextSliceAt = host.now + SLICE_PAUSE_MS;
+        continue;
+      }
       // A denial is not logged: followers of protocol 3 could not parse it, and a later attempt may be allowed.
       const denial = "writes" in ask ? guardFailure(ask, (address) => this.#pending.view.at(address)) : undefined;
       if (isRead(ask)) this.#read(request, served, ask, this.#report(lease === undefined ? "round" : "lease", votes));
@@ -148,10 +154,12 @@ export class Service {
     const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;
     if (mayWatch && served.index === log.commitIndex) return;
     if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped) return;
-    const result: TableResult =
+    const result = this.#replica.unlessBuilding((): TableResult =>
       ask.kind === "dynamodb-read"
         ? { outcome: "dynamodb", ...host.dynamoDb!()!.read(ask, { rows: log.rows, wall: host.wall }), report }
-        : read(ask, log, report, 0);
+        : read(ask, log, report, 0),
+    );
+    if (result === "building") return void (this.#nextSliceAt = host.now + SLICE_PAUSE_MS);
     if (mayWatch && result.outcome === "changes" && result.changes.length === 0)
       return void (served.index = log.commitIndex);
     if (report.proof === "lease" && ask.kind !== "changes" && this.#leader.votesOfLease(RENEW_SHARE) === undefined)

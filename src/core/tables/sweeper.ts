@@ -59,14 +59,19 @@ export class Sweeper {
     this.#delete([...committed, ...pending].map(([address]) => address));
   }
 
-  /** Deletes the typed items whose time to live has passed. The host must have loaded the engine. */
-  expireTyped(clock: () => Millis): void {
+  /**
+   * Deletes the typed items whose time to live has passed. Returns false if the index of their expiry times is still
+   * being built. The host must have loaded the engine.
+   */
+  expireTyped(clock: () => Millis): boolean {
     const { log, host } = this.#replica;
-    if (host.now < this.#typedExpiry.checkAt) return;
-    const expired = host.dynamoDb!()!.expired(log.rows, clock());
+    if (host.now < this.#typedExpiry.checkAt) return true;
+    const expired = this.#replica.unlessBuilding(() => host.dynamoDb!()!.expired(log.rows, clock()));
+    if (expired === "building") return false;
     this.#delete(expired.filter((address) => !this.#pending.rows.has(address)));
     const index = expired.length > 0 ? log.last.index : this.#typedExpiry.index;
     this.#typedExpiry = { checkAt: host.now + TTL_CHECK_MS, index };
+    return true;
   }
 
   /** Must run before any further write, so that a table of the same name starts empty. */
