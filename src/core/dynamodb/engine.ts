@@ -19,6 +19,7 @@ import { checkMessageSize } from "./message-size.ts";
 import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
 import { query } from "./reading/query.ts";
 import { scan } from "./reading/scan.ts";
+import { restoredTypedTable } from "./restored-typed-table.ts";
 
 const READS = new Map<string, ReadOperation>([
   ["GetItem", getItem],
@@ -65,6 +66,7 @@ export const engine: DynamoDbEngine = {
     }
   },
   expired,
+  restoredTable: restoredTypedTable,
 };
 
 function operationIn<Operation>(operations: ReadonlyMap<string, Operation>, action: string): Operation {

@@ -58,6 +58,12 @@ export class Bootstrap {
     return this.#promised() ?? servers[0]?.node ?? host.self;
   }
 
+  /** Whether this node is a member that has no sign of a group, from its own disk or from any other member. */
+  get knowsOfNoGroup(): boolean {
+    const { era, host, isDoubtful } = this.#replica;
+    return era === "" && !host.isLight && !isDoubtful && this.#witnesses().length === 0;
+  }
+
   /** Starts an attempt if this node is the founder. Called when a request is waiting for the group. */
   begin(): void {
     const replica = this.#replica;

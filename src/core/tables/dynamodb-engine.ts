@@ -6,9 +6,10 @@
 import type { Millis } from "../protocol/identifiers.ts";
 import { REPLY_ADDRESS } from "./address.ts";
 import type { Entry, Row } from "./entry.ts";
+import type { RestoredTable } from "./restored-table.ts";
 import type { RowView } from "./row-view.ts";
 import type { Rows } from "./rows.ts";
-import type { DynamoDbCall, DynamoDbReply } from "./table-request.ts";
+import type { ArchivedTable, DynamoDbCall, DynamoDbReply } from "./table-request.ts";
 
 export interface ReadContext {
   /** The committed rows. */
@@ -24,12 +25,14 @@ export interface WriteContext {
   readonly wall: Millis;
 }
 
-/** No method throws: an invalid request has an error as its reply. */
+/** `read` and `write` never throw: an invalid request has an error as its reply. */
 export interface DynamoDbEngine {
   read(call: DynamoDbCall, context: ReadContext): DynamoDbReply;
   write(call: DynamoDbCall, context: WriteContext): { readonly rows: readonly Row[]; readonly reply: DynamoDbReply };
   /** The addresses of items whose time to live has passed by `clock`. Called for every eventual read. */
   expired(rows: Rows, clock: Millis): readonly string[];
+  /** Throws `Refused` if the archived settings are invalid. */
+  restoredTable(archived: ArchivedTable): RestoredTable;
 }
 
 /** Well below the limit on a row's text, which builds of protocol 3 enforce too. */

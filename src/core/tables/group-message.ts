@@ -199,11 +199,13 @@ function isJson(given: unknown, depth: number): boolean {
     return given === null || typeof given === "string" || typeof given === "boolean" || Number.isFinite(given);
   return depth > 0 && Object.values(given).every((each) => isJson(each, depth - 1));
 }
-const isItem = (given: unknown): given is Item =>
-  typeof given === "object" && given !== null && !Array.isArray(given) && isJson(given, ITEM_DEPTH_MAX);
+const isItem = (given: unknown, depth = ITEM_DEPTH_MAX): given is Item =>
+  typeof given === "object" && given !== null && !Array.isArray(given) && isJson(given, depth);
 const json = only<Json>((given) => isJson(given, ITEM_DEPTH_MAX));
 const record = only<object>((given) => typeof given === "object" && given !== null && !Array.isArray(given));
 export const item = only<Item>(isItem);
+/** Also accepts typed items. DynamoDB's JSON takes two levels for each of an item's, and one more for a set. */
+export const deepItem = only<Item>((given) => isItem(given, 2 * ITEM_DEPTH_MAX + 2));
 
 function tuple<T>(...parts: readonly Shape<unknown>[]): Shape<T> {
   const whole = only<unknown[]>((given) => Array.isArray(given) && given.length === parts.length);
@@ -284,10 +286,12 @@ export const settings: Shape<TableSettings> = object({
 });
 export const leftItem: Shape<LeftItem> = object({
   era,
-  table: text(0, 64),
+  // A node of protocol 3 hands in a typed table's name with the prefix that it has in addresses.
+  table: text(0, 256),
+  typed: maybe(flag),
   key: list(2, keyPart),
   version: count,
-  item: or(null, item),
+  item: or(null, deepItem),
 });
 export const leftItems = list(LIST_MAX, leftItem);
 
@@ -339,6 +343,13 @@ const paging = {
   isEventual: flag,
 };
 
+const archivedTable = object({
+  name: text(1, 255),
+  typed: flag,
+  settings: anyText,
+  heldTypes: maybe(list(2, keyType)),
+});
+
 export const ask = union<TableAsk>("kind", {
   define: { table: tableName, settings, operation },
   write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards },
@@ -358,6 +369,16 @@ export const ask = union<TableAsk>("kind", {
   changes: { table: tableName, since: maybe(anyText) },
   "dynamodb-read": { ...dynamoDbCall, isEventual: flag, atLeast: count },
   "dynamodb-write": { ...dynamoDbCall, operation, since: count },
+  export: { id: operation, from: maybe(count) },
+  "restore-tables": { tables: list(LIST_MAX, archivedTable), operation, since: count },
+  "restore-items": {
+    target: archivedTable,
+    items: list(LIST_MAX, anyText),
+    adds: flag,
+    replaces: flag,
+    operation,
+    since: count,
+  },
   "left-behind": { after: maybe(anyText) },
   "hand-in": { items: leftItems },
   "set-votes": { rule },
@@ -383,6 +404,7 @@ const result = union<TableResult>("outcome", {
   tables: { tables: list(LIST_MAX, object({ name: anyText, typed: flag, settings: maybe(settings) })), report },
   changes: { changes: list(LIST_MAX, object({ ...found, key: item, cursor: anyText })), cursor: anyText },
   dynamodb: { isError: flag, body: maybe(dynamoDbBody), report },
+  rows: { rows, next: maybe(count), report },
   plan: { plan },
   failed: { failure },
 });

@@ -40,6 +40,9 @@ export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial
     case "tables":
     case "dynamodb-read":
     case "dynamodb-write":
+    case "export":
+    case "restore-tables":
+    case "restore-items":
     case "left-behind":
     case "hand-in":
     case "set-votes":

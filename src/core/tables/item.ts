@@ -131,7 +131,7 @@ export function assertPage(rows: readonly (Row | undefined)[]): void {
     throw new Refused(`The items together exceed ${PAGE_BYTES_MAX} bytes`);
 }
 
-function textOf(item: Item): string {
+export function textOf(item: Item): string {
   const text = JSON.stringify(item);
   const bytes = utf8Length(text);
   if (bytes > ITEM_BYTES_MAX) throw new Refused(`The item has ${bytes} bytes, over the limit of ${ITEM_BYTES_MAX}`);

@@ -13,6 +13,9 @@ function canonical(value: Json | undefined): unknown {
 
 const textOf = (value: unknown): string => JSON.stringify(canonical(value as Json));
 
+/** Whether two JSON texts have the same value, whatever the order of their attributes. */
+export const isSameJson = (a: string, b: string): boolean => a === b || textOf(JSON.parse(a)) === textOf(JSON.parse(b));
+
 /** A hash that is equal for equivalent requests. Never 0, which stands for an unknown digest. */
 export function digestOf(writes: readonly ItemWrite[]): number {
   // Ignore `knowsPaths`: it describes the caller's build, which a reload between two attempts may change.

@@ -5,6 +5,12 @@ import type { TableFailure } from "./table-request.ts";
 /** Thrown for a request that cannot be served. A string argument is a sentence for the caller, without a full stop. */
 export class Refused extends Error {
   readonly failure: TableFailure;
+
+  /** In the published package, each lazy chunk has its own copy of this class, and they throw to each other. */
+  static override [Symbol.hasInstance](error: unknown): boolean {
+    return error instanceof Error && "failure" in error;
+  }
+
   constructor(failure: TableFailure | string) {
     super();
     this.failure = typeof failure === "string" ? { code: "invalid", fault: failure } : failure;

@@ -14,16 +14,15 @@
 import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Shape } from "../protocol/shapes.ts";
-import { type LogPosition, type Page, batchesOf } from "./entry.ts";
+import { type LogPosition, type Page } from "./entry.ts";
 import { eraAfter, sharedUpTo } from "./era.ts";
 import type { GroupHost } from "./group-host.ts";
 import type { Body, GroupMessage, IndexedConfiguration, MessageOf } from "./group-message.ts";
 import * as shapes from "./group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, agreedUpTo, hasDiverged, lastTerms } from "./history.ts";
-import { changedAfter } from "./left-behind.ts";
+import { changedAfter, leftPages } from "./left-behind.ts";
 import { Log, NO_CONFIG, START } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
-import { PAGE_WEIGHT } from "./rows.ts";
 import { STATE_FORMAT, type SavedState, savedState } from "./saved-state.ts";
 import { DISK_PREFIX, TableDisk } from "./table-disk.ts";
 import type { GroupChange, LeftItem, TableVotes } from "./table-request.ts";
@@ -269,8 +268,7 @@ export class Replica {
     // The era may continue a different branch from this node's, with different entries at the same indexes.
     const agreed = origin === undefined ? Infinity : agreedUpTo(log.history, log.last.index, origin);
     const surplus = this.surplus(Math.min(agreed, sharedUpTo(this.era, era)));
-    for (const items of batchesOf(surplus, (item) => JSON.stringify(item).length, PAGE_WEIGHT))
-      this.disk.set(`left/${this.left.push(items) - 1}`, JSON.stringify(items));
+    for (const items of leftPages(surplus)) this.disk.set(`left/${this.left.push(items) - 1}`, JSON.stringify(items));
     if (surplus.length > 0) this.note("left-behind");
     // An untrusted disk stays untrusted: if it was rolled back to before this era, it may have lost votes in it.
     this.#setEra(era, origin);

@@ -11,6 +11,9 @@ const NEW_KINDS: readonly TableAsk["kind"][] = [
   "set-votes",
   "dynamodb-read",
   "dynamodb-write",
+  "export",
+  "restore-tables",
+  "restore-items",
 ];
 
 /**
@@ -21,6 +24,7 @@ const NEW_KINDS: readonly TableAsk["kind"][] = [
 export function protocolOf(ask: TableAsk): 3 | 4 {
   if (NEW_KINDS.includes(ask.kind) || ("index" in ask && ask.index !== undefined)) return 4;
   if ("guards" in ask && ask.guards !== undefined) return 4;
+  if (ask.kind === "hand-in") return ask.items.some(({ typed }) => typed) ? 4 : 3;
   if (ask.kind === "define") {
     const { partitionType, sortType, indexes = {} } = ask.settings;
     return (partitionType ?? sortType ?? Object.keys(indexes)[0]) === undefined ? 3 : 4;

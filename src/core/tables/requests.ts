@@ -209,6 +209,11 @@ export class Requests {
     // `Group` handles "resign" for its own node. Peers may not request it.
     if (ask.kind === "resign") return this.#end(request, failed({ code: "not-ready" }));
     const isEventual = "isEventual" in ask && ask.isEventual;
+    // A backup or a look at the list of tables must not leave a group behind in a cluster that uses none.
+    if (ask.kind === "export" && bootstrap.knowsOfNoGroup)
+      return this.#end(request, failed({ code: "no-table", table: "-" }));
+    if (ask.kind === "tables" && isEventual && bootstrap.knowsOfNoGroup)
+      return this.#end(request, { outcome: "tables", tables: [], report: this.#copyReport() });
     if (isEventual && log.hasRows && !replica.isDoubtful && !request.tried.has(host.self)) {
       const result = replica.unlessBuilding(() => this.#readCopy(ask));
       if (result === "building") return this.#wake(request, host.now + SLICE_PAUSE_MS);

@@ -13,6 +13,7 @@
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { Entry } from "./entry.ts";
+import { ExportSnapshots } from "./export-snapshots.ts";
 import type { Leader } from "./leader.ts";
 import { digestOfAsk } from "./operations.ts";
 import { guardFailure } from "./partition-guard.ts";
@@ -20,6 +21,7 @@ import { PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
 import type { Replica } from "./replica.ts";
+import { restoresTyped } from "./restoring.ts";
 import { SLICE_PAUSE_MS } from "./rows.ts";
 import { Sweeper } from "./sweeper.ts";
 import type { TableAsk, TableReport, TableResult } from "./table-request.ts";
@@ -34,7 +36,7 @@ const WATCH_SHARE = 0.75;
 const ENGINE_POLL_MS = 20;
 
 export type ServedAsk = Exclude<TableAsk, { kind: "plan-recovery" | "resign" }>;
-type AnyReadAsk = ReadAsk | Extract<TableAsk, { kind: "dynamodb-read" }>;
+type AnyReadAsk = ReadAsk | Extract<TableAsk, { kind: "dynamodb-read" | "export" }>;
 
 interface Served {
   readonly ask: ServedAsk;
@@ -55,7 +57,7 @@ const REUSED: TableResult = {
 };
 
 const isRead = (ask: ServedAsk): ask is AnyReadAsk =>
-  "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind";
+  "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind" || ask.kind === "export";
 
 export class Service {
   readonly #replica: Replica;
@@ -64,6 +66,7 @@ export class Service {
   readonly #served = new Map<RequestId, Served>();
   readonly #pending: PendingEntries;
   readonly #sweeper: Sweeper;
+  readonly #exports = new ExportSnapshots();
   #enginePollAt: Millis = Infinity;
   /** When a request continues to build an index. */
   #nextSliceAt: Millis = Infinity;
@@ -77,12 +80,13 @@ export class Service {
   }
 
   get memory(): unknown {
-    return [this.#served, this.#pending.memory, this.#sweeper.memory, this.#enginePollAt, this.#nextSliceAt];
+    const parts = [this.#pending, this.#sweeper, this.#exports].map(({ memory }) => memory);
+    return [this.#served, parts, this.#enginePollAt, this.#nextSliceAt];
   }
 
   get wakeAt(): Millis {
-    let at = Math.min(this.#enginePollAt, this.#nextSliceAt);
     const { now } = this.#replica.host;
+    let at = Math.min(this.#enginePollAt, this.#nextSliceAt, this.#exports.wakeAt(now));
     for (const { ask, index, watchUntil } of this.#served.values())
       if (ask.kind === "changes" && index !== undefined && watchUntil > now) at = Math.min(at, watchUntil);
     return at;
@@ -107,6 +111,7 @@ export class Service {
   advance(isTransferring: boolean): void {
     const { role, host } = this.#replica;
     this.#enginePollAt = this.#nextSliceAt = Infinity;
+    this.#exports.advance(host.now);
     if (role !== "leading") return;
     if (!isTransferring) this.#sweeper.finishDrops();
     this.#answerWrites();
@@ -116,7 +121,7 @@ export class Service {
     for (const [request, served] of this.#served) {
       const { ask } = served;
       if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
-      if ("action" in ask && host.dynamoDb?.() === undefined) {
+      if (("action" in ask || restoresTyped(ask)) && host.dynamoDb?.() === undefined) {
         this.#enginePollAt = host.now + ENGINE_POLL_MS;
         continue;
       }
@@ -151,6 +156,7 @@ export class Service {
   #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
     const { log, host } = this.#replica;
     if (log.rows.firstExpiry <= served.clock!) return this.#sweeper.expire(served.clock!);
+    if (ask.kind === "export") return this.#end(request, this.#exports.read(ask, log.rows, report, host.now));
     const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;
     if (mayWatch && served.index === log.commitIndex) return;
     if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped) return;

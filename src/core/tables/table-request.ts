@@ -150,6 +150,16 @@ export interface DynamoDbReply {
   readonly body: string;
 }
 
+/** A table in an archive, without its items. */
+export interface ArchivedTable {
+  readonly name: string;
+  readonly typed: boolean;
+  /** JSON: the `TableSettings` of a plain table, or the settings row of a typed one. */
+  readonly settings: string;
+  /** For a plain table, the types that the partition keys and the sort keys of its archived items have. */
+  readonly heldTypes?: readonly KeyType[] | undefined;
+}
+
 export type TableAsk =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
   | { readonly kind: "define"; readonly table: string; readonly settings: TableSettings; readonly operation: string }
@@ -227,6 +237,29 @@ export type TableAsk =
   | ({ readonly kind: "dynamodb-read"; readonly isEventual: boolean; readonly atLeast: number } & DynamoDbCall)
   /** Answered by "dynamodb". `operation` and `since` are those of "write". */
   | ({ readonly kind: "dynamodb-write"; readonly operation: string; readonly since: number } & DynamoDbCall)
+  /**
+   * Answered by "rows": a page of the snapshot `id`, which the request with `from: 0` takes. Without `from`, it
+   * releases the snapshot. It fails with "changes-gone" if the snapshot is lost, and with "no-table" if there is no
+   * group.
+   */
+  | { readonly kind: "export"; readonly id: string; readonly from?: number | undefined }
+  /** Creates the tables that are absent. Answered by "written", whose only item is the reply; see `restoring.ts`. */
+  | {
+      readonly kind: "restore-tables";
+      readonly tables: readonly ArchivedTable[];
+      readonly operation: string;
+      readonly since: number;
+    }
+  /** Writes the items that are absent if `adds`, and those that differ if `replaces`. Answered likewise. */
+  | {
+      readonly kind: "restore-items";
+      readonly target: ArchivedTable;
+      readonly items: readonly string[];
+      readonly adds: boolean;
+      readonly replaces: boolean;
+      readonly operation: string;
+      readonly since: number;
+    }
   /** Answered by "read". Each item is a `LeftItem`. */
   | { readonly kind: "left-behind"; readonly after?: string | undefined }
   /** A node returning from an earlier era gives the leader the items that the current era may lack. */
@@ -257,7 +290,10 @@ export interface ItemChanged extends FoundItem {
 /** The last state of an item in a history that a recovery or a restore has abandoned. It is kept for 30 days. */
 export interface LeftItem {
   readonly era: string;
+  /** Empty for a table's settings, in which case `key` holds the table's name. */
   readonly table: string;
+  /** True for a table of the DynamoDB API. `item` is then in DynamoDB's JSON, and `key` has that JSON's strings. */
+  readonly typed?: boolean | undefined;
   /** The partition key, and the sort key if there is one. */
   readonly key: readonly KeyPart[];
   readonly version: number;
@@ -370,6 +406,13 @@ export type TableResult =
       readonly outcome: "dynamodb";
       readonly isError: boolean;
       readonly body?: string | undefined;
+      readonly report: TableReport;
+    }
+  /** `next` is the `from` of the following page. `report` describes the moment of the snapshot. */
+  | {
+      readonly outcome: "rows";
+      readonly rows: readonly (readonly [address: string, text: string | null, version: number, expiresAt: Millis])[];
+      readonly next?: number | undefined;
       readonly report: TableReport;
     }
   /** Sorted by name. */

@@ -11,11 +11,12 @@ import { leftRows } from "./left-behind.ts";
 import type { Decision, PendingEntries } from "./pending-entries.ts";
 import type { ReadAsk } from "./reading.ts";
 import type { Replica } from "./replica.ts";
+import { isRestore, restore, restoresTyped } from "./restoring.ts";
 import type { RowView } from "./row-view.ts";
 import { GROUP_BYTES_MAX, type TableAsk, type TableReport, type TableResult } from "./table-request.ts";
 import { ruleRow } from "./vote-rule.ts";
 
-export type WriteAsk = Exclude<TableAsk, ReadAsk | { kind: "dynamodb-read" | "plan-recovery" | "resign" }>;
+export type WriteAsk = Exclude<TableAsk, ReadAsk | { kind: "dynamodb-read" | "export" | "plan-recovery" | "resign" }>;
 
 /** The next entry of the log: the rows that the request writes, or its rejection. `clock` is the time of expiry. */
 export function decisionOf(ask: WriteAsk, replica: Replica, pending: PendingEntries, clock: Millis): Decision {
@@ -42,9 +43,11 @@ function evaluate(ask: WriteAsk, { host }: Replica, view: RowView, index: number
   if (ask.kind === "dynamodb-write") return entryOf(host.dynamoDb!()!.write(ask, { view, index, wall: host.wall }));
   if (ask.kind === "define") return define(ask.table, ask.settings, index, view);
   if (ask.kind === "drop") return drop(ask.table, ask.index, index, view);
+  if (isRestore(ask))
+    return restore(ask, { view, index, wall: host.wall, engine: restoresTyped(ask) ? host.dynamoDb!() : undefined });
   if (ask.kind === "recover") return { rows: [] };
   if (ask.kind === "set-votes") return { rows: [ruleRow(ask.rule, index)] };
-  return { rows: leftRows(ask.items, index, Math.max(clock, host.wall)) };
+  return { rows: leftRows(ask.items, index, Math.max(clock, host.wall), view) };
 }
 
 const weightOf = (row: Row | undefined): number => (typeof row?.[1] === "string" ? rowWeight(row) : 0);
@@ -53,7 +56,7 @@ export function resultOfEntry(ask: WriteAsk, entry: Entry, report: TableReport):
   if (entry.failure !== undefined) return { outcome: "failed", failure: entry.failure };
   if (ask.kind === "dynamodb-write") return { outcome: "dynamodb", ...replyIn(entry), report };
   if (ask.kind === "batch") return { outcome: "written", ...batchResult(entry), report };
-  const items = ask.kind === "hand-in" ? [] : entry.rows.map(foundIn);
+  const items = ask.kind === "hand-in" ? [] : entry.rows.slice(isRestore(ask) ? -1 : 0).map(foundIn);
   return { outcome: "written", failed: entry.failed, items, report };
 }
 

@@ -44,6 +44,7 @@ export function formatTableResult(result: TableResult | undefined, nameOf: NameO
   if (result === undefined) return "no answer";
   if (result.outcome === "changes") return `${result.changes.length} changes`;
   if (result.outcome === "tables") return `tables: ${result.tables.map(({ name }) => name).join(", ")}`;
+  if (result.outcome === "rows") return `${result.rows.length} rows as of entry ${result.report.index}`;
   if (result.outcome === "plan") {
     const { isNeeded, missing, source, lastIndex, isLastLeader } = result.plan;
     const what = `from entry ${lastIndex} of ${nameOf(source)}${isLastLeader ? ", the last leader" : ""}`;

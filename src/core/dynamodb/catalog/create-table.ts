@@ -92,5 +92,5 @@ function indexesIn(input: Input, key: KeySchema, isPerRequest: boolean): IndexSe
 }
 
 /** The core has no randomness, so the id is a hash in the form of a random UUID. */
-const uuidOf = (seed: string): string =>
+export const uuidOf = (seed: string): string =>
   toHex(md5Of(utf8Encode(seed))).replace(/^(.{8})(.{4}).(.{3}).(.{3})/, "$1-$2-4$3-8$4-");

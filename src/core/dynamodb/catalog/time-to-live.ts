@@ -57,6 +57,14 @@ export const expired: DynamoDbEngine["expired"] = (rows, clock) => {
   return addresses;
 };
 
+/** Whether `expired` would find this item in a table with these settings. */
+export function hasExpired({ ttlAttribute }: TypedTable["settings"], item: TypedItem, clock: number): boolean {
+  const ms = ttlAttribute === undefined ? 0 : expiryOf(item, ttlAttribute);
+  return ms > 0 && ms <= clock && ms >= clock - AGE_MAX_MS;
+}
+
+const expiryOf = (item: TypedItem, name: string): number => Math.ceil(Number(attributeOf(item, name)?.N ?? 0) * 1_000);
+
 const timeKey = (ms: number): string => String(Math.floor(ms)).padStart(TIME_DIGITS, "0");
 
 const expiryIndex = (rows: Rows, { name, storedName, settings }: TypedTable): RowIndex =>
@@ -66,8 +74,7 @@ const expiryIndex = (rows: Rows, { name, storedName, settings }: TypedTable): Ro
     name: "",
     definedBy: settingsAddressOf(name),
     keyOf(row) {
-      const seconds = attributeOf(JSON.parse(row[1]!) as TypedItem, settings.ttlAttribute!)?.N;
-      const ms = Math.ceil(Number(seconds ?? 0) * 1_000);
+      const ms = expiryOf(JSON.parse(row[1]!) as TypedItem, settings.ttlAttribute!);
       return ms > 0 && ms < 10 ** TIME_DIGITS ? timeKey(ms) : undefined;
     },
   });

@@ -1,0 +1,68 @@
+/**
+ * The snapshots that the leader holds while exports read them page by page. Rows are immutable, so a snapshot is an
+ * array of references, and writers do not wait for it. Snapshots do not survive a change of leader; the export then
+ * starts again.
+ *
+ * Limits: SNAPSHOTS_MAX snapshots, each until its export ends or has not asked for HOLD_MS.
+ */
+
+import type { Millis } from "../protocol/identifiers.ts";
+import { LEFT_BEHIND, tablePrefix } from "./address.ts";
+import { type Row, rowWeight } from "./entry.ts";
+import type { Rows } from "./rows.ts";
+import type { TableAsk, TableReport, TableResult } from "./table-request.ts";
+
+const SNAPSHOTS_MAX = 4;
+const HOLD_MS = 30_000;
+/** Small enough that a slow link delivers a page before the router sends its request again. */
+const EXPORT_PAGE_WEIGHT = 262_144;
+
+export type ExportAsk = Extract<TableAsk, { kind: "export" }>;
+
+interface Snapshot {
+  readonly rows: readonly Row[];
+  readonly report: TableReport;
+  heldUntil: Millis;
+}
+
+export class ExportSnapshots {
+  readonly #held = new Map<string, Snapshot>();
+
+  get memory(): unknown {
+    return this.#held;
+  }
+
+  wakeAt(now: Millis): Millis {
+    let at = Infinity;
+    for (const { heldUntil } of this.#held.values()) if (heldUntil > now) at = Math.min(at, heldUntil);
+    return at;
+  }
+
+  /** Releases the snapshots of exports that have stopped asking. */
+  advance(now: Millis): void {
+    for (const [id, { heldUntil }] of this.#held) if (heldUntil <= now) this.#held.delete(id);
+  }
+
+  /** The caller must have confirmed that `committed` is current, as for any strong read. */
+  read({ id, from }: ExportAsk, committed: Rows, report: TableReport, now: Millis): TableResult {
+    if (from === undefined) {
+      this.#held.delete(id);
+      return { outcome: "rows", rows: [], report };
+    }
+    let snapshot = this.#held.get(id);
+    if (snapshot === undefined) {
+      if (from > 0) return { outcome: "failed", failure: { code: "changes-gone" } };
+      if (this.#held.size >= SNAPSHOTS_MAX) return { outcome: "failed", failure: { code: "overloaded" } };
+      // Left-behind items belong to this cluster's history, not to its tables.
+      const rows = committed.all().filter(([address]) => !address.startsWith(tablePrefix(LEFT_BEHIND)));
+      snapshot = { rows, report, heldUntil: 0 };
+      this.#held.set(id, snapshot);
+    }
+    snapshot.heldUntil = now + HOLD_MS;
+    const { rows } = snapshot;
+    let end = from;
+    for (let weight = 0; end < rows.length && weight < EXPORT_PAGE_WEIGHT; end++) weight += rowWeight(rows[end]!);
+    const next = end < rows.length ? end : undefined;
+    return { outcome: "rows", rows: rows.slice(from, end), next, report: snapshot.report };
+  }
+}
