@@ -12,7 +12,7 @@ rm -rf "$draft"
 tabring snapshot "$draft/data" --data "$data" --quiet
 # An export needs the cluster to answer. If it fails, the snapshot is still worth keeping.
 status=0
-tabring export "$draft/buckets.tabring" --data "$data" --quiet || status=$?
+tabring export "$draft/archive.tabring" --data "$data" --quiet || status=$?
 name=$backups/$(date -u +%Y-%m-%dT%H%M%SZ)
 if [ -e "$name" ]; then echo "$name exists already." >&2 && exit 1; fi
 mv "$draft" "$name"

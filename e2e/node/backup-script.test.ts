@@ -47,7 +47,7 @@ test("a nightly backup rotates, fails visibly, and restores a deleted key and a 
   const backup = join(backups, names[1]!);
 
   await notes(phone).delete("a");
-  await run("tabring", "restore", join(backup, "buckets.tabring"), "--data", data);
+  await run("tabring", "restore", join(backup, "archive.tabring"), "--data", data);
   expect((await notes(phone).get("a")).value).toBe("kept");
 
   await running.ended("SIGKILL");

@@ -18,6 +18,10 @@ export function shownName(name: string): string {
   return name.startsWith('"') || harmless(name) !== name ? harmless(JSON.stringify(name)) : name;
 }
 
+export function shownTable({ name, typed }: { readonly name: string; readonly typed: boolean }): string {
+  return shownName(name) + (typed ? " (DynamoDB)" : "");
+}
+
 /** Stored JSON text. It is passed on as it is, because parsing it would round large numbers. */
 export class JsonText {
   readonly text: string;

@@ -8,18 +8,24 @@ import type { ArchivePart } from "../wire/archive.ts";
 export interface ExportOptions {
   /** Exports only the keys of this bucket. Defaults to all keys. */
   readonly bucket?: string;
+  /** Whether to export the tables, all as of one moment. Defaults to true, or to false if `bucket` is given. */
+  readonly tables?: boolean;
   /**
    * The archive includes every write that at least `w` nodes acknowledged. Defaults to the cluster's w. With 1, every
    * member must reply. With more, the export does not wait for dormant members, and omits writes that only they have.
    */
   readonly w?: number;
   /**
-   * What to do when too few members reply for a partition.
+   * What to do when too few members reply for a partition, or when the tables cannot be read.
    * - "refuse" (default): throw an `IncompleteGatheringError`.
-   * - "tell": export what the other members have, and mark the partition as incomplete in the manifest.
+   * - "tell": export what the other members have, and mark the partition as incomplete in the manifest, or set
+   *   its `lacksTables`.
    */
   readonly incomplete?: "refuse" | "tell";
-  /** The time limit for each partition, in milliseconds. Defaults to 30,000. */
+  /**
+   * The time limit for each partition and for each page of the tables, in milliseconds. Defaults to 30,000. The tables
+   * get at least 5,000, so that they can elect a leader.
+   */
   readonly partTimeoutMs?: number;
   /** Aborts the export. */
   readonly signal?: AbortSignal;
@@ -39,7 +45,7 @@ export type ArchiveSource = Blob | Uint8Array | (() => AsyncIterable<Uint8Array>
 
 /** The manifest of an archive. Times come from the wall clock of the exporting node. */
 export interface ArchiveManifestInfo {
-  /** The version of the archive format. */
+  /** The version of the archive format: 2 if the archive has tables, and otherwise 1. */
   readonly format: number;
   readonly protocol: number;
   /** The archive's unique id: 32 hexadecimal digits. */
@@ -60,14 +66,32 @@ export interface ArchiveManifestInfo {
   readonly bytes: number;
   /** The number of records. A key can have several records, which a restore merges. */
   readonly records: number;
+  /** One part for each partition. With `lacksTables`, one more part names the voters that were missing. */
   readonly parts: readonly ArchivePart[];
+  /** The tables in the archive, sorted by name. */
+  readonly tables: readonly ArchivedTableInfo[];
+  /** True if the export should have included the tables, but could not read them. */
+  readonly lacksTables: boolean;
+}
+
+/** One table in an archive. */
+export interface ArchivedTableInfo {
+  readonly name: string;
+  /** True for a table that was created through the DynamoDB API. */
+  readonly typed: boolean;
+  /** The number of items. */
+  readonly items: number;
 }
 
 /** Options for {@link Store.restore}. */
 export interface RestoreOptions {
   /** Restores only the keys of this bucket. Defaults to all keys. */
   readonly bucket?: string;
-  /** Restores the keys of `bucket` into this bucket instead. */
+  /** Restores only the table of this name, and no buckets. It cannot be combined with `bucket` or `tables`. */
+  readonly table?: string;
+  /** Whether to restore the archive's tables. Defaults to true, or to false if `bucket` is given. */
+  readonly tables?: boolean;
+  /** Restores `bucket` or `table` under this name instead. */
   readonly into?: string;
   /**
    * What to do when a key already has a value.
@@ -75,21 +99,25 @@ export interface RestoreOptions {
    * - "beside": add the archived versions that the key has not seen, as siblings.
    * - "replace": replace the current versions with the archived versions.
    *
-   * Values written by an earlier restore of the same archive do not count as existing values.
+   * Values written by an earlier restore of the same archive do not count as existing values. Items of tables have no
+   * siblings, so for them "beside" means "keep".
    */
   readonly existing?: "keep" | "beside" | "replace";
   /**
    * What to do when the archive has a value for a key that was deleted, or whose later value has expired.
    * - "restore" (default): restore the archived value.
    * - "keep": leave the key deleted. This relies on the key's tombstone, which `reapAfterMs` eventually removes.
+   *   Tables have no tombstones, so this adds items only to tables that are empty or absent when the restore starts.
    */
   readonly deleted?: "restore" | "keep";
   /** The number of nodes that must store each write. See {@link PutOptions.w}. */
   readonly w?: number;
   /** Aborts the restore. */
   readonly signal?: AbortSignal;
-  /** Called with the progress of the restore. */
-  readonly onProgress?: (progress: RestoreCounts & { readonly of: number }) => void;
+  /** Called with the progress of the restore. `items` and `ofItems` count the items of tables, which come last. */
+  readonly onProgress?: (
+    progress: RestoreCounts & { readonly of: number; readonly items: number; readonly ofItems: number },
+  ) => void;
 }
 
 /**
@@ -107,7 +135,34 @@ export interface SkippedKey {
   readonly reason: SkipReason;
 }
 
-/** The progress of a restore. */
+/** An item that a restore did not write although its table differs from the archive. */
+export interface SkippedItem {
+  /** The item's key attributes; for a typed table, in DynamoDB's JSON. */
+  readonly key: Readonly<Record<string, unknown>>;
+  readonly reason: SkipReason;
+}
+
+/** What a restore did with one table. `name` has `into` applied. `items` is `written + unchanged + kept`. */
+export interface TableRestoreReport extends ArchivedTableInfo {
+  /**
+   * - "created": the table did not exist, and has the archived settings.
+   * - "unchanged": the table already had the archived settings.
+   * - "kept": the table has the archived keys, and keeps its other indexes, declared key types, TTL, tags or capacity.
+   */
+  readonly settings: "created" | "unchanged" | "kept";
+  /** The number of items that were written. */
+  readonly written: number;
+  /** The number of items that already matched the archive. */
+  readonly unchanged: number;
+  /** The number of items that differ from the archive but were skipped. */
+  readonly kept: number;
+  /** The number of skipped items for each reason. */
+  readonly keptBecause: Readonly<Record<SkipReason, number>>;
+  /** The skipped items with their reasons, limited to the first 10,000 of all tables. */
+  readonly skipped: readonly SkippedItem[];
+}
+
+/** The progress of a restore through the keys of buckets. */
 export interface RestoreCounts {
   /** The number of keys processed so far: the sum of `written`, `unchanged` and `kept`. */
   readonly keys: number;
@@ -129,6 +184,8 @@ export interface RestoreCounts {
 export interface RestoreReport extends RestoreCounts {
   /** The skipped keys with their reasons, limited to the first 10,000. */
   readonly skipped: readonly SkippedKey[];
+  /** The restored tables. Their items are not part of the other counts. */
+  readonly tables: readonly TableRestoreReport[];
   /** The manifest of the restored archive. */
   readonly archive: ArchiveManifestInfo;
 }

@@ -610,19 +610,20 @@ export class FollowLimitError extends TabringError {
  * exported archive is incomplete and cannot be restored. A rewind changes nothing.
  */
 export class IncompleteGatheringError extends TabringError {
-  /** The partition that could not be read in full. */
+  /** The partition that could not be read in full. For the tables, the number after the last partition. */
   readonly partition: number;
   /** The ids of the nodes that did not finish answering in time. */
   readonly unread: readonly string[];
-  constructor(partition: number, w: number, unread: readonly string[]) {
+  constructor(partition: number, w: number, unread: readonly string[], message?: string) {
     super(
       "incomplete-gathering",
-      `Partition ${partition} could not be read in full: ` +
-        `${unread.map((id) => id.slice(0, 6)).join(", ")} did not finish answering in time, ` +
-        `so writes acknowledged by ${w} nodes may be missing. ` +
-        "Stored data is safe and nothing was rewound, but an export is incomplete and cannot be restored. " +
-        `Bring the nodes back and retry, or export with incomplete: "tell" ` +
-        "to record the gaps in the manifest.",
+      message ??
+        `Partition ${partition} could not be read in full: ` +
+          `${unread.map((id) => id.slice(0, 6)).join(", ")} did not finish answering in time, ` +
+          `so writes acknowledged by ${w} nodes may be missing. ` +
+          "Stored data is safe and nothing was rewound, but an export is incomplete and cannot be restored. " +
+          `Bring the nodes back and retry, or export with incomplete: "tell" ` +
+          "to record the gaps in the manifest.",
     );
     this.partition = partition;
     this.unread = unread;

@@ -148,7 +148,8 @@ export class Driver {
   #tablesStart: Promise<void> | undefined;
   /** Defined once the table code and the stored table rows are loaded. */
   tables: TablesWatch | undefined;
-  #wantsTables = false;
+  /** Whether stored rows or a peer have shown that tables concern this node, even if their code is still loading. */
+  wantsTables = false;
   readonly #tableMessages: (Happening & { kind: "message-received" })[] = [];
   #accessStart: Promise<void> | undefined;
   #accessRetryAt: Millis = -Infinity;
@@ -434,7 +435,7 @@ export class Driver {
 
   /** Starts the tables in the background, and retries until that succeeds. Buckets keep working in the meantime. */
   #wantTables(): void {
-    this.#wantsTables = true;
+    this.wantsTables = true;
     this.#startTables().catch((error: unknown) => {
       this.#options.onRefused?.(asError(error), undefined);
       this.#options.clock.after(LOAD_AGAIN_MS, () => this.#wantTables());
@@ -542,7 +543,7 @@ export class Driver {
     if (kind === "access-message" && this.#lacksAccess()) this.#wantAccess();
     if (kind === "table-message" && this.tables === undefined) {
       if (this.#tableMessages.push(received) > TABLE_MESSAGES_MAX) this.#tableMessages.shift();
-      if (!this.#wantsTables) this.#wantTables();
+      if (!this.wantsTables) this.#wantTables();
     } else if (!this.#input.give(received, bytes.length)) this.#options.transport.disconnect(peer);
   }
 

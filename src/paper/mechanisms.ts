@@ -721,7 +721,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "DynamoDB 5.5",
     title: "backups of a running cluster, and restores to a point in time, into a new place",
     source: [
-      "src/store/backup/archive.ts",
+      "src/store/backup/archive-export.ts",
       "src/store/backup/rewind.ts",
       "src/core/backup/partition-reader.ts",
       "src/core/backup/history-pruner.ts",

@@ -105,10 +105,17 @@ export function requestOptions(call: RequestCall, given: unknown): RequestOption
 }
 
 const GATHERING = { w: ANY, partTimeoutMs: MILLIS, signal: SIGNAL, onProgress: FUNCTION };
-export const EXPORT: Kinds<ExportOptions> = { ...GATHERING, bucket: TEXT, incomplete: oneOf("refuse", "tell") };
+export const EXPORT: Kinds<ExportOptions> = {
+  ...GATHERING,
+  bucket: TEXT,
+  tables: FLAG,
+  incomplete: oneOf("refuse", "tell"),
+};
 export const REWIND: Kinds<RewindOptions> = GATHERING;
 export const RESTORE: Kinds<RestoreOptions> = {
   bucket: TEXT,
+  tables: FLAG,
+  table: TEXT,
   into: TEXT,
   existing: oneOf("keep", "beside", "replace"),
   deleted: oneOf("restore", "keep"),

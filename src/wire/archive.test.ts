@@ -154,7 +154,7 @@ test("a newer format is refused with both format numbers, and other bytes as not
   const body = newer.subarray(16 + 20).slice();
   body[2] = 9;
   expect(() => read(rechecked(newer, body))).toThrow(NewerArchiveError);
-  expect(() => read(rechecked(newer, body))).toThrow(/format 9, and this build reads up to 1/);
+  expect(() => read(rechecked(newer, body))).toThrow(/format 9, and this build reads up to 2/);
   expect(() => read(new Uint8Array(100))).toThrow(NotAnArchiveError);
   expect(() => read(new Uint8Array(0))).toThrow(NotAnArchiveError);
 });

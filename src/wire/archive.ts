@@ -4,12 +4,18 @@
  * numbered consecutively from 0:
  *
  *     head       first chunk: format protocol archive-id cluster parameters exporter began-at prefix
+ *     table      name typed settings number-of-items; only in format 2
+ *     items      item*; they belong to the table before them
  *     records    partition (key set)*; entries with the same key merge
  *     manifest   last chunk: archive-id ended-at chunks bytes (all before it) part*
  *
  * The check is the MD5 of the previous chunk's check and this chunk's body; the chain starts with the MD5 of the magic.
  * This detects a chunk that is corrupt, missing, repeated, moved or from another archive, but not a deliberate forgery.
  * A reader rejects an archive that does not end with a matching manifest.
+ *
+ * Only an archive with tables has format 2. Builds that read only format 1 therefore refuse it instead of dropping its
+ * tables, and still read all other archives. If the exporter could not read the tables, the manifest has one more part,
+ * numbered after the last partition, so that programs that check the parts for gaps see this one too.
  */
 
 import { assert } from "../base/assert.ts";
@@ -30,11 +36,24 @@ import {
   MEMBERS_MAX,
   type Millis,
   type NodeId,
+  PARTITIONS_MAX,
   type Partition,
 } from "../core/protocol/identifiers.ts";
 import { type Digest, addDigests, recordDigest } from "../core/repair/merkle-forest.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
-import { ascends, checked, type Field, hex, list, millis, type PlainField, struct, text, uint } from "./fields.ts";
+import {
+  ascends,
+  checked,
+  choice,
+  type Field,
+  hex,
+  list,
+  millis,
+  type PlainField,
+  struct,
+  text,
+  uint,
+} from "./fields.ts";
 import {
   type Decoder,
   finishDecoding,
@@ -50,8 +69,10 @@ import {
 } from "./primitives.ts";
 import { clusterParameters, digest, nodeId, nodeIds, partition, records } from "./values.ts";
 
-/** The format that this build writes, and the newest that it reads. */
-export const ARCHIVE_FORMAT = 1;
+/** The newest format that this build writes and reads. */
+export const ARCHIVE_FORMAT = 2;
+/** The version in which fields are encoded. It is the same in both formats. */
+const FIELD_FORM = 1;
 const MAGIC = utf8Encode("TABRING ARCHIVE\n");
 const CHECK_BYTES = 16;
 const HEADER_BYTES = 4 + CHECK_BYTES;
@@ -59,7 +80,7 @@ const HEADER_BYTES = 4 + CHECK_BYTES;
 const CHUNK_BYTES = 65_536;
 export const CHUNK_BYTES_MAX = 4 * MESSAGE_BYTES_MAX;
 
-const KIND = { head: 0, records: 1, manifest: 2 } as const;
+const KIND = { head: 0, records: 1, manifest: 2, table: 3, items: 4 } as const;
 
 export interface ArchiveHead {
   readonly format: number;
@@ -79,6 +100,20 @@ export interface ArchiveHead {
 export interface ArchiveRecord {
   readonly key: Key;
   readonly set: DvvSet;
+}
+
+export interface ArchiveTable {
+  readonly name: string;
+  /** True for a table of the DynamoDB API. */
+  readonly typed: boolean;
+  /** JSON, like each of the table's items. */
+  readonly settings: string;
+  /** The number of items. */
+  readonly items: number;
+}
+
+export interface TableContents extends Omit<ArchiveTable, "items"> {
+  readonly items: readonly string[];
 }
 
 /** What the exporter reports about a partition. The writer adds its own counts. */
@@ -117,6 +152,8 @@ export interface ArchiveManifest {
 /** What a reader returns, in order. */
 export type ArchivePiece =
   | { readonly kind: "head"; readonly head: ArchiveHead }
+  | { readonly kind: "table"; readonly table: ArchiveTable }
+  | { readonly kind: "items"; readonly items: readonly string[] }
   | { readonly kind: "records"; readonly partition: Partition; readonly records: readonly ArchiveRecord[] }
   | { readonly kind: "manifest"; readonly manifest: ArchiveManifest };
 
@@ -134,8 +171,8 @@ class PartCount {
 }
 
 /**
- * Writes one archive. Call `head` first, then `recordsOf` and `part` in any order, then `manifest`. Every method except
- * `part` returns the next bytes of the archive.
+ * Writes one archive. Call `head` first, then `table`, `recordsOf` and `part` in any order, then `manifest`. Every
+ * method except `part` returns the next bytes of the archive.
  */
 export class ArchiveWriter {
   readonly #id: string;
@@ -157,14 +194,11 @@ export class ArchiveWriter {
     return [...this.#counts.values()].reduce((sum, { records }) => sum + records, 0);
   }
 
-  head(head: Omit<ArchiveHead, "format" | "id">): Uint8Array {
+  /** An archive that will have tables needs format 2. */
+  head(head: Omit<ArchiveHead, "format" | "id">, format: 1 | 2 = 1): Uint8Array {
     assert(this.#chunks === 0, "the head comes first");
     this.#bytes = MAGIC.length;
-    const chunk = this.#chunk(KIND.head, archiveHead, {
-      ...head,
-      id: this.#id,
-      format: ARCHIVE_FORMAT,
-    });
+    const chunk = this.#chunk(KIND.head, archiveHead, { ...head, id: this.#id, format });
     const bytes = new Uint8Array(MAGIC.length + chunk.length);
     bytes.set(MAGIC);
     bytes.set(chunk, MAGIC.length);
@@ -173,17 +207,16 @@ export class ArchiveWriter {
 
   /** Writes entries of one partition, in as many chunks as they need. */
   *recordsOf(partition: Partition, records: readonly ArchiveRecord[]): Generator<Uint8Array> {
-    for (let first = 0; first < records.length;) {
-      let bytes = 0;
-      let count = 0;
-      while (first + count < records.length && (count === 0 || bytes < CHUNK_BYTES))
-        bytes += roughBytes(records[first + count++]!);
-      const some = records.slice(first, first + count);
-      first += count;
+    for (const some of chunked(records, roughBytes)) {
       const chunk = this.#chunk(KIND.records, recordsChunk, { partition, records: some });
       this.#countOf(partition).add(some, chunk.length);
       yield chunk;
     }
+  }
+
+  *table({ items, ...table }: TableContents): Generator<Uint8Array> {
+    yield this.#chunk(KIND.table, tableChunk, { ...table, items: items.length });
+    for (const some of chunked(items, ({ length }) => length)) yield this.#chunk(KIND.items, itemsChunk, some);
   }
 
   /** Finishes a partition. Call this after all of its records have been written. */
@@ -211,7 +244,7 @@ export class ArchiveWriter {
     const encoder = startEncoding();
     writeByte(encoder, kind);
     writeUint(encoder, this.#chunks++);
-    field.write(encoder, content, ARCHIVE_FORMAT, undefined);
+    field.write(encoder, content, FIELD_FORM, undefined);
     assert(lengthOf(encoder) <= CHUNK_BYTES_MAX, "a chunk is within its limit");
     const body = finishEncoding(encoder);
     this.#check = checkOf(this.#check, body);
@@ -240,6 +273,8 @@ export class ArchiveReader {
   #bytes = 0;
   #head: ArchiveHead | undefined;
   #manifest: ArchiveManifest | undefined;
+  /** How many items of the last table are still to come. */
+  #itemsDue = 0;
   readonly #counts = new Map<Partition, PartCount>();
 
   push(bytes: Uint8Array): ArchivePiece[] {
@@ -326,15 +361,30 @@ export class ArchiveReader {
 
   #read(decoder: Decoder, kind: number, chunkBytes: number): ArchivePiece {
     if ((this.#chunks === 0) !== (kind === KIND.head)) throw malformed("the head is not the first chunk");
+    if (this.#itemsDue > 0 && kind !== KIND.items) throw malformed(`a table lacks ${this.#itemsDue} of its items`);
     switch (kind) {
       case KIND.head: {
-        const head = archiveHead.read(decoder, ARCHIVE_FORMAT, undefined);
+        const head = archiveHead.read(decoder, FIELD_FORM, undefined);
         this.#head = head;
         this.#expect("length", HEADER_BYTES);
         return { kind: "head", head };
       }
+      case KIND.table: {
+        if (this.#head?.format === 1) throw malformed("an archive of format 1 has a table");
+        const table = tableChunk.read(decoder, FIELD_FORM, undefined);
+        this.#itemsDue = table.items;
+        this.#expect("length", HEADER_BYTES);
+        return { kind: "table", table };
+      }
+      case KIND.items: {
+        const items = itemsChunk.read(decoder, FIELD_FORM, undefined);
+        if (this.#itemsDue === 0 || items.length > this.#itemsDue) throw malformed("its items belong to no table");
+        this.#itemsDue -= items.length;
+        this.#expect("length", HEADER_BYTES);
+        return { kind: "items", items };
+      }
       case KIND.records: {
-        const piece = recordsChunk.read(decoder, ARCHIVE_FORMAT, undefined);
+        const piece = recordsChunk.read(decoder, FIELD_FORM, undefined);
         const count = this.#counts.get(piece.partition) ?? new PartCount();
         this.#counts.set(piece.partition, count);
         count.add(piece.records, chunkBytes);
@@ -342,7 +392,7 @@ export class ArchiveReader {
         return { kind: "records", ...piece };
       }
       case KIND.manifest: {
-        const manifest = archiveManifest.read(decoder, ARCHIVE_FORMAT, undefined);
+        const manifest = archiveManifest.read(decoder, FIELD_FORM, undefined);
         this.#verifyManifest(manifest);
         this.#manifest = manifest;
         this.#expect("over", 0);
@@ -383,6 +433,14 @@ function checkOf(before: Uint8Array, body: Uint8Array): Uint8Array {
   return md5Of(all);
 }
 
+/** Splits a list into the contents of chunks. */
+function* chunked<T>(all: readonly T[], bytesOf: (each: T) => number): Generator<readonly T[]> {
+  for (let first = 0, end = 0; first < all.length; first = end) {
+    for (let bytes = 0; end < all.length && bytes < CHUNK_BYTES; end++) bytes += bytesOf(all[end]!);
+    yield all.slice(first, end);
+  }
+}
+
 function roughBytes({ key, set }: ArchiveRecord): number {
   let bytes = 8 + key.length + set.clock.length * 26;
   for (const sibling of set.siblings) bytes += 64 + 26 * sibling.dots.length + (sibling.value?.length ?? 0);
@@ -416,8 +474,16 @@ const recordsChunk = struct<{ readonly partition: Partition; readonly records: r
   records: records(CHUNK_BYTES_MAX),
 });
 
+const tableChunk = struct<ArchiveTable>({
+  name: text("the name of a table", 1, 255),
+  typed: choice("the kind of a table", [false, true]),
+  settings: text("the settings of a table", 0, MESSAGE_BYTES_MAX),
+  items: uint("a number of items"),
+});
+const itemsChunk = list("items", CHUNK_BYTES, 1, text("an item", 0, MESSAGE_BYTES_MAX));
+
 const part = struct<ArchivePart>({
-  partition,
+  partition: uint("a partition", 0, PARTITIONS_MAX),
   records: uint("a number of records"),
   bytes: uint("a number of bytes"),
   digest,

@@ -8,7 +8,7 @@
  * Limits: one partition of the bucket and its history in memory, and WRITE_CONCURRENCY concurrent key writes.
  */
 
-import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "./archive.ts";
+import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
 import type { RewindOptions, RewindPreview, RewindReport } from "../../api.ts";
 import { compareAge, isExpiry } from "../buckets/versions.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";

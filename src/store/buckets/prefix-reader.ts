@@ -1,6 +1,6 @@
 /** Reads all keys with a prefix, partition by partition. Used for members with older builds that cannot be followed. */
 
-import { PART_TIMEOUT_MS, forEachConcurrently } from "../backup/archive.ts";
+import { PART_TIMEOUT_MS, forEachConcurrently } from "../backup/bulk-work.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
 import type { GatheredRecord } from "../../core/backup/partition-read.ts";

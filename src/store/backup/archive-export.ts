@@ -1,0 +1,135 @@
+/**
+ * Exports a cluster. The tables come first, as of one moment (`table-export.ts`). Then each partition is read from
+ * several members (`core/backup/partition-reader.ts`). The archive contains every write that was acknowledged before
+ * the export of its partition began, or a later write that replaced it.
+ *
+ * Limits: PARTS_AHEAD partitions in memory, with one page each.
+ */
+
+import type { ExportOptions } from "../../api.ts";
+import { toHex } from "../../base/bytes.ts";
+import { IncompleteGatheringError, NotReadyError, OverloadedError } from "../../base/errors.ts";
+import type { Gathering } from "../../core/backup/partition-read.ts";
+import { PartitionReader } from "../../core/backup/partition-reader.ts";
+import { dormantMembers } from "../../core/membership/dormant-entries.ts";
+import { MEMBERS_MAX, type Partition } from "../../core/protocol/identifiers.ts";
+import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
+import { onDemand } from "../../driver/on-demand.ts";
+import { callAside } from "../../driver/request-errors.ts";
+import { ArchiveWriter, type TableContents } from "../../wire/archive.ts";
+import type { StoreHost } from "../parts.ts";
+import { PART_TIMEOUT_MS, mergedByKey } from "./bulk-work.ts";
+import { type TablesGap, hasHeardOfTables, mayHaveTables } from "./table-signs.ts";
+
+const tableExport = onDemand("exporting tables", () => import("./table-export.ts"));
+
+const PARTS_AHEAD = 4;
+const HEARD_LATE: TablesGap = { why: "This node heard of them only during the export.", unread: [], areKnown: true };
+
+/** Yields the archive as a stream of chunks. The export ends when the caller stops iterating. */
+export async function* exportArchive(host: StoreHost, options: ExportOptions): AsyncGenerator<Uint8Array> {
+  const { view } = host.driver();
+  const { node, cluster, random } = host.parts();
+  if (view === undefined)
+    throw new NotReadyError("This node has not joined its cluster yet. Nothing was exported. Wait for `ready()`.");
+  const writer = new ArchiveWriter(toHex(random(16)));
+  const prefix = options.bucket === undefined ? "" : `${options.bucket}/`;
+  const partitions = view.claims.length;
+  const w = options.w ?? view.parameters.w;
+  const dormant = () => dormantMembers(host.driver().view ?? view).map((member) => member.node);
+  const begin = (partition: Partition) => {
+    const wanted: Gathering = {
+      partition,
+      stores: ["hints", "records"],
+      prefix,
+      moment: 0,
+      w,
+      timeoutMs: options.partTimeoutMs ?? PART_TIMEOUT_MS,
+    };
+    const pages = host.driver().gather(PartitionReader, wanted);
+    const first = pages.next();
+    // The error is handled later, when the loop reaches this partition.
+    first.catch(() => undefined);
+    return { pages, first };
+  };
+  const ahead: ReturnType<typeof begin>[] = [];
+  const beganAt = host.wall();
+  /** The gap is a part after the last partition, which covers no write. */
+  const lackTables = (gap: TablesGap): void => {
+    if (options.incomplete !== "tell") throw incompleteTables(partitions, gap);
+    const facts = { coversW: MEMBERS_MAX + 1, attempts: 1, members: [], unread: [...gap.unread].sort() };
+    writer.part({ partition: partitions, beganAt, endedAt: host.wall(), ...facts });
+  };
+  const wantsTables = options.tables ?? options.bucket === undefined;
+  const found = wantsTables ? await tablesOf(host, options) : [];
+  const tables = Array.isArray(found) ? found : [];
+  if (found !== undefined && !Array.isArray(found)) lackTables(found);
+  try {
+    const head = { protocol: PROTOCOL_VERSION, cluster, parameters: view.parameters, exporter: node, beganAt, prefix };
+    yield writer.head(head, tables.length > 0 ? 2 : 1);
+    for (const table of tables.splice(0)) yield* writer.table(table);
+    for (let partition = 0; partition < partitions; partition++) {
+      for (let next = partition + ahead.length; ahead.length < PARTS_AHEAD && next < partitions; next++)
+        ahead.push(begin(next));
+      const { pages, first } = ahead[0]!;
+      options.signal?.throwIfAborted();
+      for (let got = await first; got.done !== true; got = await pages.next()) {
+        const what = got.value;
+        options.signal?.throwIfAborted();
+        if (what.outcome === "failed")
+          throw what.code === "overloaded"
+            ? new OverloadedError()
+            : new NotReadyError("The export timed out because its stream was not being read. Export again.");
+        if (what.outcome === "page") yield* writer.recordsOf(partition, mergedByKey(what.records));
+        else {
+          const { part } = what;
+          if (part.coversW > w && options.incomplete !== "tell")
+            throw new IncompleteGatheringError(partition, w, part.unread);
+          const { attempts, members } = part;
+          // With w = 1 the caller wants the writes of every member, so dormant members count as unread.
+          const missed = options.w === 1 ? dormant() : [];
+          if (missed.length > 0 && options.incomplete !== "tell")
+            throw new IncompleteGatheringError(partition, w, missed);
+          const unread = [...new Set([...part.unread, ...missed])].sort();
+          // Each dormant member may have supplied one of a write's acknowledgements.
+          const coversW = Math.min(part.coversW + dormant().length, MEMBERS_MAX + 1);
+          const endedAt = host.wall();
+          writer.part({ partition, beganAt: endedAt - part.elapsedMs, endedAt, coversW, attempts, members, unread });
+        }
+      }
+      ahead.shift();
+      const { records, bytes } = writer;
+      callAside(() =>
+        options.onProgress?.({ partitions: partition + 1, of: partitions, records, bytes, dormant: dormant() }),
+      );
+    }
+    // A member that has just started may not have heard of older tables when the export began.
+    if (found === undefined && hasHeardOfTables(host)) lackTables(HEARD_LATE);
+    yield writer.manifest(host.wall()).bytes;
+  } finally {
+    await Promise.allSettled(ahead.map(({ pages }) => pages.return(undefined)));
+  }
+}
+
+/** Undefined if this node has found no sign that the cluster has ever had tables. */
+async function tablesOf(host: StoreHost, options: ExportOptions): Promise<TableContents[] | TablesGap | undefined> {
+  if (!mayHaveTables(host)) return undefined;
+  let found: TableContents[] | TablesGap;
+  try {
+    found = await (await tableExport()).readTables(host, options.partTimeoutMs ?? PART_TIMEOUT_MS, options.signal);
+  } catch (error) {
+    host.assertOpen();
+    // The code cannot be loaded, for example because the page's web server is down.
+    if (!(error instanceof NotReadyError)) throw error;
+    found = { why: error.message, unread: [], areKnown: host.parts().light !== true };
+  }
+  return hasHeardOfTables(host) || (Array.isArray(found) ? found.length > 0 : found.areKnown) ? found : undefined;
+}
+
+function incompleteTables(partition: number, { why, unread }: TablesGap): IncompleteGatheringError {
+  const cause = `The tables could not be exported. ${why}`;
+  const message =
+    `${cause} Stored data is safe, but the export is incomplete and cannot be restored. Retry, or export only the ` +
+    'buckets with `tables: false`, or with `incomplete: "tell"` to record the gap in the manifest.';
+  return Object.assign(new IncompleteGatheringError(partition, 0, unread, message), { cause });
+}

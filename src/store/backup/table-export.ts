@@ -1,0 +1,127 @@
+/**
+ * Reads all tables as of one moment, for an export. The leader holds a snapshot while its pages are read
+ * (`core/tables/export-snapshots.ts`). This lazy chunk is loaded only if the cluster may have tables.
+ *
+ * Limits: all items are in memory at once, as on any replica.
+ */
+
+import { toHex } from "../../base/bytes.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
+import { TYPED, tablePrefix, typeIn } from "../../core/tables/address.ts";
+import type { Row } from "../../core/tables/entry.ts";
+import { settingsAddress } from "../../core/tables/item.ts";
+import { viewOf } from "../../core/tables/row-view.ts";
+import { Rows } from "../../core/tables/rows.ts";
+import { listTables } from "../../core/tables/table-list.ts";
+import type { TableFailure, TableReport, TableSettings } from "../../core/tables/table-request.ts";
+import type { TableContents } from "../../wire/archive.ts";
+import type { StoreHost } from "../parts.ts";
+import { voteMessage } from "../tables/table-errors.ts";
+import { type Outcome, TableSender } from "../tables/table-sender.ts";
+import { type TablesGap, hasHeardOfTables } from "./table-signs.ts";
+
+/** A change of leader takes about three seconds, so a shorter limit would give up on healthy tables. */
+const PAGE_TIMEOUT_MS_MIN = 5_000;
+/** How often the export starts again because the snapshot's leader has changed. */
+const SNAPSHOTS_MAX = 5;
+const RELEASE_MS = 1_000;
+
+/** `timeoutMs` applies to each page. */
+export async function readTables(
+  host: StoreHost,
+  timeoutMs: Millis,
+  signal: AbortSignal | undefined,
+): Promise<TableContents[] | TablesGap> {
+  const sender = new TableSender(host);
+  const limits = { timeoutMs: Math.max(timeoutMs, PAGE_TIMEOUT_MS_MIN), signal };
+  for (let attempt = 1; ; attempt++) {
+    const read = await readSnapshot(host, sender, limits);
+    if (Array.isArray(read)) return tablesIn(read);
+    if (read.code === "no-table" && !hasHeardOfTables(host)) return [];
+    if (read.code === "older-node" && !hasHeardOfTables(host)) {
+      // Nodes of protocol 3 do not gossip about tables. A survey is the only request that does not make them create any.
+      const survey = await sender.send({ kind: "plan-recovery" }, signal, sender.endOf(limits));
+      if (survey.outcome === "plan" && survey.plan.era === "") return [];
+    }
+    if (read.code !== "changes-gone" || attempt === SNAPSHOTS_MAX) return gapOf(read);
+  }
+}
+
+interface Limits {
+  readonly timeoutMs: Millis;
+  readonly signal: AbortSignal | undefined;
+}
+
+async function readSnapshot(host: StoreHost, sender: TableSender, limits: Limits): Promise<Row[] | TableFailure> {
+  const id = toHex(host.parts().random(16));
+  const pages: (readonly Row[])[] = [];
+  let moment: string | undefined;
+  try {
+    for (let from: number | undefined = 0; from !== undefined;) {
+      const page = await readPage(host, sender, id, from, limits);
+      if ("code" in page) return page;
+      // A delayed copy of the first request can make another leader take a later snapshot under the same id.
+      if ((moment ??= momentOf(page.report)) !== momentOf(page.report)) return { code: "changes-gone" };
+      pages.push(page.rows);
+      from = page.next;
+    }
+    return pages.flat();
+  } finally {
+    // If this fails, the leader releases the snapshot a little later by itself.
+    if (moment !== undefined)
+      await sender.send({ kind: "export", id }, undefined, sender.endOf({ timeoutMs: RELEASE_MS })).catch(() => {});
+  }
+}
+
+const momentOf = ({ by, era, term, index }: TableReport): string => [by, era, term, index].join();
+
+/** Waits for missing voters until the time limit, as the export of a partition waits for missing members. */
+async function readPage(host: StoreHost, sender: TableSender, id: string, from: number, limits: Limits) {
+  const end = sender.endOf(limits);
+  let failure: TableFailure | undefined;
+  do {
+    const result = await sender.send({ kind: "export", id, from }, limits.signal, end);
+    if (result.outcome !== "failed") return result as Outcome<"rows">;
+    const { code } = result.failure;
+    // The last attempt has the least time to find out which voters are missing.
+    if (failure?.code !== "no-majority" || code !== "no-majority" || result.failure.missing.length > 0)
+      failure = result.failure;
+    // The member that knew of no tables may be the last to hear of them.
+    if (code === "changes-gone" || code === "older-node" || (code === "no-table" && !hasHeardOfTables(host))) break;
+    await sender.pause();
+  } while (host.parts().clock.now() < end);
+  return failure;
+}
+
+function gapOf(failure: TableFailure): TablesGap {
+  if (failure.code === "no-majority")
+    return { why: voteMessage(failure), unread: failure.missing.map(({ node }) => node), areKnown: failure.hasTables };
+  if (failure.code === "older-node") {
+    const why = `The node ${failure.node.slice(0, 6)} runs an older version of Tabring, which cannot export tables.`;
+    return { why, unread: [failure.node], areKnown: true };
+  }
+  const reasons: Partial<Record<TableFailure["code"], string>> = {
+    "changes-gone": "Their leader changed again and again.",
+    overloaded: "Their leader is overloaded, or busy with other exports.",
+  };
+  const why = reasons[failure.code];
+  return { why: why ?? "No node that can serve them was reached.", unread: [], areKnown: why !== undefined };
+}
+
+function tablesIn(rows: readonly Row[]): TableContents[] {
+  const view = viewOf(new Rows(0, [{ rows, outcomes: [], entries: [] }]));
+  return listTables(view).map(({ name, typed, settings }) => {
+    const stored = typed ? TYPED + name : name;
+    const own = [...view.within(tablePrefix(stored))];
+    const text = typed ? view.at(settingsAddress(stored))![1]! : JSON.stringify(upheld(settings!, own));
+    return { name, typed, settings: text, items: own.map(([, item]) => item!) };
+  });
+}
+
+/** Omits a declared key type that items violate. A leader of protocol 3 can store those, and they must be restorable. */
+function upheld(settings: TableSettings, rows: readonly Row[]): TableSettings {
+  const [partitionType, sortType] = [settings.partitionType, settings.sortType].map((type, place) =>
+    type === "mixed" || rows.every(([address]) => typeIn(address, place) === type) ? type : undefined,
+  );
+  return { ...settings, partitionType, sortType };
+}
