@@ -43,12 +43,6 @@ export class TablesWatch {
     this.#node = node;
   }
 
-  /** The committed rows of this node's replica, for the inspector. Undefined if the node has no replica. */
-  get rows() {
-    const log = this.#node.tables?.group?.replica.log;
-    return log?.hasRows === true ? log.rows : undefined;
-  }
-
   get status() {
     const { tables, view: cluster } = this.#node;
     const view = tables?.group?.view;

@@ -1,93 +1,136 @@
 /**
- * Finds tables and reads pages of their items. No request lists the tables or the partition keys of a cluster, so only
- * a node with a replica can show all of them. Any other node can query one partition key.
+ * Lists tables and reads pages of their items. All reads are eventual, so any replica serves them, even without a
+ * majority.
  */
 
-import type { Store } from "../api.ts";
-import { acquaintanceOf } from "../core/membership/acquaintance.ts";
+import type { Store, TableInfo } from "../api.ts";
+import { NoTableError } from "../base/errors.ts";
 import { defaultConfig } from "../core/protocol/config.ts";
-import { END, SETTINGS, parseAddress, tablePrefix } from "../core/tables/address.ts";
-import { type KeyPart, TABLE_NAME } from "../core/tables/table-request.ts";
+import { type KeyPart, TABLE_NAME, type TableAsk, type TableResult } from "../core/tables/table-request.ts";
 import { InvalidArgumentError } from "../driver/arguments.ts";
+import { hasHeardOfTables, mayHaveTables } from "../store/backup/table-signs.ts";
 import { knownRefusal } from "../store/tables/table-denials.ts";
 import { tableError } from "../store/tables/table-errors.ts";
 import { type ListPage, PAGE_ENTRIES, internalsOf } from "./inspected-store.ts";
 
 export interface ItemEntry {
-  /** The partition key and the sort key. Undefined after a query, whose reply does not name the key attributes. */
-  readonly key?: readonly KeyPart[];
+  /** The partition key and the sort key. Undefined for a guest, which cannot read the table's settings. */
+  readonly key?: readonly unknown[] | undefined;
   /** The item as JSON. */
   readonly text: string;
-  readonly version: number;
+  /** Undefined in a typed table. */
+  readonly version?: number;
 }
 
-const NO_TABLES =
-  "No member has told this node that the cluster has tables. If the first one is new, reload this page.";
-
-const replicaOf = (store: Store) => internalsOf(store)[0].driver().tables?.rows;
-
-export const hasReplica = (store: Store): boolean => replicaOf(store) !== undefined;
-
-/** In a cluster without tables, even a read makes the members bootstrap their Raft group, and keep it for good. */
-function mayAsk(store: Store): boolean {
-  const [host] = internalsOf(store);
-  const { view, tables } = host.driver();
-  // Members bootstrap nothing for a guest. A light client has the table code only after a request of its application.
-  if (host.guest() !== undefined || (host.parts().light === true && tables !== undefined)) return true;
-  return hasReplica(store) || view?.members.some((member) => acquaintanceOf(member) === "knows-tables") === true;
+export interface ItemQuery {
+  readonly table: string;
+  /** Needed only if a plain table and a typed table have this name. */
+  readonly typed?: boolean | undefined;
+  readonly partition?: KeyPart | undefined;
+  readonly after?: string | undefined;
 }
 
-/** Maps each known name, in order, to the table's settings as JSON if this node's replica has them. */
-export function knownTables(store: Store): Map<string, string | undefined> {
-  const [host, , opened] = internalsOf(store);
-  const prefix = tablePrefix(SETTINGS);
-  const rows = [...(replicaOf(store)?.between(prefix, prefix + END) ?? [])];
-  const settings = new Map(rows.map(([address, text]) => [String(parseAddress(address).key[0]), text!]));
-  const patterns = host.guest()?.rights?.allowed("read-table") ?? [];
-  const names = [...settings.keys(), ...opened.keys(), ...patterns.map((pattern) => pattern.split("/")[0]!)];
-  const valid = names.filter((name) => TABLE_NAME.test(name));
-  return new Map(valid.sort().map((name) => [name, settings.get(name)]));
-}
+/** `settings` are the table's, as JSON, if they can be read. */
+type ItemPage = ListPage<ItemEntry, string> & { readonly settings?: string | undefined };
 
-/** Reads all items from this node's replica, or else asks for those with one partition key. */
-export async function readItems(
+const UNLISTED = "These are the tables that this page has opened or that its role names. Enter the name of any other.";
+
+/** With `gaps`, the tables are only those that this node knows by name. */
+export async function listTables(
   store: Store,
-  { table, partition, after }: { table: string; partition?: KeyPart | undefined; after?: string | undefined },
   signal: AbortSignal,
-): Promise<ListPage<ItemEntry, string>> {
+): Promise<{ readonly tables: readonly TableInfo[]; readonly gaps: readonly string[] }> {
+  const [host, , opened] = internalsOf(store);
+  const guest = host.guest();
+  let why = "A guest cannot list tables.";
+  try {
+    if (guest === undefined)
+      return { tables: mayHaveTables(host) ? await store.tables({ reads: "eventual", signal }) : [], gaps: [] };
+  } catch (error) {
+    signal.throwIfAborted();
+    why = error instanceof Error ? error.message : String(error);
+  }
+  const patterns = guest?.rights?.allowed("read-table") ?? [];
+  const names = new Set([...opened.keys(), ...patterns.map((pattern) => pattern.split("/")[0]!)]);
+  const valid = [...names].filter((name) => TABLE_NAME.test(name)).sort();
+  return { tables: valid.map((name) => ({ name, typed: false })), gaps: [why, UNLISTED] };
+}
+
+/** Reads the items with one partition key, or else all items. */
+export async function readItems(store: Store, query: ItemQuery, signal: AbortSignal): Promise<ItemPage> {
   const [host] = internalsOf(store);
+  const { table, partition, after } = query;
+  host.assertOpen();
+  const { tables, gaps } = await listTables(store, signal);
+  const info = tables.find(({ name, typed }) => name === table && typed === (query.typed ?? typed));
+  if (info?.typed === true) return readTyped(store, query, signal);
   if (!TABLE_NAME.test(table))
     throw new InvalidArgumentError('The name of a table has 1 to 64 letters, digits, "_", "." and "-".');
-  host.assertOpen();
-  if (partition === undefined) return readReplica(store, table, after);
-  if (!mayAsk(store)) return { entries: [], gaps: [NO_TABLES] };
-  // An eventual read is served by any replica, so it needs no majority if this node has one.
-  const [limit, isEventual] = [PAGE_ENTRIES, true];
-  const ask = { kind: "query", table, partition, after, limit, isReverse: false, isEventual } as const;
-  const guest = host.guest();
-  const refusal = guest && knownRefusal(guest, ask);
-  if (refusal !== undefined) throw refusal;
-  const result = await host.driver().table(ask, defaultConfig.requestTimeoutMs, signal);
-  if (result.outcome === "failed") throw tableError(result.failure, ask, guest);
-  const { items, next } = result as Extract<typeof result, { outcome: "read" }>;
-  return { entries: items.map(({ text, version }) => ({ text: text!, version })), next };
+  if (gaps.length === 0 && info === undefined) throw new NoTableError(`There is no table "${table}".`);
+  // In a cluster without tables, a member's read would create their Raft group for good. A guest's creates nothing.
+  if (gaps.length > 0 && host.guest() === undefined && !hasHeardOfTables(host)) throw new Error(gaps[0]);
+  const paging = { table, after, limit: PAGE_ENTRIES, isEventual: true };
+  const { items, next } = await ask<"read">(
+    store,
+    partition === undefined ? { kind: "scan", ...paging } : { kind: "query", ...paging, partition, isReverse: false },
+    signal,
+  );
+  const settings = info?.settings;
+  const names = settings && [settings.partition, ...(settings.sort === undefined ? [] : [settings.sort])];
+  const entries = items.map(({ text = "", version }) => {
+    const item = JSON.parse(text) as Record<string, unknown>;
+    return { key: names?.map((name) => item[name]), text, version };
+  });
+  const isStale = store.status.tables?.available === false;
+  const stale = isStale ? ["No majority is reachable, so items may be out of date."] : [];
+  return { entries, next, gaps: stale, settings: JSON.stringify(settings) };
 }
 
-function readReplica(store: Store, table: string, after: string | undefined): ListPage<ItemEntry, string> {
-  const rows = replicaOf(store);
-  if (rows === undefined || knownTables(store).get(table) === undefined)
-    return { entries: [], gaps: ["This node has no replica of this table. Enter a partition key to ask the members."] };
-  const gaps =
-    store.status.tables?.available === true ? [] : ["No majority is reachable, so items may be out of date."];
-  const wall = internalsOf(store)[0].wall();
-  const prefix = tablePrefix(table);
-  const entries: ItemEntry[] = [];
-  let last = after;
-  for (const [address, text, version, expiresAt] of rows.between(after ?? prefix, prefix + END)) {
-    if (address === after || (expiresAt > 0 && expiresAt <= wall)) continue;
-    if (entries.length === PAGE_ENTRIES) return { entries, next: last, gaps };
-    entries.push({ key: parseAddress(address).key, text: text!, version });
-    last = address;
-  }
-  return { entries, gaps };
+type TypedItem = Record<string, Record<string, unknown>>;
+interface TypedDescription {
+  readonly KeySchema: readonly { readonly AttributeName: string }[];
+  readonly AttributeDefinitions: readonly { readonly AttributeName: string; readonly AttributeType: string }[];
+}
+
+async function readTyped(store: Store, { table, partition, after }: ItemQuery, signal: AbortSignal): Promise<ItemPage> {
+  const call = async <Response>(action: string, request: object): Promise<Response> => {
+    const body = JSON.stringify({ TableName: table, ...request });
+    const reply = await ask<"dynamodb">(
+      store,
+      { kind: "dynamodb-read", action, body, isEventual: true, atLeast: 0 },
+      signal,
+    );
+    const response = JSON.parse(reply.body!) as Response & { readonly message?: string };
+    if (reply.isError) throw new Error(response.message);
+    return response;
+  };
+  const { KeySchema, AttributeDefinitions } = (await call<{ Table: TypedDescription }>("DescribeTable", {})).Table;
+  const names = KeySchema.map(({ AttributeName }) => AttributeName);
+  const type = AttributeDefinitions.find(({ AttributeName }) => AttributeName === names[0])!.AttributeType;
+  const { Items, LastEvaluatedKey } = await call<{ Items: TypedItem[]; LastEvaluatedKey?: TypedItem }>(
+    partition === undefined ? "Scan" : "Query",
+    {
+      Limit: PAGE_ENTRIES,
+      ExclusiveStartKey: after && (JSON.parse(after) as unknown),
+      ...(partition !== undefined && {
+        KeyConditionExpression: "#key = :key",
+        ExpressionAttributeNames: { "#key": names[0] },
+        ExpressionAttributeValues: { ":key": { [type]: String(partition) } },
+      }),
+    },
+  );
+  const entries = Items.map((item) => ({ key: names.map((name) => item[name]), text: JSON.stringify(item) }));
+  const next = LastEvaluatedKey && JSON.stringify(LastEvaluatedKey);
+  return { entries, next, settings: JSON.stringify({ KeySchema, AttributeDefinitions }) };
+}
+
+/** Bypasses the application's table handles, whose results have neither the stored text nor versions. */
+async function ask<Name extends TableResult["outcome"]>(store: Store, request: TableAsk, signal: AbortSignal) {
+  const [host] = internalsOf(store);
+  const guest = host.guest();
+  const refusal = guest && knownRefusal(guest, request);
+  if (refusal !== undefined) throw refusal;
+  const result = await host.driver().table(request, defaultConfig.requestTimeoutMs, signal);
+  if (result.outcome === "failed") throw tableError(result.failure, request, guest);
+  return result as Extract<TableResult, { outcome: Name }>;
 }
