@@ -6,8 +6,10 @@
  */
 
 import type { Millis } from "../protocol/identifiers.ts";
+import { parseAddress } from "./address.ts";
 import { isDropMarker, remainsOfDropped } from "./drop.ts";
 import { batchesOf, rowWeight } from "./entry.ts";
+import { settingsAddress } from "./item.ts";
 import type { Decision, PendingEntries } from "./pending-entries.ts";
 import type { Replica } from "./replica.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
@@ -68,7 +70,10 @@ export class Sweeper {
     if (host.now < this.#typedExpiry.checkAt) return true;
     const expired = this.#replica.unlessBuilding(() => host.dynamoDb!()!.expired(log.rows, clock()));
     if (expired === "building") return false;
-    this.#delete(expired.filter((address) => !this.#pending.rows.has(address)));
+    // An uncommitted entry may have extended the item's time, or disabled its table's time to live.
+    const isPending = (address: string): boolean =>
+      [address, settingsAddress(parseAddress(address).table)].some((each) => this.#pending.rows.has(each));
+    this.#delete(expired.filter((address) => !isPending(address)));
     const index = expired.length > 0 ? log.last.index : this.#typedExpiry.index;
     this.#typedExpiry = { checkAt: host.now + TTL_CHECK_MS, index };
     return true;
