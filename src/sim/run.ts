@@ -215,6 +215,7 @@ if (failed !== undefined) {
 
 const seconds = (performance.now() - startedAt) / 1_000;
 const countOf = (what: string): number => sometimes[what] ?? 0;
+const ofBothKinds = (what: string): number => countOf(`table ${what}`) + countOf(`table typed ${what}`);
 const points = hasGuests ? guestPoints : settings.options.tables === undefined ? sometimesPoints : tablePoints;
 const neverReached =
   totals.seeds >= (hasGuests ? STANDARD_GUEST_SEEDS : STANDARD_SEEDS) && !settings.small
@@ -227,6 +228,10 @@ const tables = settings.options.tables && {
   readsByLease: countOf("table read by lease"),
   readsByRound: countOf("table read by round"),
   eventualReads: countOf("table read by copy"),
+  indexPages: ofBothKinds("index page checked"),
+  scanPages: ofBothKinds("scan page checked"),
+  drops: ofBothKinds("drop checked"),
+  dropsAcrossLeaders: countOf("table leader changed during a drop"),
   noMajority: countOf("table answer no-majority"),
   elections: countOf("table elected"),
   seatChanges: countOf("table seats"),
@@ -271,7 +276,9 @@ else {
   if (tables !== undefined)
     out(
       `tables: ${tables.written} writes, ${tables.readsByLease + tables.readsByRound} strong reads, ` +
-        `${tables.staleReads} stale; ${tables.elections} elections; served within ${tables.servedMsMax} ms\n`,
+        `${tables.staleReads} stale; ${tables.elections} elections; served within ${tables.servedMsMax} ms\n` +
+        `checked against the model: ${tables.indexPages} index pages, ${tables.scanPages} pages of scans, ` +
+        `${tables.drops} drops (${tables.dropsAcrossLeaders} elections in the middle of one)\n`,
     );
   for (const [name, count] of Object.entries(summary.sometimes)) out(`  ${name}: ${count}\n`);
   if (neverReached.length > 0) out(`  never reached: ${neverReached.join(", ")}\n`);

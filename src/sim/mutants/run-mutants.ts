@@ -16,6 +16,7 @@ import { availableParallelism } from "node:os";
 import { type ThemeName, seedsOfTheme } from "../faults/focused-faults.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
+import { indexMutants } from "./index-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import type { Mutant } from "./mutants.ts";
 import { quickFirst } from "./quick-first.ts";
@@ -145,7 +146,7 @@ function row({ name, scenario, caught, seeds, seed, invariant, message, seconds 
 }
 
 const ofTopics = [
-  ...(line.has("tables") ? [...tableMutants, ...itemMutants, ...historyMutants] : []),
+  ...(line.has("tables") ? [...tableMutants, ...itemMutants, ...indexMutants, ...historyMutants] : []),
   ...(line.has("guests") ? guestMutants : []),
 ];
 const control = ofTopics.length > 0 ? [] : quickFirst(firstSeed, controlSeeds);

@@ -14,6 +14,7 @@ import { buildSync } from "esbuild";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
+import { indexMutants } from "./index-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
@@ -32,6 +33,7 @@ export const mutants = [
   ...dormancyMutants,
   ...tableMutants,
   ...itemMutants,
+  ...indexMutants,
   ...historyMutants,
   ...linkMutants,
   ...guestMutants,

@@ -5,6 +5,7 @@
 
 import { Prng } from "../../base/prng.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
+import { TYPED, tablePrefix } from "../../core/tables/address.ts";
 import { DISK_PREFIX } from "../../core/tables/table-disk.ts";
 import type {
   Item,
@@ -13,15 +14,18 @@ import type {
   KeyType,
   LeftItem,
   RecoveryPlan,
-  TableAsk,
-  TableResult,
   TableSettings,
 } from "../../core/tables/table-request.ts";
+import type { Reply, Request } from "../tables/table-requests.ts";
 import { formatItem, formatSeats, formatTableResult, outcomeOf } from "../tables/table-transcript.ts";
+import { replyOf } from "../tables/typed-replies.ts";
+import { askOf } from "../tables/typed-requests.ts";
+import { isTyped } from "../tables/typed-values.ts";
 import { WALL_START } from "../world/host.ts";
 import type { DiskPicture } from "../world/virtual-storage.ts";
 import type { ScenarioClients } from "./scenario-clients.ts";
 import type { ScenarioCluster } from "./scenario-cluster.ts";
+import { indexesIn, requestFor } from "./scenario-indexes.ts";
 import { ScenarioError, duration, numbersOf } from "./scenario-words.ts";
 
 const TIMEOUT_MS = 10_000;
@@ -36,11 +40,13 @@ export class ScenarioTables {
   readonly #operations = new Map<string, { readonly operation: string; readonly since: number }>();
   readonly #pictures = new Map<NodeId, DiskPicture>();
   /** The last answer of each node. */
-  readonly #results = new Map<NodeId, TableResult | undefined>();
+  readonly #results = new Map<NodeId, Reply | undefined>();
   readonly #prng = Prng.fromNumber(2);
   #plan: RecoveryPlan | undefined;
   /** The log index reported by the last reply. */
   #committed = 0;
+  /** The cursor of the last page. */
+  #next: string | undefined;
 
   constructor(cluster: ScenarioCluster, clients: ScenarioClients) {
     this.#cluster = cluster;
@@ -58,13 +64,18 @@ export class ScenarioTables {
       this.#sendRequest(this.#cluster.node(name), { kind: "recover", plan: this.#plan });
     } else if (!this.#isItem(path)) return false;
     else if (verb === "get") this.#get(this.#cluster.node(name), path, rest);
-    else if (verb === "put" || verb === "update" || verb === "delete") {
+    else if (verb === "put" || verb === "update" || verb === "delete" || verb === "batch") {
       const times = numbersOf(rest).get("times") ?? 1;
       for (let i = 1; i <= times; i++) {
         this.#cluster.transcript.quiet = i < times;
         this.#write(this.#cluster.node(name), verb, path.replace("#", String(i)), rest);
       }
-    } else return false;
+    } else {
+      const command = { table: path, settings: this.#settings.get(path)!, words: rest, next: this.#next };
+      const request = requestFor(verb, { ...command, operation: () => this.#operationFor(rest) });
+      if (request === undefined) return false;
+      this.#sendRequest(this.#cluster.node(name), request, rest, verb !== "fill" && verb !== "drop");
+    }
     return true;
   }
 
@@ -95,6 +106,24 @@ export class ScenarioTables {
         return view?.isAsleep === true ? "yes" : "no";
       case "version":
         return last !== undefined && "items" in last ? (last.items[0]?.version ?? 0) : 0;
+      case "page": {
+        if (last?.outcome !== "read") return outcomeOf(last);
+        return last.items.map(({ text }) => (JSON.parse(text!) as { id: string }).id).join(" ") || "nothing";
+      }
+      case "served-by":
+        return last !== undefined && "report" in last ? nameOf(last.report.by) : "nobody";
+      case "tables": {
+        const result = this.#sendRequest(node, { kind: "tables", isEventual: false });
+        if (result?.outcome !== "tables") return outcomeOf(result);
+        return result.tables.map(({ name, typed }) => (typed ? TYPED : "") + name).join(" ") || "nothing";
+      }
+      case "rows":
+        return (
+          simulator
+            .tablesOf(node)
+            ?.group?.replica.log.rows.all()
+            .filter(([address]) => address.startsWith(tablePrefix(word))).length ?? 0
+        );
       case "left-behind": {
         const result = this.#sendRequest(node, { kind: "left-behind" }, [], false);
         if (result?.outcome !== "read") return outcomeOf(result);
@@ -158,7 +187,9 @@ export class ScenarioTables {
       expires,
       type,
     } = Object.fromEntries(words.map((word) => word.split("=") as [string, string]));
-    const settings = { partition, expires, partitionType: type as KeyType | undefined };
+    const indexes = indexesIn(words);
+    const hasIndexes = Object.keys(indexes).length > 0;
+    const settings = { partition, expires, partitionType: type as KeyType | undefined, ...(hasIndexes && { indexes }) };
     this.#settings.set(table, settings);
     this.#sendRequest(node, { kind: "define", table, settings, operation: this.#prng.hex(16) }, words);
   }
@@ -168,7 +199,7 @@ export class ScenarioTables {
     return { table, key: { [this.#settings.get(table)!.partition]: id.startsWith("n:") ? Number(id.slice(2)) : id } };
   }
 
-  #get(node: NodeId, path: string, words: readonly string[]): TableResult | undefined {
+  #get(node: NodeId, path: string, words: readonly string[]): Reply | undefined {
     return this.#sendRequest(
       node,
       { kind: "get", keys: [this.#keyOf(path)], isEventual: words.includes("eventual") },
@@ -177,16 +208,18 @@ export class ScenarioTables {
   }
 
   /** Formats the attributes of the item that was read, omitting its key and expiry. */
-  #attributesIn(path: string, result: TableResult | undefined): string {
+  #attributesIn(path: string, result: Reply | undefined): string {
     if (result?.outcome !== "read") return outcomeOf(result);
     const { text } = result.items[0]!;
     if (text === undefined) return "nothing";
     const { partition, expires } = this.#settings.get(this.#keyOf(path).table)!;
     const entries = Object.entries(JSON.parse(text) as Item);
-    return formatItem(Object.fromEntries(entries.filter(([name]) => name !== partition && name !== expires)));
+    return formatItem(
+      Object.fromEntries(entries.filter(([name]) => name !== partition && name !== (expires ?? "ttl"))),
+    );
   }
 
-  #write(node: NodeId, kind: ItemWrite["kind"], path: string, all: readonly string[]): void {
+  #write(node: NodeId, verb: "put" | "update" | "delete" | "batch", path: string, all: readonly string[]): void {
     const words = all.filter((word) => !OPTION.test(word));
     const at = words.includes("if") ? words.indexOf("if") : words.length;
     const [set, add]: [Record<string, Json>, Record<string, number>] = [{}, {}];
@@ -195,36 +228,49 @@ export class ScenarioTables {
       if (name === undefined)
         throw new ScenarioError(`expected an attribute such as by=ada or sold+1, but got ${word}`);
       if (sign === "+") add[name] = Number(value);
-      else set[name] = this.#valueOf(value);
+      else set[name] = this.#valueOf(value, isTyped(path));
     }
     const tests = words.slice(at + 1).map((word) => {
       const [attribute = "", value = ""] = word.split("=");
       return value === "nobody" ? { attribute, exists: false } : { attribute, is: this.#valueOf(value) };
     });
-    const { table, key } = this.#keyOf(path);
-    const what = kind === "put" ? { item: { ...key, ...set } } : { item: key, change: { set, add } };
-    const name = all.find((word) => word.startsWith("op="));
-    const operation = this.#operations.get(name ?? "") ?? { operation: this.#prng.hex(16), since: this.#committed };
-    if (name !== undefined) this.#operations.set(name, operation);
-    this.#sendRequest(node, { kind: "write", writes: [{ table, kind, ...what, condition: tests }], ...operation }, all);
+    const [table, ids = ""] = path.split("/");
+    const writes = ids.split(",").map((id): ItemWrite => {
+      const { key } = this.#keyOf(`${table}/${id}`);
+      const what = verb === "put" ? { item: { ...key, ...set } } : { item: key, change: { set, add } };
+      return { table: table!, kind: verb === "batch" ? "update" : verb, ...what, condition: tests };
+    });
+    this.#sendRequest(node, { kind: verb === "batch" ? verb : "write", writes, ...this.#operationFor(all) }, all);
   }
 
-  #valueOf(word: string): Json {
+  #operationFor(words: readonly string[]): { readonly operation: string; readonly since: number } {
+    const name = words.find((word) => word.startsWith("op="));
+    const operation = this.#operations.get(name ?? "") ?? { operation: this.#prng.hex(16), since: this.#committed };
+    if (name !== undefined) this.#operations.set(name, operation);
+    return operation;
+  }
+
+  #valueOf(word: string, isInSeconds = false): Json {
     if (word === "large") return "x".repeat(LARGE_CHARACTERS);
     if (word.startsWith("{")) return JSON.parse(word) as Json;
-    if (word.startsWith("in:")) return WALL_START + Math.floor(this.#cluster.simulator.now) + duration(word.slice(3));
+    if (word.startsWith("in:")) {
+      const at = WALL_START + Math.floor(this.#cluster.simulator.now) + duration(word.slice(3));
+      return isInSeconds ? Math.ceil(at / 1_000) : at;
+    }
     return /^\d+$/.test(word) ? Number(word) : word;
   }
 
   /** Sends a request and returns its result; undefined if there is no reply or the request has the option `later`. */
-  #sendRequest(node: NodeId, ask: TableAsk, words: readonly string[] = [], showsItems = true): TableResult | undefined {
+  #sendRequest(node: NodeId, ask: Request, words: readonly string[] = [], showsItems = true): Reply | undefined {
     const { simulator } = this.#cluster;
     this.#results.delete(node);
     this.#clients.awaitAnswer(node, words.includes("later"), (answer) =>
-      simulator.table(node, ask, TIMEOUT_MS, (result) => {
+      simulator.table(node, askOf(ask, this.#committed), TIMEOUT_MS, (given) => {
+        const result = given && replyOf(ask, given);
+        if (result?.outcome === "read") this.#next = result.next;
         this.#results.set(node, result);
         if (result !== undefined && "report" in result) this.#committed = result.report.index;
-        const shown = !showsItems && result?.outcome === "read" ? { ...result, items: [] } : result;
+        const shown = !showsItems && result !== undefined && "items" in result ? { ...result, items: [] } : result;
         answer(
           outcomeOf(result),
           formatTableResult(shown, (each) => simulator.nameOf(each)),

@@ -122,6 +122,7 @@ class Scenario {
       votes: () => tables.setVotes(cluster.node(rest[0]), rest[1]),
       resign: () => tables.resign(cluster.node(rest[0])),
       damage: () => tables.damage(cluster.node(rest[0]), rest[1]),
+      loading: () => cluster.loadingMs.set(cluster.node(rest[0]), duration(rest[1])),
       sleep: () => world.sleep(cluster.node(rest[0]), duration(rest[1])),
       wall: () => world.jumpWallClock(cluster.node(rest[0]), signedDuration(rest[1])),
       restart: () => cluster.several(rest).forEach((node) => world.restart(node)),

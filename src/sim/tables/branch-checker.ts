@@ -7,12 +7,16 @@
  */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import { parseAddress } from "../../core/tables/address.ts";
-import type { Entry, LogPosition } from "../../core/tables/entry.ts";
+import { INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../../core/tables/address.ts";
+import { isDropMarker } from "../../core/tables/drop.ts";
+import type { Entry, LogPosition, Row } from "../../core/tables/entry.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import type { Rows } from "../../core/tables/rows.ts";
+import type { LeftItem } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { momentAt } from "./history-judge.ts";
+import { subjectOf } from "./stored-state.ts";
+import { storedPart } from "./table-model.ts";
 
 interface Link {
   readonly index: number;
@@ -70,18 +74,21 @@ export class BranchChecker {
   #checkDrop(name: string, { replica, era, last, committed }: Seen, now: Link | undefined): void {
     const { log, left } = replica;
     const followed = now ? [now] : era === replica.era ? this.#at(era, log.base) : this.#beginningsOf(replica.era);
-    const isLeft = (address: string): boolean => {
-      const { table, key } = parseAddress(address);
-      return left.some((items) => items.some((item) => item.table === table && item.key.join() === key.join()));
-    };
+    const isLeft = (row: Row): boolean => left.some((items) => items.some((item) => standsFor(item, row)));
     const isKept = (link: Link): boolean => followed.some((each) => momentAt(each, link.index) === link);
     const checked = new Set<string>();
-    for (let link = momentAt(last, committed); link?.entry !== undefined && !isKept(link); link = link.before)
-      for (const [address, text, version] of link.entry.operation === undefined ? [] : link.entry.rows) {
-        if (version !== link.index || checked.has(address)) continue;
+    // The items of a table that was dropped later need not be listed. The drop itself is.
+    const dropped = new Set<string>();
+    for (let link: Link | undefined = last; link?.entry !== undefined && !isKept(link); link = link.before)
+      for (const row of link.entry.rows) {
+        const [address, text, version] = row;
+        if (version !== link.index) continue;
+        if (isDropMarker(row)) dropped.add(subjectOf(row));
+        if (link.index > committed || checked.has(address)) continue;
         checked.add(address);
         // A delete is remembered only while its entry is in the log.
-        if (text !== null && !isLeft(address))
+        if (text === null || isDropMarker(row) || link.entry.operation === undefined) continue;
+        if (!dropped.has(parseAddress(address).table) && !isLeft(row))
           throw new InvariantViolation("nothing-overwritten", `${name} has dropped the write of entry ${link.index}`);
       }
   }
@@ -95,4 +102,18 @@ export class BranchChecker {
     if (!this.#links.has(key)) this.#links.set(key, []);
     return this.#links.get(key)!;
   }
+}
+
+/** Whether this left-behind item reports the row. One item reports all the rows that define a table. */
+function standsFor(left: LeftItem, row: Row): boolean {
+  const { table, key } = parseAddress(row[0]);
+  const prefix = left.typed === true ? TYPED : "";
+  if ([SETTINGS, KEY_TYPES, INDEXES].includes(table))
+    return left.table === SETTINGS && prefix + left.key.join() === subjectOf(row);
+  if (prefix + left.table !== table) return false;
+  // The key of a typed item is listed as strings, and its sort key is a number.
+  const parts = left.key.map((part, place) =>
+    prefix === "" ? part : storedPart(table, place === 0 ? part : Number(part)),
+  );
+  return parts.join() === key.join() || left.key.join() === key.join();
 }

@@ -5,6 +5,8 @@
  * - `durable-before-ack`: a vote is flushed before it is sent, and an entry is flushed by a quorum before it commits
  * - `seats-meet`: quorums intersect, so no node that lacks a committed entry could win, even after a power failure
  * - `expiry`: a single clock that is ahead deletes nothing, and no strong read shows an item expired by all clocks
+ * - `once`: a retry of DynamoDB's write gets the first reply, unless its entry has been compacted
+ * - `read-your-writes`: no replica serves a read that asks for a later log index than its own
  * - `recovery`: a new era loses no more than its plan announced
  *
  * Once a disk has been restored with older rows of an era, that era may branch, which no consensus protocol can
@@ -19,15 +21,21 @@ import { isGone } from "../../core/membership/membership.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import type { Rows } from "../../core/tables/rows.ts";
-import type { RecoveryPlan, TableResult } from "../../core/tables/table-request.ts";
+import type { RecoveryPlan, TableAsk, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { Ballots, isMajority } from "./ballots.ts";
 import { BranchChecker } from "./branch-checker.ts";
 import { type Call, HistoryChecker, momentAt, placeOf } from "./history-judge.ts";
-import { LogTree, type Logged, contains, differenceOf, placeText } from "./log-tree.ts";
+import { LogTree, type Logged, contains, placeText } from "./log-tree.ts";
+import { pointsOf } from "./reply-points.ts";
+import { differenceOf, stateOf } from "./stored-state.ts";
 import { type ModelItem, type ModelState, find, nameOfItem } from "./table-model.ts";
+import type { Reply } from "./table-requests.ts";
 import { formatAsk } from "./table-transcript.ts";
+import { replyOf } from "./typed-replies.ts";
+import { requestOf } from "./typed-requests.ts";
+import { isTyped } from "./typed-values.ts";
 
 /** A tolerance, because a leader knows its voters' clocks only from their last replies. */
 const CLOCK_SLACK_MS: Millis = 10_000;
@@ -52,7 +60,11 @@ export class GroupChecker {
   snapshotSentAt: Millis = -Infinity;
   readonly #simulator: Simulator;
   readonly #count: (what: string) => void;
-  readonly #calls = new Map<string, Call & { readonly at: Millis }>();
+  readonly #calls = new Map<string, Call & { readonly at: Millis; readonly sent: TableAsk }>();
+  /** The first reply to each of DynamoDB's writes, by era, index and operation id. */
+  readonly #replies = new Map<string, string>();
+  /** The last index that any replica has compacted out of its log. */
+  #compacted = 0;
   readonly #seen = new Map<NodeId, Seen>();
   readonly #leaders = new Map<string, NodeId>();
   /** The era that was bootstrapped last, keyed by the members that its founder knew. */
@@ -101,8 +113,9 @@ export class GroupChecker {
     this.#hasOlderBuild ||= simulator.configOf(node).protocolMax < 4;
     if (event.kind === "client-table") {
       const { ask, request } = event;
-      const call = this.#history.begin(ask, `#${request} (${formatAsk(ask)}) at ${simulator.nameOf(node)}`);
-      this.#calls.set(`${node} ${request}`, { ...call, at: simulator.now });
+      const asked = requestOf(ask);
+      const call = this.#history.begin(asked, `#${request} (${formatAsk(asked)}) at ${simulator.nameOf(node)}`);
+      this.#calls.set(`${node} ${request}`, { ...call, at: simulator.now, sent: ask });
       if (ask.kind === "recover") this.#plans.push(ask.plan);
     }
     // The node's memory already reflects the whole batch, so check only after the batch's last event.
@@ -111,6 +124,7 @@ export class GroupChecker {
     const replica = simulator.tablesOf(node)?.group?.replica;
     if (replica !== undefined) {
       this.#noteClock(node);
+      this.#compacted = Math.max(this.#compacted, replica.log.base.index);
       for (const effect of effects) if (effect.kind === "note") this.#onEra(node, replica, effect.note);
       this.#readLog(node, replica);
       const hasBegunEra = effects.some(
@@ -137,6 +151,11 @@ export class GroupChecker {
       (note.what === "peer-up" || note.what === "peer-down") && note.peer === peer;
     if (!effects.some((effect) => effect.kind === "note" && isOfLink(effect.note))) return false;
     return (this.#simulator.inspect(node)?.sizes["liveness"] ?? 0) > 0;
+  }
+
+  /** The tables whose drop has begun in the node's log, but not ended. */
+  unfinishedDropsAt(node: NodeId): string[] {
+    return [...(this.#seen.get(node)?.last.drops.keys() ?? [])];
   }
 
   /** Compares all rows of this replica with the model. */
@@ -221,6 +240,7 @@ export class GroupChecker {
     this.#leaders.set(`${era} ${term}`, node);
     const committed = this.tree.committed.get(era)!;
     const seen = this.#seen.get(node);
+    if (this.unfinishedDropsAt(node).length > 0) this.#count("table leader changed during a drop");
     if (replica.era === era && seen !== undefined && committed.term < term && !contains(seen.last, committed))
       throw new InvariantViolation("committed-stays", `${this.#name(node)} is elected without ${placeText(committed)}`);
   }
@@ -229,14 +249,42 @@ export class GroupChecker {
     const call = this.#calls.get(`${node} ${request}`);
     if (call === undefined) throw new InvariantViolation("answered", `${this.#name(node)} answered #${request} twice`);
     this.#calls.delete(`${node} ${request}`);
-    if (this.#mayBeOfBranch(result)) return;
-    this.#history.end(call, result);
+    const reply = replyOf(call.ask, result);
+    if (this.#mayBeOfBranch(result)) return this.#checkPageOfBranch(node, call, reply);
+    this.#history.end(call, reply);
+    if (result.outcome === "dynamodb") this.#checkTyped(call.name, call.sent, result);
+    this.#countPoints(call, reply);
     if (result.outcome !== "read" || call.ask.kind !== "get" || result.report.proof === "copy") return;
     const { state } = momentAt(this.tree.committed.get(result.report.era), result.report.index)!;
     const slowest = call.at + Math.min(...[...this.#skews.values()].map(({ least }) => least));
     for (const { table, key } of call.ask.keys)
       if (expiryOf(state, find(state, table, key)) < slowest - CLOCK_SLACK_MS)
         throw new InvariantViolation("expiry", `${call.name} returned an item that has expired on every clock`);
+  }
+
+  /** A branch has no model. But a page that the node has just read from its own replica must match that replica. */
+  #checkPageOfBranch(node: NodeId, call: Call, reply: Reply): void {
+    const replica = this.#simulator.tablesOf(node)?.group?.replica;
+    if (!("limit" in call.ask) || reply.outcome !== "read" || reply.report.by !== node) return;
+    if (replica?.era !== reply.report.era || replica.log.commitIndex !== reply.report.index) return;
+    if (this.#history.checkReadIn(stateOf(replica.log.rows.all()), call, reply)) this.#countPoints(call, reply);
+  }
+
+  #countPoints({ ask }: Call, reply: Reply): void {
+    for (const point of pointsOf(ask, reply)) this.#count(`table ${point}`);
+  }
+
+  #checkTyped(name: string, ask: TableAsk, { report, body }: TableResult & { outcome: "dynamodb" }): void {
+    const { era, index, proof } = report;
+    if (ask.kind === "dynamodb-read" && proof === "copy" && index < ask.atLeast)
+      throw new InvariantViolation("read-your-writes", `${name} was served at entry ${index}, before ${ask.atLeast}`);
+    if (ask.kind !== "dynamodb-write") return;
+    const key = `${era} ${index} ${ask.operation}`;
+    const first = this.#replies.get(key);
+    if (body === undefined ? index > this.#compacted : body !== (first ?? body))
+      throw new InvariantViolation("once", `${name} got the reply ${body}, not that of entry ${index}`);
+    if (first !== undefined) this.#count("table typed reply repeated");
+    if (body !== undefined) this.#replies.set(key, body);
   }
 
   #mayBeOfBranch(result: TableResult): boolean {
@@ -267,7 +315,7 @@ export class GroupChecker {
     let isAlone = false;
     for (let at: Logged | undefined = made; at?.term === made.term; at = at.before)
       isAlone ||= isMajority(at.seats, (seat) => seat === leader);
-    this.#count("table item expired");
+    this.#count(isTyped(table) ? "table typed item expired" : "table item expired");
     if (clocks.length < (isAlone ? 1 : 2))
       throw new InvariantViolation(
         "expiry",
@@ -366,5 +414,5 @@ export class GroupChecker {
 /** The item's expiry time; Infinity if it does not expire. */
 function expiryOf(state: ModelState, found: ModelItem | undefined): Millis {
   const at = found?.item?.[state.tables.get(found.table)?.expires ?? ""];
-  return typeof at === "number" ? at : Infinity;
+  return typeof at === "number" ? at * (isTyped(found!.table) ? 1_000 : 1) : Infinity;
 }

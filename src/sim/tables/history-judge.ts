@@ -9,21 +9,33 @@
  * it learns of it.
  */
 
-import type { KeyPart, TableAsk, TableFailure, TableResult } from "../../core/tables/table-request.ts";
+import { TYPED } from "../../core/tables/address.ts";
+import type { Entry } from "../../core/tables/entry.ts";
+import type { TableAsk, TableFailure, TableReport } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
+import { type PageEnd, describeTable, keysOf, listIn, readIn, rejectionOf } from "./model-reads.ts";
 import {
   type ModelItem,
+  type ModelState,
   type ModelStep,
-  type ReadAsk,
-  type WriteAsk,
   afterChanges,
   afterWrite,
   describeItem,
   find,
   keyIn,
   nameOfItem,
-  readIn,
 } from "./table-model.ts";
+import {
+  type PageRequest,
+  type ReadRequest,
+  type Reply,
+  type Request,
+  type WriteRequest,
+  isRead,
+  isWrite,
+  tablesOf,
+} from "./table-requests.ts";
+import { isTyped } from "./typed-values.ts";
 
 /** The tables after one entry. Moments form a tree, because entries that were never committed form side branches. */
 export interface Moment extends ModelStep {
@@ -36,7 +48,7 @@ export interface Moment extends ModelStep {
 type Moments = ReadonlyMap<string, Moment>;
 
 export interface Call {
-  readonly ask: TableAsk;
+  readonly ask: Request;
   /** Identifies the call in a failure message. */
   readonly name: string;
   /** The latest state that any caller had observed when this call began. */
@@ -45,7 +57,7 @@ export interface Call {
 
 /** All calls that share one operation id. */
 interface Operation {
-  readonly first: Call & { readonly ask: WriteAsk };
+  readonly first: Call & { readonly ask: WriteRequest };
   /** The number of calls that were not told that nothing was written. */
   open: number;
   /** The indexes at which the operation was applied, in any log. */
@@ -54,7 +66,9 @@ interface Operation {
   wasRefused?: boolean;
 }
 
-type Answer<Outcome> = Extract<TableResult, { outcome: Outcome }>;
+type Answer<Outcome> = Extract<Reply, { outcome: Outcome }>;
+/** A reply that states its position in the log. */
+type Reported = Extract<Reply, { report: TableReport }>;
 
 /** The last ancestor of `moment`, or `moment` itself, whose index is at most `index`. */
 export function momentAt<M extends { readonly index: number; readonly before: M | undefined }>(
@@ -70,25 +84,22 @@ export class HistoryChecker {
   /** Replaced instead of mutated, because calls keep a reference to it. */
   #shown: Moments = new Map();
   readonly #operations = new Map<string, Operation>();
-  /** The last sort key of each page, keyed by the page's `next`. */
-  readonly #pageEnds = new Map<string, KeyPart>();
+  /** Keyed by `cursorOf`. */
+  readonly #pageEnds = new Map<string, PageEnd>();
   /** For each cursor, how many changes of its entry precede it. */
   readonly #passed = new Map<string, number>();
 
-  begin(ask: TableAsk, name: string): Call {
+  begin(ask: Request, name: string): Call {
     const call = { ask, name, shown: this.#shown };
-    if (ask.kind !== "write" && ask.kind !== "define") return call;
+    if (!isWrite(ask)) return call;
     const known = this.#operations.get(ask.operation);
     if (known === undefined) this.#operations.set(ask.operation, { first: { ...call, ask }, open: 1, indexes: [] });
     else known.open++;
     return call;
   }
 
-  /**
-   * Records that some log has this operation at this index. `isRefused` means that it was invalid, for example because
-   * its table did not exist.
-   */
-  apply(before: Moment, index: number, id: string, isRefused = false): Moment {
+  /** Records that some log has this operation at this index, as an entry with this outcome. */
+  apply(before: Moment, index: number, id: string, { failure }: Pick<Entry, "failure"> = {}): Moment {
     const operation = this.#operations.get(id);
     if (operation === undefined)
       throw new InvariantViolation("linearizable", `entry ${index} matches no client request`);
@@ -97,9 +108,14 @@ export class HistoryChecker {
     if (earlier !== undefined)
       throw new InvariantViolation("once", `${first.name} was applied twice, as entries ${earlier} and ${index}`);
     indexes.push(index);
-    operation.wasRefused = operation.wasRefused === true || isRefused;
+    operation.wasRefused = operation.wasRefused === true || failure !== undefined;
     this.#checkRefusal(operation);
-    const step = isRefused ? afterChanges(before.state, []) : afterWrite(before.state, first.ask, index);
+    const expected = afterWrite(before.state, first.ask, index);
+    // DynamoDB's errors are in the reply, not in `failure`.
+    const isUnforeseen = expected.rejection === undefined && failure !== undefined && !isAboutSchema(failure);
+    if (failure?.code !== expected.rejection && !isUnforeseen && !tablesOf(first.ask).some(isTyped))
+      fail(first, `${fateOf(failure?.code)} as entry ${index}, but in the model it ${fateOf(expected.rejection)}`);
+    const step = failure === undefined ? expected : afterChanges(before.state, []);
     return { ...step, index, before, operation: id };
   }
 
@@ -112,20 +128,27 @@ export class HistoryChecker {
       fail(first, `was committed as entry ${moment.index}, but entry ${shown} was visible before the request began`);
   }
 
-  end(call: Call, result: TableResult): void {
+  end(call: Call, reply: Reply): void {
     const { ask } = call;
-    if (result.outcome === "failed") this.#onFailure(call, result.failure);
-    else if (result.outcome === "changes" && ask.kind === "changes") this.#checkChanges(call, ask, result);
-    else if (result.outcome === "read" && (ask.kind === "get" || ask.kind === "query"))
-      this.#checkRead(call, ask, result);
-    else if (result.outcome === "written" && (ask.kind === "write" || ask.kind === "define"))
-      this.#checkWrite(call, ask, result);
+    if ("report" in reply) {
+      if (isRead(ask)) this.#checkRead(call, ask, reply);
+      else if (isWrite(ask)) this.#checkWrite(call, ask, reply);
+    } else if (reply.outcome === "failed") this.#onFailure(call, reply.failure);
+    else if (reply.outcome === "changes" && ask.kind === "changes") this.#checkChanges(call, ask, reply);
+  }
+
+  /** Compares a read with this state. Returns false if it cannot, because the page before it was not checked. */
+  checkReadIn(state: ModelState, call: Call, reply: Reported): boolean {
+    const { ask } = call;
+    if (!isRead(ask) || ("after" in ask && ask.after !== undefined && this.#pageEndOf(ask) === undefined)) return false;
+    this.#checkContent(call, ask, reply, state, `after entry ${reply.report.index}`);
+    return true;
   }
 
   #onFailure(call: Call, failure: TableFailure): void {
     const { ask, shown } = call;
-    const operation = "operation" in ask ? this.#operations.get(ask.operation) : undefined;
-    const isReuse = ask.kind === "write" && operation?.first.ask.kind === "write" && differ(ask, operation.first.ask);
+    const operation = isWrite(ask) ? this.#operations.get(ask.operation) : undefined;
+    const isReuse = operation !== undefined && differ(ask, operation.first.ask);
     if (failure.code === "invalid" && failure.isReused === true) {
       if (isReuse) return;
       throw new InvariantViolation("once", `${call.name} was wrongly rejected for reusing an operation id`);
@@ -136,12 +159,25 @@ export class HistoryChecker {
       operation.open--;
       this.#checkRefusal(operation);
     }
-    if (failure.code === "invalid" && operation?.wasRefused === false)
-      throw new InvariantViolation("refused", `${call.name} was rejected as invalid, but is in a log`);
-    // The failure does not report its era, and a retried operation gets its first result.
-    if (failure.code !== "no-table" || this.#committed.size > 1) return;
-    for (const { state } of (operation?.first.shown ?? shown).values())
-      if (state.tables.has(failure.table)) fail(call, `wrongly reported that table ${failure.table} does not exist`);
+    if ((failure.code === "invalid" || failure.code === "no-table") && operation?.wasRefused === false)
+      throw new InvariantViolation("refused", `${call.name} was rejected with "${failure.code}", but is in a log`);
+    // The failure reports neither its era nor its index, so look for a moment during the call that explains it.
+    if (operation !== undefined || !isAboutSchema(failure) || this.#committed.size > 1) return;
+    for (const [era, first] of shown) {
+      let at = this.#committed.get(era);
+      while (at !== undefined && at.index >= first.index && this.#rejectionIn(at.state, ask) !== failure.code)
+        at = at.before;
+      if (at === undefined || at.index < first.index) fail(call, `was wrongly rejected: ${JSON.stringify(failure)}`);
+    }
+  }
+
+  #rejectionIn(state: ModelState, ask: Request): string | undefined {
+    if (!isRead(ask)) return tablesOf(ask).every((table) => state.tables.has(table)) ? undefined : "no-table";
+    return rejectionOf(state, ask, this.#pageEndOf(ask));
+  }
+
+  #pageEndOf(ask: ReadRequest): PageEnd | undefined {
+    return "after" in ask && ask.after !== undefined ? this.#pageEnds.get(cursorOf(ask, ask.after)) : undefined;
   }
 
   #checkRefusal({ first, open, indexes }: Operation): void {
@@ -149,9 +185,9 @@ export class HistoryChecker {
       throw new InvariantViolation("refused", `${first.name} reported that nothing was written, but is in a log`);
   }
 
-  #checkWrite(call: Call, ask: WriteAsk, { report, failed, items }: Answer<"written">): void {
-    const first = this.#operations.get(ask.operation)!.first.ask;
-    if (ask.kind === "write" && first.kind === "write" && differ(ask, first))
+  #checkWrite(call: Call, ask: WriteRequest, reply: Reported): void {
+    const { report } = reply;
+    if (differ(ask, this.#operations.get(ask.operation)!.first.ask))
       throw new InvariantViolation(
         "once",
         `${call.name} returned the result of a different write with the same operation id`,
@@ -162,36 +198,66 @@ export class HistoryChecker {
     const moment = this.#committedAt(call, report.era, report.index);
     if (moment.operation !== ask.operation)
       fail(call, `returned the result of entry ${report.index}, which belongs to another request`);
+    this.#show(report.era, moment);
+    if (reply.outcome === "bare") {
+      if (reply.isError === ((moment.failed ?? moment.rejection) !== undefined)) return;
+      fail(call, `reported ${reply.isError ? "an error" : "success"}, but the model expects the opposite`);
+    }
+    assertFate(call, reply, moment.rejection, `as entry ${moment.index}`);
+    if (reply.outcome !== "written") return;
+    const { failed, refused, items } = reply;
     if (failed !== moment.failed)
       fail(call, `reported failed condition ${failed ?? "none"}, but the model expects ${moment.failed ?? "none"}`);
-    if (ask.kind === "write" && items.length > 0) {
+    // Only a retry whose entry has been compacted may lack the items, and then also `refused`.
+    if (
+      ask.kind === "batch" &&
+      (refused !== undefined || items.length > 0) &&
+      refused?.join() !== moment.refused!.join()
+    )
+      fail(call, `reported the refused writes [${refused?.join()}], but the model expects [${moment.refused!.join()}]`);
+    if ("writes" in ask && items.length > 0) {
       const expected = ask.writes.map(({ table, item }) => find(moment.state, table, item));
       assertSame(call, items.map(describeItem), expected.map(describeItem), `after entry ${moment.index}`);
     }
-    this.#show(report.era, moment);
   }
 
-  #checkRead(call: Call, ask: ReadAsk, result: Answer<"read">): void {
-    const { era, index, proof } = result.report;
+  #checkRead(call: Call, ask: ReadRequest, reply: Reported): void {
+    const { era, index, proof } = reply.report;
     const moment = this.#committedAt(call, era, index);
-    this.#checkItems(call, ask, result, moment, `after entry ${index}`);
+    if (!this.checkReadIn(moment.state, call, reply)) return;
     if (ask.isEventual) return;
     const shown = call.shown.get(era);
     if (shown !== undefined && shown.index > index)
-      this.#checkItems(call, ask, result, shown, `before it began (a stale read, by ${proof})`);
+      this.#checkContent(call, ask, reply, shown.state, `before it began (a stale read, by ${proof})`);
     this.#show(era, moment);
   }
 
-  #checkItems(call: Call, ask: ReadAsk, { items, next }: Answer<"read">, { state }: Moment, when: string): void {
-    const all = readIn(state, ask, ask.kind === "query" ? this.#pageEnds.get(ask.after ?? "") : undefined);
-    // A page may end early if it has a `next`. An eventual read hides items that have expired by the replica's clock.
-    const page = next === undefined ? all : all.slice(0, Math.max(1, items.length));
-    const isHidden = (found: ModelItem | undefined, i: number): boolean =>
-      ask.isEventual && items[i]?.version === 0 && state.tables.get(found?.table ?? "")?.expires !== undefined;
-    const expected = page.map((found, i) => describeItem(isHidden(found, i) ? undefined : found));
+  #checkContent(call: Call, ask: ReadRequest, reply: Reported, state: ModelState, when: string): void {
+    assertFate(call, reply, this.#rejectionIn(state, ask), when);
+    if (ask.kind === "tables" && reply.outcome === "tables") {
+      const told = reply.tables.map(({ name, typed, settings }) =>
+        describeTable(typed ? TYPED + name : name, settings?.indexes),
+      );
+      return assertSame(call, told.sort(), listIn(state, ask), when);
+    }
+    if (ask.kind === "tables" || reply.outcome !== "read") return;
+    const { items, next } = reply;
+    const all = readIn(state, ask, this.#pageEndOf(ask));
+    const page = ask.kind === "get" ? all : all.slice(0, ask.limit);
+    // An eventual read of a plain table hides items that have expired by the replica's clock.
+    const isHidden = ({ table }: ModelItem, i: number): boolean =>
+      ask.isEventual && items[i]?.version === 0 && !isTyped(table) && state.tables.get(table)?.expires !== undefined;
+    const expected = page.map((found, i) => describeItem(found && isHidden(found, i) ? undefined : found));
     assertSame(call, items.map(describeItem), expected, when);
-    if (ask.kind === "query" && items.length > ask.limit) fail(call, `got more than ${ask.limit} items`);
-    if (next !== undefined) this.#pageEnds.set(next, page.at(-1)?.key[1] ?? 0);
+    if (ask.kind === "get") return;
+    // DynamoDB may return a cursor with a full page even if that page is the last.
+    const mayHaveCursor = isTyped(ask.table) && all.length === ask.limit;
+    if ((next !== undefined) !== all.length > ask.limit && !mayHaveCursor)
+      fail(
+        call,
+        `returned ${items.length} of ${all.length} items ${next === undefined ? "without" : "with"} a cursor ${when}`,
+      );
+    if (next !== undefined) this.#pageEnds.set(cursorOf(ask, next), { found: page.at(-1)!, keys: keysOf(state, ask)! });
   }
 
   /** The reported changes must be exactly those between the two cursors. */
@@ -204,8 +270,11 @@ export class HistoryChecker {
       );
     const last = this.#committedAt(call, to.era, to.index - 1);
     const changes: ModelItem[] = [];
-    for (let at: Moment | undefined = last; at !== undefined && at.index >= from.index; at = at.before)
+    for (let at: Moment | undefined = last; at !== undefined && at.index >= from.index; at = at.before) {
+      if (at.dropped === table)
+        throw new InvariantViolation("changes", `${call.name} continued past the drop of its table, entry ${at.index}`);
       changes.unshift(...at.changes.filter((change) => change.table === table));
+    }
     const passed = this.#passed.get(since ?? "") ?? 0;
     const expected = changes
       .slice(passed)
@@ -235,8 +304,24 @@ export class HistoryChecker {
   }
 }
 
-const differ = (a: { writes: unknown }, b: { writes: unknown }): boolean =>
-  JSON.stringify(a.writes) !== JSON.stringify(b.writes);
+const differ = (a: Request, b: Request): boolean => a !== b && JSON.stringify(a) !== JSON.stringify(b);
+
+const cursorOf = ({ kind, table, index }: PageRequest, next: string): string => `${kind} ${table} ${index} ${next}`;
+
+/** Whether the failure is one that the model foresees: that of a missing table, or of a missing or different index. */
+export const isAboutSchema = (failure: TableFailure): boolean =>
+  failure.code === "no-table" || (failure.code === "invalid" && /\bindex(?! \d)/.test(failure.fault));
+
+const fateOf = (rejection: string | undefined): string =>
+  rejection === undefined ? "is accepted" : `is rejected with "${rejection}"`;
+
+function assertFate(call: Call, reply: Reported, expected: string | undefined, when: string): void {
+  const failure = reply.outcome === "failed" ? reply.failure : undefined;
+  const detail = failure?.code === "invalid" ? ` (${failure.fault})` : "";
+  // No request of the model is the server's fault.
+  if (failure?.code !== expected || detail.includes("InternalServerError"))
+    fail(call, `${fateOf(failure?.code)}${detail}, but in the model it ${fateOf(expected)} ${when}`);
+}
 
 /** Parses a cursor, which points to the next entry to read. */
 export function placeOf(cursor: string): { readonly era: string; readonly index: number } {
@@ -254,6 +339,7 @@ function listed(texts: readonly string[]): string {
 }
 
 function fail({ ask, name }: Call, what: string): never {
+  if (ask.kind === "scan" || ask.kind === "query") throw new InvariantViolation("pages", `${name} ${what}`);
   const items = ask.kind === "get" ? ask.keys.length : ask.kind === "write" ? ask.writes.length : Infinity;
   throw new InvariantViolation(items === 1 ? "linearizable" : "serializable", `${name} ${what}`);
 }

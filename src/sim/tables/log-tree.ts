@@ -6,14 +6,15 @@
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { SETTINGS, parseAddress, tablePrefix } from "../../core/tables/address.ts";
-import type { Entry, LogPosition, Row } from "../../core/tables/entry.ts";
+import { parseAddress } from "../../core/tables/address.ts";
+import type { Entry, LogPosition } from "../../core/tables/entry.ts";
 import type { IndexedConfiguration } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/replica.ts";
-import { type Item, TABLE_NAME, type TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type HistoryChecker, type Moment, momentAt } from "./history-judge.ts";
-import { type ModelItem, type ModelState, afterChanges, describeItem, nameOfItem } from "./table-model.ts";
+import { stateOf } from "./stored-state.ts";
+import { type ModelItem, afterChanges, nameOfItem } from "./table-model.ts";
+import { type UnfinishedDrops, dropsAfter, dropsIn } from "./unfinished-drops.ts";
 
 export interface Logged extends Moment, LogPosition {
   readonly before: Logged | undefined;
@@ -23,6 +24,7 @@ export interface Logged extends Moment, LogPosition {
   readonly entry: Entry | undefined;
   /** When the entry was appended, in virtual time. */
   readonly madeAt: Millis;
+  readonly drops: UnfinishedDrops;
 }
 
 /** Whether the log that ends with `last` has this entry. */
@@ -47,8 +49,9 @@ export class LogTree {
   /** `before` is the last entry that the era inherited, if it has every entry up to that one. */
   beginEra({ era, log }: Replica, before: Logged | undefined, now: Millis): void {
     const { base, config: seats } = log;
-    const step = afterChanges(stateOf(log.rows.all()), []);
-    const first: Logged = { ...step, ...base, before, seats, entry: undefined, madeAt: now };
+    const rows = log.rows.all();
+    const step = afterChanges(stateOf(rows), []);
+    const first: Logged = { ...step, ...base, before, seats, entry: undefined, madeAt: now, drops: dropsIn(rows) };
     this.#logged.set(`${era} ${base.term} ${base.index}`, first);
     this.committed.set(era, first);
     this.#history.commit(era, first);
@@ -93,48 +96,25 @@ export class LogTree {
   }
 
   #add(era: string, before: Logged, entry: Entry, madeAt: Millis): Logged {
-    const { term, operation, failure, rows } = entry;
+    const { term, operation, rows } = entry;
+    const { state } = before;
     const index = before.index + 1;
-    // Only expiry changes items without an operation.
-    const expired = operation === undefined ? [...itemsOf(rows)].map((item) => ({ ...item, item: undefined })) : [];
+    // Without an operation, only expiry changes the model, which has dropped a table's items together with the table.
+    const expired = (operation === undefined ? rows : []).flatMap(([address]): ModelItem[] => {
+      const { table, key } = parseAddress(address);
+      return state.items.has(nameOfItem(table, key)) ? [{ table, key, version: index, item: undefined }] : [];
+    });
     const moment =
-      operation === undefined
-        ? afterChanges(before.state, expired)
-        : this.#history.apply(before, index, operation, failure !== undefined);
+      operation === undefined ? afterChanges(state, expired) : this.#history.apply(before, index, operation, entry);
+    const drops = dropsAfter(before.drops, state, entry, index);
     const seats = entry.seats === undefined ? before.seats : { ...entry.seats, index };
-    const logged = { ...moment, index, term, before, seats, entry, madeAt };
+    const logged = { ...moment, index, term, before, seats, entry, madeAt, drops };
     this.#logged.set(`${era} ${term} ${index}`, logged);
     return logged;
   }
 }
 
 export const placeText = ({ index, term }: LogPosition): string => `entry ${index} of term ${term}`;
-
-/** Describes the first difference between a replica's rows and the model. */
-export function differenceOf(rows: readonly Row[], model: ModelState): string | undefined {
-  const { tables, items } = stateOf(rows);
-  if (tables.size !== model.tables.size) return `${tables.size} tables, not ${model.tables.size}`;
-  for (const name of new Set([...items.keys(), ...model.items.keys()])) {
-    const [has, should] = [items, model.items].map((each) => describeItem(each.get(name)).replace(/x{20,}/, "x…"));
-    if (has !== should) return `${name} as ${has}, not ${should}`;
-  }
-  return undefined;
-}
-
-function stateOf(rows: readonly Row[]): ModelState {
-  const tables = new Map<string, TableSettings>();
-  const items = new Map<string, ModelItem>();
-  for (const found of itemsOf(rows))
-    if (found.table === SETTINGS) tables.set(String(found.key[0]), found.item as unknown as TableSettings);
-    else items.set(nameOfItem(found.table, found.key), found);
-  return { tables, items };
-}
-
-function* itemsOf(rows: readonly Row[]): Generator<ModelItem> {
-  for (const [address, text, version] of rows)
-    if (address.startsWith(tablePrefix(SETTINGS)) || TABLE_NAME.test(parseAddress(address).table))
-      yield { ...parseAddress(address), version, item: text === null ? undefined : (JSON.parse(text) as Item) };
-}
 
 function textOf({ wall, rows, seats, operation, failed, failure }: Entry): string {
   return JSON.stringify([wall, rows, seats?.now, seats?.old, operation, failed, failure?.code]);

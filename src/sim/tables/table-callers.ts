@@ -1,42 +1,54 @@
 /**
  * The simulated callers of tables, on members and on light clients. Each sends a request, waits for the result, pauses
- * and sends the next. A write with an unknown outcome is often retried on another node with the same operation id. Two
- * more callers follow the changes of a table. The callers check only the kind of each failure; `group-checker.ts`
- * checks all results.
+ * and sends the next. A write with an unknown outcome is often retried on another node with the same operation id.
+ * Three more callers follow the changes of a table. The callers check only the kind of each failure;
+ * `group-checker.ts` checks all results.
  */
 
 import type { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { Item, ItemWrite, TableAsk, TableResult, TableSettings } from "../../core/tables/table-request.ts";
+import type { Item, ItemWrite, TableAsk, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { isOlder } from "../faults/mixed-versions.ts";
 import { WALL_START } from "../world/host.ts";
 import type { Simulator } from "../world/simulator.ts";
+import { isAboutSchema } from "./history-judge.ts";
+import { SCORE_KEYS, SCORE_TABLES, ScoresWorkload } from "./scores-workload.ts";
 import type { TablePlan } from "./table-plan.ts";
+import type { Reply, Request } from "./table-requests.ts";
 import { formatAsk, outcomeOf } from "./table-transcript.ts";
+import { replyOf } from "./typed-replies.ts";
+import { askOf } from "./typed-requests.ts";
 
 export const SETTINGS: Readonly<Record<string, TableSettings>> = {
   stock: { partition: "id" },
   chat: { partition: "room", sort: "at" },
   vouchers: { partition: "id", expires: "until" },
+  scores: SCORE_KEYS,
 };
 const SORT_KEYS = [-10, -2.5, 0, 0.5, 1, 2, 10];
 const LARGE = "x".repeat(100_000);
 /** Enough to compact the log twice. */
 const LARGE_ITEMS_MAX = 120;
+/** How often a seed fills a table in order to interrupt its drop. */
+const BULKS_MAX = 3;
+const RESUMED_CALLERS = 8;
 /** A slow clock and late timers may delay a reply by this much beyond the request's timeout. */
 const LATE_MS: Millis = 1_500;
 const PAUSE_MS: Millis = 250;
 
-type Then = (result: TableResult | undefined) => void;
+type Then = (result: Reply | undefined) => void;
 
 export class TableCallers {
   /** The position of each change stream, by table. */
   readonly cursors = new Map<string, string | undefined>();
   /** The number of requests in flight. */
   unfinished = 0;
+  /** The number of requests so far. */
+  sent = 0;
+  readonly scores: ScoresWorkload;
   readonly #simulator: Simulator;
-  readonly #plan: TablePlan;
+  #plan: TablePlan;
   readonly #prng: Prng;
   readonly #count: (what: string) => void;
   /** The last version that any caller has seen of each item in the table "stock", by id. */
@@ -45,6 +57,7 @@ export class TableCallers {
   #committed = 0;
   #values = 0;
   #largeItems = 0;
+  #bulks = 0;
   #isStopped = false;
 
   constructor(simulator: Simulator, plan: TablePlan, prng: Prng, count: (what: string) => void) {
@@ -52,11 +65,22 @@ export class TableCallers {
     this.#plan = plan;
     this.#prng = prng;
     this.#count = count;
+    const wall = (): Millis => WALL_START + simulator.now;
+    const operation = () => ({ operation: this.operation(), since: this.#committed });
+    this.scores = new ScoresWorkload({ prng, wall, operation });
   }
 
   start(): void {
     for (let i = 0; i < this.#plan.callers; i++) this.#think(undefined);
     for (const table of ["stock", "vouchers"]) this.#follow(table);
+    if (this.#plan.scoresShare > 0) this.#follow("scores");
+  }
+
+  /** After `stop`, starts a few quick callers that use only the tables with indexes. */
+  resume(): void {
+    this.#plan = { ...this.#plan, scoresShare: 1, thinkMsMax: 20 };
+    this.#isStopped = false;
+    for (let i = 0; i < RESUMED_CALLERS; i++) this.#think(undefined);
   }
 
   stop(): void {
@@ -73,10 +97,11 @@ export class TableCallers {
   }
 
   /** Calls `then` exactly once, with undefined if the node stops first or if `node` is undefined. */
-  ask(node: NodeId | undefined, ask: TableAsk, timeoutMs: Millis, then: Then): void {
+  ask(node: NodeId | undefined, ask: Request, timeoutMs: Millis, then: Then): void {
     const simulator = this.#simulator;
     if (node === undefined) return simulator.after(PAUSE_MS, () => then(undefined));
     this.unfinished++;
+    this.sent++;
     let isOver = false;
     const end: Then = (result) => {
       if (isOver) return;
@@ -84,7 +109,8 @@ export class TableCallers {
       this.unfinished--;
       then(result);
     };
-    const request = simulator.table(node, ask, timeoutMs, (result) => {
+    const request = simulator.table(node, askOf(ask, this.#committed), timeoutMs, (given) => {
+      const result = given && replyOf(ask, given);
       this.#onResult(node, ask, result);
       end(result);
     });
@@ -114,7 +140,7 @@ export class TableCallers {
     return { kind: "define", table, settings: SETTINGS[table]!, operation: this.operation() };
   }
 
-  #onResult(node: NodeId, ask: TableAsk, result: TableResult | undefined): void {
+  #onResult(node: NodeId, ask: Request, result: Reply | undefined): void {
     const outcome = outcomeOf(result);
     this.#count(`table answer ${outcome}`);
     if (result === undefined || result.outcome === "plan") return;
@@ -126,7 +152,9 @@ export class TableCallers {
       const isRepeated = failure.code === "invalid" && (failure.fault.includes("refused before") || failure.isReused);
       if (failure.code === "invalid" && failure.isReused === true) this.#count("table operation reused");
       if (failure.code === "forgotten") this.#committed = failure.index;
-      if (ask.kind !== "recover" && !isRepeated && (outcome === "invalid" || outcome === "full"))
+      // The history checker compares these failures with its model.
+      const isChecked = "report" in result || isAboutSchema(failure);
+      if (ask.kind !== "recover" && !isRepeated && !isChecked && (outcome === "invalid" || outcome === "full"))
         throw new InvariantViolation("answered", `${formatAsk(ask)} failed: ${JSON.stringify(failure)}`);
       if (failure.code === "no-majority" && ask.kind === "write")
         this.#count(failure.mayTakeEffect ? "table write in doubt" : "table write surely not made");
@@ -145,28 +173,33 @@ export class TableCallers {
     const prng = this.#prng;
     this.#simulator.after(afterMs + 1 + prng.below(this.#plan.thinkMsMax), () => {
       const stays = node !== undefined && this.#nodes().includes(node) && prng.chance(0.8);
-      const ask = prng.chance(this.#plan.readProbability) ? this.#sampleRead() : this.#sampleWrite();
+      const ask = this.#sample();
       this.#call(stays ? node : prng.pick(this.#nodes()), ask);
     });
   }
 
-  #call(node: NodeId | undefined, ask: TableAsk): void {
+  #call(node: NodeId | undefined, ask: Request): void {
     if (this.#isStopped) return;
     const prng = this.#prng;
     this.ask(node, ask, prng.pick([300, 2_000, 5_000, 5_000])!, (result) => {
       const failure = result?.outcome === "failed" ? result.failure : undefined;
       const isInDoubt = result === undefined || (failure?.code === "no-majority" && failure.mayTakeEffect);
       // Sometimes retry a successful write too, because a reply can get lost between the node and the caller.
-      if (ask.kind === "write" && prng.chance(isInDoubt ? this.#plan.retryProbability : failure ? 0 : 0.05)) {
+      if ("since" in ask && prng.chance(isInDoubt ? this.#plan.retryProbability : failure ? 0 : 0.05)) {
         this.#count("table write repeated");
         this.#simulator.after(prng.below(PAUSE_MS), () => this.#call(prng.pick(this.#nodes()), ask));
-      } else if (failure?.code === "no-table") this.#call(node, this.define(failure.table));
-      else if (ask.kind === "write" && result?.outcome === "written" && this.#mayReuse() && prng.chance(0.03))
+      } else if (failure?.code === "no-table") {
+        const { table } = failure;
+        this.#call(node, SCORE_TABLES.includes(table) ? this.scores.define(table) : this.define(table));
+      } else if (ask.kind === "write" && result?.outcome === "written" && this.#mayReuse() && prng.chance(0.03))
         this.#reuse(node, ask);
-      else if (ask.kind === "query" && result?.outcome === "read" && result.next !== undefined) {
+      else if (ask.kind === "batch" && result?.outcome === "written" && this.scores.isBulk(ask))
+        this.#call(node, this.scores.drop("scores"));
+      else if ("limit" in ask && result?.outcome === "read" && result.next !== undefined && prng.chance(0.9)) {
         this.#count("table query paged");
-        this.#call(node, { ...ask, after: result.next });
-      } else this.#think(node, failure === undefined ? 0 : PAUSE_MS);
+        // A cursor is valid on every node.
+        this.#call(prng.chance(0.2) ? prng.pick(this.#nodes()) : node, { ...ask, after: result.next });
+      } else this.#think(node, failure === undefined || failure.code === "invalid" ? 0 : PAUSE_MS);
     });
   }
 
@@ -210,6 +243,16 @@ export class TableCallers {
 
   #chatKey(): Item {
     return { room: this.#prng.pick(["a", "7"])!, at: this.#prng.pick(SORT_KEYS)! };
+  }
+
+  #sample(): Request {
+    const prng = this.#prng;
+    const { readProbability, scoresShare, classes } = this.#plan;
+    const isRead = prng.chance(readProbability);
+    if (scoresShare === 0 || !prng.chance(scoresShare)) return isRead ? this.#sampleRead() : this.#sampleWrite();
+    if (classes.has("interrupted-drops") && prng.chance(0.02) && this.#bulks++ < BULKS_MAX) return this.scores.bulk();
+    const table = prng.pick(SCORE_TABLES)!;
+    return isRead ? this.scores.sampleRead(table) : this.scores.sampleWrite(table);
   }
 
   #sampleRead(): TableAsk {

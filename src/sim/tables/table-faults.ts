@@ -11,6 +11,7 @@ import { votersOf } from "../../core/tables/quorum.ts";
 import type { GroupChange } from "../../core/tables/table-request.ts";
 import type { FaultInjector } from "../faults/fault-injector.ts";
 import type { Simulator } from "../world/simulator.ts";
+import type { Loading } from "./engine-loader.ts";
 import type { TableCallers } from "./table-callers.ts";
 import type { TableFaultClass, TablePlan } from "./table-plan.ts";
 
@@ -18,6 +19,7 @@ const AMBUSHED: readonly GroupChange[] = ["founded", "elected", "leading", "seat
 /** A partitioned leader is read at this interval while other nodes write, because that provokes stale reads. */
 const PRODDING_MS: Millis = 200;
 const PRODS = 20;
+const INTERRUPTIONS_APART_MS: Millis = 5_000;
 const CRAWLING_MS: Millis = 6_000;
 
 export interface TableFaultWorld {
@@ -43,6 +45,7 @@ export class TableFaults {
   /** The directions in which messages are held back. */
   readonly #held: (readonly [from: NodeId, to: NodeId])[] = [];
   #hasEnded = false;
+  #interruptsFrom: Millis = 0;
 
   constructor(world: TableFaultWorld) {
     this.#world = world;
@@ -85,6 +88,25 @@ export class TableFaults {
       if (isHit) this.#world.count("fault table-ambushes");
     });
   }
+
+  /** Stops or isolates the leader when a follower has received only a part of a drop. */
+  onPartOfDrop(): void {
+    const { simulator, plan, prng } = this.#world;
+    if (!plan.classes.has("interrupted-drops") || simulator.now < this.#interruptsFrom) return;
+    this.#interruptsFrom = simulator.now + INTERRUPTIONS_APART_MS;
+    this.#later(0, () => {
+      const isHit = this.#hit(leaderIn(simulator), (node) => (prng.chance(0.5) ? this.#end(node) : this.#cutOff(node)));
+      if (isHit) this.#world.count("fault interrupted-drops");
+    });
+  }
+
+  /** Loading the DynamoDB engine may outlast a request or an election, and may fail. */
+  readonly loading: Loading = () => {
+    const { plan, prng } = this.#world;
+    if (!plan.classes.has("slow-engines") || this.#hasEnded) return { delayMs: prng.below(50) };
+    this.#world.count("fault slow-engines");
+    return { delayMs: prng.pick([300, 1_500, 4_000])!, fails: prng.chance(0.3) };
+  };
 
   #hit(node: NodeId | undefined, hit: (node: NodeId) => void): boolean {
     const { simulator, injector } = this.#world;

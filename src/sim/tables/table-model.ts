@@ -1,23 +1,26 @@
 /**
- * The sequential specification of tables, without network or disk, against which the checker compares results. It
- * shares no code with `core/tables`, so that a mistake there is not repeated here. States are immutable.
+ * The sequential specification of tables, without network or disk, against which the checker compares results. Apart
+ * from the encoding of keys, it shares no code with the product, so that a mistake there is not repeated here. States
+ * are immutable. `model-reads.ts` has the reads.
  */
 
+import { keyPartOf } from "../../core/dynamodb/values/key-part.ts";
 import type {
   AttributeTest,
   FoundItem,
+  IndexSettings,
   Item,
   ItemWrite,
   Json,
   KeyPart,
-  TableAsk,
   TableSettings,
 } from "../../core/tables/table-request.ts";
+import { type WriteRequest, tablesOf } from "./table-requests.ts";
+import { isTyped } from "./typed-values.ts";
 
-export type WriteAsk = TableAsk & { readonly kind: "define" | "write" };
-export type ReadAsk = TableAsk & { readonly kind: "get" | "query" };
+export type Indexes = Readonly<Record<string, IndexSettings>>;
 
-/** An item, or its deletion, as written by the log entry at index `version`. */
+/** An item, or its deletion, as written by the log entry at index `version`. Typed items have version 0. */
 export interface ModelItem {
   readonly table: string;
   readonly key: readonly KeyPart[];
@@ -27,6 +30,8 @@ export interface ModelItem {
 
 export interface ModelState {
   readonly tables: ReadonlyMap<string, TableSettings>;
+  /** Keyed by table. */
+  readonly indexes: ReadonlyMap<string, Indexes>;
   /** Keyed by `nameOfItem`. */
   readonly items: ReadonlyMap<string, ModelItem>;
 }
@@ -36,35 +41,90 @@ export interface ModelStep {
   readonly changes: readonly ModelItem[];
   /** The position of the first write whose condition failed. */
   readonly failed: number | undefined;
+  /** For a batch, the positions of all such writes. */
+  readonly refused?: readonly number[];
+  /** Why the request must be rejected. The model knows of no invalid request but those about tables and indexes. */
+  readonly rejection?: "no-table" | "invalid";
+  /** The table that this step drops. */
+  readonly dropped?: string;
 }
 
-export const NO_TABLES: ModelState = { tables: new Map(), items: new Map() };
+export const NO_TABLES: ModelState = { tables: new Map(), indexes: new Map(), items: new Map() };
 
 export function nameOfItem(table: string, key: readonly KeyPart[]): string {
   return `${table}/${key.map((part) => JSON.stringify(part)).join("/")}`;
 }
 
+/** A key value as addresses have it. */
+export function storedPart(table: string, part: KeyPart): KeyPart {
+  return isTyped(table) ? keyPartOf(typeof part === "string" ? { S: part } : { N: String(part) }) : part;
+}
+
 /** The item's key; empty if the table does not exist. */
 export function keyIn({ tables }: ModelState, table: string, item: Item): KeyPart[] {
   const settings = tables.get(table);
-  return [settings?.partition, settings?.sort].flatMap((name) => (name === undefined ? [] : [item[name] as KeyPart]));
+  const names = [settings?.partition, settings?.sort];
+  return names.flatMap((name) => (name === undefined ? [] : [storedPart(table, item[name] as KeyPart)]));
 }
 
-export function afterWrite(state: ModelState, ask: WriteAsk, version: number): ModelStep {
-  if (ask.kind === "define") {
-    const tables = state.tables.has(ask.table) ? state.tables : new Map(state.tables).set(ask.table, ask.settings);
-    return { state: { ...state, tables }, changes: [], failed: undefined };
+export function afterWrite(state: ModelState, ask: WriteRequest, version: number): ModelStep {
+  const changed = (parts: Partial<ModelState>): ModelStep => afterChanges({ ...state, ...parts }, []);
+  if (ask.kind !== "define" && tablesOf(ask).some((table) => !state.tables.has(table)))
+    return { ...changed({}), rejection: "no-table" };
+  if (ask.kind === "write" || ask.kind === "batch") return afterItemWrites(state, ask.writes, ask.kind, version);
+  const { table } = ask;
+  const invalid: ModelStep = { ...changed({}), rejection: "invalid" };
+  const [settings, indexes = {}] = [state.tables.get(table), state.indexes.get(table)];
+  const withIndexes = (all: Indexes) => new Map(state.indexes).set(table, all);
+  switch (ask.kind) {
+    case "define": {
+      const added = ask.settings.indexes ?? {};
+      const conflicts = Object.entries(added).some(([name, { partition, sort }]) => {
+        const before = indexes[name];
+        return before !== undefined && (before.partition !== partition || before.sort !== sort);
+      });
+      if (conflicts || (settings !== undefined && isTyped(table))) return invalid;
+      const tables = new Map(state.tables).set(table, settings ?? ask.settings);
+      return changed({ tables, indexes: withIndexes({ ...indexes, ...added }) });
+    }
+    case "add-index":
+      return ask.index in indexes
+        ? invalid
+        : changed({ indexes: withIndexes({ ...indexes, [ask.index]: ask.settings }) });
+    case "set-ttl": {
+      if (ask.isEnabled === (settings!.expires !== undefined)) return invalid;
+      const expires = ask.isEnabled ? ask.attribute : undefined;
+      return changed({ tables: new Map(state.tables).set(table, { ...settings!, expires }) });
+    }
+    case "drop": {
+      if (ask.index !== undefined) {
+        const { [ask.index]: dropped, ...others } = indexes;
+        return dropped === undefined ? invalid : changed({ indexes: withIndexes(others) });
+      }
+      const tables = new Map([...state.tables].filter(([name]) => name !== table));
+      const items = new Map([...state.items].filter(([, found]) => found.table !== table));
+      return { ...changed({ tables, indexes: withIndexes({}), items }), dropped: table };
+    }
   }
-  const failed = ask.writes.findIndex((write) => !holds(write, find(state, write.table, write.item)));
-  if (failed >= 0) return { state, changes: [], failed };
-  const changes = ask.writes.flatMap((write): ModelItem[] => {
+}
+
+/** A failed condition stops a whole transaction, but only its own write in a batch. */
+function afterItemWrites(
+  state: ModelState,
+  writes: readonly ItemWrite[],
+  as: "write" | "batch",
+  index: number,
+): ModelStep {
+  const refused = writes.flatMap((write, i) => (holds(write, find(state, write.table, write.item)) ? [] : [i]));
+  const changes = writes.flatMap((write, i): ModelItem[] => {
     const { table, kind } = write;
     const before = find(state, table, write.item)?.item;
+    if (as === "batch" ? refused.includes(i) : refused.length > 0) return [];
     if (kind === "check" || (kind === "delete" && before === undefined)) return [];
     const item = kind === "delete" ? undefined : kind === "put" ? write.item : updated(before ?? write.item, write);
-    return [{ table, key: keyIn(state, table, write.item), version, item }];
+    return [{ table, key: keyIn(state, table, write.item), version: isTyped(table) ? 0 : index, item }];
   });
-  return afterChanges(state, changes);
+  return { ...afterChanges(state, changes), failed: refused[0], refused };
 }
 
 export function afterChanges(state: ModelState, changes: readonly ModelItem[]): ModelStep {
@@ -82,22 +142,6 @@ export function find(state: ModelState, table: string, key: Item): ModelItem | u
   return state.items.get(nameOfItem(table, keyIn(state, table, key)));
 }
 
-/** The items that a read returns, in order. `afterSort` is the last sort key of the previous page. */
-export function readIn(state: ModelState, ask: ReadAsk, afterSort?: KeyPart): (ModelItem | undefined)[] {
-  if (ask.kind === "get") return ask.keys.map(({ table, key }) => find(state, table, key));
-  const sign = ask.isReverse ? -1 : 1;
-  return [...state.items.values()]
-    .filter(
-      ({ table, key: [partition, sort = 0] }) =>
-        table === ask.table &&
-        partition === ask.partition &&
-        compare(ask.from ?? sort, sort) <= 0 &&
-        compare(sort, ask.to ?? sort) <= 0 &&
-        (afterSort === undefined || sign * compare(afterSort, sort) < 0),
-    )
-    .sort((a, b) => sign * compare(a.key[1] ?? 0, b.key[1] ?? 0));
-}
-
 /** `{"id":1,"n":2}@7`, or `absent`. Equal items give equal strings, whatever the order of their attributes. */
 export function describeItem(found: ModelItem | FoundItem | undefined): string {
   if (found === undefined) return "absent";
@@ -105,14 +149,14 @@ export function describeItem(found: ModelItem | FoundItem | undefined): string {
   return item === undefined ? "absent" : `${canonical(item)}@${found.version}`;
 }
 
-function canonical(value: Json | undefined): string {
+export function canonical(value: Json | undefined): string {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return JSON.stringify(value) ?? "";
   const entries = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
   return `{${entries.map(([name, each]) => `"${name}":${canonical(each)}`).join(",")}}`;
 }
 
 /** Numbers sort before strings. */
-function compare(a: KeyPart, b: KeyPart): number {
+export function compare(a: KeyPart, b: KeyPart): number {
   if (typeof a !== typeof b) return typeof a === "number" ? -1 : 1;
   return a < b ? -1 : a > b ? 1 : 0;
 }

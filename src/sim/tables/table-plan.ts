@@ -12,6 +12,7 @@ import { faultClasses } from "../faults/fault-plan.ts";
 export const BUCKET_CALLERS_MAX = 2;
 const TABLES = 0x7a_b1e5;
 const MORE_TABLES = 0x4e_5704;
+const SCORES = 0x5c_03e5;
 const SMALL_CLUSTERS = 0x5a_a115;
 /** 20% slower and 20% faster, as exact binary fractions. Their ratio is just below the 1.5 that the lease tolerates. */
 const TOLERATED_RATES = [103 / 128, 153 / 128];
@@ -33,7 +34,9 @@ const tableFaultClasses = [
 ] as const;
 /** Sampled less often, because an era with a restored disk gets weaker checks, and new nodes cost run time. */
 const rareFaultClasses = ["restored-table-disks", "late-founders"] as const;
-export type TableFaultClass = (typeof tableFaultClasses | typeof rareFaultClasses)[number];
+/** These concern only the tables of `scores-workload.ts`. */
+const scoresFaultClasses = ["interrupted-drops", "slow-engines"] as const;
+export type TableFaultClass = (typeof tableFaultClasses | typeof rareFaultClasses | typeof scoresFaultClasses)[number];
 
 export interface TablePlan {
   readonly classes: ReadonlySet<TableFaultClass>;
@@ -49,6 +52,8 @@ export interface TablePlan {
   readonly thinkMsMax: Millis;
   /** The number of items per table. */
   readonly keys: number;
+  /** The share of requests that go to the tables of `scores-workload.ts`. */
+  readonly scoresShare: number;
   readonly readProbability: number;
   readonly retryProbability: number;
   /** Items are so large that logs get compacted and snapshots have several pages. */
@@ -70,7 +75,9 @@ export function sampleTablePlan(seed: number, mode: TableMode, without: readonly
   const drawn = tableFaultClasses.filter((name) => prng.chance(0.4) || (isFast && name === "cut-off-leaders"));
   const more = Prng.fromNumber(seed ^ MORE_TABLES);
   const rare = rareFaultClasses.filter(() => more.chance(0.25) && !isFast);
-  const classes = new Set([...drawn, ...rare].filter((name) => !without.includes(name)));
+  const scores = Prng.fromNumber(seed ^ SCORES);
+  const ofScores = scoresFaultClasses.filter(() => scores.chance(0.4) && !isFast);
+  const classes = new Set([...drawn, ...rare, ...ofScores].filter((name) => !without.includes(name)));
   const sparedShare = prng.pick([0, 0.5, 0.8])!;
   return {
     classes,
@@ -81,6 +88,7 @@ export function sampleTablePlan(seed: number, mode: TableMode, without: readonly
     callers: prng.between(2, 8),
     thinkMsMax: prng.pick([30, 100, 400])!,
     keys: prng.between(1, 6),
+    scoresShare: isFast || without.includes("scores") ? 0 : scores.pick([0.4, 0.6, 0.8])!,
     readProbability: prng.between(30, 70) / 100,
     retryProbability: prng.between(20, 100) / 100,
     hasLargeItems: prng.chance(0.06) && !without.includes("large-items"),

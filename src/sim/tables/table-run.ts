@@ -3,6 +3,8 @@
  * - faults: callers send requests, leaders fail, and in some seeds an operator recovers prematurely
  * - core: if the healthy core has a quorum, it must serve requests by itself
  * - settling: an operator recovers if the quorum is permanently lost
+ * - review: callers use the tables with indexes without faults; then every replica's indexes are read in full, before
+ *   and after those tables are dropped and created again
  * - rest: all nodes are in one era, all voters have all items, streams have all changes, and the group is idle
  * - failover: the leader fails once more, and if the others have a quorum they must serve within SERVED_MS
  */
@@ -11,24 +13,30 @@ import { Prng } from "../../base/prng.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { isDropMarker } from "../../core/tables/drop.ts";
 import { votersOf } from "../../core/tables/quorum.ts";
-import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Sometimes } from "../checkers/sometimes.ts";
 import type { FaultInjector } from "../faults/fault-injector.ts";
 import type { Phase } from "../settled-cluster.ts";
 import type { Simulator } from "../world/simulator.ts";
+import { EngineLoader } from "./engine-loader.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { placeOf } from "./history-judge.ts";
+import { SCORE_TABLES } from "./scores-workload.ts";
 import { SETTINGS, TableCallers } from "./table-callers.ts";
 import { TableFaults, leaderIn } from "./table-faults.ts";
 import type { TablePlan } from "./table-plan.ts";
+import { type Reply, type Request, tablesOf } from "./table-requests.ts";
 import { formatAsk, formatTableResult, outcomeOf } from "./table-transcript.ts";
 
 /** The time allowed from the first attempt to a successful reply, including all retries. */
 const SERVED_MS: Millis = 10_000;
 const RETRY_MS: Millis = 100;
 const REST_MS_MAX: Millis = 60_000;
+/** After the faults, the callers send this many more requests, unless that takes too long. */
+const BUSY_REQUESTS = 200;
+const BUSY_MS_MAX: Millis = 6_000;
 const QUIET_MS: Millis = 5_000;
 /** A snapshot has been transferred and stored if no page of it was sent for this long. */
 const SNAPSHOT_PAUSE_MS: Millis = 2_000;
@@ -45,6 +53,7 @@ export class TableRun {
   readonly #checker: GroupChecker;
   readonly #callers: TableCallers;
   readonly #faults: TableFaults;
+  readonly #loader: EngineLoader;
   readonly #started = new Set<NodeId>();
   /** When the faults ended; Infinity until then. */
   #healedAt: Millis = Infinity;
@@ -62,6 +71,7 @@ export class TableRun {
     this.#checker = new GroupChecker(simulator, count);
     const callers = (this.#callers = new TableCallers(simulator, plan, prng.fork(), count));
     this.#faults = new TableFaults({ simulator, injector, callers, plan, prng: prng.fork(), count });
+    this.#loader = new EngineLoader(simulator, this.#faults.loading);
     if (plan.classes.has("restored-table-disks")) injector.onTablesRestored = (node) => this.#checker.onRestored(node);
   }
 
@@ -71,6 +81,8 @@ export class TableRun {
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     this.#checker.onStep(node, event, effects);
+    this.#loader.onStep(node);
+    if (this.#checker.unfinishedDropsAt(node).length > 0) this.#faults.onPartOfDrop();
     if (!this.#started.has(node)) {
       this.#started.add(node);
       if (this.#checker.tree.committed.size > 0 && !this.#simulator.isLight(node))
@@ -124,6 +136,7 @@ export class TableRun {
     const simulator = this.#simulator;
     if (this.#callers.members.length === 0) return;
     yield* this.#awaitMajority();
+    if (this.#plan.scoresShare > 0) yield* this.#review();
     const node = this.#prng.pick(this.#callers.members)!;
     for (const table of Object.keys(SETTINGS)) this.#assertServed(node, this.#callers.define(table), "at rest");
     yield* this.#awaitService();
@@ -179,23 +192,25 @@ export class TableRun {
   // Service
 
   #assertService(nodes: readonly NodeId[], where: string): void {
-    for (const ask of [this.#callers.add(), this.#callers.get()])
+    const { scores } = this.#callers;
+    const typed = this.#plan.scoresShare > 0 ? scores.scans("+scores", false).slice(-1) : [];
+    for (const ask of [this.#callers.add(), this.#callers.get(), ...typed])
       this.#assertServed(this.#prng.pick(nodes)!, ask, where);
   }
 
-  #assertServed(node: NodeId, ask: TableAsk, where: string): void {
+  #assertServed(node: NodeId, ask: Request, where: string): void {
     const simulator = this.#simulator;
     const from = simulator.now;
-    let last: TableResult | undefined;
+    let last: Reply | undefined;
     let isServed = false;
     const attempt = (): void =>
       this.#callers.ask(node, ask, SERVED_MS, (result) => {
         // A member that was leaving may have departed by now.
-        isServed = ["written", "read", "no-table"].includes(outcomeOf(result)) || simulator.stateOf(node) === "wiped";
+        isServed = isAnswer(ask, result) || simulator.stateOf(node) === "wiped";
         last = result;
         // The write's `since` is too old. A new write uses the index from this reply.
-        if (result?.outcome === "failed" && result.failure.code === "forgotten" && ask.kind === "write")
-          ask = this.#callers.add();
+        if (result?.outcome === "failed" && result.failure.code === "forgotten" && "since" in ask)
+          ask = { ...ask, operation: this.#callers.operation(), since: result.failure.index } as Request;
         if (!isServed) return simulator.after(RETRY_MS, attempt);
         this.#owed--;
         this.servedMsMax = Math.max(this.servedMsMax, simulator.now - from);
@@ -233,6 +248,35 @@ export class TableRun {
     yield* this.#awaitService();
   }
 
+  /** Callers rarely reach a quorum in some seeds, and never read every replica's indexes in full. */
+  *#review(): Phase {
+    const simulator = this.#simulator;
+    const { scores, members } = this.#callers;
+    const node = this.#prng.pick(members)!;
+    // The first request may have to wait for an election.
+    this.#assertServed(node, this.#callers.get(), "at rest");
+    yield* this.#awaitService();
+    this.#callers.resume();
+    const [enough, until] = [this.#callers.sent + BUSY_REQUESTS, simulator.now + BUSY_MS_MAX];
+    while (this.#callers.sent < enough && simulator.now < until) yield simulator.now + RETRY_MS;
+    this.#callers.stop();
+    while (this.#callers.unfinished > 0) yield simulator.now + RETRY_MS;
+    const scanAll = (table: string): void => {
+      for (const member of members.filter((each) => simulator.tablesOf(each)?.group?.replica.log.hasRows === true))
+        for (const scan of scores.scans(table, true)) this.#assertServed(member, scan, "at rest");
+    };
+    const steps = [
+      (table: string) => this.#assertServed(node, scores.define(table, false), "at rest"),
+      (table: string) => this.#assertServed(node, scores.fill(table), "at rest"),
+      scanAll,
+      (table: string) => this.#assertServed(node, scores.drop(table), "at rest"),
+    ];
+    for (const step of [...steps, ...steps.slice(0, -1)]) {
+      SCORE_TABLES.forEach((table) => step(table));
+      yield* this.#awaitService();
+    }
+  }
+
   // Rest
 
   *#checkStreams(): Phase {
@@ -267,6 +311,8 @@ export class TableRun {
     for (const node of this.#callers.members) {
       const { replica } = simulator.tablesOf(node)!.group!;
       if (!replica.log.hasRows) continue;
+      if (replica.log.rows.all().some(isDropMarker))
+        throw new InvariantViolation("dropped", `${simulator.nameOf(node)} is idle, but has not finished a drop`);
       const leaders = simulator.tablesOf(leaderIn(simulator)!)!.group!.replica.log.rows.all();
       if (!this.#checker.mayBranch(replica.era)) this.#checker.checkRows(node, replica);
       else if (JSON.stringify(replica.log.rows.all()) !== JSON.stringify(leaders))
@@ -296,4 +342,11 @@ export class TableRun {
     }
     return undefined;
   }
+}
+
+/** Whether a leader or replica has evaluated the request, or cannot because an operator keeps it at protocol 3. */
+function isAnswer(ask: Request, reply: Reply | undefined): boolean {
+  const outcome = outcomeOf(reply);
+  if (["written", "read", "no-table", "bare"].includes(outcome)) return true;
+  return tablesOf(ask).some((table) => SCORE_TABLES.includes(table)) && ["invalid", "older-node"].includes(outcome);
 }

@@ -1,7 +1,8 @@
 /** Formats table requests and results concisely, for scenarios and for the checker's failure messages. */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { FoundItem, Item, Seat, TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { FoundItem, Item, Seat } from "../../core/tables/table-request.ts";
+import type { Reply, Request } from "./table-requests.ts";
 
 const VALUE_CHARACTERS_MAX = 24;
 
@@ -25,21 +26,26 @@ export function formatSeats(seats: readonly Seat[], nameOf: NameOf): string {
   return seats.map(({ node, votes }) => nameOf(node) + (votes > 1 ? `:${votes}` : "")).join(" ") || "nobody";
 }
 
-export function formatAsk(ask: TableAsk): string {
+export function formatAsk(ask: Request): string {
   if (ask.kind === "write")
     return ask.writes.map(({ kind, table, item }) => `${kind} ${table} ${formatItem(item)}`).join(", ");
   if (ask.kind === "get") return `get ${ask.keys.map(({ table, key }) => `${table} ${formatItem(key)}`).join(", ")}`;
-  return "table" in ask ? `${ask.kind} ${ask.table}` : ask.kind;
+  if (ask.kind === "batch") return `batch of ${ask.writes.length} writes to ${ask.writes[0]?.table}`;
+  if (!("table" in ask)) return ask.kind;
+  const { kind, table, ...all } = ask;
+  const isShown = ([name, value]: [string, unknown]): boolean =>
+    value !== undefined && value !== false && !["operation", "since", "settings"].includes(name);
+  return `${kind} ${table} ${formatItem(Object.fromEntries(Object.entries(all).filter(isShown)) as Item)}`.trimEnd();
 }
 
-/** One word: `written`, `refused`, `read`, `changes`, `plan`, `none`, or the code of the failure. */
-export function outcomeOf(result: TableResult | undefined): string {
+/** One word: `written`, `refused`, `read`, `tables`, `changes`, `plan`, `bare`, `none`, or the code of the failure. */
+export function outcomeOf(result: Reply | undefined): string {
   if (result === undefined) return "none";
   if (result.outcome === "failed") return result.failure.code;
   return result.outcome === "written" && result.failed !== undefined ? "refused" : result.outcome;
 }
 
-export function formatTableResult(result: TableResult | undefined, nameOf: NameOf): string {
+export function formatTableResult(result: Reply | undefined, nameOf: NameOf): string {
   const outcome = outcomeOf(result);
   if (result === undefined) return "no answer";
   if (result.outcome === "changes") return `${result.changes.length} changes`;
@@ -57,8 +63,14 @@ export function formatTableResult(result: TableResult | undefined, nameOf: NameO
     return `${outcome}: needs ${failure.needed} votes, misses ${formatSeats(failure.missing, nameOf)}${effect}`;
   }
   const { by, term, index, proof, votes } = result.report;
-  const items =
-    result.outcome === "dynamodb" ? ` ${result.body}` : result.items.map((item) => ` {${formatFound(item)}}`).join("");
+  const items = contentOf(result);
   const voters = votes.length === 0 ? "" : ` of ${votes.map(nameOf).join(",")}`;
   return `${outcome}${items} by ${nameOf(by)} term=${term} entry=${index}, ${proof}${voters}`;
+}
+
+function contentOf(reply: Reply): string {
+  if (reply.outcome === "tables") return reply.tables.map(({ name }) => ` ${name}`).join("");
+  if (!("items" in reply)) return reply.outcome === "dynamodb" ? ` ${reply.body}` : "";
+  const more = "next" in reply && reply.next !== undefined ? " and more" : "";
+  return reply.items.map((item) => ` {${formatFound(item)}}`).join("") + more;
 }
