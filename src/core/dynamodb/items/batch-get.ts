@@ -80,7 +80,10 @@ export const batchGetItem: ReadOperation = (request, { rows }) => {
       processed++;
     }
     responses.set(name, items);
-    if (count < addresses.length) unprocessed.set(name, { ...part, Keys: part.Keys.slice(count) });
+    const left = part.Keys.slice(count);
+    if (left.length > 0) unprocessed.set(name, { ...part, Keys: left });
+    // DynamoDB charges an unprocessed key like a missing item.
+    capacity.add(name, left.length * readUnits(0, part.ConsistentRead === true));
   }
   return {
     Responses: Object.fromEntries(responses),

@@ -53,10 +53,14 @@ test("a batch reads about 1.4 MB of one table, and returns the other keys with t
   for (const key of keys(5))
     db.call("PutItem", { TableName: "stock", Item: typed({ ...key, large: "x".repeat(400_000) }) });
   const options = { ConsistentRead: true, ProjectionExpression: "#i", ExpressionAttributeNames: { "#i": "id" } };
-  const first = db.call("BatchGetItem", { RequestItems: { stock: { Keys: keys(5), ...options } } });
+  const first = db.call("BatchGetItem", {
+    RequestItems: { stock: { Keys: keys(5), ...options } },
+    ReturnConsumedCapacity: "TOTAL",
+  });
   expect(first).toEqual({
     Responses: { stock: keys(3) },
     UnprocessedKeys: { stock: { Keys: keys(5).slice(3), ...options } },
+    ConsumedCapacity: [{ TableName: "stock", CapacityUnits: 3 * 98 + 2 }],
   });
   const second = db.call("BatchGetItem", { RequestItems: first.UnprocessedKeys });
   expect(second).toEqual({ Responses: { stock: keys(5).slice(3) }, UnprocessedKeys: {} });
