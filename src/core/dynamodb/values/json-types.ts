@@ -54,7 +54,8 @@ export function asList(given: unknown): readonly unknown[] {
 export function asMap(given: unknown, valueType: string): JsonObject {
   if (typeof given !== "object" || given === null) throw malformed("Unexpected field type");
   if (!Array.isArray(given)) return given as JsonObject;
-  const qualified = valueType === "String" ? "java.lang.String" : `${MODEL}.${valueType}`;
+  const isQualified = valueType.includes(".");
+  const qualified = isQualified ? valueType : `${valueType === "String" ? "java.lang" : MODEL}.${valueType}`;
   throw malformed(`Unrecognized collection type java.util.Map<java.lang.String, ${qualified}>`);
 }
 
