@@ -3,13 +3,18 @@
  * have DynamoDB's types, and messages that begin as DynamoDB's do, because SDKs recognize clock skew by them.
  */
 
-import { createHash, createHmac, timingSafeEqual } from "node:crypto";
+import { createHmac, hash, timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { DynamoDbError } from "../../src/core/dynamodb/errors.ts";
 
 const SKEW_MS_MAX = 15 * 60_000;
 const ALGORITHM = "AWS4-HMAC-SHA256";
 const CREDENTIAL = /^([^/]+)\/(\d{8}\/[^/]+\/dynamodb\/aws4_request)$/;
+const PARAMETERS = {
+  Credential: /[ ,]Credential=([^ ,]+)/,
+  Signature: /[ ,]Signature=([^ ,]+)/,
+  SignedHeaders: /[ ,]SignedHeaders=([^ ,]+)/,
+};
 const STAMP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 const ADVICE = "Use the values that the server printed at its start.";
 
@@ -43,8 +48,8 @@ export function claimOf(headers: IncomingHttpHeaders, accessKeyId: string, wall:
   const { authorization } = headers;
   if (authorization === undefined)
     throw new DynamoDbError("MissingAuthenticationTokenException", "Request is missing Authentication Token");
-  const parameter = (name: string): string => {
-    const value = new RegExp(`[ ,]${name}=([^ ,]+)`).exec(authorization)?.[1];
+  const parameter = (name: keyof typeof PARAMETERS): string => {
+    const value = PARAMETERS[name].exec(authorization)?.[1];
     if (value === undefined) throw incomplete(`Authorization header requires '${name}' parameter.`);
     return value;
   };
@@ -62,12 +67,14 @@ export function claimOf(headers: IncomingHttpHeaders, accessKeyId: string, wall:
       "UnrecognizedClientException",
       `The security token included in the request is invalid. The access key id is not this cluster's. ${ADVICE}`,
     );
-  const [stamp, now] = [stampOf(signedAt), stampOf(wall)];
+  const stamp = stampOf(signedAt);
   if (signedAt < wall - SKEW_MS_MAX)
-    throw invalid(`Signature expired: ${stamp} is now earlier than ${stampOf(wall - SKEW_MS_MAX)} (${now} - 15 min.)`);
+    throw invalid(
+      `Signature expired: ${stamp} is now earlier than ${stampOf(wall - SKEW_MS_MAX)} (${stampOf(wall)} - 15 min.)`,
+    );
   if (signedAt > wall + SKEW_MS_MAX)
     throw invalid(
-      `Signature not yet current: ${stamp} is still later than ${stampOf(wall + SKEW_MS_MAX)} (${now} + 15 min.)`,
+      `Signature not yet current: ${stamp} is still later than ${stampOf(wall + SKEW_MS_MAX)} (${stampOf(wall)} + 15 min.)`,
     );
   if (!scope.startsWith(stamp.slice(0, 8)))
     throw invalid("Date in Credential scope does not match the request's date.");
@@ -80,7 +87,7 @@ export function verify(
   secretAccessKey: string,
   request: { readonly headers: IncomingHttpHeaders; readonly urls: readonly SignedUrl[]; readonly body: Uint8Array },
 ): void {
-  const key = scope.split("/").reduce<string | Buffer>(hmac, `AWS4${secretAccessKey}`);
+  const key = signingKeyOf(secretAccessKey, scope);
   const bodyHash = sha256(request.body);
   const matches = ({ host, path, query }: SignedUrl): boolean => {
     const lines = signedHeaders.map((name) => {
@@ -100,6 +107,15 @@ export function verify(
     );
 }
 
+/** Deriving the key costs more than the rest of the check, and it changes only with the day and the region. */
+let latest: { readonly secret: string; readonly scope: string; readonly key: string | Buffer } | undefined;
+
+function signingKeyOf(secret: string, scope: string): string | Buffer {
+  if (latest?.secret !== secret || latest.scope !== scope)
+    latest = { secret, scope, key: scope.split("/").reduce<string | Buffer>(hmac, `AWS4${secret}`) };
+  return latest.key;
+}
+
 function timeOf({ "x-amz-date": stamp, date }: IncomingHttpHeaders): number {
   const text = String(stamp ?? date);
   const time = Date.parse(text.replace(STAMP, "$1-$2-$3T$4:$5:$6Z"));
@@ -116,6 +132,6 @@ const escape = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
 const stampOf = (time: number): string => new Date(time).toISOString().replace(/[-:]|\.\d+/g, "");
 const hmac = (key: string | Uint8Array, text: string): Buffer => createHmac("sha256", key).update(text).digest();
-const sha256 = (data: string | Uint8Array): string => createHash("sha256").update(data).digest("hex");
+const sha256 = (data: string | Uint8Array): string => hash("sha256", data);
 const incomplete = (message: string) => new DynamoDbError("IncompleteSignatureException", message);
 const invalid = (message: string) => new DynamoDbError("InvalidSignatureException", message);
