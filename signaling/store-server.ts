@@ -197,12 +197,11 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     });
     // The server must stop even if transferring its vote fails. It then keeps the vote for its next start.
     const onKeptVote = (error: unknown) => notice(`The vote for the tables was not handed over: ${String(error)}`);
-    closeNode = () =>
-      store
-        .resign()
-        .catch(onKeptVote)
-        .then(() => Promise.all([savedWrites?.close(), store.close()]))
-        .then(() => undefined);
+    closeNode = async () => {
+      if (endpoint !== undefined) await endpoint.drain();
+      await store.resign().catch(onKeptVote);
+      await Promise.all([savedWrites?.close(), store.close()]);
+    };
     health = () => healthOf(store.status.state, storage.trouble);
     metricsOfNode = () => nodeMetrics(store, storage);
     watchServers(store, (seed, wasLast) => {

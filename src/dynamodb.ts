@@ -5,6 +5,7 @@ import { MILLIS, parseOptions } from "./driver/arguments.ts";
 import { Gateway } from "./dynamodb/gateway.ts";
 import { type DynamoDbHandler, handlerOf } from "./dynamodb/sdk-handler.ts";
 import { extensionHost } from "./store/extension-host.ts";
+import { fastForward } from "./store/fast-forward.ts";
 
 export type { DynamoDbHandler } from "./dynamodb/sdk-handler.ts";
 
@@ -51,7 +52,7 @@ export function dynamodbConfig(store: Store, options?: DynamoDbOptions): DynamoD
   const gateway = gateways.get(store) ?? new Gateway(store);
   gateways.set(store, gateway);
   return {
-    requestHandler: handlerOf(gateway, timeoutMs),
+    requestHandler: handlerOf((request) => fastForward(store, gateway.answer({ timeoutMs, ...request }))),
     region: "us-east-1",
     endpoint: "https://tabring.invalid",
     credentials: { accessKeyId: "tabring", secretAccessKey: "tabring" },

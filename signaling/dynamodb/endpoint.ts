@@ -18,6 +18,8 @@ import { type Credentials, type SignedUrl, claimOf, verify } from "./signature.t
 
 export const DYNAMODB_PATH = "dynamodb";
 const BUFFERED_BYTES_MAX = 128 * 1_048_576;
+/** Process managers often allow 10 s for a stop, and handing over the vote may take 5 s. */
+const DRAIN_MS = 2_000;
 
 export class Endpoint {
   readonly #address: URL | undefined;
@@ -26,6 +28,9 @@ export class Endpoint {
   #settle!: (parts: { gateway: Gateway; credentials: Credentials } | undefined) => void;
   #detach = (): void => undefined;
   #bufferedBytes = 0;
+  /** The requests that the gateway is answering. Bounded by the server's connections. */
+  readonly #answers = new Set<Promise<unknown>>();
+  #isStopping = false;
 
   /** `address` is the server's public URL, if it has one. */
   constructor(address: string | URL | undefined) {
@@ -51,6 +56,18 @@ export class Endpoint {
       return true;
     };
     this.#detach = () => void (isAttached = false);
+  }
+
+  /**
+   * Refuses further requests, and waits briefly for those in flight. A client without invocation ids cannot safely
+   * retry a write that a stop has interrupted.
+   */
+  async drain(): Promise<void> {
+    this.#isStopping = true;
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise((resolve) => (timer = setTimeout(resolve, DRAIN_MS)));
+    await Promise.race([Promise.allSettled(this.#answers), late]);
+    clearTimeout(timer);
   }
 
   close(): void {
@@ -86,7 +103,11 @@ export class Endpoint {
       }
       const body = Buffer.concat(chunks.splice(0));
       verify(claim, secretAccessKey, { headers, urls: this.#urlsOf(request), body });
-      return await opened.gateway.answer({ headers, body });
+      if (this.#isStopping)
+        throw new DynamoDbError("ServiceUnavailable", "The server is stopping. This attempt changed nothing.");
+      const answer = opened.gateway.answer({ headers, body });
+      this.#answers.add(answer);
+      return await answer.finally(() => this.#answers.delete(answer));
     } finally {
       this.#bufferedBytes -= bytes;
     }

@@ -5,7 +5,7 @@ import { DynamoDbError, unsupported } from "../core/dynamodb/errors.ts";
 import { DYNAMODB_BYTES_MAX, type DynamoDbCall } from "../core/tables/table-request.ts";
 
 const TARGET = /^DynamoDB(Streams)?_20120810\.(\w{1,64})$/;
-const READ = /^(Get|BatchGet|TransactGet|Query|Scan|Describe|List)/;
+const WRITE = /^(Put|Update|Delete|Create|Tag|Untag|BatchWrite|TransactWrite)/;
 /** The longest escape in a JSON string, `\u0000`. */
 const ESCAPE_BYTES_MAX = 6;
 
@@ -31,7 +31,8 @@ export function callOf(target: string | undefined, given: string | Uint8Array): 
   return { action, body };
 }
 
-export const isRead = ({ action }: DynamoDbCall): boolean => READ.test(action);
+/** An unknown operation counts as a read, so that its refusal is not logged. */
+export const isRead = ({ action }: DynamoDbCall): boolean => !WRITE.test(action);
 
 /**
  * Which node may serve a read. "leader-first" is for descriptions of tables: DynamoDB does not promise that they are

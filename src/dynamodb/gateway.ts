@@ -84,6 +84,10 @@ export class Gateway {
         "ValidationException",
         "The DynamoDB API needs protocol 4, which the store's `writesProtocol` disables. Nothing was changed.",
       );
+    if (call.action === "DescribeEndpoints") {
+      const endpoint = { Address: header("host") ?? header(":authority"), CachePeriodInMinutes: 1_440 };
+      return { isError: false, body: JSON.stringify({ Endpoints: [endpoint] }) };
+    }
     const limits = { end: this.#sender.endOf({ timeoutMs }), signal };
     const invocation = header("amz-sdk-invocation-id");
     const isFirst = /\battempt=1\b/.test(header("amz-sdk-request") ?? "");

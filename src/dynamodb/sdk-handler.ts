@@ -1,6 +1,5 @@
 /** Adapts a gateway to the request handler of the AWS SDK for JavaScript v3. The types fit without importing the SDK. */
 
-import type { Millis } from "../core/protocol/identifiers.ts";
 import type { Gateway } from "./gateway.ts";
 
 /** The `requestHandler` of a `DynamoDBClient`. Only the SDK calls it. */
@@ -24,15 +23,15 @@ export interface DynamoDbHandler {
 /** The SDK also accepts the signal of its own, deprecated `AbortController`, which has only `onabort`. */
 type SdkSignal = Pick<AbortSignal, "aborted" | "onabort"> & Partial<AbortSignal>;
 
-export function handlerOf(gateway: Gateway, defaultMs: Millis | undefined): DynamoDbHandler {
+export function handlerOf(answer: Gateway["answer"]): DynamoDbHandler {
   return {
     async handle(request, { abortSignal, requestTimeout } = {}) {
       const signal = signalOf(abortSignal as SdkSignal | undefined);
       const headers = Object.fromEntries(Object.entries(request.headers).map(([n, text]) => [n.toLowerCase(), text]));
       // To the SDK, a timeout of 0 means that none is set.
-      const timeoutMs = requestTimeout || defaultMs;
+      const limit = requestTimeout ? { timeoutMs: requestTimeout } : {};
       try {
-        return { response: await gateway.answer({ headers, body: bodyOf(request.body), timeoutMs, signal }) };
+        return { response: await answer({ headers, body: bodyOf(request.body), signal, ...limit }) };
       } catch (error) {
         if (signal?.aborted !== true) throw error;
         // The SDK's own handlers use this name whatever the reason is. It would retry after a "TimeoutError".

@@ -11,6 +11,7 @@ import { MemoryHub, MemoryTransport } from "../driver/memory-transport.ts";
 import { Credentials } from "../store/access/credentials.ts";
 import { Guest } from "../store/access/guest.ts";
 import { MemoryKeyring } from "../store/access/keyring.ts";
+import { FAST_FORWARD } from "../store/fast-forward.ts";
 import type { StoreTransport } from "../store/parts.ts";
 import { TabringStore } from "../store.ts";
 import type { TestClock } from "./test-clock.ts";
@@ -144,6 +145,7 @@ function withLeaps<Target extends object>(target: Target, clock: TestClock): Tar
   const methods = new WeakMap<object, unknown>();
   const proxy = new Proxy(target, {
     get(_, name) {
+      if (name === FAST_FORWARD) return (call: Promise<unknown>) => clock.during(call);
       const member: unknown = Reflect.get(target, name);
       if (typeof member !== "function" || name === "constructor") return member;
       // A proxy preserves the function's properties, which test spies need.

@@ -1,0 +1,123 @@
+/** The endpoint of a real server, with the real SDK: signatures, limits, and where it is served. */
+
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { DynamoDB, type DynamoDBClientConfig } from "@aws-sdk/client-dynamodb";
+import { expect, onTestFinished, test } from "vitest";
+import { COUNTERS, addOne, keyOf } from "../../src/dynamodb/testing/requests.ts";
+import { type ServerOptions, type TabringServer, startServer } from "../store-server.ts";
+
+async function start(options?: ServerOptions) {
+  const dataFolder = options?.dataFolder ?? (await mkdtemp(join(tmpdir(), "tabring-dynamodb-")));
+  onTestFinished(() => rm(dataFolder, { recursive: true, force: true }));
+  const server = await startServer({ port: 0, dataFolder, dynamodb: true, ...options });
+  onTestFinished(() => server.close());
+  return { server, dataFolder };
+}
+
+interface Signed {
+  path: string;
+  body: unknown;
+  headers: Record<string, string>;
+}
+
+/** `change` sees each request after it has been signed. */
+function clientOf({ dynamodb }: TabringServer, config?: DynamoDBClientConfig, change?: (request: Signed) => unknown) {
+  const client = new DynamoDB({ ...dynamodb!, maxAttempts: 1, ...config });
+  onTestFinished(() => client.destroy());
+  client.middlewareStack.add((next) => (given) => (change?.(given.request as Signed), next(given)), {
+    step: "deserialize",
+  });
+  return client;
+}
+
+const refusalOf = (call: Promise<unknown>) => call.then(() => "accepted", String);
+
+test("a wrong key, a changed request and an old date are refused, and change nothing", async () => {
+  const { server } = await start();
+  const client = clientOf(server);
+  await client.createTable(COUNTERS);
+  const { credentials } = server.dynamodb!;
+  const add = (...given: [DynamoDBClientConfig, ((request: Signed) => unknown)?]) =>
+    refusalOf(clientOf(server, ...given).updateItem(addOne("a")));
+  const mismatch = /^InvalidSignatureException: The request signature we calculated does not match/;
+  expect(await add({ credentials: { ...credentials, secretAccessKey: "wrong" } })).toMatch(mismatch);
+  expect(await add({ credentials: { ...credentials, secretAccessKey: server.invite.secret } })).toMatch(mismatch);
+  expect(await add({ credentials: { ...credentials, accessKeyId: "wrong" } })).toMatch(/^UnrecognizedClientException/);
+  const body = JSON.stringify(addOne("b"));
+  expect(await add({}, (request) => (request.body = body))).toMatch(mismatch);
+  expect(await add({}, ({ headers }) => (headers["x-amz-target"] = "DynamoDB_20120810.DeleteItem"))).toMatch(mismatch);
+  expect(await add({}, ({ headers }) => (headers["amz-sdk-invocation-id"] = "another"))).toMatch(mismatch);
+  expect(await add({ systemClockOffset: -16 * 60_000 })).toMatch(/^InvalidSignatureException: Signature expired/);
+  expect(await add({ systemClockOffset: 16 * 60_000 })).toMatch(/^InvalidSignatureException: Signature not yet/);
+  expect(await add({}, ({ headers }) => delete headers["authorization"])).toMatch(/^MissingAuthenticationToken/);
+  const edit = (from: RegExp, to: string) =>
+    add({}, ({ headers }) => (headers["authorization"] = headers["authorization"]!.replace(from, to)));
+  expect(await edit(/;x-amz-target/, "")).toMatch(/^IncompleteSignatureException/);
+  expect(await edit(/\/dynamodb\//, "/s3/")).toMatch(/^IncompleteSignatureException/);
+  expect(await edit(/Signature=\w+/, "Signature=é")).toMatch(mismatch);
+  expect((await client.scan({ TableName: "counters" })).Items).toEqual([]);
+
+  expect(await add({ systemClockOffset: -14 * 60_000, region: "eu-west-1" })).toBe("accepted");
+  expect(await add({ endpoint: server.address.href })).toBe("accepted");
+  // The SDK corrects its clock from the refusal.
+  expect(await add({ systemClockOffset: -60 * 60_000, maxAttempts: 2 })).toBe("accepted");
+});
+
+test("a body over the limit is refused with or without a length, and no response allows another origin", async () => {
+  const { server } = await start();
+  const large = { TableName: "counters", Item: { id: { S: "x".repeat(15 * 1_048_576) } } };
+  let signed = {};
+  const client = clientOf(server, {}, ({ headers }) => (signed = headers));
+  expect(await refusalOf(client.putItem(large))).toMatch(/^RequestEntityTooLarge/);
+  const { "content-length": _, host: __, ...headers } = { ...signed, origin: "http://localhost:1" } as Signed["headers"];
+  const body = new Blob([JSON.stringify(large)]).stream();
+  const streamed = await fetch(server.dynamodb!.endpoint, { method: "POST", headers, body, duplex: "half" } as never);
+  const preflight = await fetch(server.dynamodb!.endpoint, { method: "OPTIONS", headers });
+  expect([streamed.status, preflight.status]).toEqual([413, 405]);
+  expect([...streamed.headers.keys(), ...preflight.headers.keys()].join()).not.toContain("access-control");
+});
+
+test("the endpoint is off by default, and says how to turn it on", async () => {
+  const { server } = await start({ dynamodb: undefined });
+  expect(server.dynamodb).toBeUndefined();
+  const credentials = { accessKeyId: "dummy", secretAccessKey: "dummy" };
+  const client = clientOf(server, { endpoint: `${server.address.href}dynamodb`, region: "us-east-1", credentials });
+  expect(await refusalOf(client.listTables())).toMatch(/Start it with --dynamodb/);
+  await expect(start({ writesProtocol: 3 })).rejects.toThrow(/--dynamodb.*--writes-protocol/);
+});
+
+test("a new secret ends the old keys and keeps the tables", async () => {
+  const { server, dataFolder } = await start();
+  await clientOf(server).createTable(COUNTERS);
+  await clientOf(server).updateItem(addOne("a"));
+  await server.close();
+  const { server: renewed } = await start({ dataFolder, newSecret: true });
+  const { credentials } = server.dynamodb!;
+  expect(await refusalOf(clientOf(renewed, { credentials }).listTables())).toMatch(/^InvalidSignatureException/);
+  expect((await clientOf(renewed).getItem(keyOf("a"))).Item?.["n"]).toEqual({ N: "1" });
+});
+
+test("on an application's HTTP server, the endpoint takes only its own requests, and only until it closes", async () => {
+  const http = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void http.close().closeAllConnections());
+  await once(http, "listening");
+  const { server } = await start({ http });
+  const paths: unknown[] = [];
+  http.on("request", ({ url }, response) => (paths.push(url), response.end()));
+  expect((await clientOf(server).listTables()).TableNames).toEqual([]);
+  await fetch(new URL("orders/dynamodb", server.address), { method: "POST" });
+  await server.close();
+  await fetch(server.dynamodb!.endpoint, { method: "POST" });
+  expect(paths).toEqual(["/orders/dynamodb", "/dynamodb"]);
+});
+
+test("a server that is told to stop first answers the write in flight", async () => {
+  const { server } = await start();
+  // The first request makes the server create its Raft group, which takes several steps.
+  server.store.on("status", ({ tables }) => void (tables && server.close()));
+  expect(await refusalOf(clientOf(server).createTable(COUNTERS))).toBe("accepted");
+});
