@@ -4,7 +4,6 @@ import type { Store } from "./api.ts";
 import { MILLIS, parseOptions } from "./driver/arguments.ts";
 import { Gateway } from "./dynamodb/gateway.ts";
 import { type DynamoDbHandler, handlerOf } from "./dynamodb/sdk-handler.ts";
-import { extensionHost } from "./store/extension-host.ts";
 import { fastForward } from "./store/fast-forward.ts";
 
 export type { DynamoDbHandler } from "./dynamodb/sdk-handler.ts";
@@ -45,8 +44,6 @@ const gateways = new WeakMap<Store, Gateway>();
  * ```
  */
 export function dynamodbConfig(store: Store, options?: DynamoDbOptions): DynamoDbConfig {
-  // Called only to validate the argument.
-  extensionHost(store, "dynamodbConfig");
   const kinds = { timeoutMs: MILLIS };
   const { timeoutMs } = parseOptions<DynamoDbOptions>("dynamodbConfig", options, kinds, "Nothing was sent.", "refused");
   const gateway = gateways.get(store) ?? new Gateway(store);

@@ -15,6 +15,7 @@ import { md5Of } from "../base/md5.ts";
 import { DynamoDbError } from "../core/dynamodb/errors.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { DynamoDbCall, DynamoDbReply, TableAsk, TableReport } from "../core/tables/table-request.ts";
+import { extensionHost } from "../store/extension-host.ts";
 import { INTERNALS, type StoreInternals } from "../store/internals.ts";
 import type { StoreHost } from "../store/parts.ts";
 import { type Outcome, TableSender } from "../store/tables/table-sender.ts";
@@ -46,6 +47,7 @@ type Result = Outcome<"dynamodb"> | Failed;
 
 export class Gateway {
   readonly #host: StoreHost;
+  readonly #over: AbortSignal;
   readonly #sender: TableSender;
   readonly #seen: SeenWrites;
   /** The last attempt of each recent write, oldest first. The log drops large replies after a few further writes. */
@@ -59,6 +61,7 @@ export class Gateway {
   #requests = 0;
 
   constructor(store: Store, seen = new SeenWrites()) {
+    this.#over = extensionHost(store, "dynamodbConfig").over;
     [this.#host] = (store as Store & { readonly [INTERNALS]: StoreInternals })[INTERNALS];
     this.#sender = new TableSender(this.#host);
     this.#seen = seen;
@@ -182,7 +185,9 @@ export class Gateway {
 
   /** Pauses and returns true if the request should be sent again. Tables fail early while voters are reconnecting. */
   async #waitsAfter({ failure: { code } }: Failed, { end }: Limits): Promise<boolean> {
-    if (code !== "no-majority" && code !== "not-ready") return false;
+    // A store that is not closed throws while its page is being restored, or if it cannot load the code for tables.
+    const isTransient = code === "stopped" ? !this.#over.aborted : code === "no-majority" || code === "not-ready";
+    if (!isTransient) return false;
     if (this.#host.parts().clock.now() + ATTEMPT_MS_MIN > end) return false;
     await this.#sender.pause();
     return true;
