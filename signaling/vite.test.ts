@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { type InlineConfig, createLogger, createServer, preview } from "vite";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
@@ -18,7 +19,11 @@ async function project(options?: PluginOptions) {
     await rm(root, { recursive: true, maxRetries: 3 });
   });
   const links: string[] = [];
-  const info = (line: string): void => void links.push(...(/Invite: (\S+)/.exec(line)?.slice(1) ?? []));
+  const variables: Record<string, string> = {};
+  const info = (line: string): void => {
+    links.push(...(/Invite: (\S+)/.exec(line)?.slice(1) ?? []));
+    if (line.startsWith("AWS_")) Object.assign(variables, Object.fromEntries([line.split("=")]));
+  };
   const where = { host: "127.0.0.1", port: 0 };
   const customLogger = { ...createLogger("error"), info };
   const config: InlineConfig = {
@@ -33,7 +38,7 @@ async function project(options?: PluginOptions) {
     await expect.poll(() => links.length, PATIENT).toBe(1);
     return links.shift()!;
   };
-  return { root, config, nextLink };
+  return { root, config, nextLink, variables };
 }
 
 /** The server's node in the room that a link leads to. */
@@ -82,4 +87,16 @@ test("wrong options and a data folder that would be published are refused", asyn
 test("the plugin takes the options that all members share, and validates them immediately", () => {
   expect(tabring({ history: { carts: { keepMs: 1_000 } }, reapAfterMs: 1_000, salvage: true }).name).toBe("tabring");
   expect(() => tabring({ reapAfterMs: 60_000, removeAfterMs: 60_000 })).toThrow("cannot be combined");
+});
+
+test("with `dynamodb`, the printed variables lead to the endpoint, and their file is not served", async () => {
+  const { config, variables } = await project({ dynamodb: true });
+  const vite = await (await createServer({ ...config, base: "/app/" })).listen();
+  onTestFinished(() => vite.close());
+  await expect.poll(() => Object.keys(variables), PATIENT).toHaveLength(4);
+  const [endpoint = "", region = "", accessKeyId = "", secretAccessKey = ""] = Object.values(variables);
+  const client = new DynamoDB({ endpoint, region, credentials: { accessKeyId, secretAccessKey } });
+  onTestFinished(() => client.destroy());
+  expect((await client.listTables()).TableNames).toEqual([]);
+  expect((await fetch(new URL("/app/.tabring/tabring.dynamodb", endpoint))).status).toBe(404);
 });

@@ -8,7 +8,9 @@ import { once } from "node:events";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { test } from "vitest";
+import { COUNTERS } from "../../src/dynamodb/testing/requests.ts";
 import { inviteLink, parseInvite } from "../../src/open/invite.ts";
 import { findProxy } from "../support/proxy-programs.ts";
 import { notes, world } from "../support/server-world.ts";
@@ -57,7 +59,7 @@ for (const name of ["nginx", "caddy"] as const) {
     console.warn(`${name} is not installed, so its snippet in docs/deployment.md was not run.`);
     continue;
   }
-  test(`the ${name} snippet passes pages and writes below a path, but not the metrics`, async (context) => {
+  test(`the ${name} snippet passes pages, writes and DynamoDB below a path, but not the metrics`, async (context) => {
     const { expect, onTestFinished } = context;
     const { folder, server, tab } = await world(onTestFinished);
     const staticFolder = join(folder, "pages");
@@ -66,7 +68,8 @@ for (const name of ["nginx", "caddy"] as const) {
     await writeFile(join(staticFolder, "help", "index.html"), "the help page");
     const [port, upstreamPort] = await Promise.all([freePort(), freePort()]);
     const address = `http://127.0.0.1:${port}/app/`;
-    const { invite, store } = await server("data", { port: upstreamPort, address, staticFolder, metrics: true });
+    const options = { port: upstreamPort, address, staticFolder, metrics: true, dynamodb: true };
+    const { invite, store, dynamodb } = await server("data", options);
 
     const file = join(folder, "proxy.conf");
     await writeFile(file, PROXIES[name].configuration(port, upstreamPort));
@@ -94,6 +97,11 @@ for (const name of ["nginx", "caddy"] as const) {
     const large = "x".repeat(900_000);
     await notes(phone).put("a", large);
     expect((await notes(store).get("a")).value === large).toBe(true);
+    const client = new DynamoDB(dynamodb!);
+    onTestFinished(() => client.destroy());
+    await client.createTable(COUNTERS);
+    const puts = [..."abc"].map((S) => ({ PutRequest: { Item: { id: { S }, text: { S: large.slice(500_000) } } } }));
+    expect((await client.batchWriteItem({ RequestItems: { counters: puts } })).UnprocessedItems).toEqual({});
     expect((await fetch(new URL("metrics", address))).status).toBe(403);
     expect((await fetch(`http://127.0.0.1:${upstreamPort}/metrics`)).status).toBe(200);
   });
