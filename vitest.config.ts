@@ -16,6 +16,8 @@ const optimizeDeps = {
     "svelte",
     "svelte/reactivity",
     "zod",
+    "@aws-sdk/client-dynamodb",
+    "@aws-sdk/lib-dynamodb",
     "@noble/ciphers/chacha.js",
     "@noble/ciphers/utils.js",
     "@noble/curves/ed25519.js",
@@ -51,7 +53,7 @@ if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be 
 
 /** `npm test` leaves these slow tests to the long checks. Vitest's `--exclude` flag has no effect on projects. */
 const SLOW = [
-  "e2e/node/{backup-script,move}.test.ts",
+  "e2e/node/{aws-cli,backup-script,move}.test.ts",
   "app/lab/assignments/break-it.test.ts",
   "src/lab/views/request-waterfall.test.ts",
   "src/lab/worlds/simulated-world.test.ts",

@@ -54,7 +54,7 @@ const FLAGS = {
   invite: ["LINK", "serve the cluster of this invite link, for example as a second server; quote the link"],
   "new-secret": ["", "replace the secret and end all links, keeping the data; --new-secret=LABEL acts once per label"],
   "own-cluster-only": ["", "refuse the tabs of all clusters except this server's own"],
-  "hide-secret": ["", "write the invite links to tabring.invite in the data folder, instead of printing them"],
+  "hide-secret": ["", "write the invite links to tabring.invite in the data folder, and print no links or keys"],
   address: ["URL", "public URL of this server, such as https://example.org/shop/ behind a proxy"],
   https: ["", "also accept HTTPS, so that phones can be full members; self-signed unless --cert is given"],
   cert: ["FILE", "HTTPS certificate, in PEM format"],

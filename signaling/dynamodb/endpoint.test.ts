@@ -73,7 +73,11 @@ test("a body over the limit is refused with or without a length, and no response
   let signed = {};
   const client = clientOf(server, {}, ({ headers }) => (signed = headers));
   expect(await refusalOf(client.putItem(large))).toMatch(/^RequestEntityTooLarge/);
-  const { "content-length": _, host: __, ...headers } = { ...signed, origin: "http://localhost:1" } as Signed["headers"];
+  const {
+    "content-length": _,
+    host: __,
+    ...headers
+  } = { ...signed, origin: "http://localhost:1" } as Signed["headers"];
   const body = new Blob([JSON.stringify(large)]).stream();
   const streamed = await fetch(server.dynamodb!.endpoint, { method: "POST", headers, body, duplex: "half" } as never);
   const preflight = await fetch(server.dynamodb!.endpoint, { method: "OPTIONS", headers });

@@ -14,7 +14,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   ],
   Build: [
     ...docs("api", "applications", "tables", "schemas", "files", "channels", "offline", "access", "sealed"),
-    ...docs("frameworks", "inspector", "playwright"),
+    ...docs("dynamodb", "frameworks", "inspector", "playwright"),
   ],
   Operate: [
     ...docs("operations", "deployment", "node", "cli", "upgrades", "large-rings", "performance"),
