@@ -722,6 +722,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     title: "backups of a running cluster, and restores to a point in time, into a new place",
     source: [
       "src/store/backup/archive-export.ts",
+      "src/store/backup/table-export.ts",
       "src/store/backup/rewind.ts",
       "src/core/backup/partition-reader.ts",
       "src/core/backup/history-pruner.ts",
@@ -729,8 +730,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["archive finished", "looked back at an acknowledged put", "past not covered"],
     invariants: ["archive", "look-back"],
     limits:
-      "Consistent for each partition, not across them; points in time depend on the writers' clocks. A rewind works " +
-      "in place, a restore into any bucket or cluster.",
+      "Buckets are consistent for each partition, not across them; all tables are from one moment. Only buckets can " +
+      "be rewound, in place and by the writers' clocks. A restore writes into any bucket, table or cluster.",
   },
   E15: {
     from: "DynamoDB 6",

@@ -14,6 +14,7 @@
 
 import { availableParallelism } from "node:os";
 import { type ThemeName, seedsOfTheme } from "../faults/focused-faults.ts";
+import { backupMutants } from "./backup-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
@@ -146,7 +147,9 @@ function row({ name, scenario, caught, seeds, seed, invariant, message, seconds 
 }
 
 const ofTopics = [
-  ...(line.has("tables") ? [...tableMutants, ...itemMutants, ...indexMutants, ...historyMutants] : []),
+  ...(line.has("tables")
+    ? [...tableMutants, ...itemMutants, ...indexMutants, ...historyMutants, ...backupMutants]
+    : []),
   ...(line.has("guests") ? guestMutants : []),
 ];
 const control = ofTopics.length > 0 ? [] : quickFirst(firstSeed, controlSeeds);

@@ -11,6 +11,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
+import { backupMutants } from "./backup-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
@@ -35,6 +36,7 @@ export const mutants = [
   ...itemMutants,
   ...indexMutants,
   ...historyMutants,
+  ...backupMutants,
   ...linkMutants,
   ...guestMutants,
 ];

@@ -23,6 +23,7 @@ import { askOf } from "../tables/typed-requests.ts";
 import { isTyped } from "../tables/typed-values.ts";
 import { WALL_START } from "../world/host.ts";
 import type { DiskPicture } from "../world/virtual-storage.ts";
+import { ScenarioBackups } from "./scenario-backups.ts";
 import type { ScenarioClients } from "./scenario-clients.ts";
 import type { ScenarioCluster } from "./scenario-cluster.ts";
 import { indexesIn, requestFor } from "./scenario-indexes.ts";
@@ -41,6 +42,7 @@ export class ScenarioTables {
   readonly #pictures = new Map<NodeId, DiskPicture>();
   /** The last answer of each node. */
   readonly #results = new Map<NodeId, Reply | undefined>();
+  readonly #backups = new ScenarioBackups();
   readonly #prng = Prng.fromNumber(2);
   #plan: RecoveryPlan | undefined;
   /** The log index reported by the last reply. */
@@ -62,6 +64,11 @@ export class ScenarioTables {
     } else if (verb === "recover") {
       if (this.#plan === undefined) throw new ScenarioError("there is no recovery plan yet");
       this.#sendRequest(this.#cluster.node(name), { kind: "recover", plan: this.#plan });
+    } else if (verb === "export" || (verb === "restore" && this.#isItem(path))) {
+      this.#backups.run([verb, path, ...rest], {
+        send: (ask) => this.#sendRequest(this.#cluster.node(name), ask),
+        operation: () => this.#operationFor([]),
+      });
     } else if (!this.#isItem(path)) return false;
     else if (verb === "get") this.#get(this.#cluster.node(name), path, rest);
     else if (verb === "put" || verb === "update" || verb === "delete" || verb === "batch") {
@@ -110,6 +117,8 @@ export class ScenarioTables {
         if (last?.outcome !== "read") return outcomeOf(last);
         return last.items.map(({ text }) => (JSON.parse(text!) as { id: string }).id).join(" ") || "nothing";
       }
+      case "exported":
+        return this.#backups.exported(word);
       case "served-by":
         return last !== undefined && "report" in last ? nameOf(last.report.by) : "nobody";
       case "tables": {

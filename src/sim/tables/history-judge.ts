@@ -14,6 +14,7 @@ import type { Entry } from "../../core/tables/entry.ts";
 import type { TableAsk, TableFailure, TableReport } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type PageEnd, describeTable, keysOf, listIn, readIn, rejectionOf } from "./model-reads.ts";
+import { asOrdinaryWrite } from "./restore-model.ts";
 import {
   type ModelItem,
   type ModelState,
@@ -89,8 +90,9 @@ export class HistoryChecker {
   /** For each cursor, how many changes of its entry precede it. */
   readonly #passed = new Map<string, number>();
 
-  begin(ask: Request, name: string): Call {
-    const call = { ask, name, shown: this.#shown };
+  begin(given: Request, name: string): Call {
+    const call = { ask: given, name, shown: this.#shown };
+    const ask = asOrdinaryWrite(given);
     if (!isWrite(ask)) return call;
     const known = this.#operations.get(ask.operation);
     if (known === undefined) this.#operations.set(ask.operation, { first: { ...call, ask }, open: 1, indexes: [] });
@@ -130,6 +132,7 @@ export class HistoryChecker {
 
   end(call: Call, reply: Reply): void {
     const { ask } = call;
+    if (asOrdinaryWrite(ask) !== ask) return;
     if ("report" in reply) {
       if (isRead(ask)) this.#checkRead(call, ask, reply);
       else if (isWrite(ask)) this.#checkWrite(call, ask, reply);
