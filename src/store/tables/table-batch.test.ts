@@ -74,6 +74,8 @@ test("updates under a schema are validated against what is stored, even when two
   const first = await cluster.run(addAt(1));
   expect(first.map(({ written }) => written)).toEqual([false, ...Array<boolean>(40).fill(true)]);
   const race = await cluster.run(Promise.allSettled([addAt(1), addAt(2)]));
-  expect(race.filter(({ status }) => status === "rejected")).toMatchObject([{ reason: expect.any(SchemaError) }]);
+  expect(race.flatMap((each) => (each.status === "rejected" ? [each.reason as unknown] : []))).toEqual([
+    expect.any(SchemaError),
+  ]);
   expect((await cluster.run(cluster.stock(1).scan())).items.map(({ left }) => left)).toEqual(Array(40).fill(2));
 });

@@ -42,8 +42,10 @@ test("the next leader finishes a drop that was interrupted", async () => {
   const { leader } = cluster.votes(1);
   const [store, table, other] = [cluster.at(leader), cluster.stock(leader), (leader % 3) + 1];
   // Long keys make the deletes fill more entries than one message carries.
-  const writes = Array.from({ length: 400 }, (_, i) => ({ table, put: { isbn: `${i}`.padEnd(1_000) } }));
-  await cluster.run(store.batch(writes));
+  for (const part of "ab") {
+    const writes = Array.from({ length: 400 }, (_, i) => ({ table, put: { isbn: `${i}`.padEnd(1_000, part) } }));
+    await cluster.run(store.batch(writes));
+  }
   const rowsAt = (n: number) => internalsOf(cluster.at(n))[0].driver().tables!.rows!.all();
   cluster.at(other).inspector.observe({
     stepped: () => void (rowsAt(other).some(isDropMarker) && cluster.cutOff(leader)),

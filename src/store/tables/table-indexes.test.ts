@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { InvalidTableRequestError } from "../../base/errors.ts";
+import { nodeId } from "../../memory-cluster.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 const KEYS = { partition: "quiz", sort: "pupil" };
@@ -57,10 +58,14 @@ test("an eventual read uses a copy's own index, hides expired items, and reports
 
 test("an eventual query goes to the leader if the node's copy does not have the new index yet", async () => {
   const cluster = await TableCluster.stocked(3);
-  const follower = [1, 2, 3].find((n) => n !== cluster.votes(1).leader)!;
+  const { leader } = cluster.votes(1);
+  const follower = (leader % 3) + 1;
   await cluster.run(cluster.stock(1).put({ isbn: "a", left: 1 }));
   const indexes = { left: { partition: "left" } };
-  await cluster.run(cluster.at(follower).setTable("stock", { partition: "isbn", indexes }));
-  const page = await cluster.run(cluster.stock(follower).query(1, { index: "left", reads: "eventual" }));
+  cluster.hub.cut(nodeId(leader), nodeId(follower));
+  await cluster.run(cluster.at(leader).setTable("stock", { partition: "isbn", indexes }));
+  const page = await cluster.run(
+    cluster.stock(follower).query(1, { index: "left", reads: "eventual", timeoutMs: 30_000 }),
+  );
   expect(page.items).toHaveLength(1);
 });
