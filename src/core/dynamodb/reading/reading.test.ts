@@ -109,6 +109,11 @@ test.each([
   });
 });
 
+test("a legacy key condition that no range can answer is refused", () => {
+  const KeyConditions = { p: { ComparisonOperator: "NOT_NULL" } };
+  expect(() => filled(0).call("Query", { TableName: "books", KeyConditions })).toThrow("not an indexable operation");
+});
+
 test("a scan refuses a starting key from another segment", () => {
   const db = filled(0);
   const failures = [0, 1, 2].filter(

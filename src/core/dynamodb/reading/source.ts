@@ -86,8 +86,8 @@ export class Source {
 export function startKeyIn(request: Request, filterMember: string): TypedItem | undefined {
   const { ExclusiveStartKey: given, AttributesToGet: names } = request;
   if (isAbsent(given)) return undefined;
-  if (!isAbsent(names)) legacyProjection(names);
   legacyCondition(request, filterMember);
+  if (!isAbsent(names)) legacyProjection(names);
   return asStartKey(() => parseItem(given));
 }
 
