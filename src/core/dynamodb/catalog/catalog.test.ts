@@ -1,34 +1,33 @@
 import { describe, expect, test } from "vitest";
+import { viewOf } from "../../tables/row-view.ts";
 import { engine } from "../engine.ts";
 import { LocalEngine, attributeDefinitions, keySchema } from "../testing/local-engine.ts";
+import type { TypedItem } from "../values/attribute-value.ts";
 import { TYPED_TABLES_MAX } from "./create-table.ts";
 
 const TableName = "books";
 const ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/books";
-const units = (count) => ({ ReadCapacityUnits: count, WriteCapacityUnits: count });
-const index = (IndexName, ...keys) => ({
+const units = (count: number) => ({ ReadCapacityUnits: count, WriteCapacityUnits: count });
+const index = (IndexName: string, ...keys: string[]) => ({
   IndexName,
   KeySchema: keySchema(...keys),
   Projection: { ProjectionType: "ALL" },
 });
-const creating = (name, types) => ({
+const creating = (name: string, types: Record<string, string>) => ({
   AttributeDefinitions: attributeDefinitions(types),
   GlobalSecondaryIndexUpdates: [{ Create: index(name, ...Object.keys(types)) }],
 });
 
-function books(more) {
+function books(more?: object) {
   const db = new LocalEngine();
   db.createTable(TableName, { id: "S" }, more);
-  const call = (action, request) => db.call(action, { TableName, ...request });
+  const call = (action: string, request?: object) => db.call(action, { TableName, ...request });
   return {
     db,
     call,
-    put: (id, attributes) => call("PutItem", { Item: { id: { S: id }, ...attributes } }),
-    ids: (IndexName) =>
-      call("Scan", { IndexName })
-        .Items.map((item) => item.id.S)
-        .sort(),
-    described: () => call("DescribeTable").Table,
+    put: (id: string, attributes?: object) => call("PutItem", { Item: { id: { S: id }, ...attributes } }),
+    ids: (IndexName?: string) => (call("Scan", { IndexName }).Items as TypedItem[]).map((item) => item.id!.S!).sort(),
+    described: () => call("DescribeTable").Table as Record<string, unknown>,
   };
 }
 
@@ -36,12 +35,14 @@ describe("tables", () => {
   test("the settings and the items are stored in the documented format", () => {
     const { db, put } = books({ Tags: [{ Key: "class", Value: "7b" }] });
     put("a", { pages: { N: "1e2" } });
-    expect(db.rows.all().map(([address, text]) => `${address.replaceAll("\0", "|")} ${text}`)).toMatchInlineSnapshot(`
-      [
-        "|abb91a07s+books| {"format":"dynamodb","name":"books","id":"7dea6256-7350-4416-82fb-7a59c8f00f81","createdAt":1800000000000,"key":{"partition":[{"name":"id","type":"S"}],"sort":[]},"defined":["id"],"indexes":[],"capacity":{},"perRequestAt":1800000000000,"tags":[["class","7b"]]}",
-        "+books|11610100s61| {"id":{"S":"a"},"pages":{"N":"100"}}",
-      ]
-    `);
+    const settings =
+      '{"format":"dynamodb","name":"books","id":"7dea6256-7350-4416-82fb-7a59c8f00f81","createdAt":1800000000000,' +
+      '"key":{"partition":[{"name":"id","type":"S"}],"sort":[]},"defined":["id"],"indexes":[],"capacity":{},' +
+      '"perRequestAt":1800000000000,"tags":[["class","7b"]]}';
+    expect(db.rows.all().map((row) => row.slice(0, 2))).toEqual([
+      ["\0abb91a07s+books\0", settings],
+      ["+books\u000011610100s61\0", '{"id":{"S":"a"},"pages":{"N":"100"}}'],
+    ]);
   });
 
   test("a table is described with exact counts, by name or by an ARN of any region", () => {
@@ -63,6 +64,12 @@ describe("tables", () => {
     });
   });
 
+  test("a large table's count is exact and its size is estimated", () => {
+    const { put, described } = books();
+    for (const id of "abcdefghij") put(id, { text: { S: "x".repeat(300_000) } });
+    expect(described()).toMatchObject({ ItemCount: 10, TableSizeBytes: 3_000_070 });
+  });
+
   test("an ARN of another account is denied", () => {
     expect(() => books().call("Scan", { TableName: ARN.replace("1234", "4321") })).toThrow("AccessDeniedException");
   });
@@ -73,16 +80,16 @@ describe("tables", () => {
     expect(() => db.createTable(TableName, { id: "S" })).toThrow("ResourceInUseException");
     expect(() => call("DeleteTable")).toThrow("protected against deletion");
     call("UpdateTable", { DeletionProtectionEnabled: false });
-    expect(call("DeleteTable").TableDescription.TableStatus).toBe("DELETING");
+    expect(call("DeleteTable")).toMatchObject({ TableDescription: { TableStatus: "DELETING" } });
     expect(db.rows.size).toBe(0);
     expect(() => call("DescribeTable")).toThrow("Table: books not found");
   });
 
   test("a table is gone as soon as its drop marker is committed", () => {
     const { db, call } = books();
-    const view = { at: (address) => db.rows.get(address), within: () => [] };
-    const { rows } = engine.write({ action: "DeleteTable", body: JSON.stringify({ TableName }) }, { view, index: 99 });
-    db.rows.apply(99, { rows });
+    const context = { view: viewOf(db.rows), index: 99, wall: db.wall };
+    const { rows } = engine.write({ action: "DeleteTable", body: JSON.stringify({ TableName }) }, context);
+    db.rows.apply(99, { term: 1, wall: db.wall, rows });
     expect(db.call("ListTables", {})).toEqual({ TableNames: [] });
     expect(() => call("Scan")).toThrow("ResourceNotFoundException");
   });
@@ -93,8 +100,8 @@ describe("tables", () => {
     for (const name of names) db.createTable(name, { id: "S" });
     expect(() => db.createTable("further", { id: "S" })).toThrow("LimitExceededException");
     const pages = [db.call("ListTables", {})];
-    while (pages.at(-1).LastEvaluatedTableName)
-      pages.push(db.call("ListTables", { ExclusiveStartTableName: pages.at(-1).LastEvaluatedTableName }));
+    while (pages.at(-1)!.LastEvaluatedTableName)
+      pages.push(db.call("ListTables", { ExclusiveStartTableName: pages.at(-1)!.LastEvaluatedTableName }));
     expect([pages.length, pages.flatMap((page) => page.TableNames)]).toEqual([3, names.sort()]);
   });
 
@@ -160,7 +167,7 @@ describe("UpdateTable", () => {
     expect(() => call("UpdateTable", request)).toThrow("must be specified for index: again");
     const GlobalSecondaryIndexUpdates = [{ Update: { IndexName: "again", ProvisionedThroughput: units(2) } }];
     call("UpdateTable", { ...request, GlobalSecondaryIndexUpdates });
-    const withUnits = (BillingMode, ofTable, ofIndex) => ({
+    const withUnits = (BillingMode: string, ofTable: number, ofIndex: number) => ({
       BillingModeSummary: { BillingMode },
       ProvisionedThroughput: units(ofTable),
       GlobalSecondaryIndexes: [{ ProvisionedThroughput: units(ofIndex) }],
@@ -174,11 +181,13 @@ describe("UpdateTable", () => {
 });
 
 describe("time to live", () => {
-  const switched = (Enabled, AttributeName = "until") => ({ TimeToLiveSpecification: { Enabled, AttributeName } });
+  const switched = (Enabled: boolean, AttributeName = "until") => ({
+    TimeToLiveSpecification: { Enabled, AttributeName },
+  });
 
   test("an item expires at its time in seconds, unless that is not a number or more than five years ago", () => {
     const { db, call, put, ids } = books();
-    const after = (seconds) => ({ until: { N: String(db.wall / 1_000 + seconds) } });
+    const after = (seconds: number) => ({ until: { N: String(db.wall / 1_000 + seconds) } });
     for (const [id, seconds] of Object.entries({ past: -1, ancient: -2e8, soon: 1.5, extended: 1, never: 1e30 }))
       put(id, after(seconds));
     put("text", { until: { S: after(-1).until.N } });
@@ -209,12 +218,13 @@ describe("time to live", () => {
 });
 
 test("tags are added, replaced and removed, up to 50", () => {
-  const tags = (object) => Object.entries(object).map(([Key, Value]) => ({ Key, Value }));
+  const tags = (object: Record<string, string> | string[]) =>
+    Object.entries(object).map(([Key, Value]) => ({ Key, Value }));
   const { db } = books({ Tags: tags({ a: "1", b: "2" }) });
-  const call = (action, request) => db.call(action, { ResourceArn: ARN, ...request });
+  const call = (action: string, request?: object) => db.call(action, { ResourceArn: ARN, ...request });
   call("TagResource", { Tags: tags({ b: "3", constructor: "" }) });
   call("UntagResource", { TagKeys: ["a", "absent"] });
-  expect(() => call("TagResource", { Tags: tags(Array(49).fill("")) })).toThrow("limit of 50");
+  expect(() => call("TagResource", { Tags: tags(Array<string>(49).fill("")) })).toThrow("limit of 50");
   expect(() => call("TagResource", { ResourceArn: TableName, Tags: tags({ a: "" }) })).toThrow("ARNs must start");
   expect(call("ListTagsOfResource").Tags).toEqual(tags({ b: "3", constructor: "" }));
 });

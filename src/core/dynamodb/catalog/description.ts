@@ -1,6 +1,6 @@
 /**
- * DynamoDB's `TableDescription`. Its counts and sizes are exact, where DynamoDB's are up to six hours old. Finding them
- * parses the whole table, which GROUP_BYTES_MAX bounds.
+ * DynamoDB's `TableDescription`. Its counts and sizes are current, where DynamoDB's are up to six hours old. Tools poll
+ * it, so a large table's sizes and index counts are extrapolated from its first items instead of parsing them all.
  */
 
 import { tablePrefix } from "../../tables/address.ts";
@@ -10,6 +10,8 @@ import { itemBytes } from "../values/size.ts";
 import { keyAttributesOf } from "./key-schema.ts";
 import { isInIndex, projectedInto } from "./keys.ts";
 import type { Capacity, KeySchema, TypedIndex, TypedTable, Units } from "./table.ts";
+
+const SAMPLE_LENGTH_MAX = 2 * 1_048_576;
 
 type Status = "CREATING" | "ACTIVE" | "UPDATING" | "DELETING";
 
@@ -99,12 +101,22 @@ function usageOf(table: TypedTable, view: RowView): Usage[] {
     usage.count++;
     usage.bytes += bytes;
   };
-  for (const row of view.within(tablePrefix(table.storedName))) {
-    const item = JSON.parse(row[1]!) as TypedItem;
+  let [count, length, sampledLength] = [0, 0, 0];
+  for (const [, text] of view.within(tablePrefix(table.storedName))) {
+    count++;
+    length += text!.length;
+    if (sampledLength >= SAMPLE_LENGTH_MAX) continue;
+    sampledLength = length;
+    const item = JSON.parse(text!) as TypedItem;
     const bytes = itemBytes(item);
     add(usages[0]!, bytes);
     for (const [i, index] of table.indexes.entries())
       if (isInIndex(index, item)) add(usages[i + 1]!, index.projected ? itemBytes(projectedInto(index, item)) : bytes);
   }
-  return usages;
+  if (sampledLength === length) return usages;
+  const sampledCount = usages[0]!.count;
+  return usages.map((usage) => ({
+    count: Math.round((usage.count * count) / sampledCount),
+    bytes: Math.round((usage.bytes * length) / sampledLength),
+  }));
 }

@@ -16,7 +16,7 @@ export interface KeyAttribute {
   readonly type: KeyType;
 }
 
-/** A table or a local index has one partition attribute and at most one sort attribute; a global index, four of each. */
+/** Only a global index can have more than one partition attribute, or more than one sort attribute. */
 export interface KeySchema {
   readonly partition: readonly KeyAttribute[];
   readonly sort: readonly KeyAttribute[];

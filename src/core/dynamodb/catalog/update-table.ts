@@ -133,6 +133,7 @@ function unchanged({ provisioned }: Capacity): DynamoDbError {
   });
   return invalid(
     "The provisioned throughput for the table will not change. The requested value equals the current value. " +
-      `${read} ${write} Refer to the Amazon DynamoDB Developer Guide for current limits and how to request higher limits.`,
+      `${read} ${write} ` +
+      "Refer to the Amazon DynamoDB Developer Guide for current limits and how to request higher limits.",
   );
 }

@@ -4,7 +4,7 @@ import { LocalEngine, attributeDefinitions, keySchema } from "../testing/local-e
 const KEYS_ONLY = { ProjectionType: "KEYS_ONLY" };
 
 /** `count` items in one partition, each with the further attributes `more`. */
-function filled(count, more = {}) {
+function filled(count: number, more = {}) {
   const db = new LocalEngine();
   db.createTable(
     "books",
@@ -19,8 +19,8 @@ function filled(count, more = {}) {
     db.call("PutItem", { TableName: "books", Item: { ...keyOf(i), k: { S: "x" }, ...more } });
   return db;
 }
-const keyOf = (i) => ({ p: { S: "x" }, s: { N: String(i) } });
-const query = (more) => ({
+const keyOf = (i: number) => ({ p: { S: "x" }, s: { N: String(i) } });
+const query = (more: Record<string, unknown>) => ({
   TableName: "books",
   KeyConditionExpression: `${more.IndexName === "global" ? "k" : "p"} = :x`,
   ExpressionAttributeValues: { ":x": { S: "x" } },
@@ -103,10 +103,8 @@ test.each([
   [{ ExclusiveStartKey: { ...keyOf(0), p: { S: "y" } } }, "outside query boundaries"],
   [{ Limit: 0 }, "Value at 'Limit' failed"],
 ])("a query with %j is refused", (more, message) => {
-  expect(filled(0).errorOf("Query", query(more))).toEqual({
-    type: "ValidationException",
-    message: expect.stringContaining(message),
-  });
+  expect(filled(0).errorOf("Query", query(more)).type).toBe("ValidationException");
+  expect(() => filled(0).call("Query", query(more))).toThrow(message);
 });
 
 test("a legacy key condition that no range can answer is refused", () => {

@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import type { DynamoDbError } from "../errors.ts";
+import type { Request } from "../operation.ts";
 import { attributeMap, tableName } from "./members.ts";
 import { boolean, integer, lacking, list, oneOf, required, structure, validated } from "./shape.ts";
 
@@ -11,10 +13,12 @@ const INPUT = structure("ExampleInput", {
   Replicas: lacking("replicas"),
 });
 
-function errorOf(request) {
+function errorOf(request: Request): string {
   try {
-    return validated(INPUT, request);
-  } catch ({ type, message }) {
+    validated(INPUT, request);
+    return "no error";
+  } catch (error) {
+    const { type, message } = error as DynamoDbError;
     return `${type}: ${message}`;
   }
 }
