@@ -74,7 +74,7 @@ export const indexMutants = mutantsIn<Mutant>({
     "upper-bound-excluded": {
       trap: WRONG_PAGE,
       bug: "The upper bound of an index query sorts before the items that equal it.",
-      ...bySeed(6, "pages"),
+      ...bySeed(13, "pages"),
       find: "`${indexPart(to)}\\0${END}`",
       replace: "indexPart(to)",
     },
@@ -194,7 +194,7 @@ export const indexMutants = mutantsIn<Mutant>({
     "engine-awaited-for-ever": {
       trap: "The first request of DynamoDB times out.",
       bug: "The leader sets no timer to see whether the engine has been loaded.",
-      ...by("typed-deleted-and-created"),
+      ...by("typed-engine-loads-slowly"),
       find: "this.#enginePollAt = host.now + ENGINE_POLL_MS;",
     },
     "expired-item-read": {
