@@ -2,7 +2,7 @@
 
 import { once } from "node:events";
 import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
-import { createServer, request as forward } from "node:http";
+import { type RequestListener, createServer, request as forward } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -36,15 +36,14 @@ test("1,000 ADDs sum to 1,000 when every tenth answer is dropped and the server 
   await server.printed(VARIABLES);
   let config = configIn(server.output);
   const counts = { answers: 0, dropped: 0, broken: 0 };
-  let restart: Promise<void> | undefined;
+  let restart = Promise.resolve();
   const crash = async () => {
     await server.ended("SIGKILL");
     server = await launch(data);
     await server.printed(VARIABLES);
     config = configIn(server.output);
   };
-  const proxy = createServer(async (request, response) => {
-    await restart;
+  const pass: RequestListener = (request, response) => {
     const { method, headers, url: path } = request;
     const upstream = forward({ host: "127.0.0.1", port: new URL(config.endpoint).port, method, headers, path });
     upstream.on("error", () => (counts.broken++, response.destroy()));
@@ -56,7 +55,8 @@ test("1,000 ADDs sum to 1,000 when every tenth answer is dropped and the server 
       answer.resume();
       response.destroy();
     });
-  }).listen(0, "127.0.0.1");
+  };
+  const proxy = createServer((...exchange) => void restart.then(() => pass(...exchange))).listen(0, "127.0.0.1");
   onTestFinished(() => void proxy.close().closeAllConnections());
   await once(proxy, "listening");
   const endpoint = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}/dynamodb`;

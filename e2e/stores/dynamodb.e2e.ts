@@ -12,7 +12,7 @@ import { inviteLink } from "../../src/open/invite.ts";
 import * as script from "../support/dynamodb-script.ts";
 
 /** The global that the page below defines. */
-declare const opened: Promise<{ store: Store; load(): Promise<typeof script> }>;
+declare const opened: Promise<{ store: Store; load: () => Promise<typeof script> }>;
 
 const PAGE = `
   import { openStore, parseInvite } from "./src/index.ts";

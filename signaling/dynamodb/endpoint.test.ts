@@ -105,7 +105,7 @@ test("a new secret ends the old keys and keeps the tables", async () => {
   expect((await clientOf(renewed).getItem(keyOf("a"))).Item?.["n"]).toEqual({ N: "1" });
 });
 
-test("on an application's HTTP server, the endpoint takes only its own requests, and only until it closes", async () => {
+test("on an application's HTTP server, the endpoint takes only its own requests, until it closes", async () => {
   const http = createServer().listen(0, "127.0.0.1");
   onTestFinished(() => void http.close().closeAllConnections());
   await once(http, "listening");

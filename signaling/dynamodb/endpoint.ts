@@ -23,7 +23,7 @@ const DRAIN_MS = 2_000;
 
 export class Endpoint {
   readonly #address: URL | undefined;
-  /** Requests wait for this, because the port opens before the data folder is loaded. Undefined after a failed start. */
+  /** Requests wait for this, because the port opens before the data is loaded. Undefined after a failed start. */
   readonly #opened: Promise<{ gateway: Gateway; credentials: Credentials } | undefined>;
   #settle!: (parts: { gateway: Gateway; credentials: Credentials } | undefined) => void;
   #detach = (): void => undefined;

@@ -21,7 +21,7 @@ test("after a stop, every write is known with an index from before it, and none 
   expect(again.lostSince).toBeUndefined();
 });
 
-test("after a crash, the open block counts as lost for a quarter of an hour, also across a further restart", async () => {
+test("after a crash, the open block counts as lost for 15 minutes, also across a further restart", async () => {
   const { writes, reopen } = await opened();
   for (let n = 0; n < 1_500; n++) writes.add(id(n), 100 + n);
   const crashed = await reopen();

@@ -68,14 +68,11 @@ export function claimOf(headers: IncomingHttpHeaders, accessKeyId: string, wall:
       `The security token included in the request is invalid. The access key id is not this cluster's. ${ADVICE}`,
     );
   const stamp = stampOf(signedAt);
-  if (signedAt < wall - SKEW_MS_MAX)
-    throw invalid(
-      `Signature expired: ${stamp} is now earlier than ${stampOf(wall - SKEW_MS_MAX)} (${stampOf(wall)} - 15 min.)`,
-    );
+  const limit = (sign: "-" | "+") =>
+    `${stampOf(sign === "-" ? wall - SKEW_MS_MAX : wall + SKEW_MS_MAX)} (${stampOf(wall)} ${sign} 15 min.)`;
+  if (signedAt < wall - SKEW_MS_MAX) throw invalid(`Signature expired: ${stamp} is now earlier than ${limit("-")}`);
   if (signedAt > wall + SKEW_MS_MAX)
-    throw invalid(
-      `Signature not yet current: ${stamp} is still later than ${stampOf(wall + SKEW_MS_MAX)} (${stampOf(wall)} + 15 min.)`,
-    );
+    throw invalid(`Signature not yet current: ${stamp} is still later than ${limit("+")}`);
   if (!scope.startsWith(stamp.slice(0, 8)))
     throw invalid("Date in Credential scope does not match the request's date.");
   return { stamp, scope, signedHeaders, signature: Buffer.from(signature) };

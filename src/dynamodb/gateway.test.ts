@@ -13,12 +13,21 @@ const attempt = (id: string, number = 1) => ({
   "amz-sdk-request": `attempt=${number}; max=3`,
 });
 
+interface Reply {
+  readonly __type?: string;
+  readonly message?: string;
+  readonly Item?: { readonly n: { readonly N: string } };
+}
+
+const replyIn = (body: Uint8Array) => JSON.parse(new TextDecoder().decode(body)) as Reply;
+const matching = (text: string | RegExp): unknown => expect.stringMatching(text);
+
 function clientOf(cluster: TableCluster, store: Store, seen?: SeenWrites) {
   const gateway = new Gateway(store, seen);
   return async (action: string, input: object, headers = {}) => {
     const request = { headers: { "x-amz-target": `DynamoDB_20120810.${action}`, ...headers } };
     const { statusCode, body } = await cluster.run(gateway.answer({ ...request, body: JSON.stringify(input) }));
-    const { __type, ...members } = JSON.parse(new TextDecoder().decode(body));
+    const { __type, ...members } = replyIn(body);
     return { status: statusCode, ...(__type && { type: __type.split("#")[1] }), ...members };
   };
 }
@@ -60,7 +69,7 @@ test("without a majority, an error says whether the write may take effect, and i
   const { cluster, at, count, leader, follower } = await counters(3);
   const call = at(leader);
   cluster.cutOff(leader);
-  const inDoubt = expect.stringContaining("may still take effect");
+  const inDoubt = matching("may still take effect");
   const transaction = { TransactItems: [{ Update: addOne("c") }], ClientRequestToken: "token" };
   expect(
     await Promise.all([
@@ -75,7 +84,7 @@ test("without a majority, an error says whether the write may take effect, and i
   ]);
   await cluster.clock.pass(15_000);
   expect(await call("UpdateItem", addOne("a"), attempt("x", 2))).toMatchObject({ status: 500, message: inDoubt });
-  const message = expect.stringMatching(/need 2 of 3 votes.* Nothing was changed/);
+  const message = matching(/need 2 of 3 votes.* Nothing was changed/);
   const unavailable = { status: 503, type: "ServiceUnavailable", message };
   for (const number of [1, 2]) expect(await call("UpdateItem", addOne("d"), attempt("y", number))).toEqual(unavailable);
   expect(await call("GetItem", { ...keyOf("a"), ConsistentRead: true })).toEqual(unavailable);
@@ -95,7 +104,7 @@ test("an eventual read sees the gateway's own write, and a new gateway sees earl
   const gateway = new Gateway(cluster.at(follower));
   const send = async (to: Gateway, action: string, input: object) => {
     const headers = { "x-amz-target": `DynamoDB_20120810.${action}` };
-    return JSON.parse(new TextDecoder().decode((await to.answer({ headers, body: JSON.stringify(input) })).body));
+    return replyIn((await to.answer({ headers, body: JSON.stringify(input) })).body);
   };
   // No time passes between these calls, so the follower has not yet heard that the write is committed.
   const readAfterWrite = async (reader: Gateway) => {
@@ -136,7 +145,7 @@ test("a reply that has left the log comes from the gateway's memory, and is othe
   for (let i = 0; i < 12; i++) await call("PutItem", { TableName: "counters", Item });
   expect(await call("UpdateItem", countedAdd("a"), attempt("x", 2))).toEqual(first);
   const other = at(1);
-  const lost = (text: string) => ({ status: 400, type: "ReplyLostException", message: expect.stringContaining(text) });
+  const lost = (text: string) => ({ status: 400, type: "ReplyLostException", message: matching(text) });
   expect(await other("UpdateItem", countedAdd("a"), attempt("x", 2))).toEqual(lost("was applied"));
   expect(await other("UpdateItem", addOne("a"), attempt("y", 2))).toEqual({ status: 200 });
   expect(await other("UpdateItem", refused, attempt("z", 2))).toEqual(lost("was refused"));
@@ -152,7 +161,7 @@ test("guests, closed stores and stores without protocol 4 are refused by name", 
   await cluster.open(2);
   expect((await at(2)("ListTables", {})).message).toContain("`writesProtocol`");
   await cluster.run(owner.close());
-  const message = expect.stringMatching(/closed.* Nothing was changed/);
+  const message = matching(/closed.* Nothing was changed/);
   expect(await at(1)("UpdateItem", addOne("a"))).toEqual({ status: 503, type: "ServiceUnavailable", message });
 });
 

@@ -21,7 +21,7 @@ test("the SDK gets results and errors, and awaiting a call is enough on the test
   expect((await client.getItem(keyOf("größe 📚"))).Item).toEqual({ id: { S: "größe 📚" }, n: { N: "1" } });
   await expect(client.describeTable({ TableName: "missing" })).rejects.toMatchObject({
     name: "ResourceNotFoundException",
-    $metadata: { httpStatusCode: 400, attempts: 1, requestId: expect.any(String) },
+    $metadata: { httpStatusCode: 400, attempts: 1, requestId: expect.any(String) as unknown },
   });
   cluster.cut([0]);
   await cluster.pass(15_000);

@@ -1,4 +1,4 @@
-/** Adapts a gateway to the request handler of the AWS SDK for JavaScript v3. The types fit without importing the SDK. */
+/** Adapts a gateway to the request handler of the AWS SDK for JavaScript v3. The types fit without importing it. */
 
 import type { Gateway } from "./gateway.ts";
 
