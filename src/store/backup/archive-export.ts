@@ -14,14 +14,12 @@ import { PartitionReader } from "../../core/backup/partition-reader.ts";
 import { dormantMembers } from "../../core/membership/dormant-entries.ts";
 import { MEMBERS_MAX, type Partition } from "../../core/protocol/identifiers.ts";
 import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
-import { onDemand } from "../../driver/on-demand.ts";
 import { callAside } from "../../driver/request-errors.ts";
 import { ArchiveWriter, type TableContents } from "../../wire/archive.ts";
 import type { StoreHost } from "../parts.ts";
-import { PART_TIMEOUT_MS, mergedByKey } from "./bulk-work.ts";
+import { tableCode } from "./archive-source.ts";
+import { PART_TIMEOUT_MS, incompletePartition, mergedByKey } from "./bulk-work.ts";
 import { type TablesGap, hasHeardOfTables, mayHaveTables } from "./table-signs.ts";
-
-const tableExport = onDemand("exporting tables", () => import("./table-export.ts"));
 
 const PARTS_AHEAD = 4;
 const HEARD_LATE: TablesGap = { why: "This node heard of them only during the export.", unread: [], areKnown: true };
@@ -83,13 +81,11 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
         if (what.outcome === "page") yield* writer.recordsOf(partition, mergedByKey(what.records));
         else {
           const { part } = what;
-          if (part.coversW > w && options.incomplete !== "tell")
-            throw new IncompleteGatheringError(partition, w, part.unread);
+          if (part.coversW > w && options.incomplete !== "tell") throw incompletePartition(partition, w, part.unread);
           const { attempts, members } = part;
           // With w = 1 the caller wants the writes of every member, so dormant members count as unread.
           const missed = options.w === 1 ? dormant() : [];
-          if (missed.length > 0 && options.incomplete !== "tell")
-            throw new IncompleteGatheringError(partition, w, missed);
+          if (missed.length > 0 && options.incomplete !== "tell") throw incompletePartition(partition, w, missed);
           const unread = [...new Set([...part.unread, ...missed])].sort();
           // Each dormant member may have supplied one of a write's acknowledgements.
           const coversW = Math.min(part.coversW + dormant().length, MEMBERS_MAX + 1);
@@ -116,7 +112,7 @@ async function tablesOf(host: StoreHost, options: ExportOptions): Promise<TableC
   if (!mayHaveTables(host)) return undefined;
   let found: TableContents[] | TablesGap;
   try {
-    found = await (await tableExport()).readTables(host, options.partTimeoutMs ?? PART_TIMEOUT_MS, options.signal);
+    found = await (await tableCode()).readTables(host, options.partTimeoutMs ?? PART_TIMEOUT_MS, options.signal);
   } catch (error) {
     host.assertOpen();
     // The code cannot be loaded, for example because the page's web server is down.

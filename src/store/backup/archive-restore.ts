@@ -18,7 +18,7 @@ import { callAside } from "../../driver/request-errors.ts";
 import { type ArchiveRecord, restoredOperation } from "../../wire/archive.ts";
 import { CANARY_BUCKET, clientKey } from "../canary.ts";
 import type { StoreHost } from "../parts.ts";
-import { piecesOf, tableRestore, verify } from "./archive-source.ts";
+import { piecesOf, tableCode, verify } from "./archive-source.ts";
 import { WRITE_CONCURRENCY, forEachConcurrently, mergedByKey } from "./bulk-work.ts";
 import { planRestore } from "./restored-key.ts";
 
@@ -41,7 +41,7 @@ export async function restoreArchive(
   const wanted = all.filter(({ archived }) => isWanted(archived));
   if (table !== undefined && wanted.length === 0)
     throw new NoTableError(`The archive has no table ${JSON.stringify(table)}. Nothing was restored. Check the name.`);
-  const tables = wanted.length === 0 ? undefined : new (await tableRestore()).TableRestore(host, wanted, options);
+  const tables = wanted.length === 0 ? undefined : new (await tableCode()).TableRestore(host, wanted, options);
   const totals = { of: table === undefined ? archive.records : 0, ofItems: tables?.itemCount ?? 0 };
   const showProgress = (items = 0): void =>
     callAside(() => options.onProgress?.({ ...counts, keptBecause: { ...counts.keptBecause }, items, ...totals }));

@@ -7,7 +7,7 @@ import { onDemand } from "../../driver/on-demand.ts";
 import { isBytes } from "../../driver/request.ts";
 import { type ArchivePiece, ArchiveReader, type TableContents } from "../../wire/archive.ts";
 
-export const tableRestore = onDemand("restoring tables", () => import("./table-restore.ts"));
+export const tableCode = onDemand("the tables in archives", () => import("./archive-tables.ts"));
 
 /** The chunk size for copying an in-memory archive. */
 const SOURCE_BYTES = 1_048_576;
@@ -80,5 +80,5 @@ export async function verify(source: ArchiveSource, signal: AbortSignal | undefi
     tables: contents.map(({ name, typed, items }) => ({ name, typed, items: items.length })),
     lacksTables: whole.parts.at(-1)?.partition === whole.parameters.partitions,
   };
-  return { info, tables: contents.length === 0 ? [] : await (await tableRestore()).checkTables(contents) };
+  return { info, tables: contents.length === 0 ? [] : await (await tableCode()).checkTables(contents) };
 }

@@ -1,6 +1,6 @@
 /**
  * Reads all tables as of one moment, for an export. The leader holds a snapshot while its pages are read
- * (`core/tables/export-snapshots.ts`). This lazy chunk is loaded only if the cluster may have tables.
+ * (`core/tables/export-snapshots.ts`).
  *
  * Limits: all items are in memory at once, as on any replica.
  */

@@ -1,6 +1,6 @@
 /**
  * Validates and restores the tables of an archive. `core/tables/restoring.ts` decides what happens to each table and
- * item. This lazy chunk is loaded only for an archive that has tables.
+ * item.
  *
  * Limits: all items are in memory at once. One request is in flight, so that other writers get their turn, and so that
  * uncommitted entries do not count against the size limit.
