@@ -110,7 +110,7 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
 /** Undefined if this node has found no sign that the cluster has ever had tables. */
 async function tablesOf(host: StoreHost, options: ExportOptions): Promise<TableContents[] | TablesGap | undefined> {
   if (!mayHaveTables(host)) return undefined;
-  let found: TableContents[] | TablesGap;
+  let found: TableContents[] | TablesGap | undefined;
   try {
     found = await (await tableCode()).readTables(host, options.partTimeoutMs ?? PART_TIMEOUT_MS, options.signal);
   } catch (error) {
@@ -119,7 +119,8 @@ async function tablesOf(host: StoreHost, options: ExportOptions): Promise<TableC
     if (!(error instanceof NotReadyError)) throw error;
     found = { why: error.message, unread: [], areKnown: host.parts().light !== true };
   }
-  return hasHeardOfTables(host) || (Array.isArray(found) ? found.length > 0 : found.areKnown) ? found : undefined;
+  // A cluster that uses only buckets must not fail its export because nobody could be asked about tables.
+  return Array.isArray(found) || found?.areKnown === true || hasHeardOfTables(host) ? found : undefined;
 }
 
 function incompleteTables(partition: number, { why, unread }: TablesGap): IncompleteGatheringError {

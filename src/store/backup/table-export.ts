@@ -26,22 +26,22 @@ const PAGE_TIMEOUT_MS_MIN = 5_000;
 const SNAPSHOTS_MAX = 5;
 const RELEASE_MS = 1_000;
 
-/** `timeoutMs` applies to each page. */
+/** Undefined if the cluster has no Raft group. `timeoutMs` applies to each page. */
 export async function readTables(
   host: StoreHost,
   timeoutMs: Millis,
   signal: AbortSignal | undefined,
-): Promise<TableContents[] | TablesGap> {
+): Promise<TableContents[] | TablesGap | undefined> {
   const sender = new TableSender(host);
   const limits = { timeoutMs: Math.max(timeoutMs, PAGE_TIMEOUT_MS_MIN), signal };
   for (let attempt = 1; ; attempt++) {
     const read = await readSnapshot(host, sender, limits);
     if (Array.isArray(read)) return tablesIn(read);
-    if (read.code === "no-table" && !hasHeardOfTables(host)) return [];
+    if (read.code === "no-table" && !hasHeardOfTables(host)) return undefined;
     if (read.code === "older-node" && !hasHeardOfTables(host)) {
       // Nodes of protocol 3 do not gossip about tables. A survey is the only request that does not make them create any.
       const survey = await sender.send({ kind: "plan-recovery" }, signal, sender.endOf(limits));
-      if (survey.outcome === "plan" && survey.plan.era === "") return [];
+      if (survey.outcome === "plan" && survey.plan.era === "") return undefined;
     }
     if (read.code !== "changes-gone" || attempt === SNAPSHOTS_MAX) return gapOf(read);
   }
