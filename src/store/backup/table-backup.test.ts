@@ -208,7 +208,7 @@ test("without a majority, an export fails or records that it lacks the tables", 
   expect((await cluster.failure(cluster.at(3).restore(archive))).message).toContain("Nothing was restored");
 });
 
-test("version 0.2.0 refuses an archive with tables, reads all others, and cannot make an export lose its tables", async () => {
+test("version 0.2.0 refuses only archives with tables, and an export from its tables is incomplete", async () => {
   const cluster = await TableCluster.bare(0);
   cluster.buildOf = (n) => (n === 1 ? version3 : undefined);
   const [old, light] = [await cluster.open(1), await cluster.open(2, true)];
@@ -225,7 +225,7 @@ test("version 0.2.0 refuses an archive with tables, reads all others, and cannot
   expect((await cluster.failure(light.restore(forged({})))).message).toContain("cannot restore tables");
 });
 
-test("an interrupted restore continues when it is run again, and a dropped or full table is a named error", async () => {
+test("an interrupted restore can be repeated, and a dropped or full table is a named error", async () => {
   const cluster = await TableCluster.bare(1);
   const store = cluster.at(1);
   const books = (count: number) => Array.from({ length: count }, (_, isbn) => JSON.stringify({ isbn, LARGE }));

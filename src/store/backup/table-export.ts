@@ -39,7 +39,7 @@ export async function readTables(
     if (Array.isArray(read)) return tablesIn(read);
     if (read.code === "no-table" && !hasHeardOfTables(host)) return undefined;
     if (read.code === "older-node" && !hasHeardOfTables(host)) {
-      // Nodes of protocol 3 do not gossip about tables. A survey is the only request that does not make them create any.
+      // Nodes of protocol 3 do not gossip about tables. Only a survey does not make them create a group.
       const survey = await sender.send({ kind: "plan-recovery" }, signal, sender.endOf(limits));
       if (survey.outcome === "plan" && survey.plan.era === "") return undefined;
     }
@@ -118,7 +118,7 @@ function tablesIn(rows: readonly Row[]): TableContents[] {
   });
 }
 
-/** Omits a declared key type that items violate. A leader of protocol 3 can store those, and they must be restorable. */
+/** Omits a declared key type that items violate. A leader of protocol 3 can store such items. */
 function upheld(settings: TableSettings, rows: readonly Row[]): TableSettings {
   const [partitionType, sortType] = [settings.partitionType, settings.sortType].map((type, place) =>
     type === "mixed" || rows.every(([address]) => typeIn(address, place) === type) ? type : undefined,

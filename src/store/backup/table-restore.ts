@@ -212,7 +212,8 @@ function restoreError(failure: TableFailure, ask: TableAsk, state: string): Erro
       );
     case "no-majority":
       return new NoMajorityError(
-        `The tables did not answer in time. ${voteMessage(failure)} ${state} Retry when they are available, ${without}.`,
+        `The tables did not answer in time. ${voteMessage(failure)} ${state} ` +
+          `Retry when they are available, ${without}.`,
         { ...failure, operation: undefined },
       );
     default:
