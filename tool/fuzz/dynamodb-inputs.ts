@@ -15,7 +15,7 @@ export const some = <T>(prng: Prng, countMax: number, element: (i: number) => T)
 
 /** The large values are small for DynamoDB, and up to 45 times larger as JSON. */
 export function someValue(prng: Prng, depth = 2): Members {
-  if (prng.chance(0.002))
+  if (prng.chance(0.001))
     return oneOf<Members>(
       prng,
       () => ({ S: prng.pick(["x", "\0", '"'])!.repeat(prng.pick([100_000, 340_000, 409_500])!) }),
@@ -34,10 +34,10 @@ export function someValue(prng: Prng, depth = 2): Members {
 }
 
 const byAttribute = (prng: Prng, entry: () => unknown): Members =>
-  Object.fromEntries(some(prng, 3, () => [prng.pick(ATTRIBUTES), entry()]));
+  Object.fromEntries(some(prng, 3, () => [prng.pick(ATTRIBUTES), entry()] as const));
 
 export const someKey = (prng: Prng): Members => ({
-  pk: { S: prng.pick(["a", "b", "\0".repeat(2_048)]) },
+  pk: { S: prng.chance(0.03) ? "\0".repeat(2_048) : prng.pick(["a", "b"]) },
   sk: { N: prng.pick(NUMBERS) },
 });
 

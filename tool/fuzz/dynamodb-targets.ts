@@ -8,7 +8,7 @@ import { matches } from "../../src/core/dynamodb/expressions/matches.ts";
 import { parseExpressions } from "../../src/core/dynamodb/expressions/parse-expressions.ts";
 import { project } from "../../src/core/dynamodb/expressions/project.ts";
 import { LocalEngine, attributeDefinitions, keySchema } from "../../src/core/dynamodb/testing/local-engine.ts";
-import { TYPED_ITEM_BYTES_MAX } from "../../src/core/dynamodb/values/attribute-value.ts";
+import { TYPED_ITEM_BYTES_MAX, type TypedItem } from "../../src/core/dynamodb/values/attribute-value.ts";
 import { parseItem } from "../../src/core/dynamodb/values/parse-value.ts";
 import { itemBytes } from "../../src/core/dynamodb/values/size.ts";
 import { TYPED } from "../../src/core/tables/address.ts";
@@ -52,7 +52,7 @@ function checkNormalized(text: string): void {
 function evaluateExpressions(prng: Prng): boolean {
   const action = prng.pick(["UpdateItem", "UpdateItem", "Query", "Scan"] as const)!;
   const valid = someParameters(prng, KINDS[action], 0.3);
-  const request = prng.chance(0.8) ? valid : Object(jsonOrUndefined(mutateJson(prng, valid)));
+  const request = prng.chance(0.8) ? valid : membersIn(mutateJson(prng, valid));
   const parsed = unlessInvalid(() => parseExpressions(request, action));
   const item = unlessInvalid(() => parseItem(someItem(prng)));
   if (parsed === undefined || item === undefined) return false;
@@ -65,11 +65,11 @@ function evaluateExpressions(prng: Prng): boolean {
   return true;
 }
 
-function jsonOrUndefined(text: string): unknown {
+function membersIn(text: string): Members {
   try {
-    return JSON.parse(text);
+    return { ...(JSON.parse(text) as Members) };
   } catch {
-    return undefined;
+    return {};
   }
 }
 
@@ -175,9 +175,9 @@ function someTableRequest(prng: Prng, ResourceArn: unknown): [action: string, re
 
 /** Returns whether the request succeeded. */
 function sendChecked(engine: LocalEngine, action: string, body: string): boolean {
-  engine.lastEntry = undefined;
+  const earlier = engine.lastEntry;
   const reply = engine.send(action, body);
-  const rows = (engine as LocalEngine).lastEntry?.rows ?? [];
+  const rows = engine.lastEntry === earlier ? [] : engine.lastEntry!.rows;
   ok(!reply.isError || !reply.body.includes("#InternalServerError"), `${action}: ${reply.body.slice(0, 300)}`);
   ok(Buffer.byteLength(JSON.stringify(rows.length > 0 ? rows : reply.body)) <= DYNAMODB_BYTES_MAX, "too long to send");
   const writes = rows.filter(([, , version]) => version > 0);
@@ -186,7 +186,7 @@ function sendChecked(engine: LocalEngine, action: string, body: string): boolean
     ok(Math.max(address.length, text?.length ?? 0) <= ROW_LENGTH_MAX, "a row is too long");
     if (text === null || !address.startsWith(TYPED)) continue;
     checkNormalized(text);
-    ok(itemBytes(JSON.parse(text)) <= TYPED_ITEM_BYTES_MAX, "an item is too large");
+    ok(itemBytes(JSON.parse(text) as TypedItem) <= TYPED_ITEM_BYTES_MAX, "an item is too large");
   }
   return !reply.isError;
 }

@@ -154,7 +154,7 @@ function modelValue(operand: Operand, item: TypedItem): AttributeValue | undefin
   if (operand.kind !== "size") return operand.kind === "path" ? lookUp(item, operand.path) : operand.value;
   const value = modelValue(operand.operands[0]!, item) ?? {};
   const sized =
-    value.S ?? bytesOf(value) ?? (value.M && Object.keys(value.M)) ?? Object.values(value).find(Array.isArray);
+    value.S ?? bytesOf(value) ?? (value.M && Object.keys(value.M)) ?? value.L ?? value.SS ?? value.NS ?? value.BS;
   return sized === undefined ? undefined : { N: String(sized.length) };
 }
 
@@ -167,8 +167,8 @@ function modelMatches(condition: Condition, item: TypedItem): boolean {
   const [b, c] = rest;
   const same = (x?: AttributeValue, y?: AttributeValue): boolean => !!x && !!y && canonical(x) === canonical(y);
   const [order, upperOrder] = [b, c].map((other) => (a && other ? referenceOrder(a, other) : NaN)) as [number, number];
-  const [type = "", content] = Object.entries(a ?? {})[0] ?? [];
-  const members = /^.S$/.test(type) ? content.map((member: string) => ({ [type[0]!]: member })) : (a?.L ?? []);
+  const type = Object.keys(a ?? {})[0] ?? "";
+  const members = (a?.SS ?? a?.NS ?? a?.BS)?.map((member) => ({ [type[0]!]: member })) ?? a?.L ?? [];
   const isText = /^[SB]$/.test(type) && !Number.isNaN(order);
   return {
     "=": same(a, b),
@@ -216,7 +216,7 @@ test("a projection keeps exactly the values at its paths, in the item's order", 
 
 /** Changes a copy in place. Removed list elements stay as holes until the end, so that indexes do not shift. */
 function modelUpdate(update: Update, item: TypedItem): string | undefined {
-  const copy: TypedItem = JSON.parse(JSON.stringify(item));
+  const copy = JSON.parse(JSON.stringify(item)) as TypedItem;
   for (const action of update) {
     const [step, parentPath] = [action.path.at(-1)!, action.path.slice(0, -1)];
     const parent = lookUp(copy, parentPath)?.[typeof step === "number" ? "L" : "M"];
@@ -224,8 +224,9 @@ function modelUpdate(update: Update, item: TypedItem): string | undefined {
     if (parent === undefined || (action.kind === "SET" && value === undefined)) return undefined;
     Object.defineProperty(parent, step, { value, enumerable: true, configurable: true });
   }
-  const compact = (_: string, each: unknown) => (Array.isArray(each) ? each.filter((one) => one !== undefined) : each);
-  return canonical({ M: JSON.parse(JSON.stringify(copy, compact)) });
+  const compact = (_: string, each: unknown) =>
+    Array.isArray(each) ? (each as unknown[]).filter((one) => one !== undefined) : each;
+  return canonical({ M: JSON.parse(JSON.stringify(copy, compact)) as TypedItem });
 }
 
 test("SET and REMOVE change an item as in the model, and leave the old item as it was", () => {

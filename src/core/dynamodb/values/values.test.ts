@@ -106,7 +106,7 @@ describe("parsing", () => {
     [{ M: { "": { N: "1" } } }, "Empty attribute name"],
   ])("%j is a ValidationException", (given, message) => {
     expect(() => parseValue(given)).toThrow(
-      expect.objectContaining({ type: "ValidationException", message: expect.stringContaining(message) }),
+      expect.objectContaining({ type: "ValidationException", message: expect.stringContaining(message) as unknown }),
     );
   });
 
@@ -153,10 +153,10 @@ describe("sizes", () => {
 describe("comparisons", () => {
   test("equality ignores the order of sets and maps, and nothing else", () => {
     const reversed = (value: AttributeValue): AttributeValue =>
-      JSON.parse(JSON.stringify(value), (name, each) => {
+      JSON.parse(JSON.stringify(value), (name, each: object) => {
         if (name === "M") return Object.fromEntries(Object.entries(each).toReversed());
-        return /^.S$/.test(name) ? each.toReversed() : each;
-      });
+        return /^.S$/.test(name) ? (each as string[]).toReversed() : each;
+      }) as AttributeValue;
     fc.assert(
       fc.property(values, values, (a, b) => {
         expect(equalValues(a, reversed(a))).toBe(true);
