@@ -1,7 +1,7 @@
 /** The operations that DynamoDB has and Tabring lacks, so that a request for one is refused by name. */
 
 import { DynamoDbError, unsupported } from "./errors.ts";
-import { excerpt } from "./values/json-types.ts";
+import { excerpt } from "./values/json-casts.ts";
 
 const FEATURES: Readonly<Record<string, string>> = {
   PartiQL: "ExecuteStatement BatchExecuteStatement ExecuteTransaction",

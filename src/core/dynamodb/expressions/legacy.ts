@@ -22,7 +22,7 @@ import {
   asStructure,
   excerpt,
   isAbsent,
-} from "../values/json-types.ts";
+} from "../values/json-casts.ts";
 import { checkName, parseValue } from "../values/parse-value.ts";
 import { checkKeyCount, isKeyOperator } from "./key-condition.ts";
 import type { Condition, KeyCondition, Operand, Projection, Test, Update, UpdateAction } from "./syntax-tree.ts";

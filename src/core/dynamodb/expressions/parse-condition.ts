@@ -13,7 +13,7 @@
 
 import { type AttributeValue, SCALAR_TYPES, VALUE_TYPES, type ValueType, typeOf } from "../values/attribute-value.ts";
 import { compareValues } from "../values/compare.ts";
-import { excerpt } from "../values/json-types.ts";
+import { excerpt } from "../values/json-casts.ts";
 import { IN_OPERANDS_MAX } from "./limits.ts";
 import { describePath } from "./paths.ts";
 import { ARITIES, type Grammar, Scanner, type Source } from "./scanner.ts";

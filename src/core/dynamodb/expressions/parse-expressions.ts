@@ -2,7 +2,7 @@
 
 import { invalid } from "../errors.ts";
 import type { Request } from "../operation.ts";
-import { asString, isAbsent } from "../values/json-types.ts";
+import { asString, isAbsent } from "../values/json-casts.ts";
 import { keyConditionOf } from "./key-condition.ts";
 import { legacyCondition, legacyKeyCondition, legacyProjection, legacyUpdate } from "./legacy.ts";
 import { parseCondition } from "./parse-condition.ts";

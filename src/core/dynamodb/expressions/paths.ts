@@ -1,7 +1,7 @@
 /** Document paths: reading the value at one, and merging several into a tree. */
 
 import { type AttributeValue, type TypedItem, attributeOf } from "../values/attribute-value.ts";
-import { excerpt } from "../values/json-types.ts";
+import { excerpt } from "../values/json-casts.ts";
 import type { Path, Step } from "./syntax-tree.ts";
 
 export function childOf(parent: AttributeValue, step: Step): AttributeValue | undefined {

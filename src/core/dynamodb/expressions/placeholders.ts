@@ -3,7 +3,7 @@
 import { DynamoDbError, invalid } from "../errors.ts";
 import type { Request } from "../operation.ts";
 import type { AttributeValue } from "../values/attribute-value.ts";
-import { asMap, asString, excerpt, isAbsent } from "../values/json-types.ts";
+import { asMap, asString, excerpt, isAbsent } from "../values/json-casts.ts";
 import { faultOfName, parseValue } from "../values/parse-value.ts";
 import { valueBytes } from "../values/size.ts";
 import { PLACEHOLDER_BYTES_MAX, SUBSTITUTIONS_BYTES_MAX } from "./limits.ts";

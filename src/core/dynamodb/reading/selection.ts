@@ -5,7 +5,7 @@ import { invalid, invalidParameter } from "../errors.ts";
 import type { Expressions } from "../expressions/parse-expressions.ts";
 import { type Condition, type Projection, pathsOf } from "../expressions/syntax-tree.ts";
 import { checkScalarKeys } from "../items/key-paths.ts";
-import { excerpt } from "../values/json-types.ts";
+import { excerpt } from "../values/json-casts.ts";
 import type { Source } from "./source.ts";
 
 export type Select = "SPECIFIC_ATTRIBUTES" | "COUNT" | "ALL_ATTRIBUTES" | "ALL_PROJECTED_ATTRIBUTES";

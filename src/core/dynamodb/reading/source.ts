@@ -13,7 +13,7 @@ import { DynamoDbError, invalid } from "../errors.ts";
 import { legacyCondition, legacyProjection } from "../expressions/legacy.ts";
 import type { Request } from "../operation.ts";
 import { type TypedItem, attributeOf } from "../values/attribute-value.ts";
-import { isAbsent } from "../values/json-types.ts";
+import { isAbsent } from "../values/json-casts.ts";
 import { parseItem } from "../values/parse-value.ts";
 
 export const INVALID_START = "The provided starting key is invalid";

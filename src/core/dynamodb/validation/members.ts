@@ -3,7 +3,7 @@
 import { nameIn } from "../catalog/arn.ts";
 import { invalid } from "../errors.ts";
 import type { Request } from "../operation.ts";
-import { asMap, asString, isAbsent } from "../values/json-types.ts";
+import { asMap, asString, isAbsent } from "../values/json-casts.ts";
 import { parseItem, parseValue } from "../values/parse-value.ts";
 import { type Shape, boolean, deferred, list, map, oneOf, optional, required, structure, text } from "./shape.ts";
 

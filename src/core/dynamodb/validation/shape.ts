@@ -8,7 +8,7 @@
 
 import { DynamoDbError, invalid, unsupported } from "../errors.ts";
 import type { Request } from "../operation.ts";
-import { asBoolean, asList, asMap, asString, asStructure, excerpt, isAbsent, malformed } from "../values/json-types.ts";
+import { asBoolean, asList, asMap, asString, asStructure, excerpt, isAbsent, malformed } from "../values/json-casts.ts";
 
 /** DynamoDB lists no more violations than this. */
 const VIOLATIONS_MAX = 10;

@@ -1,6 +1,6 @@
 /** Binary values stay in base64. Only the canonical encoding is accepted, so equal bytes are equal strings. */
 
-import { malformed } from "./json-types.ts";
+import { malformed } from "./json-casts.ts";
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 /** The six bits of each ASCII character; -1 for the padding and for characters outside the alphabet. */

@@ -5,7 +5,7 @@
 
 import Big from "big.js";
 import { invalid } from "../errors.ts";
-import { excerpt } from "./json-types.ts";
+import { excerpt } from "./json-casts.ts";
 
 const NUMBER_DIGITS_MAX = 38;
 export const EXPONENT_MIN = -130;

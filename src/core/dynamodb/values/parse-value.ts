@@ -13,7 +13,7 @@ import {
   setAttribute,
 } from "./attribute-value.ts";
 import { checkBase64 } from "./binary.ts";
-import { asBlob, asBoolean, asList, asMap, asString, asStructure, excerpt, isAbsent } from "./json-types.ts";
+import { asBlob, asBoolean, asList, asMap, asString, asStructure, excerpt, isAbsent } from "./json-casts.ts";
 import { normalizeNumber } from "./number.ts";
 
 const ONE_TYPE = "must contain exactly one of the supported datatypes";
