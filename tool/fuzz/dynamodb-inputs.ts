@@ -34,7 +34,7 @@ export function someValue(prng: Prng, depth = 2): Members {
 }
 
 const byAttribute = (prng: Prng, entry: () => unknown): Members =>
-  Object.fromEntries(some(prng, 3, () => [prng.pick(ATTRIBUTES), entry()] as const));
+  Object.fromEntries(some(prng, 3, (): [string, unknown] => [prng.pick(ATTRIBUTES)!, entry()]));
 
 export const someKey = (prng: Prng): Members => ({
   pk: { S: prng.chance(0.03) ? "\0".repeat(2_048) : prng.pick(["a", "b"]) },

@@ -204,7 +204,9 @@ test("a projection keeps exactly the values at its paths, in the item's order", 
   const leavesOf = (item: TypedItem, isKept: (path: Path) => boolean): string[] =>
     pathsIn({ M: item })
       .filter((path) => isKept(path) && pathsIn(lookUp(item, path)!).length === 0)
-      .map((path) => path.map((step) => (typeof step === "number" ? "[]" : step)) + canonical(lookUp(item, path)!));
+      .map(
+        (path) => path.map((step) => (typeof step === "number" ? "[]" : step)).join() + canonical(lookUp(item, path)!),
+      );
   fc.assert(
     fc.property(itemsWith(disjoint), ([item, projection]) => {
       const isSelected = (path: Path) => projection.some((each) => each.every((step, i) => step === path[i]));

@@ -4,7 +4,7 @@
  */
 
 import { utf8Length } from "../../../base/bytes.ts";
-import { type DynamoDbError, invalid, invalidParameter } from "../errors.ts";
+import { type DynamoDbError, invalid, invalidParameter, unsupported } from "../errors.ts";
 import {
   ATTRIBUTE_NAME_BYTES_MAX,
   type AttributeValue,
@@ -56,15 +56,19 @@ function valueAt(given: unknown, depth: number): AttributeValue {
   if (depth > VALUE_DEPTH_MAX) throw nestedTooDeeply();
   const members = asStructure(given, "AttributeValue");
   let value: AttributeValue | undefined;
+  let unknown: string | undefined;
   let types = 0;
   for (const type of Object.keys(members)) {
-    const parsed = isAbsent(members[type]) ? undefined : valueOfType(type, members[type], depth);
-    if (parsed === undefined) continue;
-    value = parsed;
-    types++;
+    if (isAbsent(members[type])) continue;
+    const parsed = valueOfType(type, members[type], depth);
+    if (parsed === undefined) unknown = type;
+    else types++;
+    value ??= parsed;
   }
   if (value === undefined) throw invalid(`Supplied AttributeValue is empty, ${ONE_TYPE}`);
   if (types > 1) throw invalid(`Supplied AttributeValue has more than one datatypes set, ${ONE_TYPE}`);
+  // DynamoDB ignores such a member. Refusing it means that no part of an accepted request has an unchecked depth.
+  if (unknown !== undefined) throw unsupported(`the member ${JSON.stringify(excerpt(unknown))} of AttributeValue`);
   return value;
 }
 

@@ -93,6 +93,7 @@ describe("parsing", () => {
     [{}, "Supplied AttributeValue is empty"],
     [null, "Supplied AttributeValue is empty"],
     [{ s: "a" }, "Supplied AttributeValue is empty"],
+    [{ S: "a", s: [] }, 'does not support the member "s"'],
     [{ S: "a", N: "1" }, "more than one datatypes"],
     [{ NULL: "no" }, "must have the value of true"],
     [{ SS: [] }, "string set  may not be empty"],
