@@ -597,13 +597,19 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   },
   E1: {
     from: "DynamoDB 3",
-    title: "tables of items with a partition key and a sort key, and transactions; secondary indexes are left out",
-    source: ["src/core/tables/address.ts", "src/core/tables/item.ts", "src/core/tables/reading.ts"],
-    invariants: ["linearizable", "serializable"],
+    title: "tables of items with a partition key and a sort key, secondary indexes, and transactions",
+    source: [
+      "src/core/tables/address.ts",
+      "src/core/tables/item.ts",
+      "src/core/tables/reading.ts",
+      "src/core/tables/row-index.ts",
+    ],
+    scenarios: ["table-index-follows-its-items"],
+    invariants: ["linearizable", "serializable", "pages"],
     commands: ["sim"],
     limits:
-      "There are no secondary indexes. All tables are in one group, so a transaction is one entry of its log and " +
-      "needs no protocol between partitions.",
+      "Indexes are derived in memory from each replica's rows. All tables are in one group, so a transaction is one " +
+      "entry of its log and needs no protocol between partitions.",
   },
   E2: {
     from: "DynamoDB 3",
