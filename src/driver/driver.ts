@@ -297,7 +297,12 @@ export class Driver {
   /** Sends a table request. Rejects if the table code or the stored table rows cannot be loaded. */
   async table(ask: TableAsk, timeoutMs: Millis, signal?: AbortSignal): Promise<TableResult> {
     const starting = this.#isOpen() ? this.#startTables() : Promise.resolve();
-    const [, leftMs] = await loadedWithin(this.#options.clock, timeoutMs, starting);
+    // Once the tables are loaded, a request needs no timer for this wait.
+    const [, leftMs = timeoutMs] = await loadedWithin(
+      this.#options.clock,
+      this.tables ? undefined : timeoutMs,
+      starting,
+    );
     const read = ({ result }: AnswerOf<"table-result">) => result;
     return this.#submit({ kind: "client-table", ask, timeoutMs: leftMs }, read, { signal });
   }
