@@ -1,4 +1,4 @@
-/** Starts the two DynamoDB endpoints of the benchmark, each in its own process, on loopback and with its data on disk. */
+/** Starts both DynamoDB endpoints, each in its own process, on loopback and with its data on disk. */
 
 import { exec } from "node:child_process";
 import { writeFile } from "node:fs/promises";
@@ -61,7 +61,7 @@ export async function startTabring(scope: Scope): Promise<Endpoint> {
   };
 }
 
-/** Installs dynalite into a temporary folder first. Its LevelDB binding is prebuilt, so no install script needs to run. */
+/** Installs dynalite into a temporary folder first. Its LevelDB binding is prebuilt, so it needs no install script. */
 export async function startDynalite(scope: Scope): Promise<Endpoint> {
   const folder = await scope.folder("dynalite");
   const main = join(folder, "main.mjs");

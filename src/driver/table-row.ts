@@ -1,6 +1,7 @@
 /**
- * The on-disk encoding of table data: a string with a checksum, like a record's. `core/tables` interprets it. A snapshot
- * or a start converts many megabytes in one step, so this uses the platform's UTF-8 codec, which `wire/` may not.
+ * The on-disk encoding of table data: a string with a checksum, like a record's. `core/tables` interprets it.
+ * A snapshot or a start converts many megabytes in one step, so this uses the platform's UTF-8 codec, which the
+ * layers below the driver may not use.
  */
 
 import { TabringError } from "../base/errors.ts";

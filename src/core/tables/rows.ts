@@ -8,7 +8,7 @@ import { SortedList, lowerBound } from "./sorted-list.ts";
 const OUTCOME_WEIGHT = 64;
 /** Keeps a page below 64 KiB, the size at which Chromium moves a value into a file of its own. */
 export const PAGE_WEIGHT = 48_000;
-/** Building the index of a full table at once would block the node for a second, and a phone for long enough to fail. */
+/** Building a full table's index at once would block a node for a second, and a phone until its links time out. */
 const SLICE_WEIGHT = 256 * 1_024;
 /** The pause between two slices. */
 export const SLICE_PAUSE_MS = 1;
