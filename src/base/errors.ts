@@ -614,8 +614,17 @@ export class IncompleteGatheringError extends TabringError {
   readonly partition: number;
   /** The ids of the nodes that did not finish answering in time. */
   readonly unread: readonly string[];
-  constructor(partition: number, _w: number, unread: readonly string[], message = "") {
-    super("incomplete-gathering", message);
+  constructor(partition: number, w: number, unread: readonly string[], message?: string) {
+    super(
+      "incomplete-gathering",
+      message ??
+        `Partition ${partition} could not be read in full: ` +
+          `${unread.map((id) => id.slice(0, 6)).join(", ")} did not finish answering in time, ` +
+          `so writes acknowledged by ${w} nodes may be missing. ` +
+          "Stored data is safe and nothing was rewound, but an export is incomplete and cannot be restored. " +
+          `Bring the nodes back and retry, or export with incomplete: "tell" ` +
+          "to record the gaps in the manifest.",
+    );
     this.partition = partition;
     this.unread = unread;
   }

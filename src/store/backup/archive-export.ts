@@ -18,7 +18,7 @@ import { callAside } from "../../driver/request-errors.ts";
 import { ArchiveWriter, type TableContents } from "../../wire/archive.ts";
 import type { StoreHost } from "../parts.ts";
 import { tableCode } from "./archive-source.ts";
-import { PART_TIMEOUT_MS, incompletePartition, mergedByKey } from "./bulk-work.ts";
+import { PART_TIMEOUT_MS, mergedByKey } from "./bulk-work.ts";
 import { type TablesGap, hasHeardOfTables, mayHaveTables } from "./table-signs.ts";
 
 const PARTS_AHEAD = 4;
@@ -81,11 +81,13 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
         if (what.outcome === "page") yield* writer.recordsOf(partition, mergedByKey(what.records));
         else {
           const { part } = what;
-          if (part.coversW > w && options.incomplete !== "tell") throw incompletePartition(partition, w, part.unread);
+          if (part.coversW > w && options.incomplete !== "tell")
+            throw new IncompleteGatheringError(partition, w, part.unread);
           const { attempts, members } = part;
           // With w = 1 the caller wants the writes of every member, so dormant members count as unread.
           const missed = options.w === 1 ? dormant() : [];
-          if (missed.length > 0 && options.incomplete !== "tell") throw incompletePartition(partition, w, missed);
+          if (missed.length > 0 && options.incomplete !== "tell")
+            throw new IncompleteGatheringError(partition, w, missed);
           const unread = [...new Set([...part.unread, ...missed])].sort();
           // Each dormant member may have supplied one of a write's acknowledgements.
           const coversW = Math.min(part.coversW + dormant().length, MEMBERS_MAX + 1);

@@ -1,22 +1,11 @@
 /** What exports, restores, rewinds and reads of a prefix share for working through many keys. */
 
-import { IncompleteGatheringError } from "../../base/errors.ts";
-import type { Key, NodeId, Partition } from "../../core/protocol/identifiers.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
 import { type DvvSet, sync } from "../../core/replica/dvvset.ts";
 import type { ArchiveRecord } from "../../wire/archive.ts";
 
 export const PART_TIMEOUT_MS = 30_000;
 export const WRITE_CONCURRENCY = 16;
-
-/** The message is here and not in the class, which every page loads at startup. */
-export function incompletePartition(partition: Partition, w: number, unread: readonly NodeId[]): Error {
-  const message =
-    `Partition ${partition} could not be read in full: ${unread.map((id) => id.slice(0, 6)).join(", ")} did not ` +
-    `finish answering in time, so writes acknowledged by ${w} nodes may be missing. Stored data is safe and nothing ` +
-    "was rewound, but an export is incomplete and cannot be restored. Bring the nodes back and retry, or export with " +
-    'incomplete: "tell" to record the gaps in the manifest.';
-  return new IncompleteGatheringError(partition, w, unread, message);
-}
 
 /** Merges what several replicas returned for a key into one record. */
 export function mergedByKey(records: readonly ArchiveRecord[]): ArchiveRecord[] {

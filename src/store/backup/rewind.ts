@@ -8,12 +8,12 @@
  * Limits: one partition of the bucket and its history in memory, and WRITE_CONCURRENCY concurrent key writes.
  */
 
-import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently, incompletePartition } from "./bulk-work.ts";
+import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
 import type { RewindOptions, RewindPreview, RewindReport } from "../../api.ts";
 import { compareAge, isExpiry } from "../buckets/versions.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
-import { MomentNotCoveredError, NotReadyError, OverloadedError } from "../../base/errors.ts";
+import { IncompleteGatheringError, MomentNotCoveredError, NotReadyError, OverloadedError } from "../../base/errors.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { Key, Millis, OperationId, Partition } from "../../core/protocol/identifiers.ts";
 import { stateAt } from "../../core/backup/point-in-time.ts";
@@ -162,7 +162,7 @@ async function readPartition(
         coveredFrom,
         `the earliest moment that its history covers is ${coveredFrom}`,
       );
-    if (coversW > w) throw incompletePartition(partition, w, unread);
+    if (coversW > w) throw new IncompleteGatheringError(partition, w, unread);
     const states = [...sets].map(([key, known]) => ({
       key,
       then: stateAt(known, at),
