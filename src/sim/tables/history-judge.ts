@@ -19,6 +19,7 @@ import {
   type ModelItem,
   type ModelState,
   type ModelStep,
+  NO_TABLES,
   afterChanges,
   afterWrite,
   describeItem,
@@ -226,6 +227,8 @@ export class HistoryChecker {
 
   #checkRead(call: Call, ask: ReadRequest, reply: Reported): void {
     const { era, index, proof } = reply.report;
+    // A node that knows of no group answers an eventual listing itself, with the state before the first era.
+    if (era === "" && ask.kind === "tables" && ask.isEventual) return void this.checkReadIn(NO_TABLES, call, reply);
     const moment = this.#committedAt(call, era, index);
     if (!this.checkReadIn(moment.state, call, reply)) return;
     if (ask.isEventual) return;
