@@ -15,6 +15,7 @@ import { z } from "zod";
 import { compile } from "./compile.ts";
 import { filesOf } from "./source-maps.ts";
 import { ROOT } from "./syntax.ts";
+import { dynamodbConfig } from "../../src/dynamodb.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
 
 type Chunk = Rolldown.OutputChunk;
@@ -31,10 +32,13 @@ for (const [path, text] of files)
   }
 
 /** Loads the compiled code through Node, bypassing Vitest. The "offline" copy has no lazy chunks. */
-function builtCluster(copy: "dist" | "offline"): typeof MemoryCluster {
-  const path = join(folder, copy, "src/memory-cluster.js");
-  return (createRequire(path)(path) as { MemoryCluster: typeof MemoryCluster }).MemoryCluster;
+function built<Exports>(copy: "dist" | "offline", module: string): Exports {
+  const path = join(folder, copy, module);
+  return createRequire(path)(path) as Exports;
 }
+
+const builtCluster = (copy: "dist" | "offline") =>
+  built<{ MemoryCluster: typeof MemoryCluster }>(copy, "src/memory-cluster.js").MemoryCluster;
 
 async function chunksOf(name: string): Promise<Chunk[]> {
   const index = JSON.stringify(join(folder, "dist/src/index.js"));
@@ -91,9 +95,12 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
     /\/dist\/(signaling\/|src\/((files|dynamodb|inspector|svelte|react|crdt)[./]|(node|bindings|reconcile)\/))/;
   const all = chunks.flatMap(({ moduleIds }) => moduleIds);
   expect(all.filter((id) => id.includes("/dist/src/")).length).toBeGreaterThan(0);
+  const ofDynamoDb = /dynamodb\/(?!engine\.load)|big\.js/;
+  const withTables = loadedWith(chunks, "core/node.js", "table-start.lazy.js", "table-calls.lazy.js");
+  expect(withTables.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofDynamoDb.test(id))).toEqual([]);
   expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
-  expect(bytes.start).toBeLessThanOrEqual(157_009);
-  expect(bytes.linked).toBeLessThanOrEqual(212_200);
+  expect(bytes.start).toBeLessThanOrEqual(157_250);
+  expect(bytes.linked).toBeLessThanOrEqual(212_400);
   // A lazy chunk that imports nothing from the entry cannot deadlock on the page's top-level await.
   const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(lazy.length).toBeGreaterThan(0);
@@ -106,6 +113,11 @@ test("a page that imports only json loads less than 1 kB", async ({ annotate }) 
   await annotate(`${bytes}`);
   expect(bytes).toBeLessThan(1_000);
 });
+
+const tableRowsOf = ({ disks }: MemoryCluster): string[] =>
+  [...disks.values()].flatMap(({ stores: { meta } }) =>
+    meta.keys().flatMap((key) => (key.startsWith("table/") ? key + Buffer.from(meta.get(key)!).toString() : [])),
+  );
 
 /** Exercises the features that load on demand. Returns their results and a digest of every step of every node. */
 async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
@@ -139,15 +151,64 @@ async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
   expect(await clock.during(notes.list())).toMatchObject([{ value: "tea" }]);
   await cluster.close();
   // Tables store JSON, whose keys must be the same in every build. The digest covers the field names of messages.
-  const rows = [...cluster.disks.values()].flatMap(({ stores: { meta } }) =>
-    meta.keys().flatMap((key) => (key.startsWith("table/") ? key + Buffer.from(meta.get(key)!).toString() : [])),
-  );
+  const rows = tableRowsOf(cluster);
   expect(rows.join()).toContain('"isDoubtful"');
   return [...results, rows, steps.digest("hex")];
 }
 
 test("a cluster of the built code takes the same steps as one of the source", async () => {
   expect(await transcriptOf(builtCluster("dist"))).toEqual(await transcriptOf(MemoryCluster));
+});
+
+/** The build shortens property names, and gives each lazy chunk its own copy of the modules that chunks share. */
+async function tableResultsOf(Cluster: typeof MemoryCluster, configOf: typeof dynamodbConfig): Promise<unknown[]> {
+  const cluster = await Cluster.of(2, "built");
+  const [{ clock }, store] = [cluster, cluster.stores[0]!];
+  const { requestHandler } = configOf(store);
+  const send = async (action: string, request: object): Promise<unknown> => {
+    const headers = { "x-amz-target": `DynamoDB_20120810.${action}` };
+    const body = JSON.stringify({ TableName: "stock", ...request });
+    return JSON.parse(Buffer.from((await requestHandler.handle({ headers, body })).response.body).toString());
+  };
+  const create = (AttributeType: string) =>
+    send("CreateTable", {
+      KeySchema: [{ AttributeName: "id", KeyType: "HASH" }],
+      AttributeDefinitions: [{ AttributeName: "id", AttributeType }],
+      BillingMode: "PAY_PER_REQUEST",
+    });
+  const add = { UpdateExpression: "ADD copies :n", ExpressionAttributeValues: { ":n": { N: "1e-7" } } };
+  const seats = store.table("seats");
+  const run = async (): Promise<unknown[]> => {
+    const results = [
+      await create("N"),
+      await send("UpdateItem", { Key: { id: { N: "1" } }, ...add, ReturnValues: "ALL_NEW" }),
+      await send("Scan", { ReturnConsumedCapacity: "INDEXES" }),
+      await send("GetItem", { Key: { id: { S: "1" } } }),
+      await store.setTable("seats", { partition: "seat", indexes: { byHolder: { partition: "by" } } }),
+      await store.batch([1, 2].map((seat) => ({ table: seats, put: { seat, by: "Emma" } }))),
+      await seats.query("Emma", { index: "byHolder", limit: 1 }),
+      await store.tables(),
+    ];
+    const archive: Uint8Array[] = [];
+    for await (const chunk of store.export()) archive.push(chunk);
+    await store.dropTable("seats");
+    await send("DeleteTable", {});
+    await create("S");
+    results.push(await store.restore(Buffer.concat(archive)).catch(String));
+    await send("DeleteTable", {});
+    return [...results, await store.restore(Buffer.concat(archive)), await seats.scan(), await send("Scan", {})];
+  };
+  const results = await clock.during(run());
+  await cluster.close();
+  return [...results, tableRowsOf(cluster)];
+}
+
+test("indexes, DynamoDB's requests and table backups work in the built code as in the source", async () => {
+  const builtDoor = built<{ dynamodbConfig: typeof dynamodbConfig }>("dist", "src/dynamodb.js");
+  const results = await tableResultsOf(builtCluster("dist"), builtDoor.dynamodbConfig);
+  expect(results).toEqual(await tableResultsOf(MemoryCluster, dynamodbConfig));
+  expect(results).toContainEqual(expect.stringMatching(/^InvalidTableRequestError: .*Nothing was restored/));
+  expect(results.at(-2)).toMatchObject({ Items: [{ copies: { N: "0.0000001" } }] });
 });
 
 test("with reapAfterMs, the built code loads its reaper and drops a tombstone", async () => {
