@@ -83,7 +83,8 @@ export class Group {
       this.#bootstrap,
       this.#recovery,
       this.#requests,
-      ...this.#leaderParts,
+      // Nothing advances the other parts during a pause, so a time of theirs that has passed would stay due.
+      ...(this.#isPaused ? [this.#leadership!.leader] : this.#leaderParts),
     ];
     return Math.min(this.#resignation.wakeAt, this.#divergence.wakeAt, ...parts.map(({ wakeAt }) => wakeAt));
   }
@@ -91,6 +92,13 @@ export class Group {
   get #leaderParts(): (Leader | Reconfiguration | Service)[] {
     const leadership = this.#leadership;
     return leadership === undefined ? [] : [leadership.leader, leadership.reconfiguration, leadership.service];
+  }
+
+  /** Whether this node is the leader, but must not serve or reconfigure until it knows that its history is right. */
+  get #isPaused(): boolean {
+    if (this.#leadership === undefined) return false;
+    const { leader } = this.#leadership;
+    return leader.isDisputed || this.#divergence.isPausing;
   }
 
   get memory(): unknown {
@@ -326,7 +334,7 @@ export class Group {
     if (this.#leadership === undefined) return;
     const { leader, service, reconfiguration } = this.#leadership;
     this.#divergence.compareStatuses(leader);
-    if (leader.isDisputed || this.#divergence.isPausing) return;
+    if (this.#isPaused) return;
     service.advance(reconfiguration.isTransferring);
     reconfiguration.advance();
   }
