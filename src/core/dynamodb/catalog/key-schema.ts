@@ -6,7 +6,7 @@ import { type Infer, type Structure, list, oneOf, required, structure, text } fr
 import type { IndexSettings, KeyAttribute, KeySchema, TypedSettings } from "./table.ts";
 
 export const GLOBAL_INDEXES_MAX = 20;
-export const LOCAL_INDEXES_MAX = 5;
+const LOCAL_INDEXES_MAX = 5;
 /** In a global index's partition key, and again in its sort key. */
 const KEY_ATTRIBUTES_MAX = 4;
 /** In all indexes of a table together. */

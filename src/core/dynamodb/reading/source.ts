@@ -71,7 +71,7 @@ export class Source {
 
   *rowsIn({ first, last }: Range, isReverse: boolean): Generator<Row, void> {
     const { table, index } = this;
-    if (index === undefined) return yield* this.#rows.between(first, last, isReverse);
+    if (index === undefined) return void (yield* this.#rows.between(first, last, isReverse));
     const derived = this.#rows.index({
       prefix: tablePrefix(table.storedName),
       name: index.name,
