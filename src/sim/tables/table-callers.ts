@@ -78,7 +78,7 @@ export class TableCallers {
 
   /** After `stop`, starts a few quick callers that use only the tables with indexes. */
   resume(): void {
-    this.#plan = { ...this.#plan, scoresShare: 1, thinkMsMax: 20 };
+    this.#plan = { ...this.#plan, scoresShare: 1, thinkMsMax: 20, hasLargeItems: false };
     this.#isStopped = false;
     for (let i = 0; i < RESUMED_CALLERS; i++) this.#think(undefined);
   }
@@ -249,6 +249,8 @@ export class TableCallers {
     const prng = this.#prng;
     const { readProbability, scoresShare, classes } = this.#plan;
     const isRead = prng.chance(readProbability);
+    if (!isRead && this.#plan.hasLargeItems && prng.chance(0.5) && this.#largeItems++ < LARGE_ITEMS_MAX)
+      return this.#write({ table: "chat", kind: "put", item: { ...this.#chatKey(), room: "large", text: LARGE } });
     if (scoresShare === 0 || !prng.chance(scoresShare)) return isRead ? this.#sampleRead() : this.#sampleWrite();
     if (classes.has("interrupted-drops") && prng.chance(0.02) && this.#bulks++ < BULKS_MAX) return this.scores.bulk();
     const table = prng.pick(SCORE_TABLES)!;
@@ -273,8 +275,6 @@ export class TableCallers {
     const prng = this.#prng;
     const [table, item, value] = ["stock", this.#key(), ++this.#values] as const;
     const id = item["id"] as number;
-    if (this.#plan.hasLargeItems && prng.chance(0.5) && this.#largeItems++ < LARGE_ITEMS_MAX)
-      return this.#write({ table: "chat", kind: "put", item: { ...this.#chatKey(), room: "large", text: LARGE } });
     const kinds: readonly (() => TableAsk)[] = [
       () => this.add(),
       () => this.add(),
