@@ -39,6 +39,8 @@ export class KeyChecker {
   readonly #view: RowView;
   /** Caches the types found to be allowed for each key part, so that a request scans at most once for each. */
   readonly #allowed = new Set<string>();
+  /** The request's rows by address, because a batch may have a thousand. */
+  #written: ReadonlyMap<string, Row> | undefined;
 
   constructor(view: RowView) {
     this.#view = view;
@@ -72,11 +74,12 @@ export class KeyChecker {
         );
       // The first items of a table set its types, so they must agree with each other.
       const isOther = ([address]: Row): boolean => address.startsWith(prefix) && typeIn(address, place) !== typeof part;
-      if (type === undefined && rows.some(isOther) && this.#heldType(table, place, typeof part) === undefined)
+      if (type === undefined && this.#isEmpty(prefix) && rows.some(isOther))
         throw new Refused(
           `The transaction has both a number and a string for the key attribute ${quoted(keyNames(settings)[place]!)}`,
         );
     }
+    this.#written ??= new Map(rows.map((row) => [row[0], row]));
     // A table that holds both types accepts both, but not the same key in both types.
     const [partitions = [], sorts = [undefined]] = key.map((part, place) =>
       declared[place] === "mixed" ? [part] : [part, twinOf(part) ?? part],
@@ -84,12 +87,16 @@ export class KeyChecker {
     for (const twin of partitions.flatMap((partition) => sorts.map((sort) => [partition, sort].slice(0, key.length)))) {
       if (twin.every((part, place) => part === key[place])) continue;
       const address = addressOf(table, twin as KeyPart[]);
-      if (typeof (rows.find((row) => row[0] === address) ?? this.#view.at(address))?.[1] === "string")
+      if (typeof (this.#written.get(address) ?? this.#view.at(address))?.[1] === "string")
         throw new Refused(
           `The key ${JSON.stringify(key)} differs only in type from the key ${JSON.stringify(twin)} of another item ` +
             `in the table "${table}"`,
         );
     }
+  }
+
+  #isEmpty(prefix: string): boolean {
+    return this.#view.within(prefix)[Symbol.iterator]().next().done === true;
   }
 
   /** Returns `wanted` if some item has that type, otherwise the type of all items; undefined for an empty table. */

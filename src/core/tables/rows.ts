@@ -1,9 +1,10 @@
 /** The state machine: all items as of the last committed entry, and the outcomes of the most recent operations. */
 
 import type { Millis } from "../protocol/identifiers.ts";
+import { encodePart } from "./address.ts";
 import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, batchesOf } from "./entry.ts";
 import { type IndexDefinition, RowIndex } from "./row-index.ts";
-import { SortedList, lowerBound } from "./sorted-list.ts";
+import { SortedList } from "./sorted-list.ts";
 
 const OUTCOME_WEIGHT = 64;
 /** Keeps a page below 64 KiB, the size at which Chromium moves a value into a file of its own. */
@@ -22,7 +23,7 @@ export class Rows {
   /** The table prefix of the indexes that each row defines. */
   readonly #definitions = new Map<string, string>();
   /** The rows that can expire, sorted by expiry time and then by address. */
-  readonly #expiring: Row[] = [];
+  readonly #expiring = new SortedList<readonly [key: string, row: Row]>();
   /** Oldest first. */
   readonly #outcomes = new Map<string, { readonly outcome: Outcome; readonly digest: number }>();
   readonly #outcomesMax: number;
@@ -55,7 +56,7 @@ export class Rows {
   }
 
   get firstExpiry(): Millis {
-    return this.#expiring[0]?.[3] ?? Infinity;
+    return this.#expiring.first?.[1][3] ?? Infinity;
   }
 
   all(): readonly Row[] {
@@ -104,8 +105,7 @@ export class Rows {
   }
 
   expiredAt(clock: Millis): Row[] {
-    const count = lowerBound(this.#expiring, (row) => row[3] <= clock);
-    return this.#expiring.slice(0, count);
+    return Array.from(this.#expiring.between("", `${encodePart(clock)}\uffff`), ([, row]) => row);
   }
 
   outcomeOf(operation: string): Outcome | undefined {
@@ -151,11 +151,10 @@ export class Rows {
 
   #set(row: Row): void {
     const old = row[1] === null ? this.#rows.delete(row[0]) : this.#rows.set(row);
-    const kept = row[1] === null ? [] : [row];
     if (this.#indexes.size > 0) this.#updateIndexes(row);
     this.bytes += (row[1] === null ? 0 : rowWeight(row)) - (old === undefined ? 0 : rowWeight(old));
-    if (old !== undefined && old[3] > 0) this.#expiring.splice(this.#expiryIndexOf(old), 1);
-    if (row[3] > 0) this.#expiring.splice(this.#expiryIndexOf(row), 0, ...kept);
+    if (old !== undefined && old[3] > 0) this.#expiring.delete(expiryKeyOf(old));
+    if (row[3] > 0 && row[1] !== null) this.#expiring.set([expiryKeyOf(row), row]);
   }
 
   #updateIndexes(row: Row): void {
@@ -166,8 +165,6 @@ export class Rows {
     this.#definitions.delete(address);
     this.#indexes.delete(redefined);
   }
-
-  #expiryIndexOf([address, , , expiresAt]: Row): number {
-    return lowerBound(this.#expiring, (row) => row[3] < expiresAt || (row[3] === expiresAt && row[0] < address));
-  }
 }
+
+const expiryKeyOf = ([address, , , expiresAt]: Row): string => encodePart(expiresAt) + address;

@@ -6,7 +6,7 @@
 const LEAF_MAX = 512;
 
 /** Binary search: the first index in a sorted array whose element does not satisfy `isBefore`. */
-export function lowerBound<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
+function lowerBound<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -20,6 +20,10 @@ export class SortedList<Item extends readonly [key: string, ...rest: unknown[]]>
   size = 0;
   /** No leaf is empty. */
   readonly #leaves: Item[][] = [];
+
+  get first(): Item | undefined {
+    return this.#leaves[0]?.[0];
+  }
 
   all(): Item[] {
     return this.#leaves.flat();
