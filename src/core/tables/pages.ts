@@ -21,7 +21,7 @@ const SCANNED_MAX = 10 * PAGE_ITEMS_MAX;
 
 type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
 
-/** The rows that a request pages through. Their positions begin with `prefix`; the bounds follow it and are included. */
+/** The rows that a request pages through. Positions begin with `prefix`; the inclusive bounds follow it. */
 interface Range {
   readonly between: (first: string, last: string, isReverse: boolean) => Iterable<IndexEntry>;
   readonly prefix: string;
