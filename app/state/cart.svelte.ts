@@ -26,12 +26,13 @@ import {
 } from "../../src/reconcile/cart.ts";
 import type { Quantities } from "../../src/reconcile/quantities.ts";
 import { ON_DEVICE, type Progress, SAVING, afterPut, afterReread } from "./cart-progress.ts";
-import { CARTS, afterRead, contains, decoded, latest, stored, versionsOf } from "./cart-versions.ts";
-import type { StoredVersion, Version, Versions } from "./cart-versions.ts";
+import { CARTS, afterRead, contains, decoded, latest, versionsOf } from "./cart-versions.ts";
+import type { Version, Versions } from "./cart-versions.ts";
 import type { DeviceDisk } from "./device-disk.ts";
 import { randomHex } from "./hash.ts";
 import { isFromOwner } from "./kept-put.ts";
 import { type ReleasedChange, dropReleasedChanges, releasedChanges } from "./released-changes.ts";
+import { RememberedCart } from "./remembered-cart.ts";
 import { Rereader } from "./rereader.ts";
 import { SalesRecords } from "./sales-records.ts";
 
@@ -65,6 +66,7 @@ export class CartState {
   readonly #given = new Set<string>();
   /** Pending writes that the store has not accepted yet: sales, and unsent changes left by earlier releases. */
   readonly #owed = new Set<() => Promise<void>>();
+  #remembered: RememberedCart;
   #released: Promise<readonly ReleasedChange[]> | undefined;
   /** The last change made on this device. `progress` refers to this change. */
   #last: Version | undefined;
@@ -111,6 +113,7 @@ export class CartState {
   constructor(store: Store, disk: DeviceDisk, shopper: () => string, signal: AbortSignal) {
     this.#store = store;
     this.#disk = disk;
+    this.#remembered = new RememberedCart(disk, this.id);
     this.#shopper = () => signatureOf(shopper());
     this.#signal = signal;
     this.#carts = store.bucket("carts", CARTS);
@@ -126,9 +129,9 @@ export class CartState {
     this.versions = this.#discards = [];
     this.opened = this.known = false;
     this.#context = this.#last = this.progress = this.readFault = this.notice = this.refusal = undefined;
-    const [remembered = [], waiting, released] = await Promise.all([
-      this.#disk.read<StoredVersion[]>(`cart/${id}`),
-      this.#disk.read<string>(`unconfirmed/${id}`),
+    this.#remembered = new RememberedCart(this.#disk, id);
+    const [{ versions: remembered, unconfirmed: waiting }, released] = await Promise.all([
+      this.#remembered.read(),
       (this.#released ??= this.#takeReleased()),
     ]);
     if (id !== this.id || this.#signal.aborted) return;
@@ -346,9 +349,7 @@ export class CartState {
   }
 
   #remember(): Promise<boolean> {
-    const unconfirmed = this.progress?.kept === "confirmed" ? undefined : this.#last?.operation;
-    const mark = this.#last && { [`unconfirmed/${this.id}`]: unconfirmed };
-    return this.#disk.write({ [`cart/${this.id}`]: this.versions.map(stored), ...mark });
+    return this.#remembered.write(this.versions, this.#last, this.progress?.kept === "confirmed");
   }
 
   #show(all: readonly Version[]): void {

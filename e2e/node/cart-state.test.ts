@@ -113,6 +113,24 @@ test("each Add counts once, whether its page closes offline, before the response
   expect((await cluster.clock.during(first.get("carts/ours"))).siblings).toHaveLength(1);
 });
 
+test("another tab of the browser does not erase a change that only the device has", async () => {
+  const [own, other] = [await page("laptop"), await page("laptop", cluster.stores[1])];
+  await add(own, "emma");
+  for (const { faults } of cluster.stores) faults.fillDisk(true);
+  await cluster.clock.during(own.step("emma", 1));
+  expect(own.progress?.kept).toBe("device");
+  // The other tab only now shows the first change, and remembers it.
+  await exchange(other);
+  expect(Object.fromEntries(other.items)).toEqual({ emma: 1 });
+  for (const { faults } of cluster.stores) faults.fillDisk(false);
+  await cluster.clock.pass(3_000);
+  const reloaded = await page("laptop");
+  await exchange(reloaded);
+  await exchange(reloaded);
+  expect(await found()).toEqual([{ emma: 2 }]);
+  expect(await new DeviceDisk("laptop").readAll("change/")).toEqual([]);
+});
+
 test("a change that waits in the outbox is confirmed after a reload, also while another cart is open", async () => {
   const [device, laptop] = [new MemoryDevice(), await page("laptop")];
   await add(laptop, "emma");
