@@ -69,6 +69,8 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       find: "leader.votesOfRound(served.round)",
       replace: "leader.votesOfRound(served.round - 1)",
     },
+  },
+  "core/tables/pending-entries.ts": {
     "decided-without-pending-writes": {
       world: "table-slow-disks",
       trap: SOLD_TWICE,
