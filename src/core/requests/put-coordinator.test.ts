@@ -456,6 +456,14 @@ describe("an owner that is late", () => {
     expect(fixture.pass(500).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
   });
 
+  test("does not take the only fallback from an owner that is down", () => {
+    const fixture = new CoordinatorFixture(only(4)).down(3);
+    fixture.env.slowPeers.add(nodeNamed(2));
+    fixture.put({ replicas: 3 }).ownStored();
+    expect([fixture.answers, fixture.writes]).toEqual([[], [...to(2), { to: 4, hintFor: 3 }]]);
+    expect(fixture.replyPut(4).replyPut(2).result?.outcome).toBe("put");
+  });
+
   test("gets a fallback immediately if its link is lost, however busy it was", () => {
     expect(busy().put().lose(3).writes.at(-1)).toEqual({ to: 4, hintFor: 3 });
   });

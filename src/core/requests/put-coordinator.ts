@@ -342,7 +342,11 @@ export class PutCoordinator {
       if (this.#send(put, node, node, undefined)) {
         this.#asked(put, node);
         if (list.owners.includes(node)) put.owners.ask(node);
-        if (this.#env.slow(node) && !this.#waitsFor(node, !this.#hasPromptQuorum(put))) this.#askFallback(put, node);
+        if (this.#env.slow(node) && !this.#waitsFor(node, !this.#hasPromptQuorum(put))) {
+          // Members that are down get their fallbacks first. There may be too few, and a slow member can still reply.
+          for (const other of put.counted) if (!this.#env.reachable(other)) this.#askFallback(put, other);
+          this.#askFallback(put, node);
+        }
       } else this.#ensureHint(put, node);
     }
     for (const node of list.joining)
