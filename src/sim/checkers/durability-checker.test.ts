@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { Actor, Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
+import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
 import { ringOf } from "../../core/ring/ring.ts";
 import { hintAddress, positionOf, recordAddress } from "../../core/ring/address.ts";
@@ -96,4 +97,34 @@ test.each([
   checker.onApplied(node, "records", record, stored, null);
   if (passes) expect(acknowledge).not.toThrow();
   else expect(acknowledge).toThrow(/durable-before-ack/);
+});
+
+test.each([
+  { owners: 2, copies: 2, passes: true },
+  { owners: 2, copies: 1, passes: false },
+  { owners: 3, copies: 2, passes: false },
+])("hints kept for $owners owners may leave $copies of 3 copies: $passes", ({ owners, copies, passes }) => {
+  const viewWith = (count: number) => {
+    const { simulator, nodes } = calmCluster(["a", "b", "c"].slice(0, count));
+    simulator.runUntil(30_000);
+    return simulator.viewOf(nodes[0]!)!;
+  };
+  let view = viewWith(owners);
+  const keepers = ringOf(view).listOf(key).owners.slice(0, copies);
+  const world = {
+    nodes: keepers,
+    nameOf: (name: NodeId) => name,
+    stateOf: () => "running",
+    viewOf: () => view,
+    diskOf: () => ({ get: () => stored, count: () => 0 }),
+  } as unknown as Watched;
+  const { history, operation } = twoPuts();
+  const checker = new DurabilityChecker(world, history);
+  const message = { kind: "replica-put", purpose: "write", key, set: one };
+  checker.onStep(node, { kind: "message-received", from: keepers[0], message } as unknown as NodeEvent, []);
+  Object.assign(operation, { acknowledged: { needed: 3 } });
+  view = viewWith(3);
+  const drop = () => checker.onApplied(node, "hints", hintAddress(key, positionOf(key), keepers[0]!), stored, null);
+  if (passes) expect(drop).not.toThrow();
+  else expect(drop).toThrow(/copies-kept/);
 });

@@ -39,7 +39,7 @@ export class DurabilityChecker {
   readonly #givenToDisk = new WeakSet<DvvSet>();
   /** The unanswered replica puts of each node, indexed by sender and request id, newest last. */
   readonly #pendingPuts = new Map<NodeId, Map<string, ReplicaPut>>();
-  /** For puts that a node released to fewer than N owners before their reply arrived: the number of owners. */
+  /** For puts that a non-owner left to fewer than N owners before their reply arrived: the number of owners. */
   readonly #copiesMax = new WeakMap<Operation, number>();
   #leftInBatch = 0;
 
@@ -112,6 +112,10 @@ export class DurabilityChecker {
   }
 
   #onReplicaPut(node: NodeId, from: NodeId, put: ReplicaPut): void {
+    // A node that is asked as an owner, but is none in its own view, keeps a hint for each owner that it knows.
+    const history = this.#history.keys.get(put.key);
+    if (history !== undefined && put.purpose === "write" && put.hintFor === undefined)
+      this.#onLeftToOwners(node, history, put.set);
     const asked = this.#pendingPuts.get(node);
     if (asked === undefined) return;
     asked.delete(`${from} ${put.request}`);
@@ -181,7 +185,7 @@ export class DurabilityChecker {
     if (history !== undefined && store === "records" && after === null) this.#checkReaped(history, node, before.set);
     if (history === undefined || history.lastWriteWins) return;
     const most = this.#ownersOf(node, key);
-    if (store === "records" && after === null) this.#onDropped(node, history, before.set);
+    if (store === "records" && after === null) this.#onLeftToOwners(node, history, before.set);
     // A disk that holds a version also counts as a copy of every put that the version replaced.
     const isKept = before.set.siblings.every(({ operation }) => {
       const own = history.byId.get(operation);
@@ -198,7 +202,9 @@ export class DurabilityChecker {
         continue;
       // The disk has already dropped its copy, so this counts only the remaining ones.
       const left = this.#copies.count(operation);
-      if (left + operation.copiesLost >= Math.min(operation.acknowledged.needed, most)) continue;
+      // An owner that was added after the hints were stored gets its copy from the other owners.
+      const hinted = store === "hints" ? (this.#copiesMax.get(operation) ?? Infinity) : Infinity;
+      if (left + operation.copiesLost >= Math.min(operation.acknowledged.needed, most, hinted)) continue;
       throw new InvariantViolation(
         "copies-kept",
         `${this.#world.nameOf(node)} dropped its ` +
@@ -208,8 +214,8 @@ export class DurabilityChecker {
     }
   }
 
-  /** Records the unacknowledged puts in a record that a node has released to fewer than N owners. */
-  #onDropped(node: NodeId, history: KeyHistory, set: DvvSet): void {
+  /** Records the unacknowledged puts that a node has released to, or keeps as hints for, fewer than N owners. */
+  #onLeftToOwners(node: NodeId, history: KeyHistory, set: DvvSet): void {
     const view = this.#world.viewOf(node);
     if (view === undefined) return;
     const { owners } = ringOf(view).listOf(history.key);
