@@ -1,5 +1,5 @@
 /**
- * What the device remembers of one cart: the versions that were last shown, and the changes that the store may not have.
+ * What the device remembers of one cart: the versions last shown, and the changes that the store may not have.
  *
  * All tabs of a browser overwrite the shown versions. A change therefore has a record of its own until it is confirmed
  * or replaced, so that another tab cannot erase the only copy.
@@ -18,7 +18,7 @@ export class RememberedCart {
   constructor(disk: DeviceDisk, id: string) {
     this.#disk = disk;
     this.#id = id;
-    this.#changePrefix = `change/${JSON.stringify(id)}/`;
+    this.#changePrefix = `own-change/${JSON.stringify(id)}/`;
   }
 
   /** `unconfirmed` is the operation of the device's last change, unless that has been confirmed. */

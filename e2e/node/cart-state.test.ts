@@ -128,7 +128,7 @@ test("another tab of the browser does not erase a change that only the device ha
   await exchange(reloaded);
   await exchange(reloaded);
   expect(await found()).toEqual([{ emma: 2 }]);
-  expect(await new DeviceDisk("laptop").readAll("change/")).toEqual([]);
+  expect(await new DeviceDisk("laptop").readAll("own-change/")).toEqual([]);
 });
 
 test("a change that waits in the outbox is confirmed after a reload, also while another cart is open", async () => {
