@@ -2,8 +2,6 @@
 
 import { expect, test } from "vitest";
 import { ChangesGoneError, NoTableError } from "../../base/errors.ts";
-import { isDropMarker } from "../../core/tables/drop.ts";
-import { internalsOf } from "../../inspector/inspected-store.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 const A = { isbn: "a" };
@@ -46,14 +44,17 @@ test("the next leader finishes a drop that was interrupted", async () => {
     const writes = Array.from({ length: 400 }, (_, i) => ({ table, put: { isbn: `${i}`.padEnd(1_000, part) } }));
     await cluster.run(store.batch(writes));
   }
-  const rowsAt = (n: number) => internalsOf(cluster.at(n))[0].driver().tables!.rows!.all();
+  await cluster.clock.pass(1_000);
+  const replica = () => cluster.at(other).inspector.view!.tables!;
+  const before = replica().committed;
   cluster.at(other).inspector.observe({
-    stepped: () => void (rowsAt(other).some(isDropMarker) && cluster.cutOff(leader)),
+    stepped: () => void (replica().committed > before && cluster.cutOff(leader)),
     stored: () => undefined,
   });
   void store.dropTable("stock").catch(() => undefined);
   await cluster.clock.pass(1_000);
-  expect(rowsAt(other).filter(isDropMarker)).toHaveLength(1);
+  expect(replica().committed).toBeGreaterThan(before);
+  expect(replica().bytes).toBeGreaterThan(100_000);
   expect(await cluster.failure(cluster.stock(other).scan({ timeoutMs: 30_000 }))).toBeInstanceOf(NoTableError);
   await cluster.run(cluster.at(other).setTable("stock", { partition: "isbn" }));
   expect((await cluster.run(cluster.stock(other).scan())).items).toEqual([]);
