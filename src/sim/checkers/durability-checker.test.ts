@@ -128,3 +128,26 @@ test.each([
   if (passes) expect(drop).not.toThrow();
   else expect(drop).toThrow(/copies-kept/);
 });
+
+test.each([
+  { records: 3, passes: true },
+  { records: 2, passes: false },
+])("of four owners that acknowledge, a former one may release, leaving $records: $passes", ({ records, passes }) => {
+  const { simulator, nodes } = calmCluster(["a", "b", "c"]);
+  simulator.runUntil(30_000);
+  const view = simulator.viewOf(nodes[0]!)!;
+  const world = {
+    nodes: nodes.slice(0, records),
+    nameOf: (name: NodeId) => name,
+    stateOf: () => "running",
+    viewOf: () => view,
+    diskOf: () => ({ get: () => stored, count: () => 0 }),
+  } as unknown as Watched;
+  const { history, operation } = twoPuts();
+  const checker = new DurabilityChecker(world, history);
+  const acknowledge = () => checker.onAcknowledged(operation, 2, 4);
+  expect(acknowledge).toThrow(/by 4 owners/);
+  checker.onApplied(node, "records", record, stored, null);
+  if (passes) expect(acknowledge).not.toThrow();
+  else expect(acknowledge).toThrow(/by 4 owners/);
+});

@@ -41,6 +41,8 @@ export class DurabilityChecker {
   readonly #pendingPuts = new Map<NodeId, Map<string, ReplicaPut>>();
   /** For puts that a non-owner left to fewer than N owners before their reply arrived: the number of owners. */
   readonly #copiesMax = new WeakMap<Operation, number>();
+  /** For puts whose record a former owner released before their reply arrived: the number of remaining owners. */
+  readonly #recordsMax = new WeakMap<Operation, number>();
   #leftInBatch = 0;
 
   constructor(world: Watched, history: History) {
@@ -185,7 +187,7 @@ export class DurabilityChecker {
     if (history !== undefined && store === "records" && after === null) this.#checkReaped(history, node, before.set);
     if (history === undefined || history.lastWriteWins) return;
     const most = this.#ownersOf(node, key);
-    if (store === "records" && after === null) this.#onLeftToOwners(node, history, before.set);
+    if (store === "records" && after === null) this.#onLeftToOwners(node, history, before.set, true);
     // A disk that holds a version also counts as a copy of every put that the version replaced.
     const isKept = before.set.siblings.every(({ operation }) => {
       const own = history.byId.get(operation);
@@ -214,15 +216,18 @@ export class DurabilityChecker {
     }
   }
 
-  /** Records the unacknowledged puts that a node has released to, or keeps as hints for, fewer than N owners. */
-  #onLeftToOwners(node: NodeId, history: KeyHistory, set: DvvSet): void {
+  /** Records the unacknowledged puts that a node has released to the owners, or keeps as hints for them. */
+  #onLeftToOwners(node: NodeId, history: KeyHistory, set: DvvSet, isRelease = false): void {
     const view = this.#world.viewOf(node);
     if (view === undefined) return;
     const { owners } = ringOf(view).listOf(history.key);
-    if (owners.length === 0 || owners.length >= view.parameters.n || owners.includes(node)) return;
-    for (const operation of history.operations)
-      if (operation.acknowledged === undefined && history.shows(set, operation))
-        this.#copiesMax.set(operation, owners.length);
+    const areFew = owners.length < view.parameters.n;
+    if (owners.length === 0 || owners.includes(node) || !(areFew || isRelease)) return;
+    for (const operation of history.operations) {
+      if (operation.acknowledged !== undefined || !history.shows(set, operation)) continue;
+      if (areFew) this.#copiesMax.set(operation, owners.length);
+      if (isRelease) this.#recordsMax.set(operation, owners.length);
+    }
   }
 
   /** When a tombstone is removed, no disk may hold anything that it covers. */
@@ -282,7 +287,9 @@ export class DurabilityChecker {
         `${describePut(operation)} was acknowledged with ${needed} promised copies, but is on ${copies} disks`,
       );
     const records = owners === 0 ? 0 : this.#copies.countRecords(operation);
-    if (records + operation.copiesLost + operation.recordsLost < owners)
+    // While ownership changes, a quorum includes former owners, which may finish their hand-over before the reply.
+    const recordsDue = Math.min(owners, this.#recordsMax.get(operation) ?? Infinity);
+    if (records + operation.copiesLost + operation.recordsLost < recordsDue)
       throw new InvariantViolation(
         "durable-before-ack",
         `${describePut(operation)} was acknowledged by ${owners} owners, but is in only ${records} records, ` +
