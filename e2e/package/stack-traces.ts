@@ -38,7 +38,7 @@ export const TRACES: readonly Trace[] = [
       await stores[0].verifyArchive(new Blob(["This text is not an archive."]));`,
     frames: [
       ["ArchiveReader.push", "src/wire/archive.ts", "new NotAnArchiveError()"],
-      ["piecesOf", "src/store/backup/archive.ts", "push(bytes)"],
+      ["piecesOf", "src/store/backup/archive-source.ts", "push(bytes)"],
     ],
   },
   {
