@@ -24,7 +24,6 @@ import { decodeTableRow, encodeTableRow } from "../../src/driver/table-row.ts";
 import { SECRETS_KEY } from "../node/secret-change.ts";
 import type { WriteCheck } from "./log-salvage.ts";
 
-const TABLE_STATE_KEY = `${DISK_PREFIX}state`;
 const TABLE_KEY = /^table\/\d+\/[a-z-]+(\/\d+)?$/;
 
 /** Each stored value has its own checksum (`src/wire/record.ts`), and each address begins with the hash of its key. */
@@ -60,7 +59,7 @@ export function writesAfterLoss(disk: MemoryDisk, mayHaveTables: boolean): Stora
     { store: "history", key: COVERED_ADDRESS, value: null },
     ...disk.stores.leaves.keys().map((key): StorageWrite => ({ store: "leaves", key, value: null })),
     ...(state?.view === undefined ? [] : [leafSums(disk, state.view.parameters.partitions)]),
-    ...(mayHaveTables ? [markTablesUntrusted(disk)] : []),
+    ...(mayHaveTables ? stateKeys(disk).map((key) => markTablesUntrusted(disk, key)) : []),
   ];
 }
 
@@ -80,17 +79,23 @@ function leafSums(disk: MemoryDisk, partitions: number): StorageWrite {
   return new LeafJournal(new MemoryStorage()).row([...sums].map(([leaf, digest]) => ({ leaf, change: "set", digest })));
 }
 
+/** The state rows of group 0 and of each partition that has any row on this disk. */
+function stateKeys(disk: MemoryDisk): string[] {
+  const prefixes = disk.stores.meta.keys().flatMap((key) => /^table\/\d+\//.exec(key)?.[0] ?? []);
+  return [...new Set([DISK_PREFIX, ...prefixes])].map((prefix) => `${prefix}state`);
+}
+
 /**
  * Marks the table replica as untrusted. The node may have lost votes and log entries that it acknowledged, so it must
  * neither vote nor lead. Its data is kept, because a recovery may find no better copy. If the state row itself is lost,
  * an empty row is written: the tables treat an empty row as a corrupt disk, whereas a missing row would mean that they
  * never existed.
  */
-function markTablesUntrusted(disk: MemoryDisk): StorageWrite {
-  const row = disk.stores.meta.get(TABLE_STATE_KEY);
+function markTablesUntrusted(disk: MemoryDisk, key: string): StorageWrite {
+  const row = disk.stores.meta.get(key);
   const text = row && decodeTableRow(row);
   const untrusted = text === undefined ? "{}" : JSON.stringify({ ...(JSON.parse(text) as object), isDoubtful: true });
-  return { store: "meta", key: TABLE_STATE_KEY, value: encodeTableRow(untrusted) };
+  return { store: "meta", key, value: encodeTableRow(untrusted) };
 }
 
 function unlessCorrupt<Value>(decode: () => Value): Value | undefined {

@@ -2,6 +2,7 @@
 
 import type { SchemaError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import type { PartitionSettings } from "../core/tables/partitions/partition-request.ts";
 import type {
   IndexSettings,
   KeyPart,
@@ -283,9 +284,23 @@ export interface InTable<Item> {
   readonly table: Pick<Table<Item>, "name" | "query">;
 }
 
+export type { PartitionSettings };
+
+/** This node's view of one partition of a table that has `partitions`. */
+export interface PartitionStatus extends VoteCount {
+  readonly table: string;
+  /** The number of its consensus group, as in a result's `report.group`. */
+  readonly group: number;
+  /** Its range of partition key hashes, as fractions from 0 to 1. */
+  readonly from: number;
+  readonly to: number;
+  readonly leader: NodeId | undefined;
+  readonly available: boolean;
+}
+
 /**
- * This node's view of the consensus group that all tables share. Tables are available while the votes in `reached` form
- * a majority.
+ * This node's view of the consensus group that the tables share. Tables are available while the votes in `reached` form
+ * a majority. If only a partition's group lacks its majority, the votes and `available` are those of that group.
  */
 export interface TablesStatus extends VoteCount {
   /** The last leader known to this node. If that leader is gone, the next request causes it to be replaced. */
@@ -305,6 +320,8 @@ export interface TablesStatus extends VoteCount {
   readonly era: string;
   /** The cluster's rule for which nodes vote, set by a server option. Undefined until this node has learned it. */
   readonly tableVotes?: TableVotes | undefined;
+  /** Sorted by table and range. Absent if no table is partitioned. */
+  readonly partitions?: readonly PartitionStatus[];
 }
 
 /** The predicted effect of recovering the tables. Making the plan changes nothing. */

@@ -131,7 +131,7 @@ class QueryFollower {
         // The name of the partition attribute is unknown here. An equal sort key only causes a needless read.
         // A change does not say where the item was in an index before, so any change may affect an index query.
         if (version <= shown.index || (index === undefined && !Object.values(key).includes(partition))) continue;
-        changedAt = version;
+        changedAt = Math.max(changedAt, version);
         this.wake();
       }
     };
@@ -141,8 +141,10 @@ class QueryFollower {
     };
     listen().then(end, end);
     while (!this.#over.aborted && ended === undefined)
-      if (changedAt > shown.index) shown = await this.#refresh();
-      else {
+      if (changedAt > shown.index) {
+        changedAt = 0;
+        shown = await this.#refresh();
+      } else {
         await this.#sleep(PROBE_MS);
         if (changedAt <= shown.index && ended === undefined && !this.#over.aborted) await this.#probe();
       }
@@ -192,7 +194,9 @@ class QueryFollower {
     let { next } = first;
     while (next !== undefined && items.length < limit) ({ next } = await nextPage(next));
     const hasMore = items.splice(limit).length > 0 || next !== undefined;
-    return { items, unreadable, hasMore, cursor: first.cursor, index: first.report.index };
+    // The versions of different partitions cannot be compared, so every change of such a table causes a read.
+    const { cursor, report } = first;
+    return { items, unreadable, hasMore, cursor, index: report.group === undefined ? report.index : 0 };
   }
 
   async #sleep(ms: Millis): Promise<void> {

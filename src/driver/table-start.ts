@@ -6,6 +6,7 @@
 import type { LightClient } from "../core/light-client.ts";
 import { memberOf } from "../core/membership/membership.ts";
 import type { MemberNode } from "../core/node.ts";
+import { partitionStatuses } from "../core/tables/partitions/status.ts";
 import { isEnough } from "../core/tables/quorum.ts";
 import { Tables } from "../core/tables/tables.ts";
 import { decodeTableRow, encodeTableRow } from "./table-row.ts";
@@ -47,10 +48,13 @@ export class TablesWatch {
     const { tables, view: cluster } = this.#node;
     const view = tables?.group?.view;
     if (view === undefined || cluster === undefined) return undefined;
-    const { era, leader, needed, reached, missing, isDoubtful: doubtful, tableVotes } = view;
+    const { era, leader, isDoubtful: doubtful, tableVotes } = view;
+    const partitions = partitionStatuses(tables!.hosted!);
+    const lacking = [view, ...partitions].find((count) => !isEnough(count));
+    const { needed, reached, missing } = lacking ?? view;
     const zones = new Set([...reached, ...missing].map(({ node }) => memberOf(cluster, node)?.zone));
-    const available = isEnough(view);
-    return { era, leader, needed, reached, missing, available, oneZone: zones.size === 1, doubtful, tableVotes };
+    const votes = { needed, reached, missing, available: lacking === undefined, oneZone: zones.size === 1 };
+    return { era, leader, ...votes, doubtful, tableVotes, ...(partitions.length > 0 && { partitions }) };
   }
 
   /**
@@ -60,9 +64,10 @@ export class TablesWatch {
   hasChanged(): boolean {
     const { tables } = this.#node;
     if (tables?.wantsDynamoDb === true) this.#loadDynamoDb(tables);
-    const { era, leader, knownSeats, isDoubtful, suspended, rule } = tables?.group?.replica ?? {};
     // This runs after every step, so compare the inputs cheaply before building the status.
-    const sources = [era, leader, knownSeats, isDoubtful, suspended?.size, rule, tables?.peerChanges];
+    const sources: unknown[] = [tables?.peerChanges, tables?.hosted?.routes, tables?.group?.replica.rule];
+    for (const { replica } of tables?.groups.values() ?? [])
+      sources.push(replica.era, replica.leader, replica.knownSeats, replica.isDoubtful, replica.suspended.size);
     if (sources.every((source, i) => source === this.#sources[i])) return false;
     this.#sources = sources;
     const before = this.#before;

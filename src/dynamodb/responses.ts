@@ -66,6 +66,7 @@ export function errorOf(failure: Failure, doubt: Doubt): DynamoDbError {
       );
     case "stopped":
       return unavailable(`The store cannot send requests (${failure.message}).`, "Retry when it is open.");
+    case "elsewhere":
     case "overloaded":
       return transient("ThrottlingException", "The tables have too many requests in flight.", "Retry later.");
     case "forgotten":

@@ -13,7 +13,18 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ...docs("tutorial", "concurrent-writes", "shop", "lab", "exercises", "teaching", "homework", "comparison"),
   ],
   Build: [
-    ...docs("api", "applications", "tables", "schemas", "files", "channels", "offline", "access", "sealed"),
+    ...docs(
+      "api",
+      "applications",
+      "tables",
+      "partitions",
+      "schemas",
+      "files",
+      "channels",
+      "offline",
+      "access",
+      "sealed",
+    ),
     ...docs("dynamodb", "frameworks", "inspector", "playwright"),
   ],
   Operate: [
@@ -26,6 +37,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "src/README.md",
     "src/core/README.md",
     "src/core/tables/README.md",
+    "src/core/tables/partitions/README.md",
     "src/sim/scenarios/README.md",
     "bench/README.md",
     "bench/results.md",
@@ -37,6 +49,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
 const LABELS: Readonly<Record<string, string>> = {
   "README.md": "Overview",
   "src/core/tables/README.md": "The protocol of tables",
+  "src/core/tables/partitions/README.md": "The protocol of partitions",
   "docs/reference.md": "API reference",
 };
 

@@ -51,6 +51,12 @@ export function addressOf(table: string, [partition, sort]: readonly KeyPart[]):
   return `${table}\0${hash}${part}\0${sort === undefined ? "" : encodePart(sort)}`;
 }
 
+/** The hash of the partition key, which decides the item's partition. */
+export function hashIn(address: string): string {
+  const start = address.indexOf("\0") + 1;
+  return address.slice(start, start + HASH_DIGITS);
+}
+
 export function parseAddress(address: string): { table: string; key: KeyPart[] } {
   const [table = "", partition = "", sort = ""] = address.split("\0");
   return { table, key: [partition.slice(HASH_DIGITS), ...(sort === "" ? [] : [sort])].map(decodePart) };

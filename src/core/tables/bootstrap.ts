@@ -41,6 +41,8 @@ export class Bootstrap {
   }
 
   get count(): VoteCount {
+    // The group of a partition is founded by a split, so a node that has not heard of it can only wait.
+    if (this.#replica.group !== 0) return { needed: 1, reached: [], missing: [] };
     const reachable = (node: NodeId): boolean => this.#replica.host.reachable(node);
     const witnesses = this.#witnesses().map(({ node }) => ({ node, votes: 1 }));
     // A single witness is enough to tell this node about the existing group.

@@ -12,6 +12,7 @@ import type { Row } from "./entry.ts";
 import { indexesAddress, withoutIndex } from "./indexes.ts";
 import { settingsAddress, settingsOf } from "./item.ts";
 import { typesAddress } from "./key-checker.ts";
+import { droppedInCatalog } from "./partitions/catalog.ts";
 import type { RowView } from "./row-view.ts";
 
 const DROPPED = '{"dropped":true}';
@@ -25,8 +26,18 @@ export const isDropMarker = ([address, text]: Row): boolean =>
 export function drop(table: string, indexName: string | undefined, index: number, view: RowView): { rows: Row[] } {
   settingsOf(table, (address) => view.at(address));
   if (indexName !== undefined) return { rows: [withoutIndex(table, indexName, index, view)] };
-  const sideRows = [typesAddress(table), indexesAddress(table)].filter((address) => view.at(address) !== undefined);
-  return { rows: [dropMarker(table, index), ...sideRows.map((address): Row => [address, null, index, 0])] };
+  const ofCatalog = droppedInCatalog(table, index, view);
+  if (ofCatalog !== undefined) return { rows: [ofCatalog] };
+  return { rows: [dropMarker(table, index), ...removalRows(table, index, view).slice(1)] };
+}
+
+/** The rows that hold further settings of a plain table. */
+export const sideAddresses = (table: string): string[] => [typesAddress(table), indexesAddress(table)];
+
+/** Deletes the settings row of an existing table, and then its side rows. */
+export function removalRows(table: string, index: number, view: RowView): Row[] {
+  const present = [settingsAddress(table), ...sideAddresses(table)].filter((address) => view.at(address) !== undefined);
+  return present.map((address) => [address, null, index, 0]);
 }
 
 /** The addresses that remain of dropped tables. Every marker follows its table's rows. */

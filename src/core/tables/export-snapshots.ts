@@ -44,7 +44,7 @@ export class ExportSnapshots {
   }
 
   /** The caller must have confirmed that `committed` is current, as for any strong read. */
-  read({ id, from }: ExportAsk, committed: Rows, report: TableReport, now: Millis): TableResult {
+  read({ id, from, route, group }: ExportAsk, committed: Rows, report: TableReport, now: Millis): TableResult {
     if (from === undefined) {
       this.#held.delete(id);
       return { outcome: "rows", rows: [], report };
@@ -59,6 +59,8 @@ export class ExportSnapshots {
       this.#held.set(id, snapshot);
     }
     snapshot.heldUntil = now + HOLD_MS;
+    // Other groups hold back their writes until the router has this reply, so it carries no page.
+    if (route !== undefined && group === undefined) return { outcome: "rows", rows: [], report: snapshot.report };
     const { rows } = snapshot;
     let end = from;
     for (let weight = 0; end < rows.length && weight < EXPORT_PAGE_WEIGHT; end++) weight += rowWeight(rows[end]!);

@@ -3,8 +3,10 @@
 import type { Acquaintance } from "../membership/acquaintance.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { DynamoDbEngine } from "./dynamodb-engine.ts";
+import type { LogPosition, Page } from "./entry.ts";
 import type { GroupMessage } from "./group-message.ts";
-import type { GroupChange, TableResult, TableVotes } from "./table-request.ts";
+import type { History } from "./history.ts";
+import type { GroupChange, TableAsk, TableResult, TableVotes } from "./table-request.ts";
 
 /** A member that has not departed and whose build supports tables. */
 export interface GroupMember {
@@ -21,7 +23,32 @@ export interface GroupMember {
   readonly isLeaving: boolean;
 }
 
+/** The first state of a partition's group. */
+export interface GroupSeed {
+  readonly era: string;
+  readonly base: LogPosition;
+  readonly pages: readonly Page[];
+  readonly history: History;
+}
+
+/** What a group needs from its node for partitioned tables; see `partitions/README.md`. */
+export interface PartitionsHost {
+  /** Whether the request concerns a partitioned table, so that it must be passed to `route`. */
+  claims(ask: TableAsk): boolean;
+  route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void;
+  /** Creates a group on this node. The returned function tells whether the group has its own voters yet. */
+  found(group: number, seed: GroupSeed): () => boolean;
+  isRetired(group: number): boolean;
+  /** Changes with this node's copy of the catalog. */
+  readonly routesDigest: number | undefined;
+}
+
 export interface GroupHost {
+  /** The group's number. This and the next two members are absent where group 0 runs in isolation. */
+  readonly groupNumber?: number;
+  readonly partitions?: PartitionsHost;
+  /** Sends a request to any group. `reply` is called once, and never during this call. */
+  call?(group: number, ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void): void;
   readonly self: NodeId;
   /** Monotonic time. It may stand still while the computer sleeps. */
   readonly now: Millis;

@@ -11,6 +11,7 @@ import { type Shape, fitting, integer, list, node, object, oneOf, only, or, text
 import { type Entry, INVALID, type LogPosition, type Outcome, type Page, type Row } from "./entry.ts";
 import { ERA } from "./era.ts";
 import type { History, TermStart } from "./history.ts";
+import { PARTITIONS_MAX, type PartitionStep, SPLIT_DEFAULTS } from "./partitions/partition-request.ts";
 import type { Configuration } from "./quorum.ts";
 import {
   ATTRIBUTES_MAX,
@@ -136,6 +137,8 @@ export type Body =
       /** Sent only by a leader: the index of its latest configuration, committed or not, and its `tableVotes`. */
       readonly seatsIndex?: number | undefined;
       readonly rule?: TableVotes | undefined;
+      /** Sent only by the leader of group 0: the version of the catalog of partitions. */
+      readonly catalog?: number | undefined;
     }
   | {
       readonly type: "request";
@@ -164,7 +167,7 @@ export type Body =
     };
 
 export interface Envelope {
-  /** Always 0, because there is only one group. Reserved for splitting groups. */
+  /** 0, or the number of a partition's group. Builds of protocol 3 drop a message with any other number than 0. */
   readonly group: number;
   readonly era: string;
   readonly term: number;
@@ -243,6 +246,7 @@ const failure = union<TableFailure>("code", {
   "no-majority": { mayTakeEffect: flag, hasTables: flag, countedBy: maybe(node), ...voteCount },
   invalid: { fault: anyText, isReused: maybe(flag) },
   forgotten: { mayTakeEffect: flag, index: count },
+  elsewhere: { mayTakeEffect: flag },
   "older-node": { node },
   denied: { mayTakeEffect: flag, denial },
   "no-table": { table: tableName, isTyped: maybe(flag) },
@@ -277,13 +281,23 @@ const namedIndexes = list(
 );
 export const indexes: Shape<Record<string, IndexSettings>> = (given, path) =>
   Object.fromEntries(namedIndexes(Object.entries(record(given, path)), path));
+const splitting = object({
+  splitAtBytes: maybe(integer(1, SPLIT_DEFAULTS.splitAtBytes)),
+  splitAtWrites: maybe(integer(1)),
+  max: maybe(integer(1, PARTITIONS_MAX)),
+});
 export const settings: Shape<TableSettings> = object({
   partition: attribute,
   sort: maybe(attribute),
   expires: maybe(attribute),
+  partitions: maybe((given, path) => (given === "auto" ? given : splitting(given, path))),
   ...keyTypeFields,
   indexes: maybe(indexes),
 });
+const partitioned = object({ partitioned: maybe(settings) });
+/** A table's settings row; see `define.ts`. */
+export const storedSettings: Shape<TableSettings> = (given, path) =>
+  partitioned(given, path).partitioned ?? settings(given, path);
 export const leftItem: Shape<LeftItem> = object({
   era,
   // A node of protocol 3 hands in a typed table's name with the prefix that it has in addresses.
@@ -317,7 +331,7 @@ const write = object({
   readVersion: maybe(count),
   knowsPaths: maybe(flag),
 });
-const plan = object({
+const planFields = {
   ...voteCount,
   isNeeded: flag,
   era,
@@ -326,7 +340,8 @@ const plan = object({
   lastWallMs: finite,
   isLastLeader: flag,
   isDoubtful: flag,
-});
+};
+const plan = object({ ...planFields, groups: maybe(list(LIST_MAX, object({ ...planFields, group: count }))) });
 
 // An item has no limit on its number of attributes other than the size of the request.
 const guards = maybe(list(BATCH_ITEMS_MAX, or(null, list(TEXT_MAX, anyText))));
@@ -350,7 +365,31 @@ const archivedTable = object({
   heldTypes: maybe(list(2, keyType)),
 });
 
-export const ask = union<TableAsk>("kind", {
+export const partition = object({ group: count, from: text(0, 8), parent: count, bornAt: count, slot: count });
+const shares = list(BATCH_ITEMS_MAX, object({ group: count, positions }));
+export const transaction = object({ id: operation, shares, isRead: flag });
+const vote = object({ failed: maybe(count), refused: maybe(positions), failure: maybe(failure) });
+const routing = object({
+  route: maybe(object({ to: text(1, 8), version: count, transaction: maybe(transaction), vote: maybe(vote) })),
+});
+const partitionStep = union<PartitionStep>("type", {
+  finish: { id: operation, commits: flag },
+  resolve: { id: operation },
+  release: { id: operation },
+  report: {
+    table: tableName,
+    parent: count,
+    order: anyText,
+    children: list(LIST_MAX, partition),
+    wanted: maybe(object({ group: count, max: count })),
+  },
+  retire: { group: count },
+  tick: {},
+});
+
+export const ask: Shape<TableAsk> = (given, path) => Object.assign(unroutedAsk(given, path), routing(given, path));
+
+const unroutedAsk = union<TableAsk>("kind", {
   define: { table: tableName, settings, operation },
   write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards },
   batch: { writes: list(BATCH_ITEMS_MAX, write), operation, since: maybe(count), guards },
@@ -369,7 +408,7 @@ export const ask = union<TableAsk>("kind", {
   changes: { table: tableName, since: maybe(anyText) },
   "dynamodb-read": { ...dynamoDbCall, isEventual: flag, atLeast: count },
   "dynamodb-write": { ...dynamoDbCall, operation, since: count },
-  export: { id: operation, from: maybe(count) },
+  export: { id: operation, from: maybe(count), group: maybe(count) },
   "restore-tables": { tables: list(LIST_MAX, archivedTable), operation, since: count },
   "restore-items": {
     target: archivedTable,
@@ -381,6 +420,8 @@ export const ask = union<TableAsk>("kind", {
   },
   "left-behind": { after: maybe(anyText) },
   "hand-in": { items: leftItems },
+  catalog: { isEventual: flag },
+  partition: { step: partitionStep, operation, stamp: maybe(count) },
   "set-votes": { rule },
   resign: {},
   "plan-recovery": {},
@@ -391,6 +432,7 @@ const found = { version: count, text: maybe(anyText) };
 const items = list(LIST_MAX, object(found));
 const report = object({
   by: node,
+  group: maybe(count),
   era,
   term: count,
   index: count,
@@ -399,12 +441,17 @@ const report = object({
   heardAgoMs: maybe(finite),
 });
 const result = union<TableResult>("outcome", {
-  written: { failed: maybe(count), refused: maybe(positions), items, report },
-  read: { items, next: maybe(anyText), report },
+  written: { failed: maybe(count), refused: maybe(positions), transaction: maybe(transaction), items, report },
+  read: { items, next: maybe(anyText), cursors: maybe(list(PAGE_ITEMS_MAX, anyText)), cursor: maybe(anyText), report },
   tables: { tables: list(LIST_MAX, object({ name: anyText, typed: flag, settings: maybe(settings) })), report },
   changes: { changes: list(LIST_MAX, object({ ...found, key: item, cursor: anyText })), cursor: anyText },
   dynamodb: { isError: flag, body: maybe(dynamoDbBody), report },
-  rows: { rows, next: maybe(count), report },
+  rows: {
+    rows,
+    next: maybe(count),
+    snapshots: maybe(object({ id: operation, reports: list(LIST_MAX, report) })),
+    report,
+  },
   plan: { plan },
   failed: { failure },
 });
@@ -443,6 +490,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     concedes: maybe(flag),
     seatsIndex: maybe(count),
     rule: maybe(rule),
+    catalog: maybe(count),
   },
   request: { request: count, ask, ttlMs: finite, hops: count },
   reply: { request: count, result },
@@ -460,7 +508,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
   },
 };
 const envelope = {
-  group: oneOf(0),
+  group: count,
   era,
   term: count,
   incarnation: count,

@@ -9,18 +9,20 @@ import { Bootstrap } from "./bootstrap.ts";
 import { Divergence } from "./divergence.ts";
 import { Election } from "./election.ts";
 import { sharedUpTo } from "./era.ts";
-import type { GroupHost } from "./group-host.ts";
+import type { GroupHost, GroupSeed } from "./group-host.ts";
 import { type GroupMessage, ask as askShape } from "./group-message.ts";
 import { InternalRequests } from "./internal-requests.ts";
 import { Leader } from "./leader.ts";
+import { catalogVersion } from "./partitions/routes.ts";
 import { votersOf } from "./quorum.ts";
 import { Reconfiguration } from "./reconfiguration.ts";
 import { Recovery } from "./recovery.ts";
 import { Replica, type SavedTables } from "./replica.ts";
 import { Requests } from "./requests.ts";
 import { Resignation } from "./resignation.ts";
+import { viewOf } from "./row-view.ts";
 import { Service } from "./serving.ts";
-import type { TableAsk, TableResult, TablesView } from "./table-request.ts";
+import type { TableAsk, TableResult, TablesView, VoteCount } from "./table-request.ts";
 import { ruleIn } from "./vote-rule.ts";
 
 /** A replica that serves eventual reads checks that it still gets updates after this long without a leader. */
@@ -54,6 +56,8 @@ export class Group {
   /** What the last status said about this node's disk and about `tableVotes`. */
   #announced = "";
   #isClosing = false;
+  /** The commit index at which this leader last looked for changes of the catalog. */
+  #catalogIndex = 0;
 
   constructor(host: GroupHost, saved: SavedTables = new Map()) {
     const replica = (this.replica = new Replica(host, saved));
@@ -108,6 +112,10 @@ export class Group {
     return [own, this.#checkedAt, [...parts, ...others].map(({ memory }) => memory)];
   }
 
+  get count(): VoteCount {
+    return this.#requests.count;
+  }
+
   /** A summary for diagnostics. Undefined until this node knows that tables exist. */
   get view(): TablesView | undefined {
     const { era, term, role, leader, log, isDoubtful, knownSeats, disk } = this.replica;
@@ -150,9 +158,36 @@ export class Group {
     const ask = fitting(askShape, given);
     const failure = { code: "invalid", fault: "The request exceeds a size or nesting limit for tables" } as const;
     if (ask === undefined) this.#host.answer(request, { outcome: "failed", failure });
-    else if (ask.kind === "resign") this.#resignation.begin(request, timeoutMs, this.#leadership?.reconfiguration);
+    else if (ask.kind === "resign") this.resign(timeoutMs, (result) => this.#host.answer(request, result));
     else this.#requests.start({ kind: "client", request }, ask, timeoutMs);
     if (ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();
+  }
+
+  resign(timeoutMs: Millis, reply: (result: TableResult) => void): void {
+    this.#resignation.begin(reply, timeoutMs, this.#leadership?.reconfiguration);
+  }
+
+  /** A request from this node's router or from another of its groups. */
+  onCall(ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void): void {
+    this.#requests.start({ kind: "call", reply }, ask, timeoutMs);
+    if ("isEventual" in ask && ask.isEventual) this.#checkStillReplicated();
+  }
+
+  found(seed: GroupSeed): void {
+    this.replica.found(seed);
+    this.#election.becomeCandidate();
+    this.#scheduleStatus();
+  }
+
+  /** Whether a group that was founded at this index has the voters that `voter-selection.ts` wants. */
+  isEstablished(bornAt: number): boolean {
+    const { index, old } = this.replica.log.committedConfig;
+    return (index > bornAt && old === undefined) || this.#leadership?.reconfiguration.isSettled === true;
+  }
+
+  onRetired(): void {
+    this.#requests.redirectAll();
+    this.#resignation.advance(undefined);
   }
 
   /** Routes a guest's request, which `guest-requests.ts` has checked, like the request of a light client. */
@@ -370,7 +405,15 @@ export class Group {
       this.#announced = state;
       this.#scheduleStatus();
     }
+    if (leads && log.commitIndex !== this.#catalogIndex) this.#announceCatalog();
     this.#internal.advance();
+  }
+
+  #announceCatalog(): void {
+    const { log, catalog } = this.replica;
+    this.#catalogIndex = log.commitIndex;
+    this.replica.catalog = catalogVersion(viewOf(log.rows));
+    if (this.replica.catalog !== catalog) this.#scheduleStatus();
   }
 
   #scheduleStatus(): void {

@@ -14,6 +14,7 @@ import type { Item, PartitionGuard, TableAction, TableAsk, TableDenial } from ".
 
 /** Returns the denial, or the request to serve. Any guards that the guest supplied are replaced. */
 export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial {
+  if (ask.route !== undefined) return { why: "members-only" };
   switch (ask.kind) {
     case "get":
     case "batch":
@@ -45,6 +46,8 @@ export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial
     case "restore-items":
     case "left-behind":
     case "hand-in":
+    case "catalog":
+    case "partition":
     case "set-votes":
     case "resign":
     case "plan-recovery":

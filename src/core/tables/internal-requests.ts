@@ -52,6 +52,9 @@ export class InternalRequests {
 
   #start(ask: TableAsk): void {
     this.#state = "in flight";
-    this.#requests.start({ kind: "own" }, ask, TIMEOUT_MS);
+    const { group, host } = this.#replica;
+    // Group 0 keeps the left-behind items of all groups.
+    if (group === 0) this.#requests.start({ kind: "own" }, ask, TIMEOUT_MS);
+    else host.call!(0, ask, TIMEOUT_MS, (result) => this.onEnded(ask, result));
   }
 }

@@ -35,7 +35,7 @@ const parsedSettings = new WeakMap<Row, TableSettings>();
 
 export function settingsOf(table: string, rowAt: RowAt): TableSettings {
   const row = rowAt(settingsAddress(table));
-  const settings = row && (parsedSettings.get(row) ?? shapes.parsed(shapes.settings, row[1]));
+  const settings = row && (parsedSettings.get(row) ?? shapes.parsed(shapes.storedSettings, row[1]));
   if (settings === undefined) {
     const isTyped = rowAt(settingsAddress(TYPED + table)) !== undefined;
     throw new Refused({ code: "no-table", table, ...(isTyped && { isTyped }) });
@@ -66,6 +66,7 @@ export function keyItem(settings: TableSettings, key: readonly KeyPart[]): Item 
 /**
  * Returns the rows for the log entry at `index`, one for each write, and the positions of the writes whose condition
  * failed. A transaction stops at the first of them and returns all rows unchanged. A batch leaves only those unchanged.
+ * If the writes are one group's share of a batch, `positions` has their places in the whole batch.
  */
 export function decide(
   writes: readonly ItemWrite[],
@@ -73,10 +74,11 @@ export function decide(
   view: RowView,
   wall: Millis,
   isBatch = false,
+  positions?: readonly number[],
 ): { rows: Row[]; failed?: number; refused?: number[] } {
   const checker = new KeyChecker(view);
   const each = <From, To>(all: readonly From[], step: (one: From, position: number) => To): To[] =>
-    all.map(isBatch ? namingPosition(step) : step);
+    all.map(isBatch ? namingPosition(step, positions) : step);
   const addresses = new Set<string>();
   const targets = each(writes, (write) => {
     const settings = settingsOf(write.table, (address) => view.at(address));
@@ -115,13 +117,16 @@ export function decide(
 }
 
 /** A batch may have a thousand writes, so its rejection says which of them is invalid. */
-function namingPosition<From, To>(step: (one: From, position: number) => To): typeof step {
+function namingPosition<From, To>(
+  step: (one: From, position: number) => To,
+  positions?: readonly number[],
+): typeof step {
   return (one, position) => {
     try {
       return step(one, position);
     } catch (error) {
       if (!(error instanceof Refused) || error.failure.code !== "invalid") throw error;
-      throw new Refused(`${error.failure.fault} (in the write at index ${position})`);
+      throw new Refused(`${error.failure.fault} (in the write at index ${positions?.[position] ?? position})`);
     }
   };
 }

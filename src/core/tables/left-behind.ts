@@ -12,6 +12,7 @@ import { indexesAddress } from "./indexes.ts";
 import { settingsAddress } from "./item.ts";
 import { typesAddress } from "./key-checker.ts";
 import type { Log } from "./log.ts";
+import { DESCRIPTOR, covers } from "./partitions/descriptor.ts";
 import type { RowView } from "./row-view.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
 import { type LeftItem, TABLE_NAME } from "./table-request.ts";
@@ -32,8 +33,11 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
     for (const row of log.entry(index)!.rows) if (row[2] === index) rows.set(row[0], row);
   const rowAt: RowAt = (address) => rows.get(address);
   const redefined = new Set<string>();
+  const range = DESCRIPTOR.in(rows);
   const items = [...rows.values()].flatMap(([address, text, version]): LeftItem | LeftItem[] => {
     if (version <= after) return [];
+    // A partition's other rows are copies of settings, or items that a split has moved.
+    if (range !== undefined && !covers(range, address)) return [];
     const { table, key } = parseAddress(address);
     if (table === LEFT_BEHIND) return shapes.parsed(shapes.leftItem, text) ?? [];
     if ([SETTINGS, KEY_TYPES, INDEXES].includes(table)) redefined.add(String(key[0]));

@@ -35,7 +35,7 @@ export function pageOf(
   ask: AskOf<"query" | "scan" | "left-behind">,
   rows: Rows,
   isShown: (row: Row) => boolean,
-): { items: FoundItem[]; next: string | undefined } {
+): { items: FoundItem[]; next: string | undefined; cursors?: string[] } {
   const range = rangeOf(ask, rows);
   const { prefix, name } = range;
   const limit = "limit" in ask ? ask.limit : PAGE_ITEMS_MAX;
@@ -45,6 +45,8 @@ export function pageOf(
   if (after !== undefined && isReverse && after < last) last = after;
   if (after !== undefined && !isReverse && after > first) first = after;
   const items: FoundItem[] = [];
+  // A router merges the pages of several groups, and may end its own page after any item.
+  const merging = ask.route !== undefined && name !== undefined ? { cursors: [] as string[] } : undefined;
   let [weight, scanned, reached] = [0, 0, ""];
   for (const [position, row] of range.between(prefix + first, prefix + last, isReverse)) {
     if (after !== undefined && position === prefix + after) continue;
@@ -52,12 +54,13 @@ export function pageOf(
     const isFull = isTaken && (items.length === limit || ((weight += rowWeight(row)) > PAGE_BYTES_MAX && scanned > 0));
     if (isFull || (ask.kind === "scan" && scanned === SCANNED_MAX)) {
       const rest = reached.slice(prefix.length);
-      return { items, next: name === undefined ? rest : cursorOf(rest, name) };
+      return { items, next: name === undefined ? rest : cursorOf(rest, name), ...merging };
     }
     if (isTaken) items.push(foundIn(row));
+    if (isTaken) merging?.cursors.push(cursorOf(position.slice(prefix.length), name!));
     if (isTaken || ask.kind === "scan") [scanned, reached] = [scanned + 1, position];
   }
-  return { items, next: undefined };
+  return { items, next: undefined, ...merging };
 }
 
 function rangeOf(ask: AskOf<"query" | "scan" | "left-behind">, rows: Rows): Range {

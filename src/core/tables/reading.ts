@@ -9,6 +9,8 @@ import { KeyChecker } from "./key-checker.ts";
 import type { Log } from "./log.ts";
 import { pageOf } from "./pages.ts";
 import { guardFailure } from "./partition-guard.ts";
+import { covers, partitionIn } from "./partitions/descriptor.ts";
+import { catalogRows } from "./partitions/routes.ts";
 import { Refused } from "./refused.ts";
 import { viewOf } from "./row-view.ts";
 import { listTables } from "./table-list.ts";
@@ -23,7 +25,7 @@ import {
 } from "./table-request.ts";
 
 type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
-export type ReadAsk = AskOf<"get" | "query" | "scan" | "tables" | "left-behind" | "changes">;
+export type ReadAsk = AskOf<"get" | "query" | "scan" | "tables" | "left-behind" | "changes" | "catalog">;
 
 /** Items that have expired by `clock` are hidden. */
 export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis): TableResult {
@@ -34,6 +36,7 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
   try {
     if (ask.kind === "changes") return changesOf(ask, log, report.era, rowAt);
     if (ask.kind === "tables") return { outcome: "tables", tables: listTables(viewOf(rows)), report };
+    if (ask.kind === "catalog") return { outcome: "rows", rows: catalogRows(viewOf(rows)), report };
     if (ask.kind === "get") {
       const denial = guardFailure(ask, rowAt);
       if (denial !== undefined) throw new Refused(denial);
@@ -60,18 +63,23 @@ function changesOf({ table, since }: AskOf<"changes">, log: Log, era: string, ro
     return { outcome: "changes", changes: [], cursor: cursorAt(era, log.commitIndex + 1) };
   }
   const [, ofEra, from, skipped] = /^([\d.a-f]+):(\d{1,16}):(\d{1,6})$/.exec(since) ?? [];
+  // A cursor with group numbers is from an earlier, partitioned table of this name.
+  if (/^\d+=/.test(since)) throw new Refused({ code: "changes-gone" });
   if (ofEra === undefined) throw new Refused("`since` must be the cursor of a previous change");
   const first = Number(from);
   if (ofEra !== era || first <= log.base.index || first > log.commitIndex + 1 || isDroppedSince(table, first, log))
     throw new Refused({ code: "changes-gone" });
   const settings = settingsOf(table, rowAt);
   const changes: ItemChanged[] = [];
+  const range = partitionIn(log.rows);
   let index = first;
   // End a page only between entries, so that it never splits a transaction.
   for (let weight = 0; index <= log.commitIndex && weight < PAGE_BYTES_MAX && changes.length < PAGE_ITEMS_MAX; index++)
     for (const [i, row] of log.entry(index)!.rows.entries()) {
       if (row[2] !== index || !row[0].startsWith(tablePrefix(table)) || (index === first && i < Number(skipped)))
         continue;
+      // After a split both groups have the earlier entries, and each reports those of its own range.
+      if (range !== undefined && !covers(range, row[0])) continue;
       weight += rowWeight(row);
       const key = keyItem(settings, parseAddress(row[0]).key);
       changes.push({ ...foundIn(row), version: index, key, cursor: cursorAt(era, index, i + 1) });

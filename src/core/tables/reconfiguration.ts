@@ -14,6 +14,8 @@ import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { GroupMember } from "./group-host.ts";
 import type { Leader } from "./leader.ts";
+import { partitionIn } from "./partitions/descriptor.ts";
+import { preferredFor } from "./partitions/placement.ts";
 import { isQuorum, sameVoters, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
 import type { TableVotes } from "./table-request.ts";
@@ -57,6 +59,10 @@ export class Reconfiguration {
     if (this.isTransferring || log.config.old !== undefined || !votersOf(log.config).includes(host.self)) return true;
     const isNeeded = !isQuorum(log.config, (node) => node !== host.self && host.reachable(node));
     return isNeeded && this.#eligible().some(({ node, isServer }) => isServer && node !== host.self);
+  }
+
+  get isSettled(): boolean {
+    return this.#isSettled;
   }
 
   get isTransferring(): boolean {
@@ -111,7 +117,8 @@ export class Reconfiguration {
     const { host, log } = this.#replica;
     const members = host.members();
     const eligible = this.#eligible();
-    const incumbents = [host.self, ...votersOf(log.config), ...leader.followers];
+    const preferred = preferredFor(partitionIn(log.rows), eligible);
+    const incumbents = [...preferred.map(({ node }) => node), host.self, ...votersOf(log.config), ...leader.followers];
     const { voters, learners } =
       eligible.length > 0 ? selectVoters(eligible, incumbents, this.#rule) : { voters: log.config.now, learners: [] };
     const wanted = [...voters.map(({ node }) => node), ...learners];
@@ -132,7 +139,10 @@ export class Reconfiguration {
       !isOlder && (isServer || (own?.isHidden === true && !isHidden));
     const hasBetter =
       own?.isServer !== true && host.now >= this.#transferRetryAt && this.#transferTargets().some(isBetter);
-    if (hasBetter) this.#beginTransfer(isBetter);
+    const best = preferred.find(({ node, isHidden }) => !isHidden && votersOf(log.config).includes(node))?.node;
+    if (best !== undefined && host.now >= this.#transferRetryAt && leader.canTakeOver(best))
+      this.#beginTransfer(({ node }) => node === best);
+    else if (hasBetter) this.#beginTransfer(isBetter);
     // Whether a voter can take over is known only once it has the configuration entry that made it a voter.
     this.#isSettled = voters.every(({ node }) => leader.has(node, log.config.index));
   }

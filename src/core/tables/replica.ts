@@ -16,7 +16,7 @@ import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Shape } from "../protocol/shapes.ts";
 import { type LogPosition, type Page } from "./entry.ts";
 import { eraAfter, sharedUpTo } from "./era.ts";
-import type { GroupHost } from "./group-host.ts";
+import type { GroupHost, GroupSeed } from "./group-host.ts";
 import type { Body, GroupMessage, IndexedConfiguration, MessageOf } from "./group-message.ts";
 import * as shapes from "./group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, agreedUpTo, hasDiverged, lastTerms } from "./history.ts";
@@ -24,7 +24,7 @@ import { changedAfter, leftPages } from "./left-behind.ts";
 import { Log, NO_CONFIG, START } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import { STATE_FORMAT, type SavedState, savedState } from "./saved-state.ts";
-import { DISK_PREFIX, TableDisk } from "./table-disk.ts";
+import { TableDisk, diskPrefix } from "./table-disk.ts";
 import type { GroupChange, LeftItem, TableVotes } from "./table-request.ts";
 import { defaultRule, ruleIn, ruleRow } from "./vote-rule.ts";
 
@@ -39,6 +39,7 @@ export type SavedTables = ReadonlyMap<string, string | undefined>;
 
 export class Replica {
   readonly host: GroupHost;
+  readonly group: number;
   readonly disk: TableDisk;
   readonly log: Log;
   /** Messages from this node to itself. Its own vote and acknowledgement wait for the flush like anyone else's. */
@@ -65,6 +66,8 @@ export class Replica {
   /** When this node last acknowledged a leader, whose lease may depend on it. A restart assumes "just now". */
   ackedAt: Millis;
   heardAt: Millis | undefined;
+  /** On the leader of group 0, the version of the catalog of partitions, which its status announces. */
+  catalog: number | undefined;
   /** The leader's expiry clock minus this node's wall clock. */
   clockOffsetMs: Millis = 0;
   /** The newest committed configuration that peers have reported. Never used for elections or commits. */
@@ -77,6 +80,7 @@ export class Replica {
 
   constructor(host: GroupHost, saved: SavedTables) {
     this.host = host;
+    this.group = host.groupNumber ?? 0;
     this.disk = new TableDisk(host);
     this.log = new Log(this.disk, host.operationsMax);
     this.ackedAt = host.now;
@@ -85,7 +89,8 @@ export class Replica {
   }
 
   #restore(saved: SavedTables): void {
-    const read = <T>(shape: Shape<T>, key: string): T | undefined => shapes.parsed(shape, saved.get(DISK_PREFIX + key));
+    const read = <T>(shape: Shape<T>, key: string): T | undefined =>
+      shapes.parsed(shape, saved.get(diskPrefix(this.group) + key));
     const state = read(savedState, "state");
     if (state === undefined) return this.distrustDisk();
     ({ era: this.era, term: this.term, vote: this.vote, served: this.served, promised: this.promised } = state);
@@ -193,7 +198,7 @@ export class Replica {
     const incarnation = to === this.host.self ? 0 : this.host.incarnationOf(to);
     return {
       ...body,
-      group: 0,
+      group: this.group,
       era: this.era,
       term: this.term,
       incarnation,
@@ -218,7 +223,7 @@ export class Replica {
       isHolding,
       seats,
       ...(log.hasRows && !leads && { history: lastTerms(log.history, STATUS_TERMS), committed: log.commitIndex }),
-      ...(leads && { seatsIndex: log.config.index, rule: this.rule }),
+      ...(leads && { seatsIndex: log.config.index, rule: this.rule, catalog: this.catalog }),
       ...(this.#origin && { origin: this.#origin }),
       ...(this.concededTo === to && { concedes: true }),
     });
@@ -291,6 +296,15 @@ export class Replica {
     this.isDoubtful = false;
     this.ackedAt = -Infinity;
     this.note(isFirst ? "founded" : "recovered");
+  }
+
+  /** Begins the group of a partition, with this node as its only voter. */
+  found({ era, base, pages, history }: GroupSeed): void {
+    const index = pages.reduce((last, { entries }) => last + entries.length, base.index);
+    this.#setEra(era, undefined);
+    this.log.install({ base, seats: { now: [{ node: this.host.self, votes: 1 }], index }, pages }, history);
+    this.enterTerm(this.log.last.term);
+    this.ackedAt = -Infinity;
   }
 
   #setEra(era: string, origin: History | undefined): void {

@@ -4,6 +4,8 @@ import { mayBePath } from "./attribute-path.ts";
 import type { ItemWrite, TableAsk } from "./table-request.ts";
 
 const NEW_KINDS: readonly TableAsk["kind"][] = [
+  "catalog",
+  "partition",
   "batch",
   "drop",
   "scan",
@@ -23,6 +25,8 @@ const NEW_KINDS: readonly TableAsk["kind"][] = [
  */
 export function protocolOf(ask: TableAsk): 3 | 4 {
   if (NEW_KINDS.includes(ask.kind) || ("index" in ask && ask.index !== undefined)) return 4;
+  if (ask.kind === "recover") return ask.plan.groups === undefined ? 3 : 4;
+  if (ask.route !== undefined || (ask.kind === "define" && ask.settings.partitions !== undefined)) return 4;
   if ("guards" in ask && ask.guards !== undefined) return 4;
   if (ask.kind === "hand-in") return ask.items.some(({ typed }) => typed) ? 4 : 3;
   if (ask.kind === "define") {

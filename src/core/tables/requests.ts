@@ -14,6 +14,8 @@ import type { Bootstrap } from "./bootstrap.ts";
 import type { Election } from "./election.ts";
 import { isBegunBy } from "./era.ts";
 import type { MessageOf } from "./group-message.ts";
+import { mayReadCopy } from "./partitions/needs-router.ts";
+import { withEffect } from "./partitions/two-phase-commit.ts";
 import { isEnough, votersOf, weakestCount } from "./quorum.ts";
 import { read } from "./reading.ts";
 import type { Recovery } from "./recovery.ts";
@@ -40,7 +42,7 @@ const SEEN_MAX = 4_096;
 type Caller =
   | { readonly kind: "client"; readonly request: RequestId }
   | { readonly kind: "peer"; readonly request: RequestId; readonly from: NodeId }
-  | { readonly kind: "guest"; readonly reply: (result: TableResult) => void }
+  | { readonly kind: "guest" | "call"; readonly reply: (result: TableResult) => void }
   | { readonly kind: "own" };
 type NoMajority = Extract<TableFailure, { code: "no-majority" }>;
 
@@ -143,7 +145,8 @@ export class Requests {
     request.open.delete(number);
     this.#byAttempt.delete(number);
     const failure = result.outcome === "failed" ? result.failure : undefined;
-    if (failure?.code === "forgotten" || failure?.code === "denied") {
+    if (failure?.code === "elsewhere" && this.#mayHandOver(request)) return this.#handOver(request);
+    if (failure?.code === "elsewhere" || failure?.code === "forgotten" || failure?.code === "denied") {
       const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(request);
       return this.#end(request, failed({ ...failure, mayTakeEffect }));
     }
@@ -164,6 +167,12 @@ export class Requests {
   /** This node stepped down while it was serving this attempt. */
   onAbandoned(number: RequestId, mayTakeEffect: boolean): void {
     this.onResult(this.#replica.host.self, number, this.#noMajority(mayTakeEffect));
+  }
+
+  /** The group is retired, so its routers must read the catalog again. */
+  redirectAll(): void {
+    for (const request of this.#requests)
+      this.#end(request, failed({ code: "elsewhere", mayTakeEffect: this.#mayTakeEffect(request) }));
   }
 
   onCallerGone(number: RequestId): void {
@@ -203,6 +212,7 @@ export class Requests {
     const { ask, hops, open } = request;
     const { election, bootstrap } = this.#parts;
     if ([...open.values()].includes(host.self)) return this.#wake(request, Infinity);
+    if (host.partitions?.claims(ask) === true && this.#mayHandOver(request)) return this.#handOver(request);
     if (ask.kind === "plan-recovery" && !host.isLight)
       return this.#parts.recovery.survey(this.#attempt(request, host.self));
     if (ask.kind === "recover") return this.#recover(request, ask);
@@ -210,7 +220,7 @@ export class Requests {
     if (ask.kind === "resign") return this.#end(request, failed({ code: "not-ready" }));
     const isEventual = "isEventual" in ask && ask.isEventual;
     // A backup or a look at the list of tables must not leave a group behind in a cluster that uses none.
-    if (ask.kind === "export" && bootstrap.knowsOfNoGroup)
+    if ((ask.kind === "export" || ask.kind === "catalog") && replica.group === 0 && bootstrap.knowsOfNoGroup)
       return this.#end(request, failed({ code: "no-table", table: "-" }));
     if (ask.kind === "tables" && isEventual && bootstrap.knowsOfNoGroup)
       return this.#end(request, { outcome: "tables", tables: [], report: this.#copyReport() });
@@ -253,9 +263,33 @@ export class Requests {
     this.#wake(request, host.now + RETRY_MS);
   }
 
+  /** An older build's recovery concerns only group 0, because it would drop the plans of the other groups. */
+  #mayHandOver({ ask, caller }: Request): boolean {
+    const isOlderPlan = ask.kind === "plan-recovery" && this.#isOlder(caller);
+    return this.#replica.group === 0 && ask.route === undefined && !isOlderPlan;
+  }
+
+  #isOlder(caller: Caller): boolean {
+    return caller.kind === "peer" && this.#replica.host.isOlder(caller.from);
+  }
+
+  /** Passes a request for a partitioned table to this node's router. */
+  #handOver(request: Request): void {
+    const { caller, ask, deadline } = request;
+    // An older build would mistake a partition's log index for one of group 0.
+    const fault = "The table is partitioned, and the request came from or through an older version of Tabring";
+    if (this.#isOlder(caller)) return this.#end(request, failed({ code: "invalid", fault }));
+    const isInDoubt = this.#mayTakeEffect(request);
+    this.#forget(request);
+    this.#replica.host.partitions!.route(ask, deadline, caller.kind !== "client", (result) =>
+      this.#end(request, isInDoubt && result.outcome === "failed" ? withEffect(result, true) : result),
+    );
+  }
+
   /** Serves an eventual read from this node's replica. Returns undefined if the leader has to be asked instead. */
   #readCopy(ask: Extract<TableAsk, { isEventual: boolean }>): TableResult | undefined {
     const { host, log, clockOffsetMs } = this.#replica;
+    if (!mayReadCopy(ask, this.#replica)) return undefined;
     const [report, wall] = [this.#copyReport(), host.wall + clockOffsetMs];
     // An error may only mean that this replica does not have the table or the index yet.
     if (ask.kind !== "dynamodb-read") {
@@ -320,9 +354,10 @@ export class Requests {
   }
 
   #copyReport() {
-    const { host, era, term, log, heardAt, leads } = this.#replica;
+    const { host, era, term, log, heardAt, leads, group } = this.#replica;
     const heardAgoMs = leads ? 0 : heardAt === undefined ? undefined : host.now - heardAt;
-    return { by: host.self, era, term, index: log.commitIndex, proof: "copy", votes: [], heardAgoMs } as const;
+    const source = { by: host.self, ...(group !== 0 && { group }), era, term };
+    return { ...source, index: log.commitIndex, proof: "copy", votes: [], heardAgoMs } as const;
   }
 
   #send(request: Request, to: NodeId): void {
@@ -369,7 +404,7 @@ export class Requests {
     const { caller } = request;
     this.#forget(request);
     if (caller.kind === "client") this.#replica.host.answer(caller.request, result);
-    else if (caller.kind === "guest") caller.reply(result);
+    else if ("reply" in caller) caller.reply(result);
     else if (caller.kind === "own") this.#parts.ended(request.ask, result);
     else this.#replica.sendNow(caller.from, { type: "reply", request: caller.request, result });
   }

@@ -5,20 +5,21 @@
  * Limits: one request at a time.
  */
 
-import type { Millis, RequestId } from "../protocol/identifiers.ts";
+import type { Millis } from "../protocol/identifiers.ts";
 import type { Reconfiguration } from "./reconfiguration.ts";
 import type { Replica } from "./replica.ts";
+import type { TableResult } from "./table-request.ts";
 
 export class Resignation {
   readonly #replica: Replica;
-  #waiting: { readonly request: RequestId; readonly until: Millis } | undefined;
+  #waiting: { readonly reply: (result: TableResult) => void; readonly until: Millis } | undefined;
 
   constructor(replica: Replica) {
     this.#replica = replica;
   }
 
   get memory(): unknown {
-    return this.#waiting;
+    return this.#waiting?.until;
   }
 
   get wakeAt(): Millis {
@@ -26,10 +27,10 @@ export class Resignation {
   }
 
   /** `reconfiguration` is undefined unless this node is the leader. */
-  begin(request: RequestId, timeoutMs: Millis, reconfiguration: Reconfiguration | undefined): void {
+  begin(reply: (result: TableResult) => void, timeoutMs: Millis, reconfiguration: Reconfiguration | undefined): void {
     const { host, spares } = this.#replica;
     this.#end();
-    this.#waiting = { request, until: host.now + timeoutMs };
+    this.#waiting = { reply, until: host.now + timeoutMs };
     if (reconfiguration?.hasSuccessor !== true) return this.#end();
     spares.add(host.self);
     reconfiguration.onChange();
@@ -48,7 +49,7 @@ export class Resignation {
     if (this.#waiting === undefined) return;
     const { host, era, term, log } = this.#replica;
     const report = { by: host.self, era, term, index: log.commitIndex, proof: "copy", votes: [] } as const;
-    host.answer(this.#waiting.request, { outcome: "written", items: [], report });
+    this.#waiting.reply({ outcome: "written", items: [], report });
     this.#waiting = undefined;
   }
 }

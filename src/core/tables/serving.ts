@@ -17,6 +17,8 @@ import { ExportSnapshots } from "./export-snapshots.ts";
 import type { Leader } from "./leader.ts";
 import { digestOfAsk } from "./operations.ts";
 import { guardFailure } from "./partition-guard.ts";
+import { CATALOG } from "./partitions/catalog.ts";
+import { Gate } from "./partitions/gate.ts";
 import { PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
@@ -67,6 +69,8 @@ export class Service {
   readonly #pending: PendingEntries;
   readonly #sweeper: Sweeper;
   readonly #exports = new ExportSnapshots();
+  /** Undefined in group 0 while no table is partitioned. */
+  #gate: Gate | undefined;
   #enginePollAt: Millis = Infinity;
   /** When a request continues to build an index. */
   #nextSliceAt: Millis = Infinity;
@@ -89,7 +93,7 @@ export class Service {
     let at = Math.min(this.#enginePollAt, this.#nextSliceAt, this.#exports.wakeAt(now));
     for (const { ask, index, watchUntil } of this.#served.values())
       if (ask.kind === "changes" && index !== undefined && watchUntil > now) at = Math.min(at, watchUntil);
-    return at;
+    return Math.min(at, this.#gate?.wakeAt ?? Infinity);
   }
 
   take(request: RequestId, ask: ServedAsk, ttlMs: Millis): void {
@@ -115,12 +119,19 @@ export class Service {
     if (role !== "leading") return;
     if (!isTransferring) this.#sweeper.finishDrops();
     this.#answerWrites();
+    this.#openGate();
+    this.#gate?.advance(isTransferring);
     if (this.#served.size === 0) return;
     const leader = this.#leader;
     const lease = leader.votesOfLease();
     for (const [request, served] of this.#served) {
       const { ask } = served;
       if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
+      const verdict = this.#gate?.admit(ask);
+      if (verdict !== undefined) {
+        if (verdict !== "wait") this.#end(request, verdict);
+        continue;
+      }
       if (("action" in ask || restoresTyped(ask)) && host.dynamoDb?.() === undefined) {
         this.#enginePollAt = host.now + ENGINE_POLL_MS;
         continue;
@@ -151,6 +162,13 @@ export class Service {
     }
     // A retried operation may be committed already.
     this.#answerWrites();
+    this.#gate?.advance(isTransferring);
+  }
+
+  #openGate(isNeeded = false): void {
+    const { group, log } = this.#replica;
+    if (this.#gate === undefined && (isNeeded || group !== 0 || CATALOG.in(log.rows, this.#pending.rows) !== undefined))
+      this.#gate = new Gate(this.#replica, this.#pending);
   }
 
   #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
@@ -181,7 +199,8 @@ export class Service {
   /** Whether an earlier attempt of this write may have been applied so long ago that its outcome is forgotten. */
   #mayHaveForgotten(ask: WriteAsk): boolean {
     if (!("since" in ask) || this.#pending.indexOf(ask.operation) !== undefined) return false;
-    return (ask.since ?? Infinity) < this.#replica.log.rows.forgottenUpTo;
+    const since = ask.since ?? Infinity;
+    return (this.#gate?.sinceOf(since) ?? since) < this.#replica.log.rows.forgottenUpTo;
   }
 
   /** Appends the write unless its operation is known already. Returns the index of its entry. */
@@ -190,8 +209,14 @@ export class Service {
     this.#sweeper.expire(clock);
     const known = operation === undefined ? undefined : this.#pending.indexOf(operation);
     if (known !== undefined) return known;
-    const decision = decisionOf(ask, this.#replica, this.#pending, clock);
+    if (ask.kind === "partition" || ask.route !== undefined) this.#openGate(true);
+    this.#gate?.recordStamp(ask);
+    const decision =
+      ask.kind === "partition"
+        ? this.#gate!.decisionOf(ask.step)
+        : decisionOf(ask, this.#replica, this.#pending, clock);
     const index = this.#pending.append({ ...decision, operation, digest });
+    this.#gate?.onAppended(decision);
     this.#sweeper.finishDrops(decision);
     return index;
   }
@@ -216,8 +241,9 @@ export class Service {
   }
 
   #report(proof: TableReport["proof"], votes: readonly NodeId[]): TableReport {
-    const { host, log, era } = this.#replica;
-    return { by: host.self, era, term: this.#leader.term, index: log.commitIndex, proof, votes };
+    const { host, log, era, group } = this.#replica;
+    const source = { by: host.self, ...(group !== 0 && { group }), era };
+    return { ...source, term: this.#leader.term, index: log.commitIndex, proof, votes };
   }
 
   #end(request: RequestId, result: TableResult): void {

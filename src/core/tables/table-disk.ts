@@ -13,7 +13,8 @@ import type { GroupHost } from "./group-host.ts";
 import type { GroupMessage } from "./group-message.ts";
 
 /** Keys begin with the number of their group. */
-export const DISK_PREFIX = "table/0/";
+export const diskPrefix = (group = 0): string => `table/${group}/`;
+export const DISK_PREFIX = diskPrefix();
 /** How long a change that needs no flush waits to be batched with one that does. */
 const LAZY_MS = 200;
 const RETRY_MS = 500;
@@ -60,7 +61,7 @@ export class TableDisk {
 
   /** Writes or deletes a key. Later messages wait until this change is flushed. */
   set(key: string, text: string | null): void {
-    this.#next.writes.set(DISK_PREFIX + key, text);
+    this.#next.writes.set(diskPrefix(this.#host.groupNumber) + key, text);
     this.changed("strict");
   }
 
@@ -84,7 +85,7 @@ export class TableDisk {
     if (this.wakeAt > this.#host.now) return;
     assert(this.#running === undefined, "disk transactions must not overlap");
     const batch = this.#next;
-    batch.writes.set(`${DISK_PREFIX}state`, state());
+    batch.writes.set(`${diskPrefix(this.#host.groupNumber)}state`, state());
     this.#running = { ...batch, ticket: this.#host.store([...batch.writes], batch.isStrict) };
     this.#next = newBatch();
     this.#dueAt = Infinity;

@@ -1,6 +1,7 @@
 /** The requests to tables and their results. All of them are JSON values, because nodes exchange them as JSON. */
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import type { PartitionSettings, PartitionStep, Route, Transaction } from "./partitions/partition-request.ts";
 
 export type Json = null | boolean | number | string | readonly Json[] | Item;
 export interface Item {
@@ -59,6 +60,8 @@ export interface TableSettings {
    * rejected.
    */
   readonly expires?: string | undefined;
+  /** Lets the table split over several consensus groups. It can only be chosen when the table is created. */
+  readonly partitions?: "auto" | PartitionSettings | undefined;
   /** The type of the partition key. By default, a key must have the same type as the keys already in the table. */
   readonly partitionType?: KeyType | undefined;
   /** The type of the sort key, with the same default. */
@@ -160,7 +163,9 @@ export interface ArchivedTable {
   readonly heldTypes?: readonly KeyType[] | undefined;
 }
 
-export type TableAsk =
+export type TableAsk = UnroutedAsk & { readonly route?: Route<TableFailure> | undefined };
+
+type UnroutedAsk =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
   | { readonly kind: "define"; readonly table: string; readonly settings: TableSettings; readonly operation: string }
   /**
@@ -240,9 +245,14 @@ export type TableAsk =
   /**
    * Answered by "rows": a page of the snapshot `id`, which the request with `from: 0` takes. Without `from`, it
    * releases the snapshot. It fails with "changes-gone" if the snapshot is lost, and with "no-table" if there is no
-   * group.
+   * group. If tables are partitioned, the first reply lists `snapshots` instead, each of which is read with `group`.
    */
-  | { readonly kind: "export"; readonly id: string; readonly from?: number | undefined }
+  | {
+      readonly kind: "export";
+      readonly id: string;
+      readonly from?: number | undefined;
+      readonly group?: number | undefined;
+    }
   /** Creates the tables that are absent. Answered by "written", whose only item is the reply; see `restoring.ts`. */
   | {
       readonly kind: "restore-tables";
@@ -264,6 +274,15 @@ export type TableAsk =
   | { readonly kind: "left-behind"; readonly after?: string | undefined }
   /** A node returning from an earlier era gives the leader the items that the current era may lack. */
   | { readonly kind: "hand-in"; readonly items: readonly LeftItem[] }
+  /** Answered by "rows": the catalog of partitions, and the settings of its tables. */
+  | { readonly kind: "catalog"; readonly isEventual: boolean }
+  /** `stamp` is the `since` of the transaction that the step aborts. */
+  | {
+      readonly kind: "partition";
+      readonly step: PartitionStep;
+      readonly operation: string;
+      readonly stamp?: number | undefined;
+    }
   /** Sets the cluster's `tableVotes`. Answered by "written". */
   | { readonly kind: "set-votes"; readonly rule: TableVotes }
   /** Sent by a server that is about to stop. Answered by "written" once it has no vote left to hand over. */
@@ -310,6 +329,8 @@ export interface Seat {
 export interface TableReport {
   /** The node that answered: the leader, except for an eventual read. */
   readonly by: NodeId;
+  /** The partition's group, to which the other fields refer. Absent for the group that all other tables share. */
+  readonly group?: number | undefined;
   readonly era: string;
   readonly term: number;
   /** The result reflects the tables as of this log index. */
@@ -350,6 +371,8 @@ export interface RecoveryPlan extends VoteCount {
   readonly isLastLeader: boolean;
   /** Whether the source's disk is untrusted, because some of its data was corrupt or it was rolled back. */
   readonly isDoubtful: boolean;
+  /** With partitioned tables, the plan of each group that needs one. The fields above are those of the worst case. */
+  readonly groups?: readonly (Omit<RecoveryPlan, "groups"> & { readonly group: number })[] | undefined;
 }
 
 export type TableFailure =
@@ -370,6 +393,8 @@ export type TableFailure =
   | { readonly code: "invalid"; readonly fault: string; readonly isReused?: boolean | undefined }
   /** `mayTakeEffect` means that another attempt may have been applied. `index` is the leader's commit index. */
   | { readonly code: "forgotten"; readonly mayTakeEffect: boolean; readonly index: number }
+  /** Only for routers: the request was routed by an outdated catalog. */
+  | { readonly code: "elsewhere"; readonly mayTakeEffect: boolean }
   /** The request needs protocol 4, which `node` does not speak. Nothing was written. */
   | { readonly code: "older-node"; readonly node: NodeId }
   /** Only for guests. `mayTakeEffect` means that another attempt may have been allowed and applied. */
@@ -388,6 +413,8 @@ export type TableResult =
        * retried after its log entry had been compacted.
        */
       readonly refused?: readonly number[] | undefined;
+      /** Only for routers: the attempt that the home group has decided. */
+      readonly transaction?: Transaction | undefined;
       /**
        * The resulting state of each item; a deleted item has version 0. Empty if the operation was retried after its
        * log entry had been compacted.
@@ -399,6 +426,10 @@ export type TableResult =
       readonly outcome: "read";
       readonly items: readonly FoundItem[];
       readonly next?: string | undefined;
+      /** Only for routers: the `next` that would follow each item. */
+      readonly cursors?: readonly string[] | undefined;
+      /** The change cursor of a partitioned table's page. That of any other page follows from `report`. */
+      readonly cursor?: string | undefined;
       readonly report: TableReport;
     }
   /** `body` is undefined if the operation was retried after its log entry had been compacted. */
@@ -413,6 +444,7 @@ export type TableResult =
       readonly outcome: "rows";
       readonly rows: readonly (readonly [address: string, text: string | null, version: number, expiresAt: Millis])[];
       readonly next?: number | undefined;
+      readonly snapshots?: { readonly id: string; readonly reports: readonly TableReport[] } | undefined;
       readonly report: TableReport;
     }
   /** Sorted by name. */

@@ -16,8 +16,9 @@ import { reads } from "../protocol/protocol-versions.ts";
 import type { DynamoDbEngine } from "./dynamodb-engine.ts";
 import type { GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
-import { Group } from "./group.ts";
+import type { Group } from "./group.ts";
 import { GuestRequests } from "./guest-requests.ts";
+import { Groups } from "./partitions/groups.ts";
 import type { SavedTables } from "./replica.ts";
 
 export type { SavedTables } from "./replica.ts";
@@ -35,7 +36,7 @@ export interface TablesNode {
 
 export class Tables {
   /** Created when something first concerns tables. */
-  group: Group | undefined;
+  hosted: Groups | undefined;
   /** Counts the link and membership changes that have been passed to the group. */
   peerChanges = 0;
   /** The host sets this once `wantsDynamoDb` is true. Requests that need it wait until then. */
@@ -59,6 +60,15 @@ export class Tables {
     this.#saved = saved.size > 0 ? saved : undefined;
   }
 
+  /** Group 0, which holds every table that is not partitioned. */
+  get group(): Group | undefined {
+    return this.hosted?.main;
+  }
+
+  get groups(): ReadonlyMap<number, Group> {
+    return this.hosted?.all ?? new Map();
+  }
+
   get memory(): unknown {
     return this.#guests === undefined ? this.group?.memory : [this.group?.memory, this.#guests.memory];
   }
@@ -76,16 +86,17 @@ export class Tables {
   }
 
   onEvent(event: Happening): void {
-    const { group } = this;
+    const { hosted } = this;
     if (event.kind === "client-table") {
       const { request, ask, timeoutMs = this.#env.config.requestTimeoutMs } = event;
-      if (this.#node.isStarted()) this.#touch().onClient(request, ask, timeoutMs);
-      else this.#env.emit({ kind: "answer", request, what: NO_TABLES });
-    } else if (group === undefined) return;
+      if (!this.#node.isStarted()) this.#env.emit({ kind: "answer", request, what: NO_TABLES });
+      else if (ask.kind === "resign") this.#touch().resign(request, timeoutMs);
+      else this.#touch().main.onClient(request, ask, timeoutMs);
+    } else if (hosted === undefined) return;
     else if (event.kind === "stored" || event.kind === "storage-failed")
-      this.#isTouched = group.onStored(event.ticket, event.kind === "stored") || this.#isTouched;
-    else if (event.kind === "client-abandoned") this.#touch().onAbandoned(event.request);
-    else if (event.kind === "closing") this.#touch().onClosing();
+      this.#isTouched = hosted.onStored(event.ticket, event.kind === "stored") || this.#isTouched;
+    else if (event.kind === "client-abandoned") this.#touch().main.onAbandoned(event.request);
+    else if (event.kind === "closing") this.#touch().each((group) => group.onClosing());
   }
 
   /** A message that does not parse is ignored. */
@@ -121,34 +132,33 @@ export class Tables {
     const { now, timers } = this.#env;
     const isStarting = this.#saved !== undefined && this.#node.isStarted();
     if (!this.#isTouched && !isStarting && this.#changes.size === 0 && now < this.#wakeAt) return;
-    const group = this.#touch();
-    group.settle();
+    const groups = this.#touch();
+    groups.settle();
     this.#isTouched = false;
-    const { wakeAt } = group;
+    const { wakeAt } = groups;
     if (wakeAt === Infinity) timers.clear("tables");
     else if (wakeAt !== this.#wakeAt || !timers.has("tables")) timers.set("tables", wakeAt);
     this.#wakeAt = wakeAt;
   }
 
-  /** Returns the group, after creating it if necessary and passing it all pending link and membership changes. */
-  #touch(): Group {
+  /** Returns the groups, after creating them if necessary and passing them all pending link and membership changes. */
+  #touch(): Groups {
     this.#isTouched = true;
     if (this.group === undefined) this.#changes.add(undefined);
-    const group = (this.group ??= new Group(this.#host(), this.#saved));
+    const groups = (this.hosted ??= new Groups(this.#host(), this.#saved));
     this.#saved = undefined;
     for (const peer of this.#changes)
-      if (peer === undefined) group.onMembers();
-      else group.onPeer(peer);
+      groups.each((group) => (peer === undefined ? group.onMembers() : group.onPeer(peer)));
     this.peerChanges += this.#changes.size;
     this.#changes.clear();
-    return group;
+    return groups;
   }
 
   #guestRequests(): GuestRequests {
     return (this.#guests ??= new GuestRequests({
       send: (to, message) => this.#env.send(to, message, "foreground"),
       denied: (peer) => this.#env.note({ what: "guest-denied", peer, message: "table-message" }),
-      group: () => (this.isKnown === true ? this.#touch() : undefined),
+      group: () => (this.isKnown === true ? this.#touch().main : undefined),
       expectsTables: () =>
         this.isKnown !== false || this.#membersNow().some(({ acquaintance }) => acquaintance === "knows-tables"),
     }));

@@ -10,15 +10,15 @@ import type { Rows } from "./rows.ts";
 import type { TableVotes } from "./table-request.ts";
 
 /** "#" is not a valid name for an application's table, so this address cannot collide. */
-const ADDRESS = addressOf("#", ["votes"]);
+export const RULE_ADDRESS = addressOf("#", ["votes"]);
 const RULES = ["servers", "shared"] as const;
 const textOf = (votes: TableVotes): string => JSON.stringify({ votes });
 const BY_TEXT = new Map<unknown, TableVotes>(RULES.map((rule) => [textOf(rule), rule]));
 
 /** Called several times in every step. */
-export const ruleIn = (rows: Rows): TableVotes | undefined => BY_TEXT.get(rows.get(ADDRESS)?.[1]);
+export const ruleIn = (rows: Rows): TableVotes | undefined => BY_TEXT.get(rows.get(RULE_ADDRESS)?.[1]);
 
-export const ruleRow = (rule: TableVotes, index: number): Row => [ADDRESS, textOf(rule), index, 0];
+export const ruleRow = (rule: TableVotes, index: number): Row => [RULE_ADDRESS, textOf(rule), index, 0];
 
 /** The setting for a new group if no operator has chosen one. */
 export function defaultRule(members: readonly GroupMember[]): TableVotes {

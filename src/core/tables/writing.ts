@@ -8,6 +8,7 @@ import { entryOf, replyIn } from "./dynamodb-engine.ts";
 import { type Entry, INVALID, type Outcome, type Row, WRITTEN, foundIn, rowWeight } from "./entry.ts";
 import { Refused, decide } from "./item.ts";
 import { leftRows } from "./left-behind.ts";
+import { isBookkeeping, transactionEntry, transactionResult } from "./partitions/transaction-rows.ts";
 import type { Decision, PendingEntries } from "./pending-entries.ts";
 import type { ReadAsk } from "./reading.ts";
 import type { Replica } from "./replica.ts";
@@ -25,7 +26,8 @@ export function decisionOf(ask: WriteAsk, replica: Replica, pending: PendingEntr
   const index = log.last.index + 1;
   try {
     const decision = evaluate(ask, replica, view, index, clock);
-    const written = decision.rows.filter((row) => row[2] === index);
+    // The locks and decisions of transactions do not count, so that a full table accepts deletes across its groups.
+    const written = decision.rows.filter((row) => row[2] === index && !isBookkeeping(row));
     const growth = written.reduce((sum, row) => sum + weightOf(row) - weightOf(view.at(row[0])), 0);
     // Left-behind items and the group's internal settings must fit even when the group is full.
     const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
@@ -37,7 +39,8 @@ export function decisionOf(ask: WriteAsk, replica: Replica, pending: PendingEntr
   }
 }
 
-function evaluate(ask: WriteAsk, { host }: Replica, view: RowView, index: number, clock: Millis): Decision {
+function evaluate(ask: WriteAsk, { host, group }: Replica, view: RowView, index: number, clock: Millis): Decision {
+  if ("writes" in ask && ask.route?.transaction) return transactionEntry(ask, group, index, view, host.wall);
   if (ask.kind === "write") return decide(ask.writes, index, view, host.wall);
   if (ask.kind === "batch") return batchEntry(ask.writes, index, view, host.wall);
   if (ask.kind === "dynamodb-write") return entryOf(host.dynamoDb!()!.write(ask, { view, index, wall: host.wall }));
@@ -45,7 +48,7 @@ function evaluate(ask: WriteAsk, { host }: Replica, view: RowView, index: number
   if (ask.kind === "drop") return drop(ask.table, ask.index, index, view);
   if (isRestore(ask))
     return restore(ask, { view, index, wall: host.wall, engine: restoresTyped(ask) ? host.dynamoDb!() : undefined });
-  if (ask.kind === "recover") return { rows: [] };
+  if (ask.kind === "recover" || ask.kind === "partition") return { rows: [] };
   if (ask.kind === "set-votes") return { rows: [ruleRow(ask.rule, index)] };
   return { rows: leftRows(ask.items, index, Math.max(clock, host.wall), view) };
 }
@@ -55,6 +58,8 @@ const weightOf = (row: Row | undefined): number => (typeof row?.[1] === "string"
 export function resultOfEntry(ask: WriteAsk, entry: Entry, report: TableReport): TableResult {
   if (entry.failure !== undefined) return { outcome: "failed", failure: entry.failure };
   if (ask.kind === "dynamodb-write") return { outcome: "dynamodb", ...replyIn(entry), report };
+  const share = "writes" in ask && ask.route !== undefined ? transactionResult(entry) : undefined;
+  if (share !== undefined) return { outcome: "written", ...share, report };
   if (ask.kind === "batch") return { outcome: "written", ...batchResult(entry), report };
   const items = ask.kind === "hand-in" ? [] : entry.rows.slice(isRestore(ask) ? -1 : 0).map(foundIn);
   return { outcome: "written", failed: entry.failed, items, report };

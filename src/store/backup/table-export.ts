@@ -13,7 +13,12 @@ import { settingsAddress } from "../../core/tables/item.ts";
 import { viewOf } from "../../core/tables/row-view.ts";
 import { Rows } from "../../core/tables/rows.ts";
 import { listTables } from "../../core/tables/table-list.ts";
-import type { TableFailure, TableReport, TableSettings } from "../../core/tables/table-request.ts";
+import {
+  TABLE_NAME,
+  type TableFailure,
+  type TableReport,
+  type TableSettings,
+} from "../../core/tables/table-request.ts";
 import type { TableContents } from "../../wire/archive.ts";
 import type { StoreHost } from "../parts.ts";
 import { voteMessage } from "../tables/table-errors.ts";
@@ -35,7 +40,7 @@ export async function readTables(
   const sender = new TableSender(host);
   const limits = { timeoutMs: Math.max(timeoutMs, PAGE_TIMEOUT_MS_MIN), signal };
   for (let attempt = 1; ; attempt++) {
-    const read = await readSnapshot(host, sender, limits);
+    const read = await readSnapshot(host, sender, limits, { id: toHex(host.parts().random(16)) });
     if (Array.isArray(read)) return tablesIn(read);
     if (read.code === "no-table" && !hasHeardOfTables(host)) return undefined;
     if (read.code === "older-node" && !hasHeardOfTables(host)) {
@@ -52,14 +57,25 @@ interface Limits {
   readonly signal: AbortSignal | undefined;
 }
 
-async function readSnapshot(host: StoreHost, sender: TableSender, limits: Limits): Promise<Row[] | TableFailure> {
-  const id = toHex(host.parts().random(16));
+interface SnapshotName {
+  readonly id: string;
+  readonly group?: number;
+}
+
+/** `moment` is given if the snapshot has been taken already. */
+async function readSnapshot(
+  host: StoreHost,
+  sender: TableSender,
+  limits: Limits,
+  name: SnapshotName,
+  moment?: string,
+): Promise<Row[] | TableFailure> {
   const pages: (readonly Row[])[] = [];
-  let moment: string | undefined;
   try {
     for (let from: number | undefined = 0; from !== undefined;) {
-      const page = await readPage(host, sender, id, from, limits);
+      const page = await readPage(host, sender, name, from, limits);
       if ("code" in page) return page;
+      if (page.snapshots !== undefined) return await readGroups(host, sender, limits, page.snapshots);
       // A delayed copy of the first request can make another leader take a later snapshot under the same id.
       if ((moment ??= momentOf(page.report)) !== momentOf(page.report)) return { code: "changes-gone" };
       pages.push(page.rows);
@@ -69,18 +85,41 @@ async function readSnapshot(host: StoreHost, sender: TableSender, limits: Limits
   } finally {
     // If this fails, the leader releases the snapshot a little later by itself.
     if (moment !== undefined)
-      await sender.send({ kind: "export", id }, undefined, sender.endOf({ timeoutMs: RELEASE_MS })).catch(() => {});
+      await sender
+        .send({ kind: "export", ...name }, undefined, sender.endOf({ timeoutMs: RELEASE_MS }))
+        .catch(() => {});
   }
+}
+
+/** Reads the snapshots of partitioned tables in parallel, because a leader releases one that nobody reads. */
+async function readGroups(
+  host: StoreHost,
+  sender: TableSender,
+  limits: Limits,
+  { id, reports }: NonNullable<Outcome<"rows">["snapshots"]>,
+) {
+  const reads = reports.map((report) =>
+    readSnapshot(host, sender, limits, { id, group: report.group ?? 0 }, momentOf(report)),
+  );
+  const parts: Row[][] = [];
+  for (const [i, rows] of (await Promise.all(reads)).entries()) {
+    if (!Array.isArray(rows)) return rows;
+    // The settings are taken from group 0, because a partition's copy of them may be behind.
+    parts.push(
+      reports[i]!.group === undefined ? rows : rows.filter(([address]) => TABLE_NAME.test(address.split("\0", 1)[0]!)),
+    );
+  }
+  return parts.flat();
 }
 
 const momentOf = ({ by, era, term, index }: TableReport): string => [by, era, term, index].join();
 
 /** Waits for missing voters until the time limit, as the export of a partition waits for missing members. */
-async function readPage(host: StoreHost, sender: TableSender, id: string, from: number, limits: Limits) {
+async function readPage(host: StoreHost, sender: TableSender, name: SnapshotName, from: number, limits: Limits) {
   const end = sender.endOf(limits);
   let failure: TableFailure | undefined;
   do {
-    const result = await sender.send({ kind: "export", id, from }, limits.signal, end);
+    const result = await sender.send({ kind: "export", ...name, from }, limits.signal, end);
     if (result.outcome !== "failed") return result as Outcome<"rows">;
     const { code } = result.failure;
     // The last attempt has the least time to find out which voters are missing.

@@ -21,11 +21,12 @@ const FACTS: Kinds<RecoveryFacts> = {
   lastWallMs: NUMBER,
   isLastLeader: FLAG,
   isDoubtful: FLAG,
+  groups: kind("an array of plans", (given) => given === undefined || Array.isArray(given)),
 };
 
 export function recoveryPlan(facts: RecoveryFacts): RecoveryPlan {
   const [mayLose, loss] = lossOf(facts);
-  const summary = `${voteMessage(facts)} ${loss}`;
+  const summary = [...scopeOf(facts), voteMessage(facts), loss].join(" ");
   return { ...facts, change: { kind: "recover" }, mayLose, summary, refusal: facts.isNeeded ? undefined : notNeeded() };
 }
 
@@ -38,6 +39,15 @@ export function factsOf(plan: Readonly<Record<string, unknown>>): RecoveryFacts 
   const facts = Object.fromEntries(taken) as RecoveryFacts;
   if (!facts.isNeeded) throw notNeeded();
   return facts;
+}
+
+function scopeOf({ groups }: RecoveryFacts): string[] {
+  if (groups === undefined) return [];
+  return [
+    `The tables are partitioned, and ${groups.length} of their groups need${groups.length === 1 ? "s" : ""} recovery.`,
+    "A transaction across groups can stay half applied if one of them loses writes.",
+    "The following applies to the items of the group that may lose most.",
+  ];
 }
 
 function notNeeded(): Error {

@@ -112,9 +112,9 @@ export class SpareSeats implements Spares {
   #isNeeded(node: NodeId): boolean {
     const tables = this.#host.driver().inspect()?.tables;
     if (tables === undefined) return this.#host.parts().clock.now() < this.#neededAt + UNUSED_MS;
-    const { reached, missing, oldSeats } = tables;
-    const isVoter = [...reached, ...missing].some((seat) => seat.node === node);
-    return isVoter || oldSeats !== undefined || !isEnough(tables);
+    const groups = [tables, ...(this.#host.driver().tables?.status?.partitions ?? [])];
+    const isVoter = groups.some(({ reached, missing }) => [...reached, ...missing].some((seat) => seat.node === node));
+    return isVoter || tables.oldSeats !== undefined || !groups.every(isEnough);
   }
 
   /**

@@ -13,6 +13,11 @@ import type {
 } from "../../api.ts";
 import { utf8Length } from "../../base/bytes.ts";
 import { ValueTooLargeError } from "../../base/errors.ts";
+import {
+  PARTITIONS_MAX,
+  type PartitionSettings,
+  SPLIT_DEFAULTS,
+} from "../../core/tables/partitions/partition-request.ts";
 import { hasPath } from "../../core/tables/request-protocol.ts";
 import {
   ATTRIBUTES_MAX,
@@ -101,9 +106,17 @@ const SETTINGS: Kinds<TableSettings> = {
   partition: ATTRIBUTE,
   sort: ATTRIBUTE,
   expires: ATTRIBUTE,
+  partitions: kind('"auto" or an object of thresholds', (given) => given === "auto" || isPlain(given)),
   partitionType: KEY_TYPE,
   sortType: KEY_TYPE,
   indexes: RECORD,
+};
+const upTo = (max: number) =>
+  kind(`an integer from 1 to ${max}`, (given) => Number.isInteger(given) && Number(given) >= 1 && Number(given) <= max);
+const PARTITIONS: Kinds<PartitionSettings> = {
+  splitAtBytes: upTo(SPLIT_DEFAULTS.splitAtBytes),
+  splitAtWrites: upTo(1_000_000),
+  max: upTo(PARTITIONS_MAX),
 };
 const INDEX: Kinds<IndexSettings> = { partition: ATTRIBUTE, sort: ATTRIBUTE };
 const CHANGE: Kinds<ItemChange> = { set: RECORD, add: RECORD, remove: TEXTS };
@@ -127,6 +140,7 @@ export function optionsOf<Options extends object>(call: string, given: unknown, 
 export function settingsOf(given: unknown): TableSettings {
   const settings = optionsOf("setTable", parseArgument("The settings of a table", given, RECORD, NOTHING), SETTINGS);
   parseArgument("The setting `partition` of a table", settings.partition, ATTRIBUTE, NOTHING);
+  if (typeof settings.partitions === "object") optionsOf("`partitions`", settings.partitions, PARTITIONS);
   const names = [settings.partition, settings.sort, settings.expires].filter((name) => name !== undefined);
   if (new Set(names).size < names.length)
     throw new InvalidArgumentError(`The settings name one attribute twice. ${NOTHING} Use distinct attributes.`);

@@ -333,13 +333,13 @@ function itemIn({ text }: FoundItem): unknown {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-function pageOf(table: TableHandle, { items, next, report }: Outcome<"read">): Page<unknown> {
+function pageOf(table: TableHandle, { items, next, cursor, report }: Outcome<"read">): Page<unknown> {
   const read = items.map((found) => readItem(table, found));
   return {
     items: read.filter(({ error }) => !error).map(({ item }) => item),
     ...(table.validator && { unreadable: read.flatMap(({ error }) => error ?? []) }),
     next,
-    cursor: cursorAt(report.era, report.index + 1),
+    cursor: cursor ?? cursorAt(report.era, report.index + 1),
     report: plainCopy(report),
   };
 }

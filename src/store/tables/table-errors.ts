@@ -85,6 +85,8 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
           "restored since, or this table was dropped. Read the items again with `query` or `scan`, and continue from " +
           "the `cursor` of the first page.",
       );
+    // Routers retry "elsewhere" themselves, so it never reaches a caller.
+    case "elsewhere":
     case "overloaded":
       return new OverloadedError();
     case "not-ready":
@@ -98,6 +100,7 @@ const operationOf = (ask: TableAsk): string | undefined => ("operation" in ask ?
 
 /** Why a node of protocol 3 cannot serve this request. */
 function lackOf(ask: TableAsk, isGuest: boolean): string {
+  if (ask.kind === "recover" || (ask.kind === "define" && ask.settings.partitions)) return "has no partitions";
   if (ask.kind === "batch" || ask.kind === "scan") return `has no \`${ask.kind}\``;
   if (ask.kind === "tables" || ask.kind === "drop") return "cannot list or drop tables and indexes";
   if (ask.kind === "query" || (ask.kind === "define" && ask.settings.indexes)) return "has no secondary indexes";

@@ -38,7 +38,8 @@ export class TableSender {
     const ask = askOf({ operation: begun.operation, since: begun.since });
     const result = await this.send(ask, options.signal, end);
     if (result.outcome !== "failed") {
-      this.operations.onApplied(begun, (result as Outcome<"written" | "dynamodb">).report.index);
+      const { group, index } = (result as Outcome<"written" | "dynamodb">).report;
+      if (group === undefined) this.operations.onApplied(begun, index);
       return result as Outcome<Name>;
     }
     const { failure } = result;
@@ -85,7 +86,8 @@ export class TableSender {
         },
       );
     }
-    if ("report" in result) this.operations.onCommitted(result.report.index);
+    // `since` is always an index of group 0, even for a partitioned table.
+    if ("report" in result && result.report.group === undefined) this.operations.onCommitted(result.report.index);
     return result;
   }
 

@@ -1,0 +1,92 @@
+/**
+ * Brings a partition's group and the catalog into agreement. The group reports its splits, and then takes its range and
+ * its table's settings from the catalog.
+ */
+
+import type { Row } from "../entry.ts";
+import { changedAfter, leftPages } from "../left-behind.ts";
+import type { PendingEntries } from "../pending-entries.ts";
+import type { Replica } from "../replica.ts";
+import { groupsOf, ownerOf, withReport } from "./catalog.ts";
+import { DESCRIPTOR, partitionIn } from "./descriptor.ts";
+import { orderOf } from "./founding.ts";
+import type { OpenTransactions } from "./open-transactions.ts";
+import type { PartitionStep, SplitReport } from "./partition-request.ts";
+import { Routes, copiedAddresses, probeOf } from "./routes.ts";
+import { committed } from "./table-lifecycle.ts";
+import { type Task, call, isFailed, randomId } from "./tasks.ts";
+
+export class CatalogSync {
+  readonly #replica: Replica;
+  readonly #pending: PendingEntries;
+  readonly #open: OpenTransactions;
+  #reports = 0;
+
+  constructor(replica: Replica, pending: PendingEntries, open: OpenTransactions) {
+    this.#replica = replica;
+    this.#pending = pending;
+    this.#open = open;
+  }
+
+  /** Returns the catalog that the group now agrees with, or undefined after a failure. No split may be in progress. */
+  *run(wanted?: SplitReport["wanted"]): Task<Routes | undefined> {
+    const { host, log, group } = this.#replica;
+    const order = orderOf(this.#replica, this.#reports++);
+    for (;;) {
+      const read = yield* call<"rows">(host, 0, { kind: "catalog", isEventual: false });
+      if (isFailed(read)) return undefined;
+      const routes = new Routes(read.rows);
+      const table = routes.catalog.tables.find((each) => groupsOf(each).some((listed) => listed.group === group));
+      if (table === undefined) return (yield* this.#giveUp(routes)) ? routes : undefined;
+      const children = partitionIn(log.rows)?.children ?? [];
+      const report = { table: table.name, parent: group, order, children, wanted };
+      if (withReport(routes.catalog, report) === routes.catalog) {
+        this.#adopt(routes, table.name, table.isDropped);
+        return routes;
+      }
+      if (!(yield* this.#tell({ type: "report", ...report }))) return undefined;
+    }
+  }
+
+  *#tell(step: PartitionStep): Task<boolean> {
+    const { host } = this.#replica;
+    return !isFailed(yield* call(host, 0, { kind: "partition", step, operation: randomId(host) }));
+  }
+
+  #adopt(routes: Routes, table: string, isSealed: boolean): void {
+    const { log, era, group } = this.#replica;
+    const targets = routes.of(table);
+    const own = targets.find((each) => each.group === group);
+    // The group is only reserved, so its parent has not finished the split yet.
+    if (own === undefined) return;
+    const index = log.last.index + 1;
+    const { from, slot, route } = own;
+    const [tabs, children] = [partitionIn(log.rows)?.tabs ?? [], targets.filter(({ parent }) => parent === group)];
+    // Children are listed in the order of their splits, which is the order in which the catalog can accept them.
+    const range = { table, from, slot, tabs, children: children.reverse(), count: targets.length };
+    const rows = [
+      DESCRIPTOR.row({ ...range, ...route, isSealed, era }, index),
+      ...copiedAddresses(table).map((address): Row => [address, routes.view.at(address)?.[1] ?? null, index, 0]),
+    ].filter(([address, text]) => (log.rows.get(address)?.[1] ?? null) !== text);
+    if (rows.length > 0) this.#pending.append({ rows });
+  }
+
+  /** A recovery of group 0 has lost this group. If its parent does not report it again, its items are left behind. */
+  *#giveUp(routes: Routes): Task<boolean> {
+    const { host, log, era, group } = this.#replica;
+    if (routes.catalog.retired.includes(group)) return true;
+    const descriptor = partitionIn(log.rows);
+    if (descriptor !== undefined) {
+      const owner = ownerOf(routes.of(descriptor.table), descriptor.from);
+      if (owner !== undefined && isFailed(yield* call(host, ...probeOf(owner)))) return false;
+      if (!descriptor.isSealed)
+        this.#pending.append({ rows: [DESCRIPTOR.row({ ...descriptor, isSealed: true }, log.last.index + 1)] });
+      yield* committed(this.#replica);
+      if (this.#open.intents + this.#open.decisions > 0) return false;
+      for (const items of leftPages(changedAfter(log, era, 0)))
+        if (isFailed(yield* call(host, 0, { kind: "hand-in", items }))) return false;
+      this.#replica.note("left-behind");
+    }
+    return yield* this.#tell({ type: "retire", group });
+  }
+}

@@ -1,0 +1,187 @@
+/**
+ * Decides at a leader whether a request may be served now, must wait for a lock, a split or an export, or was routed by
+ * an outdated catalog. It also runs the leader's background work. In group 0 it exists only once there is a catalog.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { addressOf, hashIn } from "../address.ts";
+import { deepItem, parsed } from "../group-message.ts";
+import type { Decision, PendingEntries } from "../pending-entries.ts";
+import type { Replica } from "../replica.ts";
+import type { TableAsk, TableResult } from "../table-request.ts";
+import { CATALOG, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
+import { needsRouter } from "./needs-router.ts";
+import { DESCRIPTOR, isRoutedTo, partitionIn } from "./descriptor.ts";
+import { OpenTransactions } from "./open-transactions.ts";
+import type { PartitionStep } from "./partition-request.ts";
+import { addressIn } from "./routes.ts";
+import { Splitter } from "./splitter.ts";
+import { STAMPS, localSince, withStamp } from "./stamps.ts";
+import { manageTables } from "./table-lifecycle.ts";
+import { ELSEWHERE, Tasks } from "./tasks.ts";
+import { DECISIONS, finishRows, isPrepare, operationOf, ownWrites } from "./transaction-rows.ts";
+
+/** How long an export may hold back writes, and how long an ended hold is remembered so that it cannot begin again. */
+const HOLD_MS = 3_000;
+const HOLD_REMEMBERED_MS = 60_000;
+/** A read of a whole range holds back new locks for this long, so that a stream of transactions cannot starve it. */
+const PRIORITY_MS = 500;
+const READ_WEIGHT = 0.25;
+
+interface Waiting {
+  /** The addresses of the request's items, or the common prefix of those in its range. */
+  readonly scope: readonly string[] | string;
+  hasWaited: boolean;
+}
+
+export class Gate {
+  readonly #replica: Replica;
+  readonly #pending: PendingEntries;
+  readonly #tasks = new Tasks();
+  readonly #open: OpenTransactions;
+  readonly #splitter: Splitter | undefined;
+  readonly #waiting = new WeakMap<TableAsk, Waiting>();
+  /** The time at which each export's hold ends. */
+  readonly #holds = new Map<string, Millis>();
+  #priorityUntil: Millis = 0;
+  #isPaused = false;
+
+  /** All entries of earlier leaders must be committed. */
+  constructor(replica: Replica, pending: PendingEntries) {
+    this.#replica = replica;
+    this.#pending = pending;
+    this.#open = new OpenTransactions(replica, pending, this.#tasks);
+    this.#splitter = replica.group === 0 ? undefined : new Splitter(replica, pending, this.#open);
+    this.#tasks.start(this.#splitter?.run() ?? manageTables(replica, pending, this.#tasks));
+  }
+
+  get wakeAt(): Millis {
+    const ends = [this.#priorityUntil, ...this.#holds.values()].filter((at) => at > this.#replica.host.now);
+    return Math.min(this.#isPaused ? Infinity : this.#tasks.wakeAt, ...ends);
+  }
+
+  /** Background work appends entries, so it pauses during a leadership transfer. */
+  advance(isTransferring: boolean): void {
+    const { now } = this.#replica.host;
+    this.#isPaused = isTransferring;
+    if (!isTransferring) this.#tasks.advance(now);
+    if (this.#open.intents === 0) this.#priorityUntil = 0;
+    for (const [id, until] of this.#holds) if (now > until + HOLD_REMEMBERED_MS) this.#holds.delete(id);
+  }
+
+  /** Returns a result that ends the request, or undefined if the request may be served in this step. */
+  admit(ask: TableAsk): TableResult | "wait" | undefined {
+    const pending = this.#pending;
+    const { route } = ask;
+    if (route !== undefined && "operation" in ask && pending.indexOf(ask.operation) !== undefined) return undefined;
+    // The transaction was aborted while this request was on its way.
+    const abort = route?.transaction && operationOf(route.transaction.id, isPrepare(ask) ? "finish" : "resolve");
+    if (abort !== undefined && pending.indexOf(abort) !== undefined) return ELSEWHERE;
+    return this.#splitter === undefined ? this.#admitToMain(ask) : this.#admitToPartition(ask, this.#splitter);
+  }
+
+  /** An index of this group from before the first attempt of a write. */
+  sinceOf(since: number): number {
+    return this.#splitter === undefined || since === Infinity ? since : localSince(this.#stamps, since);
+  }
+
+  /** Must precede the evaluation of a write, because it may append an entry. */
+  recordStamp(ask: TableAsk): void {
+    const { log, host } = this.#replica;
+    const stamp = ask.kind === "partition" ? ask.stamp : "since" in ask ? ask.since : undefined;
+    if (typeof stamp !== "number" || this.sinceOf(stamp) < Infinity) return;
+    const stamps = withStamp(this.#stamps, stamp, log.last.index, host.operationsMax);
+    this.#pending.append({ rows: [STAMPS.row(stamps, log.last.index + 1)] });
+  }
+
+  onAppended({ rows }: Decision): void {
+    this.#open.onAppended(rows);
+  }
+
+  /** The entry for an internal step. These steps free space and locks, so no size limit applies to them. */
+  decisionOf(step: PartitionStep): Decision {
+    const { log, host } = this.#replica;
+    const [{ view }, index] = [this.#pending, log.last.index + 1];
+    const answer = (isYes: boolean): Decision => ({ rows: [], failed: isYes ? undefined : 0 });
+    if (step.type === "finish") return { rows: finishRows(step.id, step.commits, index, view) };
+    if (step.type === "resolve") return answer(view.at(DECISIONS + step.id) !== undefined);
+    if (step.type === "release") {
+      const until = this.#holds.get(step.id) ?? 0;
+      this.#holds.set(step.id, host.now);
+      return answer(host.now < until);
+    }
+    const catalog = catalogIn(view);
+    let next = step.type === "report" ? withReport(catalog, step) : catalog;
+    if (step.type === "retire" && catalog.tables.flatMap(groupsOf).every(({ group }) => group !== step.group))
+      next = withRetired(catalog, [step.group]);
+    return { rows: next === catalog ? [] : [CATALOG.row(next, index)] };
+  }
+
+  get #stamps() {
+    return STAMPS.in(this.#replica.log.rows, this.#pending.rows) ?? [];
+  }
+
+  #admitToMain(ask: TableAsk): TableResult | undefined {
+    const latest = catalogIn(this.#pending.view);
+    const catalogs = [latest, CATALOG.in(this.#replica.log.rows) ?? latest];
+    if (catalogs.some((catalog) => needsRouter(ask, catalog))) return ELSEWHERE;
+    const isDropping = (ask.kind === "define" || ask.kind === "drop") && listed(latest, ask.table)?.isDropped === true;
+    return isDropping ? ELSEWHERE : undefined;
+  }
+
+  #admitToPartition(ask: TableAsk, splitter: Splitter): TableResult | "wait" | undefined {
+    const { log, era } = this.#replica;
+    // Internal steps, recoveries and the pages of an export's snapshot do not depend on the range.
+    if (ask.route === undefined) return undefined;
+    if (splitter.isTrimming || this.#pending.rows.has(DESCRIPTOR.address)) return "wait";
+    const descriptor = partitionIn(log.rows);
+    if (descriptor === undefined || !isRoutedTo(descriptor, ask, era)) {
+      splitter.isSyncDue = true;
+      return ELSEWHERE;
+    }
+    if (ask.kind === "get" && ask.keys.length === 0)
+      return descriptor.isSealed && this.#open.intents + this.#open.decisions > 0 ? "wait" : undefined;
+    if (descriptor.isSealed) return ELSEWHERE;
+    if (ask.kind === "partition" || ask.kind === "changes") return undefined;
+    return this.#mustWait(ask, splitter) ? "wait" : undefined;
+  }
+
+  #mustWait(ask: TableAsk, splitter: Splitter): boolean {
+    const { now } = this.#replica.host;
+    const { locks, intents } = this.#open;
+    if (ask.kind === "export") {
+      if (!this.#holds.has(ask.id)) this.#holds.set(ask.id, now + HOLD_MS);
+      return now < this.#holds.get(ask.id)! && (intents > 0 || this.#pending.weight > 0);
+    }
+    const waiting = this.#waiting.get(ask) ?? this.#arrive(ask, splitter);
+    const { scope } = waiting;
+    if (typeof scope === "string") {
+      const isLocked = [...locks].some((address) => address.startsWith(scope));
+      if (isLocked && !waiting.hasWaited) [waiting.hasWaited, this.#priorityUntil] = [true, now + PRIORITY_MS];
+      return isLocked;
+    }
+    if (scope.some((address) => locks.has(address))) return true;
+    if (ask.kind === "get") return false;
+    if ([...this.#holds.values()].some((until) => now < until)) return true;
+    const { frozenFrom } = splitter;
+    if (isPrepare(ask)) return frozenFrom !== undefined || now < this.#priorityUntil;
+    return frozenFrom !== undefined && scope.some((address) => hashIn(address) >= frozenFrom);
+  }
+
+  #arrive(ask: TableAsk, { sampler }: Splitter): Waiting {
+    const waiting = { scope: this.#scopeOf(ask), hasWaited: false };
+    const weight = "operation" in ask ? 1 : READ_WEIGHT;
+    for (const address of [waiting.scope].flat()) if (address !== "") sampler.record(address, weight);
+    this.#waiting.set(ask, waiting);
+    return waiting;
+  }
+
+  #scopeOf(ask: TableAsk): Waiting["scope"] {
+    const { view } = this.#pending;
+    if ("writes" in ask) return ownWrites(ask).flatMap(({ table, item }) => addressIn(view, table, item) ?? []);
+    if (ask.kind === "get") return ask.keys.flatMap(({ table, key }) => addressIn(view, table, key) ?? []);
+    if (ask.kind === "restore-items")
+      return ask.items.flatMap((text) => addressIn(view, ask.target.name, parsed(deepItem, text) ?? {}) ?? []);
+    return ask.kind === "query" && ask.index === undefined ? addressOf(ask.table, [ask.partition]) : "";
+  }
+}

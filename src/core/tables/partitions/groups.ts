@@ -1,0 +1,235 @@
+/**
+ * All groups on one node: group 0, and one for each partition that the node has heard of. It passes events to them,
+ * carries their requests to each other, and deletes the groups that the catalog has retired.
+ *
+ * Limits: KNOWN_MAX groups.
+ */
+
+import type { Millis, NodeId, RequestId, Ticket } from "../../protocol/identifiers.ts";
+import type { GroupHost, GroupSeed, PartitionsHost } from "../group-host.ts";
+import type { GroupMessage } from "../group-message.ts";
+import { Group } from "../group.ts";
+import type { SavedTables } from "../replica.ts";
+import type { TableResult } from "../table-request.ts";
+import { NO_CATALOG, groupsOf } from "./catalog.ts";
+import { needsRouter } from "./needs-router.ts";
+import { GROUPS_MAX } from "./partition-request.ts";
+import { Router } from "./router.ts";
+import type { Routes } from "./routes.ts";
+import { ELSEWHERE, failed } from "./tasks.ts";
+
+const KNOWN_MAX = 32 * GROUPS_MAX;
+
+export class Groups {
+  readonly main: Group;
+  readonly all = new Map<number, Group>();
+  readonly #node: GroupHost;
+  readonly #partitions: PartitionsHost;
+  /** Created at the first sign of a partitioned table. */
+  #router: Router | undefined;
+  /** The keys on disk of each group but the main one. */
+  readonly #keys = new Map<number, Set<string>>();
+  /** The groups that have something to do in this step, and when the others are next due. */
+  readonly #touched = new Set<number>();
+  readonly #wakeAt = new Map<number, Millis>();
+  /** Requests and replies between groups wait here, so that no group is entered in the middle of its own work. */
+  readonly #deferred: (() => void)[] = [];
+  /** The era and the catalog that the leader of group 0 has last announced. */
+  #announced = "";
+  #hasCurrentRoutes = false;
+
+  constructor(node: GroupHost, saved: SavedTables = new Map()) {
+    this.#node = node;
+    const routes = (): Routes | undefined => this.routes;
+    this.#partitions = {
+      claims: (ask) => {
+        if (node.isLight || ask.route !== undefined) return false;
+        if (ask.kind === "plan-recovery") return this.all.size > 1 || (this.routes?.all.length ?? 0) > 0;
+        return needsRouter(ask, this.routes?.catalog ?? NO_CATALOG);
+      },
+      route: (...given) => this.#routerNow().route(...given),
+      found: (number, seed) => this.#found(number, seed),
+      isRetired: (number) => this.#isRetired(number),
+      get routesDigest() {
+        return routes()?.digest;
+      },
+    };
+    const byGroup = new Map<number, Map<string, string | undefined>>();
+    for (const [key, text] of saved) {
+      const number = Number(key.split("/")[1]);
+      byGroup.set(number, (byGroup.get(number) ?? new Map<string, string | undefined>()).set(key, text));
+    }
+    this.main = this.#add(0, byGroup.get(0));
+    for (const [number, own] of byGroup) if (number > 0) this.#add(number, own);
+  }
+
+  /** This node's copy of the catalog. */
+  get routes(): Routes | undefined {
+    return this.#router?.routes;
+  }
+
+  /** The groups that hold tables, as far as this node knows. */
+  get inUse(): Group[] {
+    const listed = this.#hasCurrentRoutes ? this.routes!.catalog.tables.flatMap(groupsOf) : undefined;
+    const isInUse = (number: number): boolean =>
+      number === 0 || listed?.some(({ group }) => group === number) !== false;
+    return [...this.all].flatMap(([number, group]) => (isInUse(number) ? group : []));
+  }
+
+  get wakeAt(): Millis {
+    return Math.min(this.#router?.tasks.wakeAt ?? Infinity, ...this.#wakeAt.values());
+  }
+
+  each(act: (group: Group) => void): void {
+    for (const [number, group] of this.all) {
+      this.#touched.add(number);
+      act(group);
+    }
+  }
+
+  isNeeded(): boolean {
+    const { inUse } = this;
+    for (const { replica } of inUse) this.#touched.add(replica.group);
+    return inUse.filter((group) => group.isNeeded()).length > 0;
+  }
+
+  /** Answers once every group has handed over this server's vote, or has found that it cannot. */
+  resign(request: RequestId, timeoutMs: Millis): void {
+    let open = this.all.size;
+    this.each((group) => group.resign(timeoutMs, (result) => --open === 0 && this.#node.answer(request, result)));
+  }
+
+  onMessage(from: NodeId, message: GroupMessage): void {
+    this.#touch(message.group)?.onMessage(from, message);
+    if (message.group === 0 && message.type === "news" && message.leads)
+      this.#onAnnounced(message.era, message.catalog);
+  }
+
+  onStored(ticket: Ticket, isStored: boolean): boolean {
+    for (const [number, group] of this.all)
+      if (group.onStored(ticket, isStored)) return this.#touch(number) !== undefined;
+    return false;
+  }
+
+  settle(): void {
+    const { now } = this.#node;
+    this.#touched.add(0);
+    for (const [number, at] of this.#wakeAt) if (at <= now) this.#touched.add(number);
+    while (this.#touched.size + this.#deferred.length > 0) {
+      for (const act of this.#deferred.splice(0)) act();
+      for (const number of this.#touched) {
+        const group = this.all.get(number);
+        this.#touched.delete(number);
+        group?.settle();
+        if (group !== undefined) this.#wakeAt.set(number, group.wakeAt);
+      }
+      const { replica } = this.main;
+      if (replica.role === "leading") this.#onAnnounced(replica.era, replica.catalog);
+      this.#router?.tasks.advance(now);
+    }
+  }
+
+  #onAnnounced(era: string, catalog: number | undefined): void {
+    if (this.#node.isLight || (catalog === undefined && this.#router === undefined)) return;
+    const announced = `${era} ${catalog}`;
+    if (announced !== this.#announced) this.#routerNow().refresh();
+    this.#announced = announced;
+  }
+
+  #isRetired(number: number): boolean {
+    return this.#hasCurrentRoutes && this.routes!.catalog.retired.includes(number);
+  }
+
+  #routerNow(): Router {
+    return (this.#router ??= new Router(this.main.replica.host, {
+      onRoutes: (isCurrent) => this.#onRoutes(isCurrent),
+      reachesLeader: () => this.main.replica.reachesLeader && !this.#node.isOlder(this.main.replica.leader!),
+      groups: () => [
+        ...new Set([...this.inUse.map(({ replica }) => replica), ...this.routes!.all].map(({ group }) => group)),
+      ],
+      timedOut: () => failed({ code: "no-majority", mayTakeEffect: false, hasTables: true, ...this.main.count }),
+    }));
+  }
+
+  #onRoutes(isCurrent: boolean): void {
+    this.#hasCurrentRoutes = isCurrent;
+    this.each((group) => {
+      const number = group.replica.group;
+      if (!this.#isRetired(number)) return;
+      group.onRetired();
+      // If this transaction fails, the next start finds the group and deletes it again.
+      this.#node.store(
+        [...this.#keys.get(number)!].map((key) => [key, null]),
+        true,
+      );
+      for (const map of [this.all, this.#keys, this.#wakeAt]) map.delete(number);
+    });
+  }
+
+  /** Returns undefined for a retired group. */
+  #touch(number: number): Group | undefined {
+    let group = this.all.get(number);
+    if (group === undefined) {
+      if (this.#node.isLight || this.#isRetired(number) || this.all.size >= KNOWN_MAX) return undefined;
+      group = this.#add(number);
+      group.onMembers();
+    }
+    this.#touched.add(number);
+    return group;
+  }
+
+  #add(number: number, saved?: SavedTables): Group {
+    const group = new Group(this.#hostOf(number, saved), saved);
+    this.all.set(number, group);
+    // The catalog says whether the group is still in use.
+    if (number > 0 && this.routes?.all.some((each) => each.group === number) !== true) this.#routerNow().refresh();
+    return group;
+  }
+
+  #found(number: number, seed: GroupSeed): () => boolean {
+    const group = this.all.has(number) ? undefined : this.#touch(number);
+    group?.found(seed);
+    const bornAt = group?.replica.log.commitIndex ?? 0;
+    return () => group?.isEstablished(bornAt) === true;
+  }
+
+  #hostOf(number: number, saved: SavedTables | undefined): GroupHost {
+    const node = this.#node;
+    const own: Partial<GroupHost> = {
+      groupNumber: number,
+      partitions: this.#partitions,
+      call: (to, ask, timeoutMs, reply) => {
+        const onResult = (result: TableResult): void =>
+          void this.#deferred.push(() => {
+            this.#touched.add(number);
+            reply(result);
+          });
+        this.#deferred.push(() => {
+          const group = this.#touch(to);
+          if (group === undefined) onResult(ELSEWHERE);
+          else group.onCall(ask, timeoutMs, onResult);
+        });
+      },
+    };
+    // The node's host is the prototype, because its clocks are getters.
+    return Object.assign(Object.create(node) as GroupHost, own, number > 0 && this.#partitionHost(number, saved));
+  }
+
+  #partitionHost(number: number, saved: SavedTables | undefined): Partial<GroupHost> {
+    const node = this.#node;
+    const keys = new Set(saved?.keys());
+    this.#keys.set(number, keys);
+    return {
+      // A partition copies this setting from group 0.
+      tableVotes: undefined,
+      // Builds of protocol 3 drop the messages of every group but 0.
+      reachable: (peer) => node.reachable(peer) && !node.isOlder(peer),
+      store(writes, isStrict) {
+        for (const [key, text] of writes)
+          if (text === null) keys.delete(key);
+          else keys.add(key);
+        return node.store(writes, isStrict);
+      },
+    };
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * The change feed of a partitioned table. Its cursor holds one position for each group. A group that was split off
+ * later continues its parent's log, so its position follows from the parent's.
+ *
+ * Limits: one long poll for each group and position.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import type { GroupHost } from "../group-host.ts";
+import { type TableAsk, cursorAt } from "../table-request.ts";
+import { type Target, routed } from "./routes.ts";
+import { ELSEWHERE, type Failed, type ResultOf, type Task, allOrFailure, callAll, failed, isFailed } from "./tasks.ts";
+
+/** Each group's own cursor. An empty one stands for the moment at which the feed starts. */
+export type Positions = Map<number, string>;
+
+/** How long the result of a poll waits for the feed's next request. */
+const KEPT_MS = 5_000;
+/** Below the share that a leader waits, so that the reply reaches a light client in time. */
+const WAIT_SHARE = 0.7;
+const POSITION = /^(\d{1,16})=(?:([\d.a-f]*)(:\d{1,16}:\d{1,6}))?$/;
+
+/** Has the form `group=era:index:row,…`, without an era that equals the previous one. */
+export function cursorOf(positions: Positions): string {
+  let previous = "";
+  const parts = [...positions].map(([group, cursor]) => {
+    const [era = ""] = cursor.split(":");
+    const rest = era === previous ? cursor.slice(era.length) : cursor;
+    previous = era || previous;
+    return `${group}=${rest}`;
+  });
+  return parts.join();
+}
+
+function positionsIn(cursor: string): Positions | undefined {
+  const positions: Positions = new Map();
+  let previous = "";
+  for (const part of cursor.split(",")) {
+    const [, group, era = "", rest] = POSITION.exec(part) ?? [];
+    if (group === undefined) return undefined;
+    previous = era || previous;
+    positions.set(Number(group), rest === undefined ? "" : previous + rest);
+  }
+  return positions;
+}
+
+function positionOf(target: Target | undefined, targets: readonly Target[], given: Positions): string | undefined {
+  if (target === undefined || given.has(target.group)) return target && given.get(target.group);
+  const inherited = positionOf(
+    targets.find(({ group }) => group === target.parent),
+    targets,
+    given,
+  );
+  const [era = "", index] = inherited?.split(":") ?? [];
+  return Number(index) > target.bornAt ? cursorAt(era, target.bornAt + 1) : inherited;
+}
+
+interface Poll {
+  result?: ResultOf<"changes">;
+  endedAt: Millis;
+}
+
+export class MergedChanges {
+  readonly #host: GroupHost;
+  /** A request ends when one group has changes. The polls of the others continue, and serve the next request. */
+  readonly #polls = new Map<string, Poll>();
+
+  constructor(host: GroupHost) {
+    this.#host = host;
+  }
+
+  /** `isFresh` means that `targets` are from a catalog that was read for this request. */
+  *read(
+    ask: Extract<TableAsk, { kind: "changes" }>,
+    targets: readonly Target[],
+    deadline: Millis,
+    isFresh: boolean,
+  ): Task<ResultOf<"changes">> {
+    const host = this.#host;
+    const given = ask.since === undefined ? new Map(targets.map(({ group }) => [group, ""])) : positionsIn(ask.since);
+    if (given === undefined) return unusable(ask.since!);
+    const positions: Positions = new Map();
+    for (const target of targets) {
+      const position = positionOf(target, targets, given);
+      if (position !== undefined) positions.set(target.group, position);
+    }
+    if (positions.size < targets.length || [...given.keys()].some((group) => !positions.has(group)))
+      return isFresh ? failed({ code: "changes-gone" }) : ELSEWHERE;
+    const starting = targets.filter(({ group }) => positions.get(group) === "");
+    if (starting.length > 0) {
+      const requests = starting.map((target) => routed(target, { kind: "changes", table: ask.table }));
+      const starts = allOrFailure(yield* callAll<"changes">(host, requests, deadline));
+      if (!Array.isArray(starts)) return starts;
+      for (const [i, { cursor }] of starts.entries()) positions.set(starting[i]!.group, cursor);
+      return { outcome: "changes", changes: [], cursor: cursorOf(positions) };
+    }
+    for (const [key, { endedAt }] of this.#polls) if (host.now > endedAt + KEPT_MS) this.#polls.delete(key);
+    const polls = targets.map((target) => this.#poll(target, { ...ask, since: positions.get(target.group) }, deadline));
+    const at = host.now + WAIT_SHARE * (deadline - host.now);
+    yield { at, until: () => polls.some(({ poll }) => poll.result !== undefined) };
+    // The earliest result goes first, so that a busy group cannot starve the others.
+    const { group, key, poll } = polls.reduce((first, each) => (each.poll.endedAt < first.poll.endedAt ? each : first));
+    if (poll.result === undefined) return { outcome: "changes", changes: [], cursor: cursorOf(positions) };
+    if (this.#polls.get(key) === poll) this.#polls.delete(key);
+    if (isFailed(poll.result)) return poll.result;
+    const changes = poll.result.changes.map((each) => ({
+      ...each,
+      cursor: cursorOf(positions.set(group, each.cursor)),
+    }));
+    return { outcome: "changes", changes, cursor: cursorOf(positions.set(group, poll.result.cursor)) };
+  }
+
+  #poll(target: Target, ask: TableAsk, deadline: Millis) {
+    const host = this.#host;
+    const request = routed(target, ask);
+    const key = JSON.stringify(request);
+    const poll = this.#polls.get(key) ?? { endedAt: Infinity };
+    if (!this.#polls.has(key))
+      host.call!(...request, deadline - host.now, (result) => Object.assign(poll, { result, endedAt: host.now }));
+    this.#polls.set(key, poll);
+    return { group: target.group, key, poll };
+  }
+}
+
+/** A cursor with a single position is from an earlier table of this name that was not partitioned. */
+function unusable(since: string): Failed {
+  if (POSITION.test(`0=${since}`) && since !== "") return failed({ code: "changes-gone" });
+  return failed({ code: "invalid", fault: "`since` must be the cursor of a previous change" });
+}

@@ -1,0 +1,97 @@
+/**
+ * Queries and scans of a partitioned table. A page's `next` is a position in the table or the index, whichever group
+ * holds it, so it stays valid across splits.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { addressOf, hashIn } from "../address.ts";
+import type { GroupHost } from "../group-host.ts";
+import { anyText, parsed } from "../group-message.ts";
+import { indexesOf } from "../indexes.ts";
+import { settingsOf } from "../item.ts";
+import { PAGE_BYTES_MAX, type TableAsk, type TableReport, cursorAt } from "../table-request.ts";
+import { ownerOf } from "./catalog.ts";
+import { type Positions, cursorOf } from "./merged-changes.ts";
+import { type Routes, type Target, routed } from "./routes.ts";
+import { type Failed, type ResultOf, type Task, allOrFailure, call, callAll, isFailed } from "./tasks.ts";
+
+type PageAsk = Extract<TableAsk, { kind: "query" | "scan" }>;
+type Page = Exclude<ResultOf<"read">, Failed>;
+
+/** The groups validate the rest of the cursor. */
+const positionIn = (cursor = ""): string => parsed(anyText, cursor.slice(cursor.indexOf(":") + 1)) ?? "";
+
+export function* readPage(host: GroupHost, ask: PageAsk, routes: Routes, deadline: Millis): Task<ResultOf<"read">> {
+  const targets = routes.of(ask.table);
+  if (ask.kind === "query" && isOfOnePartitionKey(ask, routes)) {
+    const owner = ownerOf(targets, hashIn(addressOf(ask.table, [ask.partition])))!;
+    const page = yield* call<"read">(host, ...routed(owner, ask), deadline);
+    return isFailed(page) ? page : { ...page, cursors: undefined, cursor: feedCursor(targets, [page]) };
+  }
+  const pages =
+    ask.index === undefined
+      ? yield* scanInOrder(host, ask, targets, deadline)
+      : allOrFailure(
+          yield* callAll<"read">(
+            host,
+            targets.map((target) => routed(target, ask)),
+            deadline,
+          ),
+        );
+  return Array.isArray(pages) ? { ...merged(ask, pages), cursor: feedCursor(targets, pages) } : pages;
+}
+
+function isOfOnePartitionKey({ table, index }: PageAsk, { view }: Routes): boolean {
+  const { partition } = settingsOf(table, (address) => view.at(address));
+  return index === undefined || indexesOf(table, view).get(index)?.partition === partition;
+}
+
+/** Reads the groups in the order of their ranges, until there are more items than fit on the page. */
+function* scanInOrder(
+  host: GroupHost,
+  ask: PageAsk,
+  targets: readonly Target[],
+  deadline: Millis,
+): Task<Page[] | Failed> {
+  const unread = targets.slice(targets.indexOf(ownerOf(targets, positionIn(ask.after))!));
+  const pages: Page[] = [];
+  for (let count = 0; unread.length > 0 && (pages.length === 0 || merged(ask, pages).next === undefined);) {
+    const limit = Math.max(1, ask.limit - count);
+    const page = yield* call<"read">(host, ...routed(unread.shift()!, { ...ask, limit }), deadline);
+    if (isFailed(page)) return page;
+    pages.push(page);
+    count += page.items.length;
+  }
+  if (ask.after !== undefined) return pages;
+  // A feed from the first page's cursor must also cover the groups that later pages will read.
+  const probes = unread.map((target) => routed(target, { kind: "get", keys: [], isEventual: ask.isEventual }));
+  const others = allOrFailure(yield* callAll<"read">(host, probes, deadline));
+  return Array.isArray(others) ? [...pages, ...others] : others;
+}
+
+function merged(ask: PageAsk, pages: readonly Page[]): Page {
+  const sign = ask.kind === "query" && ask.isReverse ? -1 : 1;
+  // A group's `next` marks how far it has been read. No item beyond the first such mark may be returned yet.
+  const entries = pages
+    .flatMap(({ items, cursors = [], next }) => [
+      ...items.map((item, i) => ({ item, cursor: cursors[i]! })),
+      ...(next === undefined ? [] : [{ item: undefined, cursor: next }]),
+    ])
+    .map((entry) => ({ ...entry, position: positionIn(entry.cursor) }))
+    .sort((a, b) => (a.position === b.position ? 0 : a.position < b.position ? -sign : sign));
+  const page = { outcome: "read", items: [] as Page["items"][number][], report: pages[0]!.report } as const;
+  let bytes = 0;
+  for (const [i, { item, cursor }] of entries.entries()) {
+    if (item === undefined) return { ...page, next: cursor };
+    bytes += item.text?.length ?? 0;
+    if (i === ask.limit || (bytes > PAGE_BYTES_MAX && i > 0)) return { ...page, next: entries[i - 1]!.cursor };
+    page.items.push(item);
+  }
+  return page;
+}
+
+function feedCursor(targets: readonly Target[], pages: readonly { readonly report: TableReport }[]): string {
+  const positions: Positions = new Map(targets.map(({ group }) => [group, ""]));
+  for (const { report } of pages) positions.set(report.group!, cursorAt(report.era, report.index + 1));
+  return cursorOf(positions);
+}

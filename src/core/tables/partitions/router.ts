@@ -1,0 +1,211 @@
+/**
+ * Directs requests for partitioned tables to their groups, by a cached copy of the catalog. A group that disagrees with
+ * that copy replies "elsewhere", and the router reads the catalog again. Every member has a router, and routes for the
+ * light clients and guests that ask it.
+ *
+ * Limits: REQUESTS_MAX requests, and one read of the catalog at a time.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import type { GroupHost } from "../group-host.ts";
+import type { TableAsk, TableResult } from "../table-request.ts";
+import { listed } from "./catalog.ts";
+import { MergedChanges } from "./merged-changes.ts";
+import { readPage } from "./merged-pages.ts";
+import { MAIN, Routes, probeOf, routed, tablesOf } from "./routes.ts";
+import { ELSEWHERE, type Failed, type Task, Tasks, call, callAll, failed, isFailed, randomId } from "./tasks.ts";
+import type { WritesAsk } from "./transaction-rows.ts";
+import { mayTakeEffect, transact, withEffect } from "./two-phase-commit.ts";
+import { directTo, planRecovery, recover, restoreItems, takeSnapshots } from "./whole-tables.ts";
+
+const REQUESTS_MAX = 10_000;
+const RETRY_MS = 20;
+const RETRY_MS_MAX = 250;
+const REREAD_MS = 1_000;
+
+type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
+
+export interface RouterParts {
+  /** Called after each read of the catalog. */
+  onRoutes(isCurrent: boolean): void;
+  /** Whether a leader of group 0 that can serve the catalog is reachable. */
+  reachesLeader(): boolean;
+  /** The groups that a recovery must consider. */
+  groups(): readonly number[];
+  /** The failure of a request that has run out of time while the routes were changing. */
+  timedOut(): Failed;
+}
+
+export class Router {
+  readonly tasks = new Tasks();
+  routes = new Routes([]);
+  readonly #host: GroupHost;
+  readonly #parts: RouterParts;
+  readonly #changes: MergedChanges;
+  /** An index that group 0 is known to have committed. */
+  #committed = 0;
+  /** The numbers of the last read of the catalog that was wanted, begun and ended. */
+  readonly #reads = { wanted: 0, begun: 0, ended: 0 };
+  #readFailure: Failed | undefined;
+  #hasRoutes = false;
+
+  constructor(host: GroupHost, parts: RouterParts) {
+    this.#host = host;
+    this.#parts = parts;
+    this.#changes = new MergedChanges(host);
+    this.tasks.start(this.#readCatalog());
+  }
+
+  /** Asks for a read of the catalog that begins after this call, and returns its number. */
+  refresh(): number {
+    return (this.#reads.wanted = this.#reads.begun + 1);
+  }
+
+  route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void {
+    if (this.tasks.size >= REQUESTS_MAX) return reply(failed({ code: "overloaded" }));
+    const task = this.#serve(ask, deadline, isForwarded);
+    this.tasks.start(
+      (function* () {
+        reply(yield* task);
+      })(),
+    );
+  }
+
+  *#readCatalog(): Task {
+    const reads = this.#reads;
+    for (;;) {
+      const isWanted = (): boolean => reads.wanted > reads.begun;
+      if (this.#readFailure !== undefined) yield { at: this.#host.now + REREAD_MS, until: isWanted };
+      yield { until: () => isWanted() || (this.#readFailure !== undefined && this.#parts.reachesLeader()) };
+      reads.begun++;
+      const isFirst = !this.#hasRoutes;
+      // Any copy will do at first, so that partitions work while group 0 has no majority. They check every route.
+      if (isFirst) yield* this.#load(true);
+      this.#readFailure = yield* this.#load(false);
+      reads.ended++;
+    }
+  }
+
+  *#load(isEventual: boolean): Task<Failed | undefined> {
+    const read = yield* call<"rows">(this.#host, 0, { kind: "catalog", isEventual });
+    if (isFailed(read)) return read;
+    [this.routes, this.#committed, this.#hasRoutes] = [new Routes(read.rows), read.report.index, true];
+    this.#parts.onRoutes(!isEventual);
+    return undefined;
+  }
+
+  *#refreshed(deadline: Millis): Task<Failed | undefined> {
+    const number = this.refresh();
+    yield { at: deadline, until: () => this.#reads.ended >= number };
+    return this.#reads.ended >= number ? this.#readFailure : this.#parts.timedOut();
+  }
+
+  *#serve(ask: TableAsk, deadline: Millis, isForwarded: boolean): Task<TableResult> {
+    const host = this.#host;
+    if (!this.#hasRoutes && tablesOf(ask).length > 0) {
+      const number = this.refresh();
+      yield { at: deadline, until: () => this.#hasRoutes || this.#reads.ended >= number };
+    }
+    // A guest's stamp from the future would make a partition take all later writes for forgotten ones.
+    const isAhead = (): boolean => isForwarded && "writes" in ask && (ask.since ?? 0) > this.#committed;
+    const unverified = isAhead() ? yield* this.#refreshed(deadline) : undefined;
+    if (isAhead()) return unverified ?? failed({ code: "forgotten", mayTakeEffect: false, index: this.#committed });
+    let isInDoubt = false;
+    for (let attempt = 0; ; attempt++) {
+      const result = yield* this.#attempt(ask, deadline, attempt > 0);
+      if (!isFailed(result)) return result;
+      isInDoubt ||= mayTakeEffect(result) && ("operation" in ask || ask.kind === "recover");
+      const { code } = result.failure;
+      let failure: Failed | undefined = result;
+      if (code === "forgotten") {
+        failure = yield* this.#tick(deadline);
+        if ("operation" in ask) failure ??= failed({ code, mayTakeEffect: false, index: this.#committed });
+      } else if (code === "elsewhere") {
+        yield { at: Math.min(deadline, host.now + Math.min(RETRY_MS_MAX, attempt * RETRY_MS)) };
+        failure = yield* this.#refreshed(deadline);
+      }
+      if (host.now >= deadline) failure ??= this.#parts.timedOut();
+      if (failure !== undefined) return withEffect(failure, isInDoubt);
+    }
+  }
+
+  /** Advances the log of group 0, so that the caller's next write has a stamp that no partition has seen. */
+  *#tick(deadline: Millis): Task<Failed | undefined> {
+    const ask = { kind: "partition", step: { type: "tick" }, operation: randomId(this.#host) } as const;
+    const result = yield* call<"written">(this.#host, 0, ask, deadline);
+    if (isFailed(result)) return result;
+    this.#committed = result.report.index;
+    return undefined;
+  }
+
+  *#attempt(ask: TableAsk, deadline: Millis, isFresh: boolean): Task<TableResult> {
+    const [host, { routes }] = [this.#host, this];
+    if (ask.kind === "plan-recovery") return yield* planRecovery(host, this.#parts.groups(), deadline);
+    if (ask.kind === "recover") return yield* recover(host, ask.plan, deadline);
+    if (ask.kind === "define" || ask.kind === "drop" || ask.kind === "restore-tables")
+      return yield* this.#changeSettings(ask, deadline);
+    if (ask.kind === "export" && ask.group !== undefined)
+      return yield* call(host, ...directTo(ask.group, ask), deadline);
+    if (ask.kind === "export") return yield* takeSnapshots(host, routes, deadline);
+    const tables = tablesOf(ask).flatMap((table) => listed(routes.catalog, table) ?? []);
+    if (tables.some(({ partitions, isDropped }) => isDropped || partitions.length === 0)) return ELSEWHERE;
+    if (tables.length > 0) {
+      if ("writes" in ask) return yield* this.#write(ask, deadline);
+      if (ask.kind === "get") return yield* this.#get(ask, deadline);
+      if (ask.kind === "changes") return yield* this.#changes.read(ask, routes.of(ask.table), deadline, isFresh);
+      if (ask.kind === "query" || ask.kind === "scan") return yield* readPage(host, ask, routes, deadline);
+      if (ask.kind === "restore-items" && ask.items.length > 0) return yield* restoreItems(host, ask, routes, deadline);
+    }
+    return yield* call(host, ...routed(tables[0] ? routes.of(tables[0].name)[0]! : MAIN, ask), deadline);
+  }
+
+  #write(ask: WritesAsk, deadline: Millis): Task<TableResult> {
+    const division = this.routes.divide(ask.writes);
+    if (division.length > 1) return transact(this.#host, ask, division, deadline);
+    return call(this.#host, ...routed(division[0]![0], ask), deadline);
+  }
+
+  /** Items of several groups are read as a transaction of checks, which locks them for a moment. */
+  *#get(ask: AskOf<"get">, deadline: Millis): Task<TableResult> {
+    const host = this.#host;
+    const writes = ask.keys.map(({ table, key }) => ({ table, kind: "check", item: key }) as const);
+    const division = this.routes.divide(writes);
+    if (division.length === 1) return yield* call(host, ...routed(division[0]![0], ask), deadline);
+    const checks = {
+      kind: "write",
+      writes,
+      guards: ask.guards,
+      operation: randomId(host),
+      since: this.#committed,
+    } as const;
+    const result = yield* transact(host, checks, division, deadline, true);
+    if (isFailed(result)) return result;
+    return result.items.length === 0 ? ELSEWHERE : { outcome: "read", items: result.items, report: result.report };
+  }
+
+  /** Changes the settings in group 0, and succeeds once all groups of the tables have them, or are dropped. */
+  *#changeSettings(ask: AskOf<"define" | "drop" | "restore-tables">, deadline: Millis): Task<TableResult> {
+    const host = this.#host;
+    const result = yield* call<"written">(host, ...routed(MAIN, ask), deadline);
+    if (isFailed(result)) return result;
+    const unread = yield* this.#refreshed(deadline);
+    if (unread !== undefined) return withEffect(unread, true);
+    const { routes } = this;
+    const names =
+      ask.kind === "restore-tables" ? ask.tables.map(({ name, typed }) => (typed ? "" : name)) : [ask.table];
+    const tables = names.flatMap((name) => listed(routes.catalog, name) ?? []);
+    const probes = tables.flatMap(({ name }) => routes.of(name).map(probeOf));
+    const failure = (yield* callAll(host, probes, deadline)).find(isFailed);
+    if (failure !== undefined || tables.some(({ partitions, isDropped }) => isDropped || partitions.length === 0))
+      return withEffect(failure ?? ELSEWHERE, true);
+    if (ask.kind !== "restore-tables" || result.items[0]?.text === undefined) return result;
+    // Group 0 has no items of a partitioned table, so it cannot know whether that table is empty.
+    const outcomes = JSON.parse(result.items[0].text) as { isEmpty: boolean }[];
+    for (const { name: table } of tables) {
+      const page = yield* readPage(host, { kind: "scan", table, limit: 1, isEventual: false }, routes, deadline);
+      if (isFailed(page)) return withEffect(page, true);
+      outcomes[names.indexOf(table)]!.isEmpty = page.items.length === 0;
+    }
+    return { ...result, items: [{ version: 0, text: JSON.stringify(outcomes) }] };
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * The background work of a partition's leader: it splits the partition when that is due, and otherwise keeps it in
+ * agreement with the catalog. One task does both, so they never overlap.
+ *
+ *   reserve a group -> hold writes to the upper side -> found the group from a copy of that side -> log the split ->
+ *   delete the side here -> report the split to the catalog
+ *
+ * Only the entry that logs the split changes anything, so a leader that stops before it leaves nothing to undo.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { tablePrefix } from "../address.ts";
+import { type Page, type Row, batchesOf, rowWeight } from "../entry.ts";
+import type { GroupSeed } from "../group-host.ts";
+import { settingsOf } from "../item.ts";
+import type { PendingEntries } from "../pending-entries.ts";
+import type { Replica } from "../replica.ts";
+import { PAGE_WEIGHT } from "../rows.ts";
+import { CatalogSync } from "./catalog-sync.ts";
+import { hasRoom, listed } from "./catalog.ts";
+import { DESCRIPTOR, type Descriptor, covers, itemsFrom, partitionIn } from "./descriptor.ts";
+import { found, newGroupNumber } from "./founding.ts";
+import type { OpenTransactions } from "./open-transactions.ts";
+import { SPLIT_DEFAULTS } from "./partition-request.ts";
+import { tabsFor } from "./placement.ts";
+import type { Routes } from "./routes.ts";
+import { LoadSampler, pointBySize } from "./split-point.ts";
+import { committed } from "./table-lifecycle.ts";
+import type { Task } from "./tasks.ts";
+import { DECISIONS } from "./transaction-rows.ts";
+
+const SYNC_PAUSE_MS = 50;
+const SYNC_RETRY_MS = 1_000;
+/** How long a split waits for the locks in its partition to be released. */
+const DRAIN_MS = 1_000;
+const SPLIT_RETRY_MS = 5_000;
+/** A partition that cannot be divided by size is examined again when it has grown by this factor. */
+const GROWTH = 1.1;
+
+export class Splitter {
+  readonly sampler: LoadSampler;
+  /** During a split, the first hash whose items must not be written. */
+  frozenFrom: string | undefined;
+  isSyncDue = true;
+  readonly #replica: Replica;
+  readonly #pending: PendingEntries;
+  readonly #open: OpenTransactions;
+  readonly #sync: CatalogSync;
+  /** The catalog at the last synchronization. */
+  #agreed: Routes | undefined;
+  #trimmedUpTo = Infinity;
+  #examinedBytes = 0;
+  #nextSplitAt: Millis = 0;
+
+  constructor(replica: Replica, pending: PendingEntries, open: OpenTransactions) {
+    this.#replica = replica;
+    this.#pending = pending;
+    this.#open = open;
+    this.#sync = new CatalogSync(replica, pending, open);
+    this.sampler = new LoadSampler(replica.host);
+  }
+
+  /** Whether the committed rows may still include items that have moved to another group. */
+  get isTrimming(): boolean {
+    return this.#replica.log.commitIndex < this.#trimmedUpTo;
+  }
+
+  *run(): Task {
+    const { host } = this.#replica;
+    // An earlier leader may have stopped in the middle of these deletes.
+    yield* this.#trim();
+    for (let seen = host.partitions!.routesDigest; ;) {
+      let point: string | undefined;
+      const isDue = () => this.isSyncDue || seen !== host.partitions!.routesDigest;
+      yield { until: () => (point = this.#splitPoint()) !== undefined || isDue() };
+      if (point !== undefined) yield* this.#split(point);
+      seen = host.partitions!.routesDigest;
+      this.isSyncDue = false;
+      this.#agreed = yield* this.#sync.run();
+      yield* this.#trim();
+      this.isSyncDue ||= this.#agreed === undefined;
+      yield { at: host.now + (this.#agreed === undefined ? SYNC_RETRY_MS : SYNC_PAUSE_MS) };
+    }
+  }
+
+  #limits({ table }: Descriptor): typeof SPLIT_DEFAULTS {
+    const { partitions } = settingsOf(table, (address) => this.#replica.log.rows.get(address));
+    // The settings come from JSON, so none of their fields is undefined.
+    return { ...SPLIT_DEFAULTS, ...(typeof partitions === "object" && partitions) } as typeof SPLIT_DEFAULTS;
+  }
+
+  #splitPoint(): string | undefined {
+    const { log, host, group } = this.#replica;
+    const [descriptor, routes] = [partitionIn(log.rows), this.#agreed];
+    if (descriptor?.isSealed !== false || routes?.all.some((each) => each.group === group) !== true) return undefined;
+    const { splitAtBytes, splitAtWrites, max } = this.#limits(descriptor);
+    const point = this.sampler.takePoint(splitAtWrites);
+    if (descriptor.count >= max || host.now < this.#nextSplitAt) return undefined;
+    this.#examinedBytes = Math.min(this.#examinedBytes, log.rows.bytes);
+    const isLarge = log.rows.bytes > Math.max(splitAtBytes, GROWTH * this.#examinedBytes);
+    if ((point === undefined && !isLarge) || !hasRoom(routes.catalog)) return undefined;
+    if (point !== undefined) return point;
+    this.#examinedBytes = log.rows.bytes;
+    return pointBySize(itemsFrom(log.rows, descriptor.table, ""), splitAtBytes);
+  }
+
+  *#split(point: string): Task {
+    const { host, log } = this.#replica;
+    const [group, startedAt] = [newGroupNumber(this.#replica), host.now];
+    const routes = yield* this.#sync.run({ group, max: this.#limits(partitionIn(log.rows)!).max });
+    yield* this.#trim();
+    const descriptor = partitionIn(log.rows)!;
+    const slot =
+      routes && listed(routes.catalog, descriptor.table)?.reserved.find((each) => each.group === group)?.slot;
+    const isPossible = slot !== undefined && !descriptor.isSealed && descriptor.from < point && point < descriptor.to;
+    if (isPossible) this.frozenFrom = point;
+    const isDone = isPossible && (yield* this.#move(descriptor, point, group, slot));
+    this.frozenFrom = undefined;
+    this.#examinedBytes = 0;
+    this.sampler.reset();
+    // A split that fails slowly must not keep the partition's writes waiting for most of the time.
+    if (!isDone) this.#nextSplitAt = host.now + SPLIT_RETRY_MS + 4 * (host.now - startedAt);
+  }
+
+  *#move(parent: Descriptor, from: string, group: number, slot: number): Task<boolean> {
+    const replica = this.#replica;
+    const { host, log } = replica;
+    // Intents stay in the group whose number their coordinator knows, so none may be open.
+    yield { at: host.now + DRAIN_MS, until: () => this.#open.intents === 0 };
+    if (this.#open.intents > 0) return false;
+    yield* committed(replica);
+    const child = { group, from, parent: replica.group, bornAt: log.commitIndex, slot };
+    const count = parent.count + 1;
+    const seed = this.#seedOf({ ...parent, from, slot, tabs: tabsFor(slot, host), children: [], count });
+    if (!(yield* found(replica, group, seed))) return false;
+    const rest = { ...parent, to: from, children: [...parent.children, child], count };
+    this.#pending.append({ rows: [DESCRIPTOR.row(rest, log.last.index + 1)] });
+    yield* this.#trim();
+    return true;
+  }
+
+  /** The child continues this log and inherits its operation ids, so versions, cursors and retries stay valid. */
+  #seedOf(child: Descriptor): GroupSeed {
+    const { log, era } = this.#replica;
+    const { base, pages } = log.snapshot();
+    const isMoved = ([address]: Row): boolean => covers(child, address);
+    const isKept = (row: Row): boolean =>
+      row[0].startsWith(tablePrefix(child.table)) ? isMoved(row) : !row[0].startsWith(DECISIONS);
+    const own = DESCRIPTOR.row(child, log.commitIndex);
+    const copied = pages.map((page): Page => ({
+      ...page,
+      rows: page.rows.filter(isKept).map((row) => (row[0] === own[0] ? own : row)),
+      entries: page.entries.map((entry) => (entry.rows.some(isMoved) ? entry : { ...entry, rows: [] })),
+    }));
+    return { era, base, pages: copied, history: log.history };
+  }
+
+  /** Deletes the items beyond the range, and waits until that and any change of the descriptor is committed. */
+  *#trim(): Task {
+    const { log } = this.#replica;
+    const descriptor = DESCRIPTOR.in(log.rows, this.#pending.rows);
+    const moved = descriptor === undefined ? [] : [...itemsFrom(log.rows, descriptor.table, descriptor.to)];
+    for (const run of batchesOf(moved, ([address]) => rowWeight([address, null, 0, 0]), PAGE_WEIGHT))
+      this.#pending.append({ rows: run.map(([address]) => [address, null, log.last.index + 1, 0]) });
+    this.#trimmedUpTo = moved.length > 0 ? log.last.index : 0;
+    yield* committed(this.#replica);
+  }
+}

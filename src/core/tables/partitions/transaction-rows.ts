@@ -1,0 +1,125 @@
+/**
+ * The log entries of two-phase commit. A participant logs an **intent**, which locks its items and holds their new
+ * values. The home group logs its own writes together with a **decision**. Without a decision, a transaction is aborted.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { list, object, oneOf, only, or } from "../../protocol/shapes.ts";
+import { REPLY_ADDRESS } from "../address.ts";
+import { type Entry, type Row, foundIn } from "../entry.ts";
+import * as shapes from "../group-message.ts";
+import { decide } from "../item.ts";
+import type { Decision } from "../pending-entries.ts";
+import { Refused } from "../refused.ts";
+import type { RowView } from "../row-view.ts";
+import { BATCH_ITEMS_MAX, type ItemWrite, type TableAsk, type TableFailure } from "../table-request.ts";
+import { GROUPS_MAX, type Vote } from "./partition-request.ts";
+
+export type WritesAsk = Extract<TableAsk, { kind: "write" | "batch" }>;
+export type Verdict = Vote<TableFailure>;
+
+/** The prefixes of reserved tables. A transaction's id follows. */
+export const INTENTS = "!intent\0";
+export const DECISIONS = "!decision\0";
+export const isBookkeeping = ([address]: Row): boolean => address.startsWith(INTENTS) || address.startsWith(DECISIONS);
+const valueAddress = (id: string, i: number): string => `!value\0${id}${i}`;
+
+const intentItem = object({
+  address: shapes.anyText,
+  action: oneOf("keep", "put", "delete"),
+  expiresAt: only<Millis>(Number.isFinite),
+});
+const intent = object({ home: shapes.count, since: shapes.count, items: list(BATCH_ITEMS_MAX, intentItem) });
+const note = object({ refused: or(undefined, shapes.positions), transaction: or(undefined, shapes.transaction) });
+
+export type Intent = ReturnType<typeof intent>;
+export const intentIn = (row: Row | undefined): Intent | undefined => shapes.parsed(intent, row?.[1]);
+export const participantsIn = (row: Row): number[] => shapes.parsed(list(8 * GROUPS_MAX, shapes.count), row[1]) ?? [];
+
+/** Each step has an operation id of its own, so that it happens once, whoever repeats it. */
+export const operationOf = (id: string, step: "prepare" | "finish" | "resolve"): string =>
+  id.slice(0, -1) + { prepare: 0, finish: 1, resolve: 2 }[step];
+
+export const finishAsk = (id: string, commits: boolean): TableAsk => ({
+  kind: "partition",
+  step: { type: "finish", id, commits },
+  operation: operationOf(id, "finish"),
+});
+
+export const resolveAsk = (id: string, stamp: number): TableAsk => ({
+  kind: "partition",
+  step: { type: "resolve", id },
+  operation: operationOf(id, "resolve"),
+  stamp,
+});
+
+export const isPrepare = ({ route }: TableAsk): boolean => route?.transaction !== undefined && route.vote === undefined;
+
+/** The writes that the receiving group evaluates. */
+export function ownWrites({ writes, route }: WritesAsk): readonly ItemWrite[] {
+  const home = route?.vote && route.transaction?.shares.at(-1);
+  return home?.positions.flatMap((position) => writes[position] ?? []) ?? writes;
+}
+
+/** A failed condition stops a transaction. A batch stops only for a stale `readVersion`, which refuses no write. */
+export const commits = ({ failed, refused = [], failure }: Verdict): boolean =>
+  failure === undefined && (failed === undefined || refused.length > 0);
+
+export function combined(a: Verdict, b: Verdict, isBatch: boolean): Verdict {
+  const stop = isBatch ? [a, b].find((each) => !commits(each)) : undefined;
+  if (stop !== undefined) return { failed: stop.failed, refused: [] };
+  const all = [a, b].flatMap(({ failed, refused }) => (isBatch ? refused : failed) ?? []).sort((x, y) => x - y);
+  return { failed: all[0], refused: isBatch ? all : undefined };
+}
+
+/** Evaluates a participant's or the home group's share of a transaction. */
+export function transactionEntry(ask: WritesAsk, group: number, index: number, view: RowView, wall: Millis): Decision {
+  const { transaction, vote } = ask.route!;
+  if (vote?.failure !== undefined) throw new Refused(vote.failure);
+  const { id, shares, isRead } = transaction!;
+  const positions = shares.find((share) => share.group === group)?.positions ?? [];
+  const isBatch = ask.kind === "batch";
+  const own = decide(ownWrites(ask), index, view, wall, isBatch, positions);
+  const found = { failed: positions[own.failed ?? -1], refused: own.refused?.map((i) => positions[i]!) };
+  const { failed, refused } = combined(vote ?? {}, found, isBatch);
+  const reply: Row = [REPLY_ADDRESS, JSON.stringify({ refused, transaction: vote && transaction }), 0, 0];
+  if (vote === undefined) return { rows: [...intentRows(ask, own.rows, index), reply], failed };
+  if (isRead || !commits({ failed, refused }))
+    return { rows: [...own.rows.map(([address]) => unchanged(address, view)), reply], failed };
+  const participants = JSON.stringify(shares.slice(0, -1).map((share) => share.group));
+  return { rows: [...own.rows, [DECISIONS + id, participants, index, 0], reply], failed };
+}
+
+const unchanged = (address: string, view: RowView): Row => view.at(address) ?? [address, null, 0, 0];
+
+/** Items are locked even if a condition has failed, so that the caller gets all of them as of one moment. */
+function intentRows({ route, since = 0 }: WritesAsk, rows: readonly Row[], index: number): Row[] {
+  const { id, shares } = route!.transaction!;
+  const values: Row[] = [];
+  const items = rows.map(([address, text, version, expiresAt], i) => {
+    const action = version !== index ? "keep" : text === null ? "delete" : "put";
+    if (action === "put") values.push([valueAddress(id, i), text, index, 0]);
+    return { address, action, expiresAt };
+  });
+  return [[INTENTS + id, JSON.stringify({ home: shares.at(-1)!.group, since, items }), index, 0], ...values];
+}
+
+/** The resulting items, followed by the deletes of the intent's own rows. */
+export function finishRows(id: string, isCommitted: boolean, index: number, view: RowView): Row[] {
+  const items = intentIn(view.at(INTENTS + id))?.items;
+  if (items === undefined) return [];
+  const results = items.map(({ address, action, expiresAt }, i): Row => {
+    if (!isCommitted || action === "keep") return unchanged(address, view);
+    return [address, view.at(valueAddress(id, i))?.[1] ?? null, index, expiresAt];
+  });
+  const values = items.flatMap(({ action }, i) => (action === "put" ? valueAddress(id, i) : []));
+  return [...results, ...[INTENTS + id, ...values].map((address): Row => [address, null, index, 0])];
+}
+
+/** The reply that `transactionEntry` has logged; undefined for any other entry. */
+export function transactionResult({ rows, failed }: Entry) {
+  const [address, text] = rows.at(-1) ?? [];
+  const noted = address === REPLY_ADDRESS && text?.startsWith("{") === true ? shapes.parsed(note, text) : undefined;
+  const count = noted?.transaction?.shares.at(-1)?.positions.length ?? 0;
+  return noted && { ...noted, failed, items: rows.slice(0, count).map(foundIn) };
+}

@@ -1,0 +1,111 @@
+/**
+ * Coordinates a transaction or batch whose items are in several groups. It keeps nothing on disk: if this node
+ * disappears, the groups finish or abort the transaction themselves (`open-transactions.ts`).
+ *
+ * The groups are locked one after the other, in an order that all coordinators share, so transactions wait for each
+ * other without deadlocks.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import type { GroupHost } from "../group-host.ts";
+import type { FoundItem } from "../table-request.ts";
+import type { Share, Transaction } from "./partition-request.ts";
+import type { Target } from "./routes.ts";
+import {
+  BACKGROUND_MS,
+  ELSEWHERE,
+  type Failed,
+  type ResultOf,
+  type Task,
+  call,
+  callAll,
+  failed,
+  isFailed,
+  randomId,
+} from "./tasks.ts";
+import { type Verdict, type WritesAsk, combined, commits, finishAsk, operationOf } from "./transaction-rows.ts";
+
+/** The failures that evaluating a write can have. They are logged, unlike those of reaching the group. */
+const REJECTIONS = ["invalid", "full", "no-table"];
+
+export const mayTakeEffect = ({ failure }: Failed): boolean => "mayTakeEffect" in failure && failure.mayTakeEffect;
+
+/** Returns the failure with this `mayTakeEffect`. One that always promises "nothing was written" is replaced. */
+export function withEffect({ failure }: Failed, isPossible: boolean): Failed {
+  if ("mayTakeEffect" in failure) return failed({ ...failure, mayTakeEffect: isPossible });
+  if (!isPossible || failure.code === "invalid" || failure.code === "full") return failed(failure);
+  return failed({ code: "no-majority", mayTakeEffect: true, hasTables: true, needed: 1, reached: [], missing: [] });
+}
+
+export function* transact(
+  host: GroupHost,
+  given: WritesAsk,
+  division: readonly (readonly [Target, readonly number[]])[],
+  deadline: Millis,
+  isRead = false,
+): Task<ResultOf<"written">> {
+  // The home group relies on `since` to refuse a commit whose abort it has forgotten.
+  const ask = { ...given, since: given.since ?? 0 };
+  const shares = division.map(([{ group }, positions]) => ({ group, positions }));
+  const transaction: Transaction = { id: randomId(host), shares, isRead };
+  const asked: Share[] = [];
+  const abort = (): void => {
+    for (const { group } of asked) host.call!(group, finishAsk(transaction.id, false), BACKGROUND_MS, () => undefined);
+  };
+  let vote: Verdict = {};
+  for (const [{ group, route }, positions] of division.slice(0, -1)) {
+    asked.push({ group, positions });
+    const writes = positions.map((position) => ask.writes[position]!);
+    const guards = ask.guards?.filter((_, position) => positions.includes(position));
+    const operation = operationOf(transaction.id, "prepare");
+    const prepare = { ...ask, writes, guards, operation, route: { ...route, transaction } };
+    let result = yield* call<"written">(host, group, prepare, deadline);
+    // A repeated request whose entry has been compacted does not say which writes were refused.
+    if (!isFailed(result) && ask.kind === "batch" && result.refused === undefined) result = ELSEWHERE;
+    if (!isFailed(result)) vote = combined(vote, result, ask.kind === "batch");
+    else if (REJECTIONS.includes(result.failure.code)) {
+      // The home group is asked all the same: an earlier attempt may have been applied, and have caused the rejection.
+      vote = { failure: result.failure };
+      break;
+    } else {
+      abort();
+      return withEffect(result, false);
+    }
+  }
+  const [home] = division.at(-1)!;
+  const commit = { ...ask, route: { ...home.route, transaction, vote } };
+  const decided = yield* call<"written">(host, home.group, commit, deadline);
+  if (isFailed(decided)) {
+    if (!mayTakeEffect(decided)) abort();
+    return decided;
+  }
+  // The operation was applied within one group before a split, or its entry has been compacted. In the second case it
+  // may be this very attempt, so the participants must ask the home group.
+  if (decided.transaction === undefined) {
+    if (decided.items.length > 0) abort();
+    return decided;
+  }
+  if (decided.transaction.id !== transaction.id) abort();
+  return yield* finish(host, decided, deadline);
+}
+
+/** Tells the participants of the deciding attempt its outcome, and collects their items for the reply. */
+function* finish(host: GroupHost, decided: Exclude<ResultOf<"written">, Failed>, deadline: Millis) {
+  const { transaction, ...result } = decided;
+  const { id, shares } = transaction!;
+  const ask = finishAsk(id, commits(decided));
+  const replies = yield* callAll<"written">(
+    host,
+    shares.slice(0, -1).map(({ group }) => [group, ask]),
+    deadline,
+  );
+  const items: FoundItem[] = [];
+  let isWhole = true;
+  for (const [i, reply] of [...replies, decided].entries()) {
+    const { group, positions } = shares[i]!;
+    if (isFailed(reply) && !host.partitions!.isRetired(group)) return withEffect(reply, true);
+    if (isFailed(reply) || reply.items.length < positions.length) isWhole = false;
+    else for (const [k, position] of positions.entries()) items[position] = reply.items[k]!;
+  }
+  return { ...result, items: isWhole ? items : [] };
+}
