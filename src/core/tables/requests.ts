@@ -219,8 +219,9 @@ export class Requests {
     // `Group` handles "resign" for its own node. Peers may not request it.
     if (ask.kind === "resign") return this.#end(request, failed({ code: "not-ready" }));
     const isEventual = "isEventual" in ask && ask.isEventual;
+    const readsAllTables = ask.kind === "export" || ask.kind === "catalog";
     // A backup or a look at the list of tables must not leave a group behind in a cluster that uses none.
-    if ((ask.kind === "export" || ask.kind === "catalog") && replica.group === 0 && bootstrap.knowsOfNoGroup)
+    if (readsAllTables && replica.group === 0 && bootstrap.knowsOfNoGroup)
       return this.#end(request, failed({ code: "no-table", table: "-" }));
     if (ask.kind === "tables" && isEventual && bootstrap.knowsOfNoGroup)
       return this.#end(request, { outcome: "tables", tables: [], report: this.#copyReport() });

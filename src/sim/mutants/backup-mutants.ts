@@ -19,7 +19,7 @@ export const backupMutants = mutantsIn<Mutant>({
       trap: "A nightly backup gives a cluster without tables a Raft group.",
       bug: "An export bootstraps the group like any other request.",
       ...by("export-is-one-moment"),
-      find: 'ask.kind === "export" && bootstrap.knowsOfNoGroup',
+      find: "readsAllTables && replica.group === 0 && bootstrap.knowsOfNoGroup",
       replace: "false",
     },
   },

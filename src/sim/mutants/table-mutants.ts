@@ -230,7 +230,7 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: "Eventual reads at one node show the same stale items forever.",
       bug: "A replica that hears from no leader never checks that it still gets updates.",
       ...by("dismissal-lost"),
-      find: "ask.isEventual) this.#checkStillReplicated();",
+      find: 'ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();',
       replace: "ask.isEventual) return;",
     },
     "leader-hidden-from-the-removed": {

@@ -21,7 +21,7 @@ const FACTS: Kinds<RecoveryFacts> = {
   lastWallMs: NUMBER,
   isLastLeader: FLAG,
   isDoubtful: FLAG,
-  groups: kind("an array of plans", (given) => given === undefined || Array.isArray(given)),
+  groups: kind("an array of plans", (given) => Array.isArray(given)),
 };
 
 export function recoveryPlan(facts: RecoveryFacts): RecoveryPlan {
@@ -32,7 +32,8 @@ export function recoveryPlan(facts: RecoveryFacts): RecoveryPlan {
 
 /** Throws if the argument is not a valid plan, or if the plan says that no recovery is needed. */
 export function factsOf(plan: Readonly<Record<string, unknown>>): RecoveryFacts {
-  const taken = Object.entries(FACTS).map(([name, fits]) => [
+  const needed = Object.entries(FACTS).filter(([name]) => name !== "groups" || plan[name] !== undefined);
+  const taken = needed.map(([name, fits]) => [
     name,
     parseArgument(`The \`${name}\` of the plan`, plan[name], fits, NOTHING),
   ]);

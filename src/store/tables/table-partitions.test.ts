@@ -49,7 +49,7 @@ async function idsOf(read: (after?: string) => ReturnType<Table<Account>["scan"]
 const sorted = (ids: number[]) => ids.sort((a, b) => a - b);
 
 // Paper: E1.
-test("a table splits by size, its leaders spread, and pages, feeds and retries continue across the splits", async () => {
+test("a table splits by size, its leaders spread, and pages, feeds and retries survive the splits", async () => {
   const { cluster, table, partitions, fill } = await bank(5);
   const { cursor } = await cluster.run(table.scan());
   const first = await fill("a".repeat(32));

@@ -1,6 +1,6 @@
 /**
  * The log entries of two-phase commit. A participant logs an **intent**, which locks its items and holds their new
- * values. The home group logs its own writes together with a **decision**. Without a decision, a transaction is aborted.
+ * values. The home group logs its own writes together with a **decision**. Without one, a transaction is aborted.
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
