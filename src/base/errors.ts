@@ -700,6 +700,22 @@ export class TablesFullError extends TabringError {
   }
 }
 
+/** A table has used up its `capacity` for the moment, so the request was not served. */
+export class ThrottledError extends TabringError {
+  /** The table whose capacity is used up. */
+  declare readonly table: string;
+  /** How long to wait before a retry. Other callers may still use the new capacity first. */
+  declare readonly retryAfterMs: number;
+  /** True only if another attempt of this write is unaccounted for. */
+  declare readonly mayTakeEffect: boolean;
+  /** For a write, the id to retry with. A retry with this `operation` takes effect at most once. */
+  declare readonly operation: string | undefined;
+  constructor(message: string, facts: Omit<ThrottledError, keyof TabringError>) {
+    super("throttled", message);
+    Object.assign(this, facts);
+  }
+}
+
 /** The changes after this cursor are no longer in the log. The items themselves are safe. */
 export class ChangesGoneError extends TabringError {
   constructor(message: string) {

@@ -1,11 +1,12 @@
 /**
  * Builds the HTTP responses of DynamoDB's protocol, and converts the failures of tables into its errors. The choice of
- * the error decides whether a client retries: SDKs retry after status 500, 503 and ThrottlingException only.
+ * the error decides whether a client retries: SDKs retry after status 500, 503 and throttling errors only.
  */
 
 import { unreachable } from "../base/assert.ts";
 import { crc32 } from "../base/crc32.ts";
 import { DynamoDbError } from "../core/dynamodb/errors.ts";
+import { TYPED } from "../core/tables/address.ts";
 import { isEnough } from "../core/tables/quorum.ts";
 import { type DynamoDbReply, GROUP_BYTES_MAX, type TableFailure } from "../core/tables/table-request.ts";
 import { voteMessage } from "../store/tables/table-errors.ts";
@@ -69,6 +70,16 @@ export function errorOf(failure: Failure, doubt: Doubt): DynamoDbError {
     case "elsewhere":
     case "overloaded":
       return transient("ThrottlingException", "The tables have too many requests in flight.", "Retry later.");
+    case "throttled": {
+      const { budget, rate, retryAfterMs } = failure;
+      const what = budget.index === undefined ? "the table" : "one or more global secondary indexes of the table";
+      const name = budget.index ?? budget.table.slice(TYPED.length);
+      const happened =
+        `The level of configured provisioned throughput for ${what} was exceeded. ` +
+        `The ${budget.kind} of ${name} are limited to ${rate} per second, in capacity units.`;
+      const advice = `Retry in ${retryAfterMs} ms, or raise the limit with UpdateTable.`;
+      return transient("ProvisionedThroughputExceededException", happened, advice);
+    }
     case "forgotten":
       return outcomeUnknown(
         "This retry is too old: the tables no longer remember whether an earlier attempt was applied. It was not " +

@@ -15,6 +15,8 @@ export const LEFT_BEHIND = "~";
 export const KEY_TYPES = "@";
 /** The reserved table for the definitions of secondary indexes, which those builds treat likewise. */
 export const INDEXES = "%";
+/** The reserved table for the capacity of tables, which those builds treat likewise. */
+export const CAPACITY = "=";
 /** Precedes the name of a typed table (`core/dynamodb`), so that requests for plain tables cannot refer to it. */
 export const TYPED = "+";
 /** The address of the rows that carry a reply in a log entry. They have version 0, so no build applies them. */

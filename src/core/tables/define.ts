@@ -1,5 +1,6 @@
 /** Evaluates a `setTable` request: creates the table or confirms its settings, and adds key types and indexes. */
 
+import { capacityRows } from "./capacity/capacity-setting.ts";
 import type { Row } from "./entry.ts";
 import { addedIndexes } from "./indexes.ts";
 import { settingsAddress, settingsOf } from "./item.ts";
@@ -14,6 +15,7 @@ import { TABLES_MAX, TABLE_NAME, type TableSettings } from "./table-request.ts";
 export function define(table: string, settings: TableSettings, index: number, view: RowView): { rows: Row[] } {
   const rows = [settingsRow(table, settings, index, view), ...addedIndexes(table, settings, index, view)];
   if (settings.partitions !== undefined) rows.push(...addedToCatalog(table, index, view));
+  rows.push(...capacityRows(table, settings, index, view));
   if ((settings.partitionType ?? settings.sortType) === undefined) return { rows };
   if (settings.sort === undefined && settings.sortType !== undefined)
     throw new Refused("The settings have a `sortType`, but no `sort`");

@@ -8,6 +8,7 @@
  */
 
 import { SETTINGS, parseAddress, tablePrefix } from "./address.ts";
+import { capacityAddress, growthAddress } from "./capacity/capacity-setting.ts";
 import type { Row } from "./entry.ts";
 import { indexesAddress, withoutIndex } from "./indexes.ts";
 import { settingsAddress, settingsOf } from "./item.ts";
@@ -44,6 +45,7 @@ export function removalRows(table: string, index: number, view: RowView): Row[] 
 export function remainsOfDropped(view: RowView): string[] {
   return [...view.within(tablePrefix(SETTINGS))].filter(isDropMarker).flatMap(([marker]) => {
     const table = String(parseAddress(marker).key[0]);
-    return [...[...view.within(tablePrefix(table))].map(([address]) => address), marker];
+    const ofCapacity = [capacityAddress(table), growthAddress(table)].filter((each) => view.at(each) !== undefined);
+    return ofCapacity.concat([...[...view.within(tablePrefix(table))].map(([address]) => address), marker]);
   });
 }

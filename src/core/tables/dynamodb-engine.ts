@@ -5,6 +5,7 @@
 
 import type { Millis } from "../protocol/identifiers.ts";
 import { REPLY_ADDRESS } from "./address.ts";
+import type { Meter } from "./capacity/meter.ts";
 import type { Entry, Row } from "./entry.ts";
 import type { RestoredTable } from "./restored-table.ts";
 import type { RowView } from "./row-view.ts";
@@ -14,6 +15,8 @@ import type { ArchivedTable, DynamoDbCall, DynamoDbReply } from "./table-request
 export interface ReadContext {
   /** The committed rows. */
   readonly rows: Rows;
+  /** Defined if the request counts against the throughput of its tables. */
+  readonly meter?: Meter | undefined;
   readonly wall: Millis;
 }
 
@@ -22,6 +25,8 @@ export interface WriteContext {
   readonly view: RowView;
   /** The index of the new entry, which is the version of the rows that it writes. */
   readonly index: number;
+  /** Defined if the request counts against the throughput of its tables. */
+  readonly meter?: Meter | undefined;
   readonly wall: Millis;
 }
 

@@ -16,6 +16,8 @@ import type { Configuration } from "./quorum.ts";
 import {
   ATTRIBUTES_MAX,
   BATCH_ITEMS_MAX,
+  CAPACITY_SECONDS_MAX,
+  CAPACITY_UNITS_MAX,
   DYNAMODB_BYTES_MAX,
   INDEXES_MAX,
   ITEM_DEPTH_MAX,
@@ -236,6 +238,19 @@ const seatSets = { now: seatList, old: maybe(seatList) };
 export const knownSeats = object({ ...seatSets, index: count });
 const voteCount = { needed: count, reached: seatList, missing: seatList };
 
+const budget = object({ table: text(1, 256), index: maybe(text(1, 255)), kind: oneOf("reads", "writes") });
+const rate = only<number>((given) => Number.isFinite(given) && Number(given) > 0);
+const capacityUnits = object({
+  reads: integer(1, CAPACITY_UNITS_MAX),
+  writes: integer(1, CAPACITY_UNITS_MAX),
+  mode: maybe(oneOf("provisioned", "on-demand")),
+  burstSeconds: maybe(integer(1, CAPACITY_SECONDS_MAX)),
+  growthSeconds: maybe(integer(1, CAPACITY_SECONDS_MAX)),
+  allocation: maybe(oneOf("global", "per-partition")),
+});
+export const capacity: Shape<TableSettings["capacity"]> = (given, path) =>
+  given === "on-demand" || given === "unlimited" ? given : capacityUnits(given, path);
+
 const denial = union<TableDenial>("why", {
   rights: { action: oneOf("read-table", "write-table"), target: anyText },
   "value-bytes": { bytes: count },
@@ -247,6 +262,7 @@ const failure = union<TableFailure>("code", {
   invalid: { fault: anyText, isReused: maybe(flag) },
   forgotten: { mayTakeEffect: flag, index: count },
   elsewhere: { mayTakeEffect: flag },
+  throttled: { mayTakeEffect: flag, budget, rate, retryAfterMs: finite },
   "older-node": { node },
   denied: { mayTakeEffect: flag, denial },
   "no-table": { table: tableName, isTyped: maybe(flag) },
@@ -293,6 +309,7 @@ export const settings: Shape<TableSettings> = object({
   partitions: maybe((given, path) => (given === "auto" ? given : splitting(given, path))),
   ...keyTypeFields,
   indexes: maybe(indexes),
+  capacity: maybe(capacity),
 });
 const partitioned = object({ partitioned: maybe(settings) });
 /** A table's settings row; see `define.ts`. */
@@ -347,7 +364,7 @@ const plan = object({ ...planFields, groups: maybe(list(LIST_MAX, object({ ...pl
 const guards = maybe(list(BATCH_ITEMS_MAX, or(null, list(TEXT_MAX, anyText))));
 
 const dynamoDbBody = text(0, DYNAMODB_BYTES_MAX);
-const dynamoDbCall = { action: text(1, 64), body: dynamoDbBody };
+const dynamoDbCall = { action: text(1, 64), body: dynamoDbBody, isMetered: maybe(flag) };
 
 export const positions = list(BATCH_ITEMS_MAX, count);
 const paging = {
@@ -422,6 +439,7 @@ const unroutedAsk = union<TableAsk>("kind", {
   "hand-in": { items: leftItems },
   catalog: { isEventual: flag },
   partition: { step: partitionStep, operation, stamp: maybe(count) },
+  draw: { budget, wanted: integer(1), returned: finite, borrowed: finite },
   "set-votes": { rule },
   resign: {},
   "plan-recovery": {},
@@ -439,6 +457,7 @@ const report = object({
   proof: oneOf("log", "lease", "round", "copy"),
   votes: list(MEMBERS_MAX, node),
   heardAgoMs: maybe(finite),
+  units: maybe(finite),
 });
 const result = union<TableResult>("outcome", {
   written: { failed: maybe(count), refused: maybe(positions), transaction: maybe(transaction), items, report },
@@ -446,6 +465,7 @@ const result = union<TableResult>("outcome", {
   tables: { tables: list(LIST_MAX, object({ name: anyText, typed: flag, settings: maybe(settings) })), report },
   changes: { changes: list(LIST_MAX, object({ ...found, key: item, cursor: anyText })), cursor: anyText },
   dynamodb: { isError: flag, body: maybe(dynamoDbBody), report },
+  granted: { units: count, rate, retryAfterMs: finite },
   rows: {
     rows,
     next: maybe(count),

@@ -313,7 +313,7 @@ export class Group {
       if (leadership?.leader.followers.includes(from) === false) leadership.reconfiguration.onChange(from, true);
     } else if (message.type === "vote-reply" && this.#election.onReply(from, message)) {
       const leader = new Leader(replica, this.#election.oldLeaseEndsAt);
-      const service = new Service(replica, leader, (request, result) =>
+      const service = new Service(replica, leader, this.#requests.admission, (request, result) =>
         this.#requests.onResult(this.#host.self, request, result),
       );
       this.#leadership = { leader, service, reconfiguration: new Reconfiguration(replica, leader) };

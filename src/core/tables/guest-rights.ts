@@ -37,6 +37,7 @@ export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial
       // Rules are not filters, and these requests return the items of every partition key.
       return ifReadable(ask, rights, ask.table);
     case "define":
+    case "draw":
     case "drop":
     case "tables":
     case "dynamodb-read":

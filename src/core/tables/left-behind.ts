@@ -4,7 +4,8 @@
 
 import { hash52 } from "../../base/hash52.ts";
 import type { Millis } from "../protocol/identifiers.ts";
-import { INDEXES, KEY_TYPES, LEFT_BEHIND, SETTINGS, TYPED, parseAddress, tablePrefix } from "./address.ts";
+import { CAPACITY, INDEXES, KEY_TYPES, LEFT_BEHIND, SETTINGS, TYPED, parseAddress, tablePrefix } from "./address.ts";
+import { capacityAddress, capacityIn } from "./capacity/capacity-setting.ts";
 import { isDropMarker } from "./drop.ts";
 import { type Row, batchesOf } from "./entry.ts";
 import * as shapes from "./group-message.ts";
@@ -15,7 +16,7 @@ import type { Log } from "./log.ts";
 import { DESCRIPTOR, covers } from "./partitions/descriptor.ts";
 import type { RowView } from "./row-view.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
-import { type LeftItem, TABLE_NAME } from "./table-request.ts";
+import { type Json, type LeftItem, TABLE_NAME } from "./table-request.ts";
 import { typedKeyOf } from "./typed-key.ts";
 
 const KEPT_MS = 30 * 24 * 3_600_000;
@@ -41,6 +42,7 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
     const { table, key } = parseAddress(address);
     if (table === LEFT_BEHIND) return shapes.parsed(shapes.leftItem, text) ?? [];
     if ([SETTINGS, KEY_TYPES, INDEXES].includes(table)) redefined.add(String(key[0]));
+    if (table === CAPACITY && key.length === 1) redefined.add(String(key[0]));
     if (table === SETTINGS || !isOfApplication(table)) return [];
     // Without the settings of a dropped table, its keys cannot be decoded. The drop itself is listed.
     if (table.startsWith(TYPED) && !exists(rowAt(settingsAddress(table)))) return [];
@@ -51,11 +53,16 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
 
 const exists = (settings: Row | undefined): boolean => typeof settings?.[1] === "string" && !isDropMarker(settings);
 
-/** A table's settings with its key types and indexes, which have rows of their own. The item is null after a drop. */
+/** A table's settings with its key types, indexes and capacity from their own rows. The item is null after a drop. */
 function settingsItem(table: string, rowAt: RowAt): Omit<LeftItem, "era"> {
-  const rows = [settingsAddress, typesAddress, indexesAddress].map((addressOf) => rowAt(addressOf(table)));
+  const rows = [settingsAddress, typesAddress, indexesAddress, capacityAddress].map((addressOf) =>
+    rowAt(addressOf(table)),
+  );
   const [settings, types, indexes] = rows.map((row) => shapes.parsed(shapes.item, row?.[1]));
-  const item = exists(rows[0]) ? { ...settings, ...types, ...(indexes && { indexes }) } : null;
+  const capacity = capacityIn(rows[3]) as Json | undefined;
+  const item = exists(rows[0])
+    ? { ...settings, ...types, ...(indexes && { indexes }), ...(capacity && { capacity }) }
+    : null;
   return { table: SETTINGS, key: [table], version: Math.max(...rows.map((row) => row?.[2] ?? 0)), item };
 }
 

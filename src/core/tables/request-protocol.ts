@@ -7,6 +7,7 @@ const NEW_KINDS: readonly TableAsk["kind"][] = [
   "catalog",
   "partition",
   "batch",
+  "draw",
   "drop",
   "scan",
   "tables",
@@ -20,14 +21,15 @@ const NEW_KINDS: readonly TableAsk["kind"][] = [
 
 /**
  * Returns 4 for a request that a node of protocol 3 would drop or silently misread. Such a node ignores declared key
- * types, indexes and a guest's guards, treats a path as the name of a single attribute, and adds in binary floating
- * point.
+ * types, indexes, capacity and a guest's guards, treats a path as the name of a single attribute, and adds in binary
+ * floating point.
  */
 export function protocolOf(ask: TableAsk): 3 | 4 {
   if (NEW_KINDS.includes(ask.kind) || ("index" in ask && ask.index !== undefined)) return 4;
   if (ask.kind === "recover") return ask.plan.groups === undefined ? 3 : 4;
   if (ask.route !== undefined || (ask.kind === "define" && ask.settings.partitions !== undefined)) return 4;
   if ("guards" in ask && ask.guards !== undefined) return 4;
+  if (ask.kind === "define" && ask.settings.capacity !== undefined) return 4;
   if (ask.kind === "hand-in") return ask.items.some(({ typed }) => typed) ? 4 : 3;
   if (ask.kind === "define") {
     const { partitionType, sortType, indexes = {} } = ask.settings;

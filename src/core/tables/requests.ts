@@ -11,6 +11,8 @@
 import { isGuestId } from "../access/person.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { Bootstrap } from "./bootstrap.ts";
+import { Admission, DRAW_POLL_MS } from "./capacity/admission.ts";
+import type { Meter } from "./capacity/meter.ts";
 import type { Election } from "./election.ts";
 import { isBegunBy } from "./era.ts";
 import type { MessageOf } from "./group-message.ts";
@@ -76,6 +78,7 @@ const isWrite = (ask: TableAsk): boolean => "operation" in ask || ask.kind === "
 const failed = (failure: TableFailure): TableResult => ({ outcome: "failed", failure });
 
 export class Requests {
+  readonly admission: Admission;
   readonly #replica: Replica;
   readonly #parts: RequestParts;
   readonly #requests = new Set<Request>();
@@ -94,6 +97,9 @@ export class Requests {
   constructor(replica: Replica, parts: RequestParts) {
     this.#replica = replica;
     this.#parts = parts;
+    this.admission = new Admission(replica, (ask, timeoutMs, reply) =>
+      this.start({ kind: "call", reply }, ask, timeoutMs),
+    );
     this.#linkedAt = replica.host.now + LINKING_MS;
   }
 
@@ -102,7 +108,7 @@ export class Requests {
   }
 
   get memory(): unknown {
-    return [[...this.#requests], this.#seen, this.#linkedAt, this.#lastResponder, this.#dueAt];
+    return [[...this.#requests], this.#seen, this.#linkedAt, this.#lastResponder, this.#dueAt, this.admission.memory];
   }
 
   get count(): VoteCount {
@@ -146,7 +152,7 @@ export class Requests {
     this.#byAttempt.delete(number);
     const failure = result.outcome === "failed" ? result.failure : undefined;
     if (failure?.code === "elsewhere" && this.#mayHandOver(request)) return this.#handOver(request);
-    if (failure?.code === "elsewhere" || failure?.code === "forgotten" || failure?.code === "denied") {
+    if (failure !== undefined && "mayTakeEffect" in failure && failure.code !== "no-majority") {
       const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(request);
       return this.#end(request, failed({ ...failure, mayTakeEffect }));
     }
@@ -226,13 +232,19 @@ export class Requests {
     if (ask.kind === "tables" && isEventual && bootstrap.knowsOfNoGroup)
       return this.#end(request, { outcome: "tables", tables: [], report: this.#copyReport() });
     if (isEventual && log.hasRows && !replica.isDoubtful && !request.tried.has(host.self)) {
-      const result = replica.unlessBuilding(() => this.#readCopy(ask));
+      const result = this.admission.read(ask, (meter) => this.#readCopy(ask, meter));
+      if (result === "waiting") return this.#wake(request, host.now + DRAW_POLL_MS);
       if (result === "building") return this.#wake(request, host.now + SLICE_PAUSE_MS);
       request.tried.add(host.self);
       if (result !== undefined) return this.#end(request, result);
     }
     const service = this.#parts.service();
-    if (service !== undefined && ask.kind !== "plan-recovery")
+    // A leader that does not serve yet may not have applied the latest settings.
+    if (service !== undefined && ask.kind === "draw")
+      return replica.role === "leading"
+        ? this.#end(request, { outcome: "granted", ...service.buckets.grant(ask) })
+        : this.#wake(request, host.now + RETRY_MS);
+    if (service !== undefined && ask.kind !== "plan-recovery" && ask.kind !== "draw")
       return service.take(this.#attempt(request, host.self), ask, request.deadline - host.now);
     // A long poll is already waiting at the leader, so the lack of a reply is no reason to retry.
     if (ask.kind === "changes" && [...open.values()].includes(replica.leader ?? this.#lastResponder!))
@@ -288,7 +300,7 @@ export class Requests {
   }
 
   /** Serves an eventual read from this node's replica. Returns undefined if the leader has to be asked instead. */
-  #readCopy(ask: Extract<TableAsk, { isEventual: boolean }>): TableResult | undefined {
+  #readCopy(ask: Extract<TableAsk, { isEventual: boolean }>, meter?: Meter): TableResult | undefined {
     const { host, log, clockOffsetMs } = this.#replica;
     if (!mayReadCopy(ask, this.#replica)) return undefined;
     const [report, wall] = [this.#copyReport(), host.wall + clockOffsetMs];
@@ -302,7 +314,7 @@ export class Requests {
     if (engine === undefined || log.commitIndex < ask.atLeast) return undefined;
     // The leader deletes expired items only when it serves a request.
     if (this.#replica.reachesLeader && engine.expired(log.rows, wall).length > 0) return undefined;
-    const reply = engine.read(ask, { rows: log.rows, wall });
+    const reply = engine.read(ask, { rows: log.rows, wall, meter });
     return reply.isError ? undefined : { outcome: "dynamodb", ...reply, report };
   }
 
@@ -401,8 +413,16 @@ export class Requests {
     this.#end(request, told === undefined ? this.#noMajority(mayTakeEffect) : failed({ ...told, mayTakeEffect }));
   }
 
-  #end(request: Request, result: TableResult): void {
+  /** A node of protocol 3 would drop "throttled", so it gets the nearest failure that makes the same promise. */
+  #readableBy(caller: Caller, result: TableResult): TableResult {
+    if (result.outcome !== "failed" || result.failure.code !== "throttled") return result;
+    if (caller.kind !== "peer" || !this.#replica.host.isOlder(caller.from)) return result;
+    return result.failure.mayTakeEffect ? this.#noMajority(true) : failed({ code: "overloaded" });
+  }
+
+  #end(request: Request, given: TableResult): void {
     const { caller } = request;
+    const result = this.#readableBy(caller, given);
     this.#forget(request);
     if (caller.kind === "client") this.#replica.host.answer(caller.request, result);
     else if ("reply" in caller) caller.reply(result);

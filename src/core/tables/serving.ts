@@ -12,6 +12,9 @@
  */
 
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import { type Admission, DRAW_POLL_MS } from "./capacity/admission.ts";
+import type { Refusal } from "./capacity/meter.ts";
+import { TokenBuckets } from "./capacity/token-buckets.ts";
 import type { Entry } from "./entry.ts";
 import { ExportSnapshots } from "./export-snapshots.ts";
 import type { Leader } from "./leader.ts";
@@ -37,7 +40,7 @@ const WATCH_SHARE = 0.75;
 /** How often a request checks whether the host has loaded the code for DynamoDB's requests. */
 const ENGINE_POLL_MS = 20;
 
-export type ServedAsk = Exclude<TableAsk, { kind: "plan-recovery" | "resign" }>;
+export type ServedAsk = Exclude<TableAsk, { kind: "draw" | "plan-recovery" | "resign" }>;
 type AnyReadAsk = ReadAsk | Extract<TableAsk, { kind: "dynamodb-read" | "export" }>;
 
 interface Served {
@@ -51,6 +54,8 @@ interface Served {
   clock?: Millis;
   /** For a write, the entry that it waits for. For a long poll, the last entry up to which it found no changes. */
   index?: number;
+  /** The capacity units that a write was charged. */
+  units?: number | undefined;
 }
 
 const REUSED: TableResult = {
@@ -62,6 +67,8 @@ const isRead = (ask: ServedAsk): ask is AnyReadAsk =>
   "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind" || ask.kind === "export";
 
 export class Service {
+  readonly buckets: TokenBuckets;
+  readonly #admission: Admission;
   readonly #replica: Replica;
   readonly #leader: Leader;
   readonly #answer: (request: RequestId, result: TableResult) => void;
@@ -72,19 +79,26 @@ export class Service {
   /** Undefined in group 0 while no table is partitioned. */
   #gate: Gate | undefined;
   #enginePollAt: Millis = Infinity;
-  /** When a request continues to build an index. */
+  /** When a request continues to build an index, or checks whether its tokens have arrived. */
   #nextSliceAt: Millis = Infinity;
 
-  constructor(replica: Replica, leader: Leader, answer: (request: RequestId, result: TableResult) => void) {
+  constructor(
+    replica: Replica,
+    leader: Leader,
+    admission: Admission,
+    answer: (request: RequestId, result: TableResult) => void,
+  ) {
     this.#replica = replica;
     this.#leader = leader;
     this.#answer = answer;
     this.#pending = new PendingEntries(replica, leader);
     this.#sweeper = new Sweeper(replica, this.#pending);
+    this.#admission = admission;
+    this.buckets = new TokenBuckets(replica, this.#pending);
   }
 
   get memory(): unknown {
-    const parts = [this.#pending, this.#sweeper, this.#exports].map(({ memory }) => memory);
+    const parts = [this.#pending, this.#sweeper, this.#exports, this.buckets].map(({ memory }) => memory);
     return [this.#served, parts, this.#enginePollAt, this.#nextSliceAt];
   }
 
@@ -117,6 +131,7 @@ export class Service {
     this.#enginePollAt = this.#nextSliceAt = Infinity;
     this.#exports.advance(host.now);
     if (role !== "leading") return;
+    if (!isTransferring) this.buckets.recordPeaks();
     if (!isTransferring) this.#sweeper.finishDrops();
     this.#answerWrites();
     this.#openGate();
@@ -124,6 +139,8 @@ export class Service {
     if (this.#served.size === 0) return;
     const leader = this.#leader;
     const lease = leader.votesOfLease();
+    // Writes keep their order, so none may overtake one whose admission is undecided.
+    let isUndecided = false;
     for (const [request, served] of this.#served) {
       const { ask } = served;
       if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
@@ -136,6 +153,7 @@ export class Service {
         this.#enginePollAt = host.now + ENGINE_POLL_MS;
         continue;
       }
+      if (isUndecided && !isRead(ask)) continue;
       // A write needs a round only to read the voters' clocks for expiry.
       const needsRound = isRead(ask) || this.#sweeper.hasExpiring;
       const isWatching = ask.kind === "changes" && served.index !== undefined;
@@ -158,7 +176,11 @@ export class Service {
       else if (this.#mayHaveForgotten(ask)) {
         const failure = { code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex } as const;
         this.#end(request, { outcome: "failed", failure });
-      } else served.index = this.#write(ask, served);
+      } else {
+        const written = this.#write(ask, served);
+        if (typeof written === "number") served.index = written;
+        else isUndecided = !this.#throttle(request, served, written);
+      }
     }
     // A retried operation may be committed already.
     this.#answerWrites();
@@ -178,17 +200,30 @@ export class Service {
     const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;
     if (mayWatch && served.index === log.commitIndex) return;
     if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped) return;
-    const result = this.#replica.unlessBuilding((): TableResult =>
+    const result = this.#admission.read(ask, (meter): TableResult =>
       ask.kind === "dynamodb-read"
-        ? { outcome: "dynamodb", ...host.dynamoDb!()!.read(ask, { rows: log.rows, wall: host.wall }), report }
+        ? { outcome: "dynamodb", ...host.dynamoDb!()!.read(ask, { rows: log.rows, wall: host.wall, meter }), report }
         : read(ask, log, report, 0),
     );
+    if (result === "waiting") return void (this.#nextSliceAt = host.now + DRAW_POLL_MS);
     if (result === "building") return void (this.#nextSliceAt = host.now + SLICE_PAUSE_MS);
     if (mayWatch && result.outcome === "changes" && result.changes.length === 0)
       return void (served.index = log.commitIndex);
     if (report.proof === "lease" && ask.kind !== "changes" && this.#leader.votesOfLease(RENEW_SHARE) === undefined)
       this.#leader.requestRound();
     this.#end(request, result);
+  }
+
+  /**
+   * Returns false if the write has to wait. Like a read, throttling needs proof that this node still leads: otherwise
+   * the write could be the retry of one that a later leader has applied.
+   */
+  #throttle(request: RequestId, { round }: Served, refusal: Refusal): boolean {
+    const leader = this.#leader;
+    if (refusal === "waiting") this.#nextSliceAt = this.#replica.host.now + DRAW_POLL_MS;
+    else if ((leader.votesOfLease() ?? leader.votesOfRound(round)) === undefined) leader.requestRound(round);
+    else this.#end(request, refusal);
+    return !this.#served.has(request);
   }
 
   /** Writes also wait for a drop to finish, because the space that it frees counts only once it is committed. */
@@ -203,18 +238,26 @@ export class Service {
     return (this.#gate?.sinceOf(since) ?? since) < this.#replica.log.rows.forgottenUpTo;
   }
 
-  /** Appends the write unless its operation is known already. Returns the index of its entry. */
-  #write(ask: WriteAsk, { clock = 0, digest }: Served): number {
+  /** Appends the write unless its operation is known already. Returns the index of its entry, if it is admitted. */
+  #write(ask: WriteAsk, served: Served): number | Refusal {
+    const { clock = 0, digest } = served;
     const operation = "operation" in ask ? ask.operation : undefined;
     this.#sweeper.expire(clock);
     const known = operation === undefined ? undefined : this.#pending.indexOf(operation);
     if (known !== undefined) return known;
+    const meter = this.#admission.meterFor(ask);
+    const early = meter?.refusal();
+    if (early !== undefined) return early;
     if (ask.kind === "partition" || ask.route !== undefined) this.#openGate(true);
     this.#gate?.recordStamp(ask);
     const decision =
       ask.kind === "partition"
         ? this.#gate!.decisionOf(ask.step)
-        : decisionOf(ask, this.#replica, this.#pending, clock);
+        : decisionOf(ask, this.#replica, this.#pending, clock, meter);
+    // The budgets of a typed request are known only now.
+    const refusal = meter?.refusal();
+    if (refusal !== undefined) return refusal;
+    served.units = meter?.spend();
     const index = this.#pending.append({ ...decision, operation, digest });
     this.#gate?.onAppended(decision);
     this.#sweeper.finishDrops(decision);
@@ -224,18 +267,18 @@ export class Service {
   #answerWrites(): void {
     const { log } = this.#replica;
     const done = this.#pending.takeCommitted();
-    for (const [request, { ask, digest, index = Infinity }] of this.#served)
+    for (const [request, { ask, digest, units, index = Infinity }] of this.#served)
       if (index <= log.commitIndex && !isRead(ask)) {
         const entry = done.get(index) ?? log.entry(index);
         const first = entry?.digest ?? ("operation" in ask ? log.rows.digestOf(ask.operation) : 0);
-        this.#end(request, first !== 0 && first !== digest ? REUSED : this.#resultOf(ask, index, entry));
+        this.#end(request, first !== 0 && first !== digest ? REUSED : this.#resultOf(ask, index, entry, units));
       }
   }
 
-  #resultOf(ask: WriteAsk, index: number, entry: Entry | undefined): TableResult {
+  #resultOf(ask: WriteAsk, index: number, entry: Entry | undefined, units: number | undefined): TableResult {
     const { log } = this.#replica;
     const votes = votersOf(log.config).filter((node) => this.#leader.has(node, index));
-    const report = { ...this.#report("log", votes), index };
+    const report = { ...this.#report("log", votes), index, ...(units !== undefined && { units }) };
     if (entry !== undefined) return resultOfEntry(ask, entry, report);
     return resultOfOutcome(ask, log.rows.outcomeOf("operation" in ask ? ask.operation : ""), report);
   }

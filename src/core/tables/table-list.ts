@@ -1,6 +1,7 @@
 /** Lists the tables that exist. */
 
 import { SETTINGS, TYPED, parseAddress, tablePrefix } from "./address.ts";
+import { capacityAddress, capacityIn } from "./capacity/capacity-setting.ts";
 import { isDropMarker } from "./drop.ts";
 import { indexesOf } from "./indexes.ts";
 import { settingsOf } from "./item.ts";
@@ -23,14 +24,16 @@ export function listTables(view: RowView): TableInfo[] {
   return tables.sort((a, b) => (a.name === b.name ? Number(a.typed) - Number(b.typed) : a.name < b.name ? -1 : 1));
 }
 
-/** The settings with which `define` would create this plain table again. They are stored in up to three rows. */
+/** The settings with which `define` would create this plain table again. They are stored in up to four rows. */
 export function completeSettings(table: string, view: RowView): TableSettings {
   const [partitionType, sortType] = declaredTypes(table, view);
   const indexes = indexesOf(table, view);
+  const capacity = capacityIn(view.at(capacityAddress(table)));
   return {
     ...settingsOf(table, (address) => view.at(address)),
     ...(partitionType && { partitionType }),
     ...(sortType && { sortType }),
     ...(indexes.size > 0 && { indexes: Object.fromEntries(indexes) }),
+    ...(capacity && { capacity }),
   };
 }

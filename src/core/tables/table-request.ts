@@ -50,6 +50,49 @@ export interface IndexSettings {
   readonly sort?: string | undefined;
 }
 
+/** The throughput of a table, in capacity units per second. Requests beyond it fail with a `ThrottledError`. */
+export interface TableCapacity {
+  /** One unit is a strong read of up to 4 KiB, or two eventual reads. */
+  readonly reads: number;
+  /** One unit is a write of up to 1 KiB. */
+  readonly writes: number;
+  /** With "on-demand", `reads` and `writes` are only the first rates, and each grows to twice its previous peak. */
+  readonly mode?: "provisioned" | "on-demand" | undefined;
+  /** How many seconds of unused capacity are saved for bursts: 300 by default, or 1 for an on-demand table. */
+  readonly burstSeconds?: number | undefined;
+  /** For an on-demand table, how long it takes until a new peak raises the rate; 1,800 by default. */
+  readonly growthSeconds?: number | undefined;
+  /** By default any partition may use the whole capacity. "per-partition" confines each to an equal share. */
+  readonly allocation?: "global" | "per-partition" | undefined;
+}
+
+export const CAPACITY_UNITS_MAX = 1_000_000_000;
+export const CAPACITY_SECONDS_MAX = 86_400;
+
+/** What one token bucket limits. Only the global indexes of typed tables have budgets of their own. */
+export interface Budget {
+  /** The name as it appears in addresses. */
+  readonly table: string;
+  readonly index?: string | undefined;
+  readonly kind: "reads" | "writes";
+}
+
+export interface Draw {
+  readonly budget: Budget;
+  readonly wanted: number;
+  /** Tokens that have expired unused; negative for a debt. */
+  readonly returned: number;
+  /** The units that the replica has admitted while the bucket's leader was away. */
+  readonly borrowed: number;
+}
+
+export interface Grant {
+  readonly units: number;
+  readonly rate: number;
+  /** The time until the bucket has another token. */
+  readonly retryAfterMs: Millis;
+}
+
 export interface TableSettings {
   /** The attribute whose value is the partition key. A query reads the items that share one such value. */
   readonly partition: string;
@@ -68,6 +111,8 @@ export interface TableSettings {
   readonly sortType?: KeyType | undefined;
   /** Secondary indexes by name. `setTable` adds those that the table lacks, and never removes one. */
   readonly indexes?: Readonly<Record<string, IndexSettings>> | undefined;
+  /** Limits the table's throughput. `setTable` keeps the present limit if this is omitted; "unlimited" removes it. */
+  readonly capacity?: TableCapacity | "on-demand" | "unlimited" | undefined;
 }
 
 /** One table, as listed by `store.tables()`. */
@@ -145,6 +190,8 @@ export interface DynamoDbCall {
   /** Such as "PutItem". */
   readonly action: string;
   readonly body: string;
+  /** Whether the request counts against the throughput of its tables, and can be throttled. */
+  readonly isMetered?: boolean | undefined;
 }
 
 export interface DynamoDbReply {
@@ -199,6 +246,8 @@ type UnroutedAsk =
       readonly operation: string;
       readonly since?: number | undefined;
     }
+  /** A replica draws tokens from a bucket at the leader; see `capacity/`. Answered by "granted". */
+  | ({ readonly kind: "draw" } & Draw)
   /** Answered by "tables". */
   | { readonly kind: "tables"; readonly isEventual: boolean }
   /** Reads all keys at a single point in time. Answered by "read", with one item per key. */
@@ -344,6 +393,8 @@ export interface TableReport {
   readonly votes: readonly NodeId[];
   /** For "copy": the time since the node last heard from a leader, or undefined if it has not since it started. */
   readonly heardAgoMs?: Millis | undefined;
+  /** The capacity units that the whole request consumed from tables with a `capacity`. Absent if none was charged. */
+  readonly units?: number | undefined;
 }
 
 /** The voters as far as the node knows them. Before the first table exists, the nodes that must agree to create it. */
@@ -395,6 +446,14 @@ export type TableFailure =
   | { readonly code: "forgotten"; readonly mayTakeEffect: boolean; readonly index: number }
   /** Only for routers: the request was routed by an outdated catalog. */
   | { readonly code: "elsewhere"; readonly mayTakeEffect: boolean }
+  /** Never logged. `mayTakeEffect` means that another attempt may have been admitted. */
+  | {
+      readonly code: "throttled";
+      readonly mayTakeEffect: boolean;
+      readonly budget: Budget;
+      readonly rate: number;
+      readonly retryAfterMs: Millis;
+    }
   /** The request needs protocol 4, which `node` does not speak. Nothing was written. */
   | { readonly code: "older-node"; readonly node: NodeId }
   /** Only for guests. `mayTakeEffect` means that another attempt may have been allowed and applied. */
@@ -447,6 +506,7 @@ export type TableResult =
       readonly snapshots?: { readonly id: string; readonly reports: readonly TableReport[] } | undefined;
       readonly report: TableReport;
     }
+  | ({ readonly outcome: "granted" } & Grant)
   /** Sorted by name. */
   | { readonly outcome: "tables"; readonly tables: readonly TableInfo[]; readonly report: TableReport }
   | { readonly outcome: "changes"; readonly changes: readonly ItemChanged[]; readonly cursor: string }

@@ -2,6 +2,8 @@
 
 import type { Millis } from "../protocol/identifiers.ts";
 import { batchEntry, batchResult } from "./batch.ts";
+import type { Meter } from "./capacity/meter.ts";
+import { chargeWrite } from "./capacity/plain-units.ts";
 import { define } from "./define.ts";
 import { drop } from "./drop.ts";
 import { entryOf, replyIn } from "./dynamodb-engine.ts";
@@ -17,21 +19,31 @@ import type { RowView } from "./row-view.ts";
 import { GROUP_BYTES_MAX, type TableAsk, type TableReport, type TableResult } from "./table-request.ts";
 import { ruleRow } from "./vote-rule.ts";
 
-export type WriteAsk = Exclude<TableAsk, ReadAsk | { kind: "dynamodb-read" | "export" | "plan-recovery" | "resign" }>;
+export type WriteAsk = Exclude<
+  TableAsk,
+  ReadAsk | { kind: "draw" | "dynamodb-read" | "export" | "plan-recovery" | "resign" }
+>;
 
 /** The next entry of the log: the rows that the request writes, or its rejection. `clock` is the time of expiry. */
-export function decisionOf(ask: WriteAsk, replica: Replica, pending: PendingEntries, clock: Millis): Decision {
+export function decisionOf(
+  ask: WriteAsk,
+  replica: Replica,
+  pending: PendingEntries,
+  clock: Millis,
+  meter?: Meter,
+): Decision {
   const { log } = replica;
   const { view } = pending;
   const index = log.last.index + 1;
   try {
-    const decision = evaluate(ask, replica, view, index, clock);
+    const decision = evaluate(ask, replica, view, index, clock, meter);
     // The locks and decisions of transactions do not count, so that a full table accepts deletes across its groups.
     const written = decision.rows.filter((row) => row[2] === index && !isBookkeeping(row));
     const growth = written.reduce((sum, row) => sum + weightOf(row) - weightOf(view.at(row[0])), 0);
     // Left-behind items and the group's internal settings must fit even when the group is full.
     const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
     if (growth > 0 && log.rows.bytes + pending.weight + growth > bytesMax) throw new Refused({ code: "full" });
+    if (meter !== undefined) chargeWrite(ask, decision.rows, view, (budget, units) => meter.add(budget, units));
     return decision;
   } catch (error) {
     if (error instanceof Refused) return { rows: [], failure: error.failure };
@@ -39,11 +51,19 @@ export function decisionOf(ask: WriteAsk, replica: Replica, pending: PendingEntr
   }
 }
 
-function evaluate(ask: WriteAsk, { host, group }: Replica, view: RowView, index: number, clock: Millis): Decision {
+function evaluate(
+  ask: WriteAsk,
+  { host, group }: Replica,
+  view: RowView,
+  index: number,
+  clock: Millis,
+  meter?: Meter,
+): Decision {
   if ("writes" in ask && ask.route?.transaction) return transactionEntry(ask, group, index, view, host.wall);
   if (ask.kind === "write") return decide(ask.writes, index, view, host.wall);
   if (ask.kind === "batch") return batchEntry(ask.writes, index, view, host.wall);
-  if (ask.kind === "dynamodb-write") return entryOf(host.dynamoDb!()!.write(ask, { view, index, wall: host.wall }));
+  if (ask.kind === "dynamodb-write")
+    return entryOf(host.dynamoDb!()!.write(ask, { view, index, wall: host.wall, meter }));
   if (ask.kind === "define") return define(ask.table, ask.settings, index, view);
   if (ask.kind === "drop") return drop(ask.table, ask.index, index, view);
   if (isRestore(ask))

@@ -34,7 +34,7 @@ test("invalid arguments get an error that names the problem, and no request reac
     [store, "batch", [Array(1_001).fill({ table, put: key })], /1001 entries/],
     [store, "batch", [[{ table, check: key, if: "present" }]], /Use `transact`/],
     [table, "scan", [{ reverse: true }], /no option `reverse`/],
-    [store, "setTable", ["a", { partition: "id", capacity: "on-demand" }], /no `capacity`/],
+    [store, "setTable", ["a", { partition: "id", capacity: "auto" }], /`capacity`/],
     [store, "setTable", ["a", { partition: "id", partitionType: "N" }], /"string" or "number"|"string", "number"/],
     [store, "setTable", ["a", { partition: "id", sortType: "number" }], /no `sort`/],
     [table, "get", ["a"], /key is "a", but must be a plain object/],

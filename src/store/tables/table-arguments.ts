@@ -55,6 +55,7 @@ import {
   describeValue,
 } from "../../driver/arguments.ts";
 import { isJson } from "../json.ts";
+import { capacityOf } from "./capacity-argument.ts";
 import { type TableHandle, itemToStore } from "./table-schema.ts";
 
 export const NOTHING = "Nothing was sent.";
@@ -110,6 +111,7 @@ const SETTINGS: Kinds<TableSettings> = {
   partitionType: KEY_TYPE,
   sortType: KEY_TYPE,
   indexes: RECORD,
+  capacity: ANY,
 };
 const upTo = (max: number) =>
   kind(`an integer from 1 to ${max}`, (given) => Number.isInteger(given) && Number(given) >= 1 && Number(given) <= max);
@@ -124,16 +126,8 @@ const TESTS = { is: ANY, not: ANY, atLeast: BOUND, atMost: BOUND, exists: FLAG }
 const WRITE_KINDS = ["put", "update", "delete", "check"] as const;
 const STEP = { table: ANY, put: ANY, update: ANY, change: ANY, delete: ANY, check: ANY, ...CONDITIONS };
 
-/** DynamoDB options that tables do not support, with advice for each. */
-const UNSUPPORTED: Readonly<Record<string, string>> = {
-  capacity: "Omit it: a table serves as many requests as its leader can.",
-};
-
 /** Rejects unknown options, because a write with a misspelt condition must not run unconditionally. */
 export function optionsOf<Options extends object>(call: string, given: unknown, kinds: Kinds<Options>): Options {
-  for (const [name, advice] of Object.entries(UNSUPPORTED))
-    if (isPlain(given) && given[name] !== undefined)
-      throw new InvalidArgumentError(`Tables have no \`${name}\`. ${NOTHING} ${advice}`);
   return parseOptions(call, given, kinds, NOTHING, "refused");
 }
 
@@ -151,8 +145,13 @@ export function settingsOf(given: unknown): TableSettings {
     throw new InvalidArgumentError(
       `The settings have ${indexes.length} indexes, over the limit of ${INDEXES_MAX}. ${NOTHING}`,
     );
-  if (indexes.length === 0) return { ...settings, indexes: undefined };
-  return { ...settings, indexes: Object.fromEntries(indexes.map(([name, index]) => [name, indexOf(name, index)])) };
+  const capacity = capacityOf(settings.capacity, NOTHING);
+  if (indexes.length === 0) return { ...settings, capacity, indexes: undefined };
+  return {
+    ...settings,
+    capacity,
+    indexes: Object.fromEntries(indexes.map(([name, index]) => [name, indexOf(name, index)])),
+  };
 }
 
 function indexOf(name: string, given: unknown): IndexSettings {

@@ -11,6 +11,7 @@ import {
   OutcomeUnknownError,
   OverloadedError,
   TablesFullError,
+  ThrottledError,
 } from "../../base/errors.ts";
 import {
   GROUP_BYTES_MAX,
@@ -74,6 +75,8 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
       return new NoTableError(
         `There is no table "${failure.table}". ${NOTHING} Check the name, or create it with \`setTable\` first.`,
       );
+    case "throttled":
+      return throttled(failure, operationOf(ask));
     case "full":
       return new TablesFullError(
         `The tables have reached their size limit of ${GROUP_BYTES_MAX / 1_048_576} MiB. ${NOTHING} ` +
@@ -103,9 +106,23 @@ function lackOf(ask: TableAsk, isGuest: boolean): string {
   if (ask.kind === "recover" || (ask.kind === "define" && ask.settings.partitions)) return "has no partitions";
   if (ask.kind === "batch" || ask.kind === "scan") return `has no \`${ask.kind}\``;
   if (ask.kind === "tables" || ask.kind === "drop") return "cannot list or drop tables and indexes";
+  if (ask.kind === "define" && ask.settings.capacity !== undefined) return "has no `capacity`";
   if (ask.kind === "query" || (ask.kind === "define" && ask.settings.indexes)) return "has no secondary indexes";
   const misreading = "would misread its nested path, key type or fractional amount";
   return isGuest ? `cannot confine a guest to its partition keys, or ${misreading}` : misreading;
+}
+
+function throttled(failure: TableFailure & { code: "throttled" }, operation: string | undefined): ThrottledError {
+  const { budget, rate, retryAfterMs, mayTakeEffect } = failure;
+  const limit = `${Number(rate.toFixed(2))} unit${rate === 1 ? "" : "s"} a second`;
+  const retry = mayTakeEffect
+    ? `Another attempt of this write may still take effect. Retry with \`operation: "${operation}"\``
+    : `${NOTHING} Retry`;
+  return new ThrottledError(
+    `The ${budget.kind} of the table "${budget.table}" exceed the available capacity of ${limit}. ${retry} in ` +
+      `${retryAfterMs} ms, or raise the table's \`capacity\`.`,
+    { table: budget.table, retryAfterMs, mayTakeEffect, operation },
+  );
 }
 
 function adviceFor({ kind }: TableAsk): string {

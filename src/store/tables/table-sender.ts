@@ -43,6 +43,8 @@ export class TableSender {
       return result as Outcome<Name>;
     }
     const { failure } = result;
+    // An earlier call with this operation id may still be on its way to the leader.
+    if (failure.code === "throttled" && !begun.isNew) throw tableError({ ...failure, mayTakeEffect: true }, ask);
     if ("mayTakeEffect" in failure && !failure.mayTakeEffect) {
       this.operations.onNotApplied(begun);
       if (failure.code === "forgotten" && begun.isNew) {

@@ -1,0 +1,77 @@
+/**
+ * Admission control at the replica that serves a request, which alone knows the sizes of the items.
+ *
+ * Limit: one set of local tokens for each budget that has a limit.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { votersOf } from "../quorum.ts";
+import type { Replica } from "../replica.ts";
+import type { Budget, TableAsk, TableResult } from "../table-request.ts";
+import { hasPlainLimits, limitOf, nameOf } from "./limits.ts";
+import { LocalTokens, type TokenSource } from "./local-tokens.ts";
+import { Meter } from "./meter.ts";
+import { budgetsOf } from "./plain-units.ts";
+
+/** After this long without a reply, the bucket's leader counts as away. */
+const DRAW_TIMEOUT_MS = 1_000;
+/** How often a request checks whether the draw that it waits for has ended. */
+export const DRAW_POLL_MS = 4;
+
+/** Sends a request to the leader of this replica's group. */
+type Call = (ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void) => void;
+
+export class Admission {
+  readonly #replica: Replica;
+  readonly #call: Call;
+  readonly #held = new Map<string, { readonly budget: Budget; readonly id: string; readonly tokens: LocalTokens }>();
+
+  constructor(replica: Replica, call: Call) {
+    this.#replica = replica;
+    this.#call = call;
+  }
+
+  get memory(): unknown {
+    return [...this.#held].map(([name, { id, tokens }]) => [name, id, tokens.memory]);
+  }
+
+  /** A meter for one evaluation of the request. Undefined if no limit applies to it. */
+  meterFor(ask: TableAsk): Meter | undefined {
+    if ("action" in ask ? ask.isMetered !== true : !hasPlainLimits(this.#replica.log.rows)) return undefined;
+    const meter = new Meter((budget) => this.#tokensOf(budget));
+    if ("action" in ask) return meter;
+    // A plain request names its tables, so it can be throttled without being evaluated.
+    for (const budget of budgetsOf(ask)) meter.add(budget, 0);
+    return meter.isEmpty ? undefined : meter;
+  }
+
+  /** Evaluates a read if it is admitted, and charges for it. Repeat a read that is "waiting" or "building". */
+  read<Result extends TableResult | undefined>(ask: TableAsk, evaluate: (meter?: Meter) => Result) {
+    const meter = this.meterFor(ask);
+    const result = meter?.refusal() ?? this.#replica.unlessBuilding(() => evaluate(meter));
+    return meter !== undefined && typeof result === "object" ? meter.settleRead(ask, result) : result;
+  }
+
+  #tokensOf(budget: Budget): LocalTokens | undefined {
+    const { host, log } = this.#replica;
+    const limit = limitOf(budget, log.rows);
+    const known = this.#held.get(nameOf(budget));
+    if (limit === undefined) return undefined;
+    if (known?.id === limit.id) return known.tokens;
+    for (const [name, other] of this.#held) if (limitOf(other.budget, log.rows) === undefined) this.#held.delete(name);
+    const tokens = new LocalTokens(host, this.#sourceOf(budget), limit.rate);
+    this.#held.set(nameOf(budget), { budget, id: limit.id, tokens });
+    return tokens;
+  }
+
+  #sourceOf(budget: Budget): TokenSource {
+    const replica = this.#replica;
+    return {
+      draw: (draw, reply) =>
+        this.#call({ kind: "draw", budget, ...draw }, DRAW_TIMEOUT_MS, (result) =>
+          reply(result.outcome === "granted" ? result : undefined),
+        ),
+      sharers: () => (budget.kind === "reads" ? Math.max(1, votersOf(replica.knownSeats).length) : 1),
+    };
+  }
+}

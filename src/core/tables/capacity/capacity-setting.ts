@@ -1,0 +1,27 @@
+/** The `capacity` setting of a plain table, and the rows that store it. */
+
+import { CAPACITY, addressOf } from "../address.ts";
+import type { Row } from "../entry.ts";
+import * as shapes from "../group-message.ts";
+import type { RowView } from "../row-view.ts";
+import type { TableSettings } from "../table-request.ts";
+
+/** The setting has a separate row, because a leader of protocol 3 compares the settings row with each `setTable`. */
+export const capacityAddress = (table: string): string => addressOf(CAPACITY, [table]);
+
+/** The row with the rates that an on-demand table has reached; see `on-demand.ts`. */
+export const growthAddress = (table: string): string => addressOf(CAPACITY, [table, "growth"]);
+
+export function capacityIn(row: Row | undefined): TableSettings["capacity"] {
+  return row && shapes.parsed(shapes.capacity, row[1]);
+}
+
+/** The rows that give the table this capacity. Repeating a setting writes nothing, so it cannot renew the burst. */
+export function capacityRows(table: string, { capacity }: TableSettings, version: number, view: RowView): Row[] {
+  if (capacity === undefined) return [];
+  const [address, growth] = [capacityAddress(table), growthAddress(table)];
+  const text = capacity === "unlimited" ? null : JSON.stringify(capacity);
+  if ((view.at(address)?.[1] ?? null) === text) return [];
+  const row: Row = [address, text, version, 0];
+  return view.at(growth) === undefined ? [row] : [row, [growth, null, version, 0]];
+}
