@@ -603,13 +603,14 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
       "src/core/tables/item.ts",
       "src/core/tables/reading.ts",
       "src/core/tables/row-index.ts",
+      "src/core/tables/partitions/two-phase-commit.ts",
     ],
     scenarios: ["table-index-follows-its-items"],
     invariants: ["linearizable", "serializable", "pages"],
     commands: ["sim"],
     limits:
-      "Indexes are derived in memory from each replica's rows. All tables are in one group, so a transaction is one " +
-      "entry of its log and needs no protocol between partitions.",
+      "Indexes are derived in memory from each replica's rows. Within one group, a transaction is one log entry. " +
+      "Across partitions it uses two-phase commit with locks, not timestamps, because the clocks of tabs can be wrong.",
   },
   E2: {
     from: "DynamoDB 3",
@@ -620,8 +621,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     invariants: ["one-leader", "committed-stays", "linearizable"],
     commands: ["sim", "sim:explore", "tables:bell"],
     limits:
-      "Only for tables; buckets work without consensus. The log follows Raft, not Multi-Paxos. There is one group " +
-      "for all tables, not one for each partition, and no replica keeps only the log. Zones are preferred when a " +
+      "Only for tables; buckets work without consensus. The log follows Raft, not Multi-Paxos. Tables share one " +
+      "group unless they ask for partitions, and no replica keeps only the log. Zones are preferred when a " +
       "voter is chosen, and a server has two votes beside three tabs.",
   },
   E3: {

@@ -231,7 +231,7 @@ export const tableMutants = mutantsIn<Mutant>({
       bug: "A replica that hears from no leader never checks that it still gets updates.",
       ...by("dismissal-lost"),
       find: 'ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();',
-      replace: "ask.isEventual) return;",
+      replace: "false) return;",
     },
     "leader-hidden-from-the-removed": {
       trap: "A removed node cannot hand in what a recovery has left behind, and never departs.",
