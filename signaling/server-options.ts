@@ -118,6 +118,8 @@ export interface ServerOptions {
    * `dynamodb` property. With `http`, POST requests to that path no longer reach your own listeners. False by default.
    */
   readonly dynamodb?: boolean | undefined;
+  /** With `dynamodb`, throttles the requests that exceed the throughput of their tables. False by default. */
+  readonly enforceCapacity?: boolean | undefined;
   /** Refuses the tabs of all clusters except the server's own. By default, the server introduces those too. */
   readonly ownClusterOnly?: boolean | undefined;
   /** Sent to members, light clients and admitted guests. A function is called at startup, then every minute. */
@@ -165,6 +167,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   leave: FLAG,
   metrics: FLAG,
   dynamodb: FLAG,
+  enforceCapacity: FLAG,
   ownClusterOnly: FLAG,
   iceServers: iceOption(NOTHING_STARTED),
   onNotice: FUNCTION,
@@ -209,6 +212,11 @@ export function checkMemberOptions(options: ServerOptions): void {
   const fault =
     parametersFault(parametersFrom(quorum)) ?? profileFault(options) ?? graceFault({ reapAfterMs, removeAfterMs });
   if (fault !== undefined) throw new InvalidArgumentError(`The options cannot be used: ${fault}. ${NOTHING_STARTED}`);
+  if (options.enforceCapacity === true && options.dynamodb !== true)
+    throw new InvalidArgumentError(
+      "`enforceCapacity` (--enforce-capacity) applies only to the DynamoDB endpoint. " +
+        `${NOTHING_STARTED} Add \`dynamodb\` (--dynamodb), or omit it.`,
+    );
   if (options.dynamodb === true && (options.writesProtocol ?? 4) < 4)
     throw new InvalidArgumentError(
       "`dynamodb` (--dynamodb) needs protocol 4, which `writesProtocol` (--writes-protocol) disables. " +

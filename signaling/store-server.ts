@@ -123,7 +123,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       ...meter.metrics,
     ]);
   };
-  const endpoint = own.dynamodb === true ? new Endpoint(own.address) : undefined;
+  const endpoint = own.dynamodb === true ? new Endpoint(own.address, own.enforceCapacity) : undefined;
   const routes = { health: () => health(), metrics: meter && metrics, dynamoDb: endpoint?.serve ?? serveDisabled };
   const server = await startSignaling({ port: 8787, ...own, ...routes, certificate });
   if (own.http !== undefined) endpoint?.attach(own.http);

@@ -1,7 +1,7 @@
 /** `tabring/dynamodb`: connects the AWS SDK's DynamoDB client to a store, without HTTP. See `docs/dynamodb.md`. */
 
 import type { Store } from "./api.ts";
-import { MILLIS, parseOptions } from "./driver/arguments.ts";
+import { FLAG, MILLIS, parseOptions } from "./driver/arguments.ts";
 import { Gateway } from "./dynamodb/gateway.ts";
 import { type DynamoDbHandler, handlerOf } from "./dynamodb/sdk-handler.ts";
 import { fastForward } from "./store/fast-forward.ts";
@@ -12,6 +12,8 @@ export type { DynamoDbHandler } from "./dynamodb/sdk-handler.ts";
 export interface DynamoDbOptions {
   /** How long each of the SDK's attempts waits for the tables, for example during an election; 10 s by default. */
   readonly timeoutMs?: number | undefined;
+  /** Throttles this client's requests when they exceed the throughput of their tables. False by default. */
+  readonly enforceCapacity?: boolean | undefined;
 }
 
 /** A configuration for `DynamoDBClient` of the AWS SDK for JavaScript v3. */
@@ -44,12 +46,12 @@ const gateways = new WeakMap<Store, Gateway>();
  * ```
  */
 export function dynamodbConfig(store: Store, options?: DynamoDbOptions): DynamoDbConfig {
-  const kinds = { timeoutMs: MILLIS };
-  const { timeoutMs } = parseOptions<DynamoDbOptions>("dynamodbConfig", options, kinds, "Nothing was sent.", "refused");
+  const kinds = { timeoutMs: MILLIS, enforceCapacity: FLAG };
+  const own = parseOptions<DynamoDbOptions>("dynamodbConfig", options, kinds, "Nothing was sent.", "refused");
   const gateway = gateways.get(store) ?? new Gateway(store);
   gateways.set(store, gateway);
   return {
-    requestHandler: handlerOf((request) => fastForward(store, gateway.answer({ timeoutMs, ...request }))),
+    requestHandler: handlerOf((request) => fastForward(store, gateway.answer({ ...own, ...request }))),
     region: "us-east-1",
     endpoint: "https://tabring.invalid",
     credentials: { accessKeyId: "tabring", secretAccessKey: "tabring" },

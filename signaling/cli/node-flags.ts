@@ -16,6 +16,7 @@ export const NODE_FLAGS = {
   "writes-protocol": ["N", "disable the features of later protocol versions, so that you can still downgrade"],
   metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
   dynamodb: ["", "serve DynamoDB's API at /dynamodb for the AWS SDKs and CLI, and print the endpoint and its keys"],
+  "enforce-capacity": ["", "with --dynamodb, throttle requests beyond the provisioned throughput of their tables"],
   leave: ["", "hand the data and the tables to another server with --keep, leave the cluster for good, and exit"],
 } as const;
 
@@ -37,6 +38,7 @@ export type NodeOptions = Pick<
   | "writesProtocol"
   | "metrics"
   | "dynamodb"
+  | "enforceCapacity"
   | "leave"
 >;
 
@@ -99,6 +101,7 @@ export function nodeOptionsOf(
     writesProtocol: single("writes-protocol", COUNT),
     metrics: given.metrics === undefined ? undefined : true,
     dynamodb: given.dynamodb === undefined ? undefined : true,
+    enforceCapacity: given["enforce-capacity"] === undefined ? undefined : true,
     leave: given.leave === undefined ? undefined : true,
   };
 }

@@ -23,6 +23,7 @@ const DRAIN_MS = 2_000;
 
 export class Endpoint {
   readonly #address: URL | undefined;
+  readonly #enforceCapacity: boolean;
   /** Requests wait for this, because the port opens before the data is loaded. Undefined after a failed start. */
   readonly #opened: Promise<{ gateway: Gateway; credentials: Credentials } | undefined>;
   #settle!: (parts: { gateway: Gateway; credentials: Credentials } | undefined) => void;
@@ -33,7 +34,8 @@ export class Endpoint {
   #isStopping = false;
 
   /** `address` is the server's public URL, if it has one. */
-  constructor(address: string | URL | undefined) {
+  constructor(address: string | URL | undefined, enforceCapacity = false) {
+    this.#enforceCapacity = enforceCapacity;
     this.#address = address === undefined ? undefined : new URL(address);
     this.#opened = new Promise((resolve) => (this.#settle = resolve));
   }
@@ -105,7 +107,7 @@ export class Endpoint {
       verify(claim, secretAccessKey, { headers, urls: this.#urlsOf(request), body });
       if (this.#isStopping)
         throw new DynamoDbError("ServiceUnavailable", "The server is stopping. This attempt changed nothing.");
-      const answer = opened.gateway.answer({ headers, body });
+      const answer = opened.gateway.answer({ headers, body, enforceCapacity: this.#enforceCapacity });
       this.#answers.add(answer);
       return await answer.finally(() => this.#answers.delete(answer));
     } finally {

@@ -34,6 +34,7 @@ export interface DynamoDbRequest {
   readonly headers: Readonly<Record<string, unknown>>;
   readonly body: string | Uint8Array;
   readonly timeoutMs?: Millis | undefined;
+  readonly enforceCapacity?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -78,9 +79,10 @@ export class Gateway {
     return responseOf(reply, requestId);
   }
 
-  async #reply({ headers, body, timeoutMs = TIMEOUT_MS, signal }: DynamoDbRequest): Promise<DynamoDbReply> {
+  async #reply(request: DynamoDbRequest): Promise<DynamoDbReply> {
+    const { headers, body, timeoutMs = TIMEOUT_MS, signal, enforceCapacity } = request;
     const header = (name: string) => (typeof headers[name] === "string" && headers[name]) || undefined;
-    const call = callOf(header("x-amz-target"), body);
+    const call = { ...callOf(header("x-amz-target"), body), ...(enforceCapacity === true && { isMetered: true }) };
     if (this.#host.guest() !== undefined) throw guestRefusal();
     if ((this.#host.parts().writesProtocol ?? 4) < 4)
       throw new DynamoDbError(
@@ -117,7 +119,7 @@ export class Gateway {
     if (source === "leader-first" || (source === "any" && this.#floor === undefined)) {
       const end = (this.#host.parts().clock.now() + limits.end) / 2;
       const result = await this.#send(askOf(false), { ...limits, end });
-      if (!("failure" in result)) return result;
+      if (!("failure" in result) || result.failure.code === "throttled") return result;
     }
     for (;;) {
       const result = await this.#send(askOf(source !== "leader"), limits);

@@ -1,13 +1,9 @@
-/** Counts capacity units as DynamoDB does, for `ConsumedCapacity`. Nothing is throttled. */
+/** Collects the capacity units of a request, for `ConsumedCapacity` and for the meter that may throttle it. */
 
-const READ_UNIT_BYTES = 4_096;
-const WRITE_UNIT_BYTES = 1_024;
-
-/** Reading nothing costs as much as reading one byte. */
-export const readUnits = (bytes: number, isConsistent: boolean): number =>
-  Math.max(1, Math.ceil(bytes / READ_UNIT_BYTES)) / (isConsistent ? 1 : 2);
-
-export const writeUnits = (bytes: number): number => Math.max(1, Math.ceil(bytes / WRITE_UNIT_BYTES));
+import { TYPED } from "../tables/address.ts";
+import type { Meter } from "../tables/capacity/meter.ts";
+import type { Budget } from "../tables/table-request.ts";
+import { nameIn } from "./catalog/arn.ts";
 
 interface ChargedIndex {
   readonly name: string;
@@ -23,33 +19,43 @@ interface Charge {
 /** Transactions repeat each figure under one of these names. */
 type UnitsName = "ReadCapacityUnits" | "WriteCapacityUnits";
 
+/** A local index shares the budget of its table. */
+export function budgetOf(nameOrArn: string, kind: Budget["kind"], index?: ChargedIndex): Budget {
+  return { table: TYPED + nameIn(nameOrArn), index: index?.isGlobal === true ? index.name : undefined, kind };
+}
+
 /** The units that one request consumes. */
 export class ConsumedCapacity {
-  /** Whether the response reports capacity. If not, an operation need not measure its items. */
+  /** Whether the units are reported or metered. If not, an operation need not measure its items. */
   readonly isWanted: boolean;
+  readonly #isReported: boolean;
+  readonly #readMeter: Meter | undefined;
   readonly #isDetailed: boolean;
   readonly #charges: Charge[] = [];
 
-  /** `detail` is the request's `ReturnConsumedCapacity`. */
-  constructor(detail: string | undefined) {
+  /** `detail` is the request's `ReturnConsumedCapacity`. All units are also added to `readMeter`, as reads. */
+  constructor(detail: string | undefined, readMeter?: Meter) {
     this.#isDetailed = detail === "INDEXES";
-    this.isWanted = this.#isDetailed || detail === "TOTAL";
+    this.#isReported = this.#isDetailed || detail === "TOTAL";
+    this.#readMeter = readMeter;
+    this.isWanted = this.#isReported || readMeter !== undefined;
   }
 
   /** `table` is the name or ARN as the request gave it. Without `index`, the units are charged to the table itself. */
   add(table: string, units: number, index?: ChargedIndex): this {
-    if (this.isWanted) this.#charges.push({ table, index, units });
+    if (units > 0) this.#readMeter?.add(budgetOf(table, "reads", index), units);
+    if (this.#isReported) this.#charges.push({ table, index, units });
     return this;
   }
 
   /** The members to spread into the response of an operation on one table. */
   ofTable(): { ConsumedCapacity?: object | undefined } {
-    return this.isWanted ? { ConsumedCapacity: this.ofTables().ConsumedCapacity?.[0] } : {};
+    return this.#isReported ? { ConsumedCapacity: this.ofTables().ConsumedCapacity?.[0] } : {};
   }
 
   /** The members to spread into the response of a batch or transaction. */
   ofTables(unitsName?: UnitsName): { ConsumedCapacity?: object[] } {
-    if (!this.isWanted) return {};
+    if (!this.#isReported) return {};
     const tables = new Set(this.#charges.map(({ table }) => table));
     return { ConsumedCapacity: [...tables].map((table) => this.#report(table, unitsName)) };
   }

@@ -8,7 +8,7 @@
  */
 
 import { SETTINGS, parseAddress, tablePrefix } from "./address.ts";
-import { capacityAddress, growthAddress } from "./capacity/capacity-setting.ts";
+import { capacityAddressesIn } from "./capacity/capacity-setting.ts";
 import type { Row } from "./entry.ts";
 import { indexesAddress, withoutIndex } from "./indexes.ts";
 import { settingsAddress, settingsOf } from "./item.ts";
@@ -38,14 +38,15 @@ export const sideAddresses = (table: string): string[] => [typesAddress(table), 
 /** Deletes the settings row of an existing table, and then its side rows. */
 export function removalRows(table: string, index: number, view: RowView): Row[] {
   const present = [settingsAddress(table), ...sideAddresses(table)].filter((address) => view.at(address) !== undefined);
-  return present.map((address) => [address, null, index, 0]);
+  return [...present, ...capacityAddressesIn(table, view)].map((address) => [address, null, index, 0]);
 }
 
 /** The addresses that remain of dropped tables. Every marker follows its table's rows. */
 export function remainsOfDropped(view: RowView): string[] {
   return [...view.within(tablePrefix(SETTINGS))].filter(isDropMarker).flatMap(([marker]) => {
     const table = String(parseAddress(marker).key[0]);
-    const ofCapacity = [capacityAddress(table), growthAddress(table)].filter((each) => view.at(each) !== undefined);
+    // The drop of a typed table writes only its marker.
+    const ofCapacity = capacityAddressesIn(table, view);
     return ofCapacity.concat([...[...view.within(tablePrefix(table))].map(([address]) => address), marker]);
   });
 }

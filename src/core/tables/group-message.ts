@@ -387,7 +387,16 @@ const shares = list(BATCH_ITEMS_MAX, object({ group: count, positions }));
 export const transaction = object({ id: operation, shares, isRead: flag });
 const vote = object({ failed: maybe(count), refused: maybe(positions), failure: maybe(failure) });
 const routing = object({
-  route: maybe(object({ to: text(1, 8), version: count, transaction: maybe(transaction), vote: maybe(vote) })),
+  route: maybe(
+    object({
+      to: text(1, 8),
+      version: count,
+      transaction: maybe(transaction),
+      vote: maybe(vote),
+      admitted: maybe(list(BATCH_ITEMS_MAX, tableName)),
+      isFree: maybe(flag),
+    }),
+  ),
 });
 const partitionStep = union<PartitionStep>("type", {
   finish: { id: operation, commits: flag },

@@ -245,6 +245,9 @@ export class Service {
     this.#sweeper.expire(clock);
     const known = operation === undefined ? undefined : this.#pending.indexOf(operation);
     if (known !== undefined) return known;
+    // A participant has throttled this transaction, and its coordinator only had to learn that it is no retry.
+    const failure = ask.route?.vote?.failure;
+    if (failure?.code === "throttled") return { outcome: "failed", failure: { ...failure, mayTakeEffect: false } };
     const meter = this.#admission.meterFor(ask);
     const early = meter?.refusal();
     if (early !== undefined) return early;

@@ -10,7 +10,7 @@ import { entryOf, replyIn } from "./dynamodb-engine.ts";
 import { type Entry, INVALID, type Outcome, type Row, WRITTEN, foundIn, rowWeight } from "./entry.ts";
 import { Refused, decide } from "./item.ts";
 import { leftRows } from "./left-behind.ts";
-import { isBookkeeping, transactionEntry, transactionResult } from "./partitions/transaction-rows.ts";
+import { isBookkeeping, ownWrites, transactionEntry, transactionResult } from "./partitions/transaction-rows.ts";
 import type { Decision, PendingEntries } from "./pending-entries.ts";
 import type { ReadAsk } from "./reading.ts";
 import type { Replica } from "./replica.ts";
@@ -43,7 +43,13 @@ export function decisionOf(
     // Left-behind items and the group's internal settings must fit even when the group is full.
     const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
     if (growth > 0 && log.rows.bytes + pending.weight + growth > bytesMax) throw new Refused({ code: "full" });
-    if (meter !== undefined) chargeWrite(ask, decision.rows, view, (budget, units) => meter.add(budget, units));
+    if (meter !== undefined && "writes" in ask) {
+      // The entry of a transaction across groups has intents in place of the resulting rows.
+      const { rows } = ask.route?.transaction
+        ? decide(ownWrites(ask), index, view, replica.host.wall, ask.kind === "batch")
+        : decision;
+      chargeWrite(ask, rows, view, (budget, units) => meter.add(budget, units));
+    }
     return decision;
   } catch (error) {
     if (error instanceof Refused) return { rows: [], failure: error.failure };

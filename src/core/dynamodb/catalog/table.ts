@@ -22,7 +22,7 @@ export interface KeySchema {
   readonly sort: readonly KeyAttribute[];
 }
 
-/** Read and write units. They are recorded and described, but not enforced. */
+/** Read and write units. `tables/capacity/limits.ts` enforces them for metered requests. */
 export type Units = readonly [read: number | null, write: number | null];
 
 export interface Capacity {

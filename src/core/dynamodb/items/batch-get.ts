@@ -1,7 +1,8 @@
 /** BatchGetItem. All items are read at one moment, which is more than DynamoDB promises. */
 
 import { DYNAMODB_BYTES_MAX } from "../../tables/table-request.ts";
-import { ConsumedCapacity, readUnits } from "../capacity.ts";
+import { readUnits } from "../../tables/capacity/units.ts";
+import { ConsumedCapacity, budgetOf } from "../capacity.ts";
 import { addressOfKey } from "../catalog/keys.ts";
 import { tableIn } from "../catalog/table.ts";
 import { parseExpressions } from "../expressions/parse-expressions.ts";
@@ -33,7 +34,7 @@ const INPUT = structure("BatchGetItemInput", {
   ReturnConsumedCapacity: returnConsumedCapacity,
 });
 
-export const batchGetItem: ReadOperation = (request, { rows }) => {
+export const batchGetItem: ReadOperation = (request, { rows, meter }) => {
   const input = validated(INPUT, request);
   const given = [...input.RequestItems];
   for (const [name, { Keys }] of given) if (Keys.length > KEYS_MAX) throw tooManyKeys(name);
@@ -67,13 +68,16 @@ export const batchGetItem: ReadOperation = (request, { rows }) => {
     const items: TypedItem[] = [];
     let [count, tableBytes] = [0, 0];
     for (const address of addresses) {
+      if (meter?.hasRoom(budgetOf(name, "reads")) === false) break;
       const read = readItem(rows, address, projection);
       const bytes = read.bytes();
       const sent = read.item === undefined ? 0 : sentBytes(JSON.stringify(read.item));
       // The first key is always processed, so that a caller who repeats the rest makes progress.
       if (processed > 0 && (sent > room || tableBytes + bytes > TABLE_BYTES_MAX)) break;
       if (read.item !== undefined) items.push(read.item);
-      capacity.add(name, readUnits(bytes, part.ConsistentRead === true));
+      const units = readUnits(bytes, part.ConsistentRead === true);
+      capacity.add(name, units);
+      meter?.add(budgetOf(name, "reads"), units);
       room -= sent;
       tableBytes += bytes;
       count++;
@@ -82,8 +86,8 @@ export const batchGetItem: ReadOperation = (request, { rows }) => {
     responses.set(name, items);
     const left = part.Keys.slice(count);
     if (left.length > 0) unprocessed.set(name, { ...part, Keys: left });
-    // DynamoDB charges an unprocessed key like a missing item.
-    capacity.add(name, left.length * readUnits(0, part.ConsistentRead === true));
+    // DynamoDB charges an unprocessed key like a missing item. A metered batch reports only what it has spent.
+    if (meter === undefined) capacity.add(name, left.length * readUnits(0, part.ConsistentRead === true));
   }
   return {
     Responses: Object.fromEntries(responses),

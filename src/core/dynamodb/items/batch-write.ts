@@ -19,6 +19,7 @@ import {
   evaluateWrite,
   placeWrite,
 } from "./item-write.ts";
+import { meterIfRoom } from "./metered-write.ts";
 import { REPORTS, reportOfBatch } from "./write-report.ts";
 
 const WRITES_MAX = 25;
@@ -60,10 +61,11 @@ export const batchWriteItem: WriteOperation = (request, context) => {
   const changes = writes.map((write) => evaluateWrite(write, context));
 
   const count = processedCount(changes, requests);
+  const processed = changes.slice(0, count).filter((change) => meterIfRoom(change, context.meter));
   const unprocessed = new Map<string, WriteRequest[]>();
   for (const [i, { tableName }] of writes.entries())
-    if (i >= count) unprocessed.set(tableName, [...(unprocessed.get(tableName) ?? []), requests[i]!]);
-  const processed = changes.slice(0, count);
+    if (!processed.includes(changes[i]!))
+      unprocessed.set(tableName, [...(unprocessed.get(tableName) ?? []), requests[i]!]);
   return {
     rows: processed.flatMap(({ rows }) => rows),
     response: { UnprocessedItems: Object.fromEntries(unprocessed), ...reportOfBatch(processed, input) },

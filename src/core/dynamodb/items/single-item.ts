@@ -1,7 +1,8 @@
 /** GetItem, PutItem, UpdateItem and DeleteItem. */
 
 import type { WriteContext } from "../../tables/dynamodb-engine.ts";
-import { ConsumedCapacity, readUnits } from "../capacity.ts";
+import { readUnits } from "../../tables/capacity/units.ts";
+import { ConsumedCapacity } from "../capacity.ts";
 import { addressOfKey } from "../catalog/keys.ts";
 import { tableIn } from "../catalog/table.ts";
 import { invalid } from "../errors.ts";
@@ -23,8 +24,9 @@ import { type Structure, boolean, oneOf, required, structure, text, validated } 
 import type { TypedItem } from "../values/attribute-value.ts";
 import { parseItem } from "../values/parse-value.ts";
 import { readItem } from "./item-read.ts";
-import { type ItemChange, ON_FAILURE, checkItemSize, evaluateWrite, placeWrite, returnsItem } from "./item-write.ts";
+import { type ItemChange, ON_FAILURE, checkItemSize, placeWrite, returnsItem } from "./item-write.ts";
 import { checkScalarKeys } from "./key-paths.ts";
+import { meteredWrite } from "./metered-write.ts";
 import { REPORTS, reportOfItem } from "./write-report.ts";
 
 const GET = structure("GetItemInput", {
@@ -55,7 +57,7 @@ const UPDATE = structure("UpdateItemInput", {
   ...LEGACY_UPDATE,
 });
 
-export const getItem: ReadOperation = (request, { rows }) => {
+export const getItem: ReadOperation = (request, { rows, meter }) => {
   const input = validated(GET, request);
   checkParameterStyles(request, "GetItem");
   const key = parseItem(input.Key);
@@ -64,7 +66,7 @@ export const getItem: ReadOperation = (request, { rows }) => {
   const address = addressOfKey(table, key);
   checkScalarKeys(table, projection);
   const read = readItem(rows, address, projection);
-  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity);
+  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity, meter);
   if (capacity.isWanted) capacity.add(input.TableName, readUnits(read.bytes(), input.ConsistentRead === true));
   return { Item: read.item, ...capacity.ofTable() };
 };
@@ -99,7 +101,7 @@ function writeItem(
   if (kind === "Put") checkItemSize(target);
   const { condition, update } = parseExpressions(request, `${kind}Item`);
   const write = { kind, tableName: TableName, target, condition, update, returnsItem: returnsItem(request) };
-  const change = evaluateWrite(placeWrite(write, tableIn(context.view, TableName)), context);
+  const change = meteredWrite(placeWrite(write, tableIn(context.view, TableName)), context);
   const response = { Attributes: attributesOf(change, ReturnValues), ...reportOfItem(change, input) };
   return { rows: change.rows, response };
 }

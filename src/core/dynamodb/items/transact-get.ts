@@ -1,6 +1,7 @@
 /** TransactGetItems. The committed rows are one snapshot, so it never conflicts with a write. */
 
-import { ConsumedCapacity, readUnits } from "../capacity.ts";
+import { TRANSACTION_FACTOR, readUnits } from "../../tables/capacity/units.ts";
+import { ConsumedCapacity } from "../capacity.ts";
 import { addressOfKey } from "../catalog/keys.ts";
 import { tableIn } from "../catalog/table.ts";
 import { parseExpressions } from "../expressions/parse-expressions.ts";
@@ -12,7 +13,6 @@ import { itemBytes } from "../values/size.ts";
 import { readItem } from "./item-read.ts";
 import { checkScalarKeys } from "./key-paths.ts";
 import { ACTION_COUNT, checkPayload, placeAll } from "./transaction.ts";
-import { TRANSACTION_FACTOR } from "./write-report.ts";
 
 const GET = structure("Get", { TableName: tableName, Key: required(attributeMap), ...PROJECTION });
 
@@ -21,7 +21,7 @@ const INPUT = structure("TransactGetItemsInput", {
   ReturnConsumedCapacity: returnConsumedCapacity,
 });
 
-export const transactGetItems: ReadOperation = (request, { rows }) => {
+export const transactGetItems: ReadOperation = (request, { rows, meter }) => {
   const input = validated(INPUT, request);
   const gets = input.TransactItems.map(({ Get }) => ({
     name: Get.TableName,
@@ -33,7 +33,7 @@ export const transactGetItems: ReadOperation = (request, { rows }) => {
     checkScalarKeys(get.table, get.projection);
     return { ...get, address };
   });
-  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity);
+  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity, meter);
   const responses = placed.map(({ name, address, projection }) => {
     const read = readItem(rows, address, projection);
     if (capacity.isWanted) capacity.add(name, TRANSACTION_FACTOR * readUnits(read.bytes(), true));

@@ -1,7 +1,8 @@
 /** TransactWriteItems. A transaction is one log entry, so it never conflicts with another request. */
 
 import type { WriteContext } from "../../tables/dynamodb-engine.ts";
-import { ConsumedCapacity, readUnits } from "../capacity.ts";
+import { TRANSACTION_FACTOR, readUnits } from "../../tables/capacity/units.ts";
+import { ConsumedCapacity } from "../capacity.ts";
 import { tableIn } from "../catalog/table.ts";
 import { invalid } from "../errors.ts";
 import { parseExpressions } from "../expressions/parse-expressions.ts";
@@ -10,19 +11,12 @@ import { CONDITION, attributeMap, tableName } from "../validation/members.ts";
 import { type Infer, list, required, structure, text, validated } from "../validation/shape.ts";
 import { parseItem, parseValue } from "../values/parse-value.ts";
 import { itemBytes, valueBytes } from "../values/size.ts";
-import {
-  type ItemWrite,
-  ON_FAILURE,
-  type PlacedWrite,
-  checkItemSize,
-  evaluateWrite,
-  placeWrite,
-  returnsItem,
-} from "./item-write.ts";
+import { type ItemWrite, ON_FAILURE, type PlacedWrite, checkItemSize, placeWrite, returnsItem } from "./item-write.ts";
+import { meteredWrite } from "./metered-write.ts";
 import { claimToken } from "./request-tokens.ts";
 import { itemIn } from "./stored-item.ts";
 import { ACTION_COUNT, checkPayload, evaluateAll, placeAll } from "./transaction.ts";
-import { REPORTS, TRANSACTION_FACTOR, type Wanted, reportOfTransaction } from "./write-report.ts";
+import { REPORTS, type Wanted, reportOfTransaction } from "./write-report.ts";
 
 const KINDS = ["ConditionCheck", "Put", "Delete", "Update"] as const;
 const COMMON = { TableName: tableName, ...CONDITION, ...ON_FAILURE };
@@ -52,7 +46,7 @@ export const transactWriteItems: WriteOperation = (request, context) => {
   const token = input.ClientRequestToken;
   const claim = token === undefined ? undefined : claimToken(token, request, context);
   if (claim === "repeated") return { rows: [], response: reportOfRepeat(writes, input, context) };
-  const changes = evaluateAll(writes, (write) => evaluateWrite(write, context));
+  const changes = evaluateAll(writes, (write) => meteredWrite(write, context, TRANSACTION_FACTOR));
   const rows = changes.flatMap((change) => change.rows);
   return { rows: claim === undefined ? rows : [...rows, claim], response: reportOfTransaction(changes, input) };
 };
@@ -72,7 +66,7 @@ function parseAction(action: NonNullable<Infer<typeof ACTION>>): { write: ItemWr
   };
 }
 
-/** A repeated transaction is charged for reading its items. */
+/** A repeated transaction reports the units for reading its items. It was applied, so it is never throttled. */
 function reportOfRepeat(writes: readonly PlacedWrite[], wanted: Wanted, { view }: WriteContext): object {
   const capacity = new ConsumedCapacity(wanted.ReturnConsumedCapacity);
   if (capacity.isWanted)

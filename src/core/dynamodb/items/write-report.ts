@@ -1,6 +1,7 @@
 /** What a write reports on request: the capacity that it consumed, and the item collections that it changed. */
 
-import { ConsumedCapacity, writeUnits } from "../capacity.ts";
+import { TRANSACTION_FACTOR, writeUnits } from "../../tables/capacity/units.ts";
+import { ConsumedCapacity } from "../capacity.ts";
 import { indexKeyOf, keyIn, projectedInto } from "../catalog/keys.ts";
 import type { TypedIndex } from "../catalog/table.ts";
 import { returnConsumedCapacity } from "../validation/members.ts";
@@ -16,8 +17,6 @@ export const REPORTS = {
 };
 export type Wanted = Structure<typeof REPORTS>;
 
-/** A transaction touches each item twice, once to prepare and once to commit. */
-export const TRANSACTION_FACTOR = 2;
 /** All tables together are far smaller than one gigabyte. */
 const SIZE_RANGE_GB = [0, 1];
 
@@ -42,15 +41,17 @@ export const reportOfTransaction = (changes: readonly ItemChange[], wanted: Want
 function capacityOf(changes: readonly ItemChange[], wanted: Wanted, tableFactor: number): ConsumedCapacity {
   const capacity = new ConsumedCapacity(wanted.ReturnConsumedCapacity);
   if (!capacity.isWanted) return capacity;
-  for (const { write, before, after = {} } of changes) {
-    const old = before() ?? {};
-    capacity.add(write.tableName, tableFactor * writeUnits(Math.max(itemBytes(old), itemBytes(after))));
-    for (const index of write.table.indexes) {
-      const units = indexUnits(index, old, after);
-      if (units > 0) capacity.add(write.tableName, units, index);
-    }
-  }
+  for (const change of changes)
+    for (const { units, index } of chargesOf(change, tableFactor)) capacity.add(change.write.tableName, units, index);
   return capacity;
+}
+
+/** The units for the table itself, followed by those for each index that changes. */
+export function chargesOf({ write, before, after = {} }: ItemChange, tableFactor: number) {
+  const old = before() ?? {};
+  const own = { index: undefined, units: tableFactor * writeUnits(Math.max(itemBytes(old), itemBytes(after))) };
+  const ofIndexes = write.table.indexes.map((index) => ({ index, units: indexUnits(index, old, after) }));
+  return [own, ...ofIndexes.filter(({ units }) => units > 0)];
 }
 
 /** An index costs nothing unless its entry changes. An entry whose key changes is deleted and then put. */

@@ -4,7 +4,9 @@
  * which DynamoDB's contract allows: only a missing LastEvaluatedKey says that nothing is left.
  */
 
-import { ConsumedCapacity, readUnits } from "../capacity.ts";
+import type { Meter } from "../../tables/capacity/meter.ts";
+import { readUnits } from "../../tables/capacity/units.ts";
+import { ConsumedCapacity, budgetOf } from "../capacity.ts";
 import { keyIn, projectedInto } from "../catalog/keys.ts";
 import { matches } from "../expressions/matches.ts";
 import { project } from "../expressions/project.ts";
@@ -54,8 +56,11 @@ export function readPage(
   { range, isReverse, looksAhead }: Traversal,
   { filter, projection, isCount, isFetching }: Selection,
   input: Structure<typeof PAGE_MEMBERS>,
+  meter: Meter | undefined,
 ): object {
   const { index } = source;
+  // The meter will refuse the request, so reading the page would be wasted.
+  if (meter?.hasRoom(budgetOf(input.TableName, "reads", index)) === false) return {};
   const isConsistent = input.ConsistentRead === true;
   const work = ITEM_WORK + (filter === undefined ? 0 : workOf(filter)) + (projection?.length ?? 0);
   const limit = Math.min(input.Limit ?? Infinity, Math.ceil(WORK_MAX / work));
@@ -83,7 +88,7 @@ export function readPage(
     if (!looksAhead || rows.next().done !== true) lastKey = keyIn(source.cursorKeys, whole);
     break;
   }
-  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity)
+  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity, meter)
     .add(input.TableName, readUnits(bytes, isConsistent), index)
     .add(input.TableName, fetchUnits);
   return {

@@ -29,7 +29,7 @@ const INPUT = structure("QueryInput", {
   ScanIndexForward: boolean,
 });
 
-export const query: ReadOperation = (request, { rows }) => {
+export const query: ReadOperation = (request, { rows, meter }) => {
   const input = validated(INPUT, request);
   checkParameterStyles(request, "Query");
   const startKey = startKeyIn(request, "QueryFilter");
@@ -56,6 +56,7 @@ export const query: ReadOperation = (request, { rows }) => {
     { range, isReverse, looksAhead: isSingleItem || keyRange.hasSortCondition },
     selection,
     input,
+    meter,
   );
 };
 

@@ -21,7 +21,7 @@ const INPUT = structure("ScanInput", {
   Segment: integer({ min: 0, max: SEGMENTS_MAX - 1 }),
 });
 
-export const scan: ReadOperation = (request, { rows }) => {
+export const scan: ReadOperation = (request, { rows, meter }) => {
   const input = validated(INPUT, request);
   const { Segment: segment = 0, TotalSegments: total = 1 } = input;
   checkParameterStyles(request, "Scan");
@@ -39,7 +39,7 @@ export const scan: ReadOperation = (request, { rows }) => {
     );
   const selection = selectionOf(source, input.Select, expressions);
   const range = start === undefined ? whole : rangeAfter(whole, start, false);
-  return readPage(source, { range, isReverse: false, looksAhead: false }, selection, input);
+  return readPage(source, { range, isReverse: false, looksAhead: false }, selection, input, meter);
 };
 
 function checkSegment(segment: number | undefined, total: number | undefined): void {

@@ -8,7 +8,7 @@ import type { Millis } from "../../protocol/identifiers.ts";
 import { votersOf } from "../quorum.ts";
 import type { Replica } from "../replica.ts";
 import type { Budget, TableAsk, TableResult } from "../table-request.ts";
-import { hasPlainLimits, limitOf, nameOf } from "./limits.ts";
+import { type Limit, hasPlainLimits, limitOf, nameOf, partitionCount, rateOf } from "./limits.ts";
 import { LocalTokens, type TokenSource } from "./local-tokens.ts";
 import { Meter } from "./meter.ts";
 import { budgetsOf } from "./plain-units.ts";
@@ -37,8 +37,11 @@ export class Admission {
 
   /** A meter for one evaluation of the request. Undefined if no limit applies to it. */
   meterFor(ask: TableAsk): Meter | undefined {
-    if ("action" in ask ? ask.isMetered !== true : !hasPlainLimits(this.#replica.log.rows)) return undefined;
-    const meter = new Meter((budget) => this.#tokensOf(budget));
+    const { rows } = this.#replica.log;
+    if ("action" in ask ? ask.isMetered !== true : !hasPlainLimits(rows)) return undefined;
+    const isAdmitted = (budget: Budget): boolean =>
+      ask.route?.admitted?.includes(budget.table) === true && limitOf(budget, rows)?.isPerPartition === false;
+    const meter = new Meter((budget) => this.#tokensOf(budget), isAdmitted);
     if ("action" in ask) return meter;
     // A plain request names its tables, so it can be throttled without being evaluated.
     for (const budget of budgetsOf(ask)) meter.add(budget, 0);
@@ -59,19 +62,23 @@ export class Admission {
     if (limit === undefined) return undefined;
     if (known?.id === limit.id) return known.tokens;
     for (const [name, other] of this.#held) if (limitOf(other.budget, log.rows) === undefined) this.#held.delete(name);
-    const tokens = new LocalTokens(host, this.#sourceOf(budget), limit.rate);
+    const tokens = new LocalTokens(host, this.#sourceOf(budget, limit), rateOf(limit, log.rows));
     this.#held.set(nameOf(budget), { budget, id: limit.id, tokens });
     return tokens;
   }
 
-  #sourceOf(budget: Budget): TokenSource {
+  /** The bucket of a whole table is at the leader of group 0, and that of a partition at the partition's leader. */
+  #sourceOf(budget: Budget, { isPerPartition }: Limit): TokenSource {
     const replica = this.#replica;
+    const isOwn = isPerPartition || replica.group === 0;
+    const call: Call = isOwn ? this.#call : (...request) => replica.host.call!(0, ...request);
+    const perGroup = (): number => (budget.kind === "reads" ? Math.max(1, votersOf(replica.knownSeats).length) : 1);
     return {
       draw: (draw, reply) =>
-        this.#call({ kind: "draw", budget, ...draw }, DRAW_TIMEOUT_MS, (result) =>
+        call({ kind: "draw", budget, ...draw }, DRAW_TIMEOUT_MS, (result) =>
           reply(result.outcome === "granted" ? result : undefined),
         ),
-      sharers: () => (budget.kind === "reads" ? Math.max(1, votersOf(replica.knownSeats).length) : 1),
+      sharers: () => perGroup() * (isOwn ? 1 : partitionCount(replica.log.rows)),
     };
   }
 }

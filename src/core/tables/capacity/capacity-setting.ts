@@ -12,6 +12,9 @@ export const capacityAddress = (table: string): string => addressOf(CAPACITY, [t
 /** The row with the rates that an on-demand table has reached; see `on-demand.ts`. */
 export const growthAddress = (table: string): string => addressOf(CAPACITY, [table, "growth"]);
 
+export const capacityAddressesIn = (table: string, view: RowView): string[] =>
+  [capacityAddress(table), growthAddress(table)].filter((address) => view.at(address) !== undefined);
+
 export function capacityIn(row: Row | undefined): TableSettings["capacity"] {
   return row && shapes.parsed(shapes.capacity, row[1]);
 }

@@ -4,6 +4,7 @@ import type { Millis } from "../../protocol/identifiers.ts";
 import { CAPACITY, END, TYPED, tablePrefix } from "../address.ts";
 import type { Row } from "../entry.ts";
 import { settingsAddress } from "../item.ts";
+import { partitionIn } from "../partitions/descriptor.ts";
 import type { Rows } from "../rows.ts";
 import type { Budget, TableCapacity } from "../table-request.ts";
 import { capacityAddress, capacityIn } from "./capacity-setting.ts";
@@ -43,6 +44,12 @@ export const nameOf = ({ table, index = "", kind }: Budget): string => `${table}
 /** Whether any plain table has a capacity. If none has, this check is all that a request pays. */
 export const hasPlainLimits = (rows: Rows): boolean =>
   rows.between(tablePrefix(CAPACITY), tablePrefix(CAPACITY) + END).next().done !== true;
+
+export const partitionCount = (rows: Rows): number => Math.max(1, partitionIn(rows)?.count ?? 1);
+
+/** The rate of the bucket from which a replica with these rows draws, before any growth on demand. */
+export const rateOf = (limit: Limit, rows: Rows): number =>
+  limit.rate / (limit.isPerPartition ? partitionCount(rows) : 1);
 
 export function limitOf(budget: Budget, rows: Rows): Limit | undefined {
   const isTyped = budget.table.startsWith(TYPED);

@@ -17,12 +17,15 @@ interface Charge {
 
 export class Meter {
   readonly #tokensOf: (budget: Budget) => LocalTokens | undefined;
+  /** Whether another group has already admitted the request to this budget. */
+  readonly #isAdmitted: (budget: Budget) => boolean;
   readonly #charges = new Map<string, Charge>();
   /** Why `hasRoom` last said no. */
   #shortage: Refusal | undefined;
 
-  constructor(tokensOf: (budget: Budget) => LocalTokens | undefined) {
+  constructor(tokensOf: (budget: Budget) => LocalTokens | undefined, isAdmitted: (budget: Budget) => boolean) {
     this.#tokensOf = tokensOf;
+    this.#isAdmitted = isAdmitted;
   }
 
   get isEmpty(): boolean {
@@ -45,7 +48,8 @@ export class Meter {
 
   refusal(): Refusal | undefined {
     if (this.#shortage === "waiting" || this.#charges.size === 0) return this.#shortage;
-    const refusals = [...this.#charges.values()].flatMap((charge) => refusalOf(charge, 0) ?? []);
+    const open = [...this.#charges.values()].filter(({ budget }) => !this.#isAdmitted(budget));
+    const refusals = open.flatMap((charge) => refusalOf(charge, 0) ?? []);
     return refusals.find((refusal) => refusal !== "waiting") ?? refusals[0];
   }
 

@@ -3,6 +3,7 @@
 import { utf8Length } from "../../../base/bytes.ts";
 import type { Row } from "../entry.ts";
 import { definitionOf, indexesOf } from "../indexes.ts";
+import { type WritesAsk, ownWrites } from "../partitions/transaction-rows.ts";
 import type { RowView } from "../row-view.ts";
 import type { Budget, FoundItem, Item, Json, TableAsk } from "../table-request.ts";
 import { TRANSACTION_FACTOR, readUnits, writeUnits } from "./units.ts";
@@ -14,7 +15,9 @@ type Charge = (budget: Budget, units: number) => void;
 
 /** Requests that manage tables, change feeds and backups are free. */
 export function budgetsOf(ask: TableAsk): Budget[] {
-  if ("writes" in ask) return ask.writes.map(({ table }) => ({ table, kind: "writes" }));
+  if (ask.route?.isFree === true) return [];
+  const kind = ask.route?.transaction?.isRead === true ? "reads" : "writes";
+  if ("writes" in ask) return ownWrites(ask).map(({ table }) => ({ table, kind }));
   if (ask.kind === "get") return ask.keys.map(({ table }) => ({ table, kind: "reads" }));
   return ask.kind === "query" || ask.kind === "scan" ? [{ table: ask.table, kind: "reads" }] : [];
 }
@@ -30,17 +33,18 @@ export function chargeRead(ask: TableAsk, items: readonly FoundItem[], charge: C
 }
 
 /** `rows` has the resulting row of each write, or none if the request was rejected. `view` does not have them yet. */
-export function chargeWrite(ask: TableAsk, rows: readonly Row[], view: RowView, charge: Charge): void {
-  if (!("writes" in ask)) return;
-  const factor = ask.kind === "write" && ask.writes.length > 1 ? TRANSACTION_FACTOR : 1;
-  for (const [i, { table, kind, item }] of ask.writes.entries()) {
+export function chargeWrite(ask: WritesAsk, rows: readonly Row[], view: RowView, charge: Charge): void {
+  const transaction = ask.route?.transaction;
+  const factor = ask.kind === "write" && (ask.writes.length > 1 || transaction !== undefined) ? TRANSACTION_FACTOR : 1;
+  for (const [i, { table, kind, item }] of ownWrites(ask).entries()) {
     const after = rows[i];
     if (after?.[0].startsWith(`${table}\0`) !== true) return;
     const before = view.at(after[0]);
     // A put whose condition fails is charged for the item that it would have written.
     const sizes = [bytesIn(before?.[1]), kind === "put" ? itemBytes(item) : bytesIn(after[1])];
     const ofIndexes = (before?.[1] ?? null) === after[1] ? 0 : indexUnits(table, [before, after], sizes, view);
-    charge({ table, kind: "writes" }, factor * writeUnits(Math.max(...sizes)) + ofIndexes);
+    if (transaction?.isRead === true) charge({ table, kind: "reads" }, factor * readUnits(sizes[0]!, true));
+    else charge({ table, kind: "writes" }, factor * writeUnits(Math.max(...sizes)) + ofIndexes);
   }
 }
 

@@ -13,7 +13,7 @@ import type { PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
 import type { Budget, Draw, Grant } from "../table-request.ts";
 import { capacityAddress } from "./capacity-setting.ts";
-import { type Limit, limitOf, nameOf } from "./limits.ts";
+import { type Limit, limitOf, nameOf, rateOf } from "./limits.ts";
 import { onDemandRate, peakRow } from "./on-demand.ts";
 
 /** A draw gets at most one second's tokens or this share of the savings, because its replica may never use them. */
@@ -81,9 +81,9 @@ export class TokenBuckets {
   }
 
   #rateOf(budget: Budget, limit: Limit): number {
-    const { host } = this.#replica;
+    const { host, log } = this.#replica;
     if (limit.growthMs !== undefined) return onDemandRate(budget, limit, this.#pending.view, host.wall);
-    return limit.rate;
+    return rateOf(limit, log.rows);
   }
 
   #bucketOf(budget: Budget, { id, version }: Limit, rate: number): Bucket {

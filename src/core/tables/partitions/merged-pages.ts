@@ -5,6 +5,8 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import { addressOf, hashIn } from "../address.ts";
+import { capacityAddress } from "../capacity/capacity-setting.ts";
+import { withUnitsOf } from "../capacity/units.ts";
 import type { GroupHost } from "../group-host.ts";
 import { anyText, parsed } from "../group-message.ts";
 import { indexesOf } from "../indexes.ts";
@@ -31,19 +33,22 @@ export function* readPage(host: GroupHost, ask: PageAsk, routes: Routes, deadlin
   const pages =
     ask.index === undefined
       ? yield* scanInOrder(host, ask, targets, deadline)
-      : allOrFailure(
-          yield* callAll<"read">(
-            host,
-            targets.map((target) => routed(target, ask)),
-            deadline,
-          ),
-        );
+      : yield* readAll(host, ask, routes, deadline);
   return Array.isArray(pages) ? { ...merged(ask, pages), cursor: feedCursor(targets, pages) } : pages;
 }
 
 function isOfOnePartitionKey({ table, index }: PageAsk, { view }: Routes): boolean {
   const { partition } = settingsOf(table, (address) => view.at(address));
   return index === undefined || indexesOf(table, view).get(index)?.partition === partition;
+}
+
+/** Reads all groups at once. If the table has a capacity, the first group must admit the request beforehand. */
+function* readAll(host: GroupHost, ask: PageAsk, routes: Routes, deadline: Millis): Task<Page[] | Failed> {
+  const targets = routes.of(ask.table);
+  const isLimited = routes.view.at(capacityAddress(ask.table)) !== undefined;
+  const first = isLimited ? [yield* call<"read">(host, ...routed(targets[0]!, ask), deadline)] : [];
+  const others = targets.slice(first.length).map((target) => routed(target, ask, { admitted: [ask.table] }));
+  return first.find(isFailed) ?? allOrFailure([...first, ...(yield* callAll<"read">(host, others, deadline))]);
 }
 
 /** Reads the groups in the order of their ranges, until there are more items than fit on the page. */
@@ -57,7 +62,8 @@ function* scanInOrder(
   const pages: Page[] = [];
   for (let count = 0; unread.length > 0 && (pages.length === 0 || merged(ask, pages).next === undefined);) {
     const limit = Math.max(1, ask.limit - count);
-    const page = yield* call<"read">(host, ...routed(unread.shift()!, { ...ask, limit }), deadline);
+    const admitted = pages.length === 0 ? [] : [ask.table];
+    const page = yield* call<"read">(host, ...routed(unread.shift()!, { ...ask, limit }, { admitted }), deadline);
     if (isFailed(page)) return page;
     pages.push(page);
     count += page.items.length;
@@ -79,7 +85,8 @@ function merged(ask: PageAsk, pages: readonly Page[]): Page {
     ])
     .map((entry) => ({ ...entry, position: positionIn(entry.cursor) }))
     .sort((a, b) => (a.position === b.position ? 0 : a.position < b.position ? -sign : sign));
-  const page = { outcome: "read", items: [] as Page["items"][number][], report: pages[0]!.report } as const;
+  const report = withUnitsOf(pages[0]!.report, pages);
+  const page = { outcome: "read", items: [] as Page["items"][number][], report } as const;
   let bytes = 0;
   for (const [i, { item, cursor }] of entries.entries()) {
     if (item === undefined) return { ...page, next: cursor };

@@ -64,6 +64,13 @@ export interface Route<Failure> {
   readonly transaction?: Transaction | undefined;
   /** For the home group: what the participants have found. */
   readonly vote?: Vote<Failure> | undefined;
+  /**
+   * The tables for which an earlier group has admitted this request. This group charges for them without throttling,
+   * or else a large request would always fail for the tokens that its own first part has used.
+   */
+  readonly admitted?: readonly string[] | undefined;
+  /** The router reads for its own purposes, which uses no capacity. */
+  readonly isFree?: boolean | undefined;
 }
 
 /** `failed` and `refused` are those of the result "written". */

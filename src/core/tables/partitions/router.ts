@@ -13,7 +13,18 @@ import { listed } from "./catalog.ts";
 import { MergedChanges } from "./merged-changes.ts";
 import { readPage } from "./merged-pages.ts";
 import { MAIN, Routes, probeOf, routed, tablesOf } from "./routes.ts";
-import { ELSEWHERE, type Failed, type Task, Tasks, call, callAll, failed, isFailed, randomId } from "./tasks.ts";
+import {
+  ELSEWHERE,
+  type Failed,
+  type Task,
+  Tasks,
+  allOrFailure,
+  call,
+  callAll,
+  failed,
+  isFailed,
+  randomId,
+} from "./tasks.ts";
 import type { WritesAsk } from "./transaction-rows.ts";
 import { mayTakeEffect, transact, withEffect } from "./two-phase-commit.ts";
 import { directTo, planRecovery, recover, restoreItems, takeSnapshots } from "./whole-tables.ts";
@@ -202,9 +213,11 @@ export class Router {
     // Group 0 has no items of a partitioned table, so it cannot know whether that table is empty.
     const outcomes = JSON.parse(result.items[0].text) as { isEmpty: boolean }[];
     for (const { name: table } of tables) {
-      const page = yield* readPage(host, { kind: "scan", table, limit: 1, isEventual: false }, routes, deadline);
-      if (isFailed(page)) return withEffect(page, true);
-      outcomes[names.indexOf(table)]!.isEmpty = page.items.length === 0;
+      const scan = { kind: "scan", table, limit: 1, isEventual: false } as const;
+      const scans = routes.of(table).map((target) => routed(target, scan, { isFree: true }));
+      const pages = allOrFailure(yield* callAll<"read">(host, scans, deadline));
+      if (!Array.isArray(pages)) return withEffect(pages, true);
+      outcomes[names.indexOf(table)]!.isEmpty = pages.every(({ items }) => items.length === 0);
     }
     return { ...result, items: [{ version: 0, text: JSON.stringify(outcomes) }] };
   }

@@ -2,6 +2,7 @@
 
 import { hash52 } from "../../../base/hash52.ts";
 import { END, addressOf, hashIn } from "../address.ts";
+import { capacityAddress } from "../capacity/capacity-setting.ts";
 import { sideAddresses } from "../drop.ts";
 import type { Row } from "../entry.ts";
 import { keyOf, settingsAddress, settingsOf } from "../item.ts";
@@ -10,7 +11,7 @@ import type { RowView } from "../row-view.ts";
 import type { Item, TableAsk } from "../table-request.ts";
 import { RULE_ADDRESS } from "../vote-rule.ts";
 import { CATALOG, type Catalog, catalogIn, ownerOf } from "./catalog.ts";
-import type { Partition } from "./partition-request.ts";
+import type { Partition, Route } from "./partition-request.ts";
 import type { Request } from "./tasks.ts";
 
 export interface Target extends Partition {
@@ -24,6 +25,7 @@ export const MAIN: Target = { group: 0, from: "", parent: 0, bornAt: 0, slot: 0,
 export const copiedAddresses = (table: string): string[] => [
   settingsAddress(table),
   ...sideAddresses(table),
+  capacityAddress(table),
   RULE_ADDRESS,
 ];
 
@@ -43,7 +45,12 @@ export function catalogVersion(view: RowView): number | undefined {
   );
 }
 
-export const routed = ({ group, route }: Target, ask: TableAsk): Request => [group, { ...ask, route }];
+type Metering = Pick<Route<never>, "admitted" | "isFree">;
+
+export const routed = ({ group, route }: Target, ask: TableAsk, metering?: Metering): Request => [
+  group,
+  { ...ask, route: { ...route, ...metering } },
+];
 
 /** Succeeds once the group agrees with the route, which it otherwise compares with the catalog. */
 export const probeOf = (target: Target): Request => routed(target, { kind: "get", keys: [], isEventual: false });

@@ -7,8 +7,9 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
+import { withUnitsOf } from "../capacity/units.ts";
 import type { GroupHost } from "../group-host.ts";
-import type { FoundItem } from "../table-request.ts";
+import type { FoundItem, TableResult } from "../table-request.ts";
 import type { Share, Transaction } from "./partition-request.ts";
 import type { Target } from "./routes.ts";
 import {
@@ -25,8 +26,8 @@ import {
 } from "./tasks.ts";
 import { type Verdict, type WritesAsk, combined, commits, finishAsk, operationOf } from "./transaction-rows.ts";
 
-/** The failures that evaluating a write can have. They are logged, unlike those of reaching the group. */
-const REJECTIONS = ["invalid", "full", "no-table"];
+/** The failures that evaluating a write can have. The home group logs all of them but "throttled". */
+const REJECTIONS = ["invalid", "full", "no-table", "throttled"];
 
 export const mayTakeEffect = ({ failure }: Failed): boolean => "mayTakeEffect" in failure && failure.mayTakeEffect;
 
@@ -53,13 +54,17 @@ export function* transact(
     for (const { group } of asked) host.call!(group, finishAsk(transaction.id, false), BACKGROUND_MS, () => undefined);
   };
   let vote: Verdict = {};
+  let admitted: string[] = [];
+  const prepared: TableResult[] = [];
   for (const [{ group, route }, positions] of division.slice(0, -1)) {
     asked.push({ group, positions });
     const writes = positions.map((position) => ask.writes[position]!);
     const guards = ask.guards?.filter((_, position) => positions.includes(position));
     const operation = operationOf(transaction.id, "prepare");
-    const prepare = { ...ask, writes, guards, operation, route: { ...route, transaction } };
+    const prepare = { ...ask, writes, guards, operation, route: { ...route, transaction, admitted } };
     let result = yield* call<"written">(host, group, prepare, deadline);
+    admitted = [...new Set([...admitted, ...writes.map(({ table }) => table)])];
+    prepared.push(result);
     // A repeated request whose entry has been compacted does not say which writes were refused.
     if (!isFailed(result) && ask.kind === "batch" && result.refused === undefined) result = ELSEWHERE;
     if (!isFailed(result)) vote = combined(vote, result, ask.kind === "batch");
@@ -73,7 +78,7 @@ export function* transact(
     }
   }
   const [home] = division.at(-1)!;
-  const commit = { ...ask, route: { ...home.route, transaction, vote } };
+  const commit = { ...ask, route: { ...home.route, transaction, vote, admitted } };
   const decided = yield* call<"written">(host, home.group, commit, deadline);
   if (isFailed(decided)) {
     if (!mayTakeEffect(decided)) abort();
@@ -86,7 +91,7 @@ export function* transact(
     return decided;
   }
   if (decided.transaction.id !== transaction.id) abort();
-  return yield* finish(host, decided, deadline);
+  return yield* finish(host, { ...decided, report: withUnitsOf(decided.report, [...prepared, decided]) }, deadline);
 }
 
 /** Tells the participants of the deciding attempt its outcome, and collects their items for the reply. */
