@@ -37,7 +37,7 @@ export interface PlanOptions {
   /**
    * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "batches", "chained-puts", "core",
    * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions", "reaping", "dormancy",
-   * "visitors" and "link-limit"; with tables also "large-items", "recoveries" and "scores".
+   * "visitors" and "link-limit"; with tables also "capacity", "large-items", "recoveries" and "scores".
    */
   readonly without?: readonly string[];
   /** Indexes of the actions in the fault plan to leave out. */

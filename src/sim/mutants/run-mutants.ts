@@ -17,6 +17,7 @@ import { type ThemeName, seedsOfTheme } from "../faults/focused-faults.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
+import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import type { Mutant } from "./mutants.ts";
@@ -148,7 +149,7 @@ function row({ name, scenario, caught, seeds, seed, invariant, message, seconds 
 
 const ofTopics = [
   ...(line.has("tables")
-    ? [...tableMutants, ...itemMutants, ...indexMutants, ...historyMutants, ...backupMutants]
+    ? [...tableMutants, ...itemMutants, ...indexMutants, ...capacityMutants, ...historyMutants, ...backupMutants]
     : []),
   ...(line.has("guests") ? guestMutants : []),
 ];

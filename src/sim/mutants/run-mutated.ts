@@ -15,6 +15,7 @@ import { backupMutants } from "./backup-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
+import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
@@ -35,6 +36,7 @@ export const mutants = [
   ...tableMutants,
   ...itemMutants,
   ...indexMutants,
+  ...capacityMutants,
   ...historyMutants,
   ...backupMutants,
   ...linkMutants,

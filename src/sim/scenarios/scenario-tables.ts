@@ -195,10 +195,19 @@ export class ScenarioTables {
       partition = "id",
       expires,
       type,
+      units,
+      burst = "1",
     } = Object.fromEntries(words.map((word) => word.split("=") as [string, string]));
     const indexes = indexesIn(words);
     const hasIndexes = Object.keys(indexes).length > 0;
-    const settings = { partition, expires, partitionType: type as KeyType | undefined, ...(hasIndexes && { indexes }) };
+    const capacity = units && { reads: Number(units), writes: Number(units), burstSeconds: Number(burst) };
+    const settings = {
+      partition,
+      expires,
+      ...(capacity && { capacity }),
+      partitionType: type as KeyType | undefined,
+      ...(hasIndexes && { indexes }),
+    };
     this.#settings.set(table, settings);
     this.#sendRequest(node, { kind: "define", table, settings, operation: this.#prng.hex(16) }, words);
   }

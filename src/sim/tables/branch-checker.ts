@@ -7,7 +7,7 @@
  */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import { INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../../core/tables/address.ts";
+import { CAPACITY, INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../../core/tables/address.ts";
 import { isDropMarker } from "../../core/tables/drop.ts";
 import type { Entry, LogPosition, Row } from "../../core/tables/entry.ts";
 import type { Replica } from "../../core/tables/replica.ts";
@@ -108,7 +108,7 @@ export class BranchChecker {
 function standsFor(left: LeftItem, row: Row): boolean {
   const { table, key } = parseAddress(row[0]);
   const prefix = left.typed === true ? TYPED : "";
-  if ([SETTINGS, KEY_TYPES, INDEXES].includes(table))
+  if ([SETTINGS, KEY_TYPES, INDEXES, CAPACITY].includes(table))
     return left.table === SETTINGS && prefix + left.key.join() === subjectOf(row);
   if (prefix + left.table !== table) return false;
   // The key of a typed item is listed as strings, and its sort key is a number.

@@ -183,9 +183,12 @@ export class TableCallers {
     const prng = this.#prng;
     this.ask(node, ask, prng.pick([300, 2_000, 5_000, 5_000])!, (result) => {
       const failure = result?.outcome === "failed" ? result.failure : undefined;
-      const isInDoubt = result === undefined || (failure?.code === "no-majority" && failure.mayTakeEffect);
+      const isOpen =
+        result === undefined ||
+        (failure?.code === "no-majority" && failure.mayTakeEffect) ||
+        failure?.code === "throttled";
       // Sometimes retry a successful write too, because a reply can get lost between the node and the caller.
-      if ("since" in ask && prng.chance(isInDoubt ? this.#plan.retryProbability : failure ? 0 : 0.05)) {
+      if ("since" in ask && prng.chance(isOpen ? this.#plan.retryProbability : failure ? 0 : 0.05)) {
         this.#count("table write repeated");
         this.#simulator.after(prng.below(PAUSE_MS), () => this.#call(prng.pick(this.#nodes()), ask));
       } else if (failure?.code === "no-table") {
@@ -248,6 +251,7 @@ export class TableCallers {
   #sample(): Request {
     const prng = this.#prng;
     const { readProbability, scoresShare, classes } = this.#plan;
+    if (this.#plan.hasCapacity && scoresShare < 1 && prng.chance(0.02)) return this.#setCapacity();
     const isRead = prng.chance(readProbability);
     if (!isRead && this.#plan.hasLargeItems && prng.chance(0.5) && this.#largeItems++ < LARGE_ITEMS_MAX)
       return this.#write({ table: "chat", kind: "put", item: { ...this.#chatKey(), room: "large", text: LARGE } });
@@ -255,6 +259,18 @@ export class TableCallers {
     if (classes.has("interrupted-drops") && prng.chance(0.02) && this.#bulks++ < BULKS_MAX) return this.scores.bulk();
     const table = prng.pick(SCORE_TABLES)!;
     return isRead ? this.scores.sampleRead(table) : this.scores.sampleWrite(table);
+  }
+
+  #setCapacity(): TableAsk {
+    const units = { reads: 2, writes: this.#prng.between(2, 4), burstSeconds: 1 };
+    const onDemand = { ...units, mode: "on-demand", growthSeconds: 2 } as const;
+    const capacity = this.#prng.pick([units, units, onDemand, "unlimited"] as const);
+    return {
+      kind: "define",
+      table: "stock",
+      settings: { ...SETTINGS["stock"]!, capacity },
+      operation: this.operation(),
+    };
   }
 
   #sampleRead(): TableAsk {

@@ -58,6 +58,8 @@ export interface TablePlan {
   readonly retryProbability: number;
   /** Items are so large that logs get compacted and snapshots have several pages. */
   readonly hasLargeItems: boolean;
+  /** Callers keep changing the capacity of the table "stock", to rates that they exceed. */
+  readonly hasCapacity: boolean;
   readonly hasLease: boolean;
   /** If undefined, the default for the kind of server applies. */
   readonly tableVotes: TableVotes | undefined;
@@ -92,6 +94,7 @@ export function sampleTablePlan(seed: number, mode: TableMode, without: readonly
     readProbability: prng.between(30, 70) / 100,
     retryProbability: prng.between(20, 100) / 100,
     hasLargeItems: prng.chance(0.06) && !without.includes("large-items"),
+    hasCapacity: seed % 4 === 3 && !isFast && !without.includes("capacity"),
     hasLease: prng.chance(0.8) || isFast,
     tableVotes: more.pick([undefined, "servers", "shared"] as const),
     operationsMax: more.chance(0.3) ? 16 : undefined,
