@@ -72,6 +72,7 @@ const STEPS = [
   ["seeds", `simulator, ${FRESH_SEEDS} fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED, FRESH_SEEDS)],
   ["tables", "simulator, 24 fixed seeds with tables", () => seeds(1, 24, "--tables")],
   ["tables", `simulator, ${FRESH_SEEDS} fresh seeds with tables`, () => seeds(DAILY_SEED, FRESH_SEEDS, "--tables")],
+  ["tables", "admission control under skewed loads", () => program(["src/sim/capacity/run-capacity.ts"], HOURS)],
   ["guests", `simulator, ${GUEST_SEEDS} fresh seeds with guests`, () => seeds(DAILY_SEED, GUEST_SEEDS, "--guests")],
   ["fuzz", "ten minutes of fuzzing the parsers", fuzz],
   ["unit", `all unit tests, with property seed ${DAILY_SEED}`, unitTests],

@@ -125,3 +125,13 @@ test("a server that is told to stop first answers the write in flight", async ()
   server.store.on("status", ({ tables }) => void (tables && server.close()));
   expect(await refusalOf(clientOf(server).createTable(COUNTERS))).toBe("accepted");
 });
+
+test("with enforceCapacity, the endpoint throttles a table beyond its throughput", async () => {
+  await expect(start({ dynamodb: false, enforceCapacity: true })).rejects.toThrow("only to the DynamoDB endpoint");
+  const { server } = await start({ enforceCapacity: true });
+  const client = new DynamoDB({ ...server.dynamodb!, maxAttempts: 1 });
+  onTestFinished(() => client.destroy());
+  await client.createTable({ ...COUNTERS, OnDemandThroughput: { MaxWriteRequestUnits: 1 } });
+  await client.putItem({ TableName: COUNTERS.TableName, Item: { id: { S: "a" }, text: { S: "x".repeat(300_000) } } });
+  await expect(client.updateItem(addOne("b"))).rejects.toHaveProperty("name", "ProvisionedThroughputExceededException");
+});

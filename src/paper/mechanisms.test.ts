@@ -37,8 +37,8 @@ describe("the rows", () => {
     expect(mechanisms.filter(({ verdict }) => verdict === "missing").map(({ id }) => id)).toEqual([]);
   });
 
-  test("that are out are the two kinds of provisioning", () => {
-    expect(mechanisms.filter(({ verdict }) => verdict === "out").map(({ id }) => id)).toEqual(["E3", "E8"]);
+  test("leave no mechanism out", () => {
+    expect(mechanisms.filter(({ verdict }) => verdict === "out").map(({ id }) => id)).toEqual([]);
   });
 
   // The compiler checks the names of invariants.
@@ -69,7 +69,7 @@ describe("validation detects", () => {
     "a missing scenario": [changed("D3", { scenarios: ["figure-4"] }), "D3: there is no scenario figure-4"],
     "a missing command": [changed("D3", { commands: ["paper:costs"] }), "D3: there is no npm run paper:costs"],
     "no proof": [changed("D3", { tests: [] }), "D3: is marked as working but has no test"],
-    "no reason": [changed("E3", { reason: "" }), 'E3: is "out" but gives no reason'],
+    "no reason": [changed("E3", { verdict: "out", reason: "" }), 'E3: is "out" but gives no reason'],
     "an unknown verdict": [changed("E1", { verdict: "nearly" }), "E1: nearly is not a verdict"],
   };
   for (const [name, [slipped, fault]] of Object.entries(slips))
@@ -176,7 +176,7 @@ describe("a run of the named tests", () => {
 test("the table has a line for each row, with reasons and counts; as data, a row has all names in one list", () => {
   const table = formatTable(rows);
   for (const id of ROW_IDS) expect(table).toMatch(new RegExp(`^${id} +(works|lesson|out|missing) `, "m"));
-  expect(table).toContain("Nobody sells throughput in advance");
+  expect(table).toContain("It corrects limits that were distributed in advance");
   const counts = countVerdicts(mechanisms);
   expect(Object.values(counts).reduce((a, b) => a + b)).toBe(73);
   const d22 = rows.find(({ id }) => id === "D22")!;

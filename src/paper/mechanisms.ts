@@ -628,21 +628,28 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   E3: {
     from: "DynamoDB 4",
     title: "provisioned read and write units, distributed to partitions",
-    out: "Nobody sells throughput in advance here: tabs share what their machines have.",
+    source: ["src/core/tables/capacity/limits.ts", "src/core/tables/capacity/plain-units.ts"],
+    scenarios: ["table-throttling-is-no-outcome"],
+    limits:
+      "Only for tables with a `capacity`, which is divided among partitions only with per-partition allocation. " +
+      "Raising the capacity does not itself split a table.",
   },
   E4: {
     from: "DynamoDB 4.1.1",
     title: "bursting: unused capacity is saved for a while, in token buckets",
-    source: ["src/base/token-bucket.ts", "src/core/load/peer-limits.ts"],
+    source: ["src/core/tables/capacity/token-buckets.ts", "src/base/token-bucket.ts", "src/core/load/peer-limits.ts"],
     points: ["peer limited"],
-    limits: "A bucket for each peer, not for each partition.",
+    scenarios: ["table-burst-is-spent-once"],
+    limits:
+      "A table or partition saves 300 s, and loses them when the leader changes. A burst does not depend on the " +
+      "spare capacity of nodes, which limit each peer instead.",
   },
   E5: {
     from: "DynamoDB 4.1.2",
     title: "adaptive capacity: throttled partitions get more capacity, by proportional control",
     lesson:
-      "It corrects limits that were distributed in advance and too evenly. Here nothing is distributed, so there is " +
-      "nothing to adapt. What remains is feedback: the share of background work is halved when clients wait too " +
+      "It corrects limits that were distributed in advance and too evenly. Global admission control (E6) has " +
+      "replaced it. What remains is feedback: the share of background work is halved when clients wait too " +
       "long, and grows in steps otherwise.",
     source: ["src/core/load/admission.ts"],
   },
@@ -651,11 +658,16 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     title:
       "global admission control: tokens are stored and refilled locally, servers may restart at any time, and " +
       "further limits protect each node",
-    source: ["src/core/load/peer-limits.ts"],
+    source: [
+      "src/core/tables/capacity/admission.ts",
+      "src/core/tables/capacity/local-tokens.ts",
+      "src/core/load/peer-limits.ts",
+    ],
     points: ["peer limited"],
+    commands: ["tables:capacity"],
     limits:
-      "There is no cluster-wide budget: each node refills by its own clock, so a peer may use its full share at " +
-      "every node. The further limit is `requestsMax` of a node.",
+      "Only tables have a cluster-wide budget. The serving replicas hold the local tokens, not the routers, and the " +
+      "leader of the main group holds the buckets. The further limits are per peer and node, not per partition.",
   },
   E7: {
     from: "DynamoDB 4.4",
@@ -670,7 +682,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   E8: {
     from: "DynamoDB 4.5",
     title: "on-demand provisioning: immediately up to twice the previous peak",
-    out: "Nothing is provisioned; see E3.",
+    source: ["src/core/tables/capacity/on-demand.ts"],
+    limits: "Only for tables. The limit grows, but no machines are added to serve it.",
   },
   E9: {
     from: "DynamoDB 3, 5.1",

@@ -18,6 +18,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
       "applications",
       "tables",
       "partitions",
+      "capacity",
       "schemas",
       "files",
       "channels",

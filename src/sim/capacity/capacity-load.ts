@@ -11,9 +11,9 @@ import { calmStorage } from "../world/virtual-storage.ts";
 
 const NODES = 5;
 const KEYS = 32;
-/** An item of this size costs 4 units to write, 1 to read, and ½ to read eventually. */
+/** An item of this size costs 4 units to write and ½ to read eventually. */
 const TEXT = "x".repeat(4_000);
-const UNITS = { write: 4, strong: 1, eventual: 0.5 };
+const UNITS = { write: 4, eventual: 0.5 };
 const OVERLOAD = 2;
 const TIMEOUT_MS = 10_000;
 
@@ -29,12 +29,8 @@ export interface Load {
 }
 
 export const LOADS = {
-  "writes, even": { request: "write", skew: 0 },
-  "writes, one node and key": { request: "write", skew: 1 },
   "writes, leader crashes": { request: "write", skew: 0.9, crashes: true },
-  "strong reads, 90% hot": { request: "strong", skew: 0.9 },
   "eventual reads, even": { request: "eventual", skew: 0 },
-  "eventual reads, one node and key": { request: "eventual", skew: 1 },
   "eventual reads, moving hot spot": { request: "eventual", skew: 0.9, movesMs: 7_000 },
   "4 partitions, writes, even": { request: "write", skew: 0, partitions: 4 },
   "4 partitions, writes, one key": { request: "write", skew: 1, partitions: 4 },

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import type { TableSettings } from "../../api.ts";
 import { ThrottledError } from "../../base/errors.ts";
+import { version3 } from "../../testing/recorded-store.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 async function limited(size: number, capacity: TableSettings["capacity"]) {
@@ -23,6 +24,7 @@ async function limited(size: number, capacity: TableSettings["capacity"]) {
   return { cluster, set, admitted, puts, leader, follower: (leader % size) + 1 };
 }
 
+// Paper: E3.
 test("reports count units as DynamoDB does", async () => {
   const { cluster } = await limited(1, { reads: 100, writes: 100 });
   const [store, table] = [cluster.at(1), cluster.stock(1)];
@@ -50,11 +52,14 @@ test("reports count units as DynamoDB does", async () => {
   expect(await units(store.table("free").put({ id: 1 }))).toBeUndefined();
 });
 
+// Paper: E4.
 test("a table saves at most 300 seconds of unused capacity for a burst", async () => {
   const { cluster, puts } = await limited(1, { reads: 1, writes: 1 });
   expect(await puts(320)).toBe(300);
   await cluster.clock.pass(20_000);
   expect(await puts(30)).toBe(20);
+  await cluster.clock.pass(400_000);
+  expect(await puts(320)).toBe(300);
 });
 
 test("a provisioned capacity can be changed and removed, and repeating it renews no burst", async () => {
@@ -100,6 +105,7 @@ test("a new leader grants no fresh burst", async () => {
   expect(await puts(70, follower)).toBeLessThanOrEqual(12);
 });
 
+// Paper: E6.
 test("a follower can spend the whole burst on eventual reads, and serves a share when it is cut off", async () => {
   const { cluster, admitted, follower } = await limited(3, { reads: 6, writes: 1, burstSeconds: 10 });
   const get = (isbn: string) => cluster.stock(follower).get({ isbn }, { reads: "eventual" });
@@ -112,6 +118,7 @@ test("a follower can spend the whole burst on eventual reads, and serves a share
   expect(await admitted(20, get)).toBe(4);
 });
 
+// Paper: E8.
 test("an on-demand table admits twice its previous peak, even under the next leader", async () => {
   const capacity = { mode: "on-demand", reads: 1, writes: 10, growthSeconds: 20 } as const;
   const { cluster, puts, leader, follower } = await limited(3, capacity);
@@ -123,6 +130,23 @@ test("an on-demand table admits twice its previous peak, even under the next lea
   await cluster.run(cluster.at(leader).close());
   await cluster.clock.pass(60_000);
   expect(await puts(50, follower)).toBe(20);
+});
+
+test("a throttled caller of version 0.2.0 is told that the tables are overloaded", async () => {
+  const { cluster } = await limited(1, { reads: 1, writes: 1, burstSeconds: 1 });
+  cluster.buildOf = () => version3;
+  await cluster.open(2);
+  await cluster.run(cluster.at(2).setTable("stock", { partition: "isbn" }));
+  await cluster.run(cluster.stock(2).put({ isbn: "a", title: "x".repeat(50_000) }));
+  expect(await cluster.failure(cluster.stock(2).put({ isbn: "b" }))).toMatchObject({ code: "overloaded" });
+});
+
+test("a leader of version 0.2.0 is not sent a capacity, which it would ignore", async () => {
+  const cluster = await TableCluster.bare(0);
+  cluster.buildOf = (n) => (n === 1 ? version3 : undefined);
+  await cluster.run((await cluster.open(1)).setTable("stock", { partition: "isbn" }));
+  const setting = (await cluster.open(2, true)).setTable("stock", { partition: "isbn", capacity: "on-demand" });
+  expect((await cluster.failure(setting)).message).toContain("has no `capacity`");
 });
 
 test.each([

@@ -63,7 +63,7 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, each)
 
 const bytesIn = (text: string | null | undefined): number => itemBytes(JSON.parse(text ?? "{}") as Item);
 
-export const itemBytes = (item: Item): number =>
+const itemBytes = (item: Item): number =>
   sum(Object.entries(item).map(([name, value]) => stringBytes(name) + valueBytes(value)));
 
 /** An item may contain a lone surrogate, which UTF-8 cannot encode. */
