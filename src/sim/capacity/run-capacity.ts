@@ -6,9 +6,9 @@ const TRIAL = { rate: 100, burstSeconds: 300, seconds: 600 };
 const DEVIATION_MAX = 0.05;
 
 const print = (name: string, ...cells: (string | number)[]): void =>
-  console.log(name.padEnd(40) + cells.map((cell) => String(cell).padStart(11)).join(""));
+  void process.stdout.write(name.padEnd(40) + cells.map((cell) => String(cell).padStart(11)).join("") + "\n");
 
-console.log(`Five nodes, ${TRIAL.rate} units a second, ${TRIAL.burstSeconds} s of burst, ${TRIAL.seconds} simulated s`);
+print(`Five nodes, ${TRIAL.rate} units a second, ${TRIAL.burstSeconds} s of burst, ${TRIAL.seconds} simulated s`);
 print("load", "replicas", "offered", "expected", "admitted", "deviation");
 for (const [name, load] of Object.entries(LOADS)) {
   const { replicas, offered, expected, admitted, deviation } = measure(load, TRIAL);

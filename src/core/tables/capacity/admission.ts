@@ -11,7 +11,7 @@ import type { Budget, TableAsk, TableResult } from "../table-request.ts";
 import { type Limit, hasPlainLimits, limitOf, nameOf, partitionCount, rateOf } from "./limits.ts";
 import { LocalTokens, type TokenSource } from "./local-tokens.ts";
 import { Meter } from "./meter.ts";
-import { budgetsOf } from "./plain-units.ts";
+import { budgetsOf, chargeRead } from "./plain-units.ts";
 
 /** After this long without a reply, the bucket's leader counts as away. */
 const DRAW_TIMEOUT_MS = 1_000;
@@ -52,7 +52,7 @@ export class Admission {
   read<Result extends TableResult | undefined>(ask: TableAsk, evaluate: (meter?: Meter) => Result) {
     const meter = this.meterFor(ask);
     const result = meter?.refusal() ?? this.#replica.unlessBuilding(() => evaluate(meter));
-    return meter !== undefined && typeof result === "object" ? meter.settleRead(ask, result) : result;
+    return meter !== undefined && typeof result === "object" ? settleRead(meter, ask, result) : result;
   }
 
   #tokensOf(budget: Budget): LocalTokens | undefined {
@@ -81,4 +81,11 @@ export class Admission {
       sharers: () => perGroup() * (isOwn ? 1 : partitionCount(replica.log.rows)),
     };
   }
+}
+
+/** Charges for a read that has been evaluated. Returns what to reply, unless the read has to wait. */
+function settleRead(meter: Meter, ask: TableAsk, result: TableResult): TableResult | "waiting" {
+  if (!("report" in result)) return result;
+  if (result.outcome === "read") chargeRead(ask, result.items, (budget, units) => meter.add(budget, units));
+  return meter.refusal() ?? { ...result, report: { ...result.report, units: meter.spend() } };
 }

@@ -6,7 +6,6 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import type { GroupHost } from "../group-host.ts";
 import type { Draw, Grant } from "../table-request.ts";
 
 /** Older tokens go back to the bucket. Otherwise every replica could add its own savings to the table's burst. */
@@ -16,6 +15,11 @@ const PAUSE_MS = 100;
 /** Even a bucket that is deep in debt is asked this often, because its rate may have been raised. */
 const PAUSE_MS_MAX = 1_000;
 const LAST_RATE_MS = 30_000;
+
+interface Host {
+  readonly now: Millis;
+  random(below: number): number;
+}
 
 export interface TokenSource {
   /** Calls `reply` once, possibly at once, and with undefined if the bucket's leader did not answer. */
@@ -29,7 +33,7 @@ export class LocalTokens {
   balance = 0;
   /** The bucket's rate, as last heard. */
   rate: number;
-  readonly #host: Pick<GroupHost, "now" | "random">;
+  readonly #host: Host;
   readonly #source: TokenSource;
   #expiresAt: Millis = 0;
   #isDrawing = false;
@@ -41,7 +45,7 @@ export class LocalTokens {
   #away: { readonly since: Millis; readonly lastRate: number; filledAt: Millis } | undefined;
   #borrowed = 0;
 
-  constructor(host: Pick<GroupHost, "now" | "random">, source: TokenSource, rate: number) {
+  constructor(host: Host, source: TokenSource, rate: number) {
     this.#host = host;
     this.#source = source;
     this.rate = rate;

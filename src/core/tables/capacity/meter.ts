@@ -1,9 +1,8 @@
 /** Collects the units of one request while it is evaluated. Nothing is spent unless all of its budgets admit it. */
 
-import type { Budget, TableAsk, TableResult } from "../table-request.ts";
+import type { Budget, TableResult } from "../table-request.ts";
 import { nameOf } from "./limits.ts";
 import type { LocalTokens } from "./local-tokens.ts";
-import { chargeRead } from "./plain-units.ts";
 
 /** A request that is not admitted either waits for a draw, or is throttled. */
 export type Refusal = "waiting" | Extract<TableResult, { outcome: "failed" }>;
@@ -58,13 +57,6 @@ export class Meter {
     const limited = [...this.#charges.values()].filter(({ tokens }) => tokens !== undefined);
     for (const { tokens, units } of limited) tokens!.spend(units);
     return limited.reduce((sum, { units }) => sum + units, 0);
-  }
-
-  /** Charges for a read that has been evaluated. Returns what to reply, unless the read has to wait. */
-  settleRead(ask: TableAsk, result: TableResult): TableResult | "waiting" {
-    if (!("report" in result)) return result;
-    if (result.outcome === "read") chargeRead(ask, result.items, (budget, units) => this.add(budget, units));
-    return this.refusal() ?? { ...result, report: { ...result.report, units: this.spend() } };
   }
 
   #chargeOf(budget: Budget): Charge {
