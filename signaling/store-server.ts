@@ -10,10 +10,12 @@ import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
+import { TableArchive } from "../src/store/point-in-time/table-archive.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { DYNAMODB_PATH, Endpoint, serveDisabled } from "./dynamodb/endpoint.ts";
 import { SavedWrites } from "./dynamodb/saved-writes.ts";
 import { credentialsOf } from "./dynamodb/signature.ts";
+import { historyFolder } from "./history/history-folder.ts";
 import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "./rooms/cluster-rooms.ts";
 import { recordAddress } from "./storage/address-file.ts";
@@ -141,6 +143,8 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       );
     const secretBytes = Buffer.from(secret, "base64url");
     const savedWrites = endpoint && (await SavedWrites.open(storage));
+    const tableArchive = await TableArchive.open({ files: historyFolder(dataFolder), clock, random, notice });
+    closeNode = () => tableArchive.close().finally(() => storage.close());
     const rooms = new ClusterRooms(server.attachSeed(cluster, node, secretBytes), cluster, node, nodeKey, secretBytes);
     const address = signalAddressOf(server.network[0] ?? server.address);
     const isOwn = (other: string) => other === address || other === server.signalAddress;
@@ -184,6 +188,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       writesProtocol: own.writesProtocol,
       merges: own.merges,
       tableVotes: own.tableVotes,
+      tableArchive,
       // Higher than the room's limit, because the room prefers members to guests and tells a page why it is refused.
       lightPeersMax: 2 * defaultRoomLimits.membersMax,
       discard: async () => {
@@ -195,11 +200,14 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       },
       onClosed: stopRefresh,
     });
+    tableArchive.attach(store);
     // The server must stop even if transferring its vote fails. It then keeps the vote for its next start.
     const onKeptVote = (error: unknown) => notice(`The vote for the tables was not handed over: ${String(error)}`);
     closeNode = async () => {
+      tableArchive.stop();
       if (endpoint !== undefined) await endpoint.drain();
       await store.resign().catch(onKeptVote);
+      await tableArchive.close();
       await Promise.all([savedWrites?.close(), store.close()]);
     };
     health = () => healthOf(store.status.state, storage.trouble);

@@ -41,6 +41,7 @@ import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } fr
 import type { SchemaOptions, TypedBucketOptions } from "./api/schemas.ts";
 import type { Canary, ClusterStatistics } from "./api/statistics.ts";
 import type { StoreStatus } from "./api/status.ts";
+import type { HistorySpan, RestoreTableOptions, TableRestored } from "./api/table-history.ts";
 import type {
   Got,
   LeftItem,
@@ -74,6 +75,7 @@ export type * from "./api/requests.ts";
 export type * from "./api/schemas.ts";
 export type * from "./api/statistics.ts";
 export type * from "./api/status.ts";
+export type * from "./api/table-history.ts";
 export type * from "./api/tables.ts";
 
 /** This tab's node of a cluster, and the entry point for reading and writing data. Returned by `openStore`. */
@@ -303,6 +305,25 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   dropIndex(table: string, index: string, options?: TransactOptions): Promise<void>;
+  /**
+   * Creates the table `to` with the items that `from` had at a past moment, even if `from` has been dropped since. It
+   * needs the setting `history` and a server. The new table appears only once it is complete. Rejects with a
+   * `TableRestoreError` if the moment cannot be restored exactly.
+   *
+   * ```ts
+   * const undo = () => store.restoreTable("orders", "orders-before", { at: Date.now() - 60_000 });
+   * ```
+   */
+  restoreTable(from: string, to: string, options: RestoreTableOptions): Promise<TableRestored>;
+  /**
+   * Lists the spans of time to which the reachable servers can restore a table, oldest first. Rejects with a
+   * `TableRestoreError` if no server answers.
+   *
+   * ```ts
+   * const earliest = async () => (await store.tableHistory("orders"))[0]?.from;
+   * ```
+   */
+  tableHistory(name: string, options?: RequestOptions): Promise<HistorySpan[]>;
   /**
    * Lists the cluster's tables, sorted by name. Rejects with a `NoMajorityError` if a majority of the votes cannot be
    * reached.

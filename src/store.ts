@@ -329,6 +329,8 @@ export class TabringStore implements Store {
   setTable: Store["setTable"] = (...given) => this.#tables.call("setTable", ...given);
   dropTable: Store["dropTable"] = (...given) => this.#tables.call("dropTable", ...given);
   dropIndex: Store["dropIndex"] = (...given) => this.#tables.call("dropIndex", ...given);
+  restoreTable: Store["restoreTable"] = (...given) => this.#tables.call("restoreTable", ...given);
+  tableHistory: Store["tableHistory"] = (...given) => this.#tables.call("tableHistory", ...given);
   tables: Store["tables"] = (...given) => this.#tables.call("tables", ...given);
   table: Store["table"] = (name, options) => this.#tables.table(name, options) as never;
   transact: Store["transact"] = (...given) => this.#tables.call("transact", ...given);
@@ -567,6 +569,7 @@ export class TabringStore implements Store {
       onHeard: (channel, author, text) => this.#channels.onHeard(channel, author, text),
       onLinks: () => this.#queueStatus(),
       onDisk: () => this.#queueStatus(),
+      tableArchive: parts.tableArchive,
       onTables: () => this.#queueStatus(),
       onStanding: () => (parts.guest ? parts.guest.onStanding(this.#driver.standing!) : this.#queueStatus()),
       onDeparted: (standing, by) => {

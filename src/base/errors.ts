@@ -716,6 +716,24 @@ export class ThrottledError extends TabringError {
   }
 }
 
+/** A table's history could not be read or restored. The source table is unchanged, and no partial table exists. */
+export class TableRestoreError extends TabringError {
+  /** What went wrong. After "unavailable" and "interrupted", the new table may still appear, complete. */
+  readonly reason:
+    | "no-server"
+    | "no-history"
+    | "not-covered"
+    | "exists"
+    | "corrupt"
+    | "failed"
+    | "unavailable"
+    | "interrupted";
+  constructor(reason: TableRestoreError["reason"], message: string) {
+    super("table-restore", message);
+    this.reason = reason;
+  }
+}
+
 /** The changes after this cursor are no longer in the log. The items themselves are safe. */
 export class ChangesGoneError extends TabringError {
   constructor(message: string) {

@@ -45,7 +45,7 @@ import { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
 import { type AskedNode, asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
-import type { TablesWatch } from "./table-start.ts";
+import type { ArchivePort, TablesWatch } from "./table-start.ts";
 import { loadedWithin } from "./time-limit.ts";
 import { WaitingCallers } from "./waiting-callers.ts";
 
@@ -103,6 +103,7 @@ export interface DriverOptions {
   readonly onDisk?: () => void;
   /** The leader or the votes of the tables have changed. */
   readonly onTables?: () => void;
+  readonly tableArchive?: ArchivePort | undefined;
   /** At a guest, `standing` may have changed. At a member, a guest was admitted or refused. */
   readonly onStanding?: () => void;
 }
@@ -424,7 +425,7 @@ export class Driver {
 
   #startTables(): Promise<void> {
     return (this.#tablesStart ??= tableCode()
-      .then(({ startTables }) => startTables(this.#node!, this.#disk))
+      .then(({ startTables }) => startTables(this.#node!, this.#disk, this.#options.tableArchive))
       .then(
         (watch) => {
           this.tables = watch;

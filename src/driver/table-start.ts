@@ -6,8 +6,10 @@
 import type { LightClient } from "../core/light-client.ts";
 import { memberOf } from "../core/membership/membership.ts";
 import type { MemberNode } from "../core/node.ts";
+import type { ArchiveJobs } from "../core/tables/group-host.ts";
 import { partitionStatuses } from "../core/tables/partitions/status.ts";
 import { isEnough } from "../core/tables/quorum.ts";
+import type { Replica } from "../core/tables/replica.ts";
 import { Tables } from "../core/tables/tables.ts";
 import { decodeTableRow, encodeTableRow } from "./table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
@@ -17,11 +19,21 @@ const dynamoDbCode = onDemand("DynamoDB's requests", () => import("../core/dynam
 
 const PAGE_ROWS = 4_096;
 
+/** A server's archive of tables; see `store/point-in-time/`. */
+export interface ArchivePort extends ArchiveJobs {
+  /** Called after each step, with the replica of group 0. */
+  observe(replica: Replica): void;
+}
+
 /**
  * If a page of rows cannot be read, this rejects and leaves the node without tables, because a node that mistook the
  * failure for an empty disk would forget its votes. Nothing writes table rows while this runs.
  */
-export async function startTables(node: MemberNode | LightClient, disk: NodeDisk): Promise<TablesWatch> {
+export async function startTables(
+  node: MemberNode | LightClient,
+  disk: NodeDisk,
+  archive?: ArchivePort,
+): Promise<TablesWatch> {
   const saved = new Map<string, string | undefined>();
   for (let after: string | undefined, done = false; !done;) {
     const page = await disk.tableRows(PAGE_ROWS, after);
@@ -30,18 +42,21 @@ export async function startTables(node: MemberNode | LightClient, disk: NodeDisk
   }
   disk.encodeTableRow = encodeTableRow;
   node.addTables(Tables, saved);
-  return new TablesWatch(node);
+  if (archive !== undefined) node.tables!.archive = archive;
+  return new TablesWatch(node, archive);
 }
 
 /** Tracks the status of a node's tables. The fields are documented in `api/tables.ts`. */
 export class TablesWatch {
   readonly #node: MemberNode | LightClient;
+  readonly #archive: ArchivePort | undefined;
   #before: string | undefined;
   #sources: readonly unknown[] = [];
   #isLoading = false;
 
-  constructor(node: MemberNode | LightClient) {
+  constructor(node: MemberNode | LightClient, archive?: ArchivePort) {
     this.#node = node;
+    this.#archive = archive;
   }
 
   get status() {
@@ -64,6 +79,7 @@ export class TablesWatch {
   hasChanged(): boolean {
     const { tables } = this.#node;
     if (tables?.wantsDynamoDb === true) this.#loadDynamoDb(tables);
+    if (tables?.group !== undefined) this.#archive?.observe(tables.group.replica);
     // This runs after every step, so compare the inputs cheaply before building the status.
     const sources: unknown[] = [tables?.peerChanges, tables?.hosted?.routes, tables?.group?.replica.rule];
     for (const { replica } of tables?.groups.values() ?? [])

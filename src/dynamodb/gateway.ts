@@ -18,7 +18,9 @@ import type { DynamoDbCall, DynamoDbReply, TableAsk, TableReport } from "../core
 import { extensionHost } from "../store/extension-host.ts";
 import { INTERNALS, type StoreInternals } from "../store/internals.ts";
 import type { StoreHost } from "../store/parts.ts";
+import { ArchiveCalls } from "../store/point-in-time/archive-calls.ts";
 import { type Outcome, TableSender } from "../store/tables/table-sender.ts";
+import { backupReply, isBackupCall, withRestorableTimes } from "./backups.ts";
 import { callOf, hasEmptyReply, hasToken, isRead, sourceOf } from "./calls.ts";
 import { type DynamoDbResponse, type Failure, errorOf, guestRefusal, replyLost, responseOf } from "./responses.ts";
 import { SeenWrites } from "./seen-writes.ts";
@@ -95,6 +97,8 @@ export class Gateway {
     }
     const limits = { end: this.#sender.endOf({ timeoutMs }), signal };
     const invocation = header("amz-sdk-invocation-id");
+    if (isBackupCall(call))
+      return backupReply(call, this.#archives(request, invocation && operationOf(invocation, call)));
     const isFirst = /\battempt=1\b/.test(header("amz-sdk-request") ?? "");
     const result = await (isRead(call)
       ? this.#read(call, limits)
@@ -107,7 +111,12 @@ export class Gateway {
     }
     const { isError, body: text = !isError && hasEmptyReply(call) ? "{}" : undefined } = result;
     if (text === undefined) throw replyLost(isError);
-    return { isError, body: text };
+    if (isError || !call.action.endsWith("ContinuousBackups")) return { isError, body: text };
+    return { isError, body: await withRestorableTimes(call, text, this.#archives(request)) };
+  }
+
+  #archives({ timeoutMs = TIMEOUT_MS, signal }: DynamoDbRequest, id = toHex(this.#host.parts().random(16))) {
+    return new ArchiveCalls(this.#sender, id, { timeoutMs, signal });
   }
 
   async #read(call: DynamoDbCall, limits: Limits): Promise<Result> {

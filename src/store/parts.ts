@@ -11,6 +11,7 @@ import type { VoteCount } from "../core/tables/table-request.ts";
 import type { DeviceDisk } from "../driver/device-disk.ts";
 import type { Driver } from "../driver/driver.ts";
 import type { Clock, Storage, Transport } from "../driver/ports.ts";
+import type { ArchivePort } from "../driver/table-start.ts";
 import type { Credentials } from "./access/credentials.ts";
 import type { GuestHost } from "./access/guest-host.ts";
 
@@ -112,6 +113,8 @@ export interface StoreParts extends Configured {
   readonly claimFounding?: () => Promise<(() => Promise<void>) | undefined>;
   /** Runs `work` under a named lock shared by this browser's tabs. By default there is no locking. */
   readonly inTurnOfTabs?: <Result>(name: string, work: () => Promise<Result>, waitMs?: Millis) => Promise<Result>;
+  /** Only a server has one. */
+  readonly tableArchive?: ArchivePort;
   /** Called when the node first learns that tables exist. By default there are no spare nodes. */
   readonly spares?: ((host: StoreHost) => Promise<Spares>) | undefined;
   /** Deletes the data and the identity of a node that has departed. Runs between closing the storage and `onClosed`. */

@@ -3,8 +3,9 @@
 import type { DynamoDbEngine } from "../tables/dynamodb-engine.ts";
 import type { Row } from "../tables/entry.ts";
 import type { DynamoDbReply } from "../tables/table-request.ts";
+import { describeContinuousBackups, updateContinuousBackups } from "./backups/continuous-backups.ts";
 import { createTable } from "./catalog/create-table.ts";
-import { deleteTable, describeContinuousBackups, describeLimits, describeTable, listTables } from "./catalog/tables.ts";
+import { deleteTable, describeLimits, describeTable, listTables } from "./catalog/tables.ts";
 import { listTagsOfResource, tagResource, untagResource } from "./catalog/tags.ts";
 import { describeTimeToLive, expired, updateTimeToLive } from "./catalog/time-to-live.ts";
 import { updateTable } from "./catalog/update-table.ts";
@@ -45,6 +46,7 @@ const WRITES = new Map<string, WriteOperation>([
   ["UpdateTable", updateTable],
   ["DeleteTable", deleteTable],
   ["UpdateTimeToLive", updateTimeToLive],
+  ["UpdateContinuousBackups", updateContinuousBackups],
   ["TagResource", tagResource],
   ["UntagResource", untagResource],
 ]);
@@ -75,7 +77,7 @@ function operationIn<Operation>(operations: ReadonlyMap<string, Operation>, acti
   return operation;
 }
 
-function requestIn(body: string): Request {
+export function requestIn(body: string): Request {
   let request: unknown;
   try {
     request = JSON.parse(body);

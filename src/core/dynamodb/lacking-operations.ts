@@ -9,9 +9,6 @@ const FEATURES: Readonly<Record<string, string>> = {
   "Kinesis streams":
     "EnableKinesisStreamingDestination DisableKinesisStreamingDestination UpdateKinesisStreamingDestination " +
     "DescribeKinesisStreamingDestination",
-  "DynamoDB's backups":
-    "CreateBackup DeleteBackup DescribeBackup ListBackups RestoreTableFromBackup RestoreTableToPointInTime " +
-    "UpdateContinuousBackups",
   "exports to S3": "ExportTableToPointInTime DescribeExport ListExports",
   "imports from S3": "ImportTable DescribeImport ListImports",
   "bulk operations": "StartBulkPutItems CancelBulkOperation DescribeBulkOperation ListBulkOperations",

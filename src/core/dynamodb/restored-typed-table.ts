@@ -3,6 +3,7 @@
 import { type Shape, fitting, integer, list, object, oneOf, only, or, text, where } from "../protocol/shapes.ts";
 import { tablePrefix } from "../tables/address.ts";
 import { isSameJson } from "../tables/operations.ts";
+import { assertNotRestoring } from "../tables/point-in-time/restore-marker.ts";
 import { Refused, quoted } from "../tables/refused.ts";
 import { type RestoredTable, tableRefusal } from "../tables/restored-table.ts";
 import type { ArchivedTable, Item } from "../tables/table-request.ts";
@@ -10,7 +11,7 @@ import { TYPED_TABLES_MAX, uuidOf } from "./catalog/create-table.ts";
 import { checkIndexes, keyAttributesOf, repeatedIn } from "./catalog/key-schema.ts";
 import { addressOfItem, keyIn } from "./catalog/keys.ts";
 import { type KeySchema, type TypedSettings, type Units, findTable, settingsRow } from "./catalog/table.ts";
-import { tableOf, tablesIn } from "./catalog/table.ts";
+import { settingsAddressOf, tableOf, tablesIn } from "./catalog/table.ts";
 import { withTags } from "./catalog/tags.ts";
 import { hasExpired } from "./catalog/time-to-live.ts";
 import { DynamoDbError } from "./errors.ts";
@@ -71,6 +72,7 @@ export function restoredTypedTable(archived: ArchivedTable): RestoredTable {
   return {
     prefix: tablePrefix(table.storedName),
     stateIn(view) {
+      assertNotRestoring(view.at(settingsAddressOf(name)));
       const present = findTable(view, name)?.settings;
       if (present === undefined) return "absent";
       const [own, other] = [present.key, settings.key].map(describedKey);

@@ -17,6 +17,8 @@ export const KEY_TYPES = "@";
 export const INDEXES = "%";
 /** The reserved table for the capacity of tables, which those builds treat likewise. */
 export const CAPACITY = "=";
+/** The reserved table for the `history` setting of tables, which those builds treat likewise. */
+export const HISTORY = "^";
 /** Precedes the name of a typed table (`core/dynamodb`), so that requests for plain tables cannot refer to it. */
 export const TYPED = "+";
 /** The address of the rows that carry a reply in a log entry. They have version 0, so no build applies them. */

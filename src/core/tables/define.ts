@@ -6,6 +6,8 @@ import { addedIndexes } from "./indexes.ts";
 import { settingsAddress, settingsOf } from "./item.ts";
 import { mergedTypes, typesAddress } from "./key-checker.ts";
 import { addedToCatalog } from "./partitions/catalog.ts";
+import { historyRows } from "./point-in-time/history-setting.ts";
+import { assertNotRestoring } from "./point-in-time/restore-marker.ts";
 import { Refused } from "./refused.ts";
 import type { RowView } from "./row-view.ts";
 import { tableNames } from "./table-list.ts";
@@ -16,6 +18,7 @@ export function define(table: string, settings: TableSettings, index: number, vi
   const rows = [settingsRow(table, settings, index, view), ...addedIndexes(table, settings, index, view)];
   if (settings.partitions !== undefined) rows.push(...addedToCatalog(table, index, view));
   rows.push(...capacityRows(table, settings, index, view));
+  rows.push(...historyRows(table, settings, index, view));
   if ((settings.partitionType ?? settings.sortType) === undefined) return { rows };
   if (settings.sort === undefined && settings.sortType !== undefined)
     throw new Refused("The settings have a `sortType`, but no `sort`");
@@ -30,6 +33,7 @@ function settingsRow(table: string, settings: TableSettings, index: number, view
   const { partition, sort, partitions } = settings;
   const [address, text] = [settingsAddress(table), settingsText(settings)];
   const before = view.at(address);
+  assertNotRestoring(before);
   if (before?.[1] === text) return before;
   if (before !== undefined) {
     const present = settingsOf(table, () => before);

@@ -14,6 +14,8 @@ import { indexesAddress, withoutIndex } from "./indexes.ts";
 import { settingsAddress, settingsOf } from "./item.ts";
 import { typesAddress } from "./key-checker.ts";
 import { droppedInCatalog } from "./partitions/catalog.ts";
+import { historyAddress } from "./point-in-time/history-setting.ts";
+import { isRestoreMarker } from "./point-in-time/restore-marker.ts";
 import type { RowView } from "./row-view.ts";
 
 const DROPPED = '{"dropped":true}';
@@ -25,6 +27,8 @@ export const isDropMarker = ([address, text]: Row): boolean =>
 
 /** Evaluates a "drop" request. Returns the rows for the log entry at `index`. */
 export function drop(table: string, indexName: string | undefined, index: number, view: RowView): { rows: Row[] } {
+  if (indexName === undefined && isRestoreMarker(view.at(settingsAddress(table))))
+    return { rows: [dropMarker(table, index)] };
   settingsOf(table, (address) => view.at(address));
   if (indexName !== undefined) return { rows: [withoutIndex(table, indexName, index, view)] };
   const ofCatalog = droppedInCatalog(table, index, view);
@@ -37,7 +41,9 @@ export const sideAddresses = (table: string): string[] => [typesAddress(table), 
 
 /** Deletes the settings row of an existing table, and then its side rows. */
 export function removalRows(table: string, index: number, view: RowView): Row[] {
-  const present = [settingsAddress(table), ...sideAddresses(table)].filter((address) => view.at(address) !== undefined);
+  const present = [settingsAddress(table), ...sideAddresses(table), historyAddress(table)].filter(
+    (address) => view.at(address) !== undefined,
+  );
   return [...present, ...capacityAddressesIn(table, view)].map((address) => [address, null, index, 0]);
 }
 

@@ -43,6 +43,12 @@ export interface PartitionsHost {
   readonly routesDigest: number | undefined;
 }
 
+/** A server's archive, which does its work outside the node's steps. */
+export interface ArchiveJobs {
+  /** Queues `job` unless its id is known. Returns the result once there is one. */
+  poll(id: string, job: string | undefined): string | undefined;
+}
+
 export interface GroupHost {
   /** The group's number. This and the next two members are absent where group 0 runs in isolation. */
   readonly groupNumber?: number;
@@ -78,6 +84,7 @@ export interface GroupHost {
   isOlder(node: NodeId): boolean;
   /** Undefined until the node's host has loaded that code. Calling this asks it to. */
   dynamoDb?(): DynamoDbEngine | undefined;
+  readonly archive?: ArchiveJobs | undefined;
   /** Returns a random integer from 0 to `below - 1`. */
   random(below: number): number;
   nextRequest(): RequestId;

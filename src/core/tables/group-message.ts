@@ -19,6 +19,7 @@ import {
   CAPACITY_SECONDS_MAX,
   CAPACITY_UNITS_MAX,
   DYNAMODB_BYTES_MAX,
+  HISTORY_KEEP_MS,
   INDEXES_MAX,
   ITEM_DEPTH_MAX,
   type IndexSettings,
@@ -302,6 +303,7 @@ const splitting = object({
   splitAtWrites: maybe(integer(1)),
   max: maybe(integer(1, PARTITIONS_MAX)),
 });
+export const retention = object({ keepMs: integer(HISTORY_KEEP_MS.min, HISTORY_KEEP_MS.max) });
 export const settings: Shape<TableSettings> = object({
   partition: attribute,
   sort: maybe(attribute),
@@ -310,6 +312,7 @@ export const settings: Shape<TableSettings> = object({
   ...keyTypeFields,
   indexes: maybe(indexes),
   capacity: maybe(capacity),
+  history: maybe((given, path) => (given === "off" ? given : retention(given, path))),
 });
 const partitioned = object({ partitioned: maybe(settings) });
 /** A table's settings row; see `define.ts`. */
@@ -444,6 +447,14 @@ const unroutedAsk = union<TableAsk>("kind", {
     operation,
     since: count,
   },
+  stage: {
+    step: oneOf("begin", "items", "finish", "abort"),
+    job: text(64, 64),
+    target: archivedTable,
+    items: list(LIST_MAX, anyText),
+    operation,
+  },
+  archive: { server: maybe(node), id: operation, job: maybe(anyText) },
   "left-behind": { after: maybe(anyText) },
   "hand-in": { items: leftItems },
   catalog: { isEventual: flag },
@@ -481,6 +492,7 @@ const result = union<TableResult>("outcome", {
     snapshots: maybe(object({ id: operation, reports: list(LIST_MAX, report) })),
     report,
   },
+  archive: { body: maybe(anyText) },
   plan: { plan },
   failed: { failure },
 });

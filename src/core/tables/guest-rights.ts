@@ -45,6 +45,8 @@ export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial
     case "export":
     case "restore-tables":
     case "restore-items":
+    case "stage":
+    case "archive":
     case "left-behind":
     case "hand-in":
     case "catalog":

@@ -4,7 +4,17 @@
 
 import { hash52 } from "../../base/hash52.ts";
 import type { Millis } from "../protocol/identifiers.ts";
-import { CAPACITY, INDEXES, KEY_TYPES, LEFT_BEHIND, SETTINGS, TYPED, parseAddress, tablePrefix } from "./address.ts";
+import {
+  CAPACITY,
+  HISTORY,
+  INDEXES,
+  KEY_TYPES,
+  LEFT_BEHIND,
+  SETTINGS,
+  TYPED,
+  parseAddress,
+  tablePrefix,
+} from "./address.ts";
 import { capacityAddress, capacityIn } from "./capacity/capacity-setting.ts";
 import { isDropMarker } from "./drop.ts";
 import { type Row, batchesOf } from "./entry.ts";
@@ -14,6 +24,8 @@ import { settingsAddress } from "./item.ts";
 import { typesAddress } from "./key-checker.ts";
 import type { Log } from "./log.ts";
 import { DESCRIPTOR, covers } from "./partitions/descriptor.ts";
+import { historyAddress, historyIn } from "./point-in-time/history-setting.ts";
+import { isRestoreMarker } from "./point-in-time/restore-marker.ts";
 import type { RowView } from "./row-view.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
 import { type Json, type LeftItem, TABLE_NAME } from "./table-request.ts";
@@ -40,8 +52,10 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
     // A partition's other rows are copies of settings, or items that a split has moved.
     if (range !== undefined && !covers(range, address)) return [];
     const { table, key } = parseAddress(address);
+    // An unfinished restore was never acknowledged.
+    if (isRestoreMarker(rowAt(table === SETTINGS ? address : settingsAddress(table)))) return [];
     if (table === LEFT_BEHIND) return shapes.parsed(shapes.leftItem, text) ?? [];
-    if ([SETTINGS, KEY_TYPES, INDEXES].includes(table)) redefined.add(String(key[0]));
+    if ([SETTINGS, KEY_TYPES, INDEXES, HISTORY].includes(table)) redefined.add(String(key[0]));
     if (table === CAPACITY && key.length === 1) redefined.add(String(key[0]));
     if (table === SETTINGS || !isOfApplication(table)) return [];
     // Without the settings of a dropped table, its keys cannot be decoded. The drop itself is listed.
@@ -55,13 +69,14 @@ const exists = (settings: Row | undefined): boolean => typeof settings?.[1] === 
 
 /** A table's settings with its key types, indexes and capacity from their own rows. The item is null after a drop. */
 function settingsItem(table: string, rowAt: RowAt): Omit<LeftItem, "era"> {
-  const rows = [settingsAddress, typesAddress, indexesAddress, capacityAddress].map((addressOf) =>
+  const rows = [settingsAddress, typesAddress, indexesAddress, capacityAddress, historyAddress].map((addressOf) =>
     rowAt(addressOf(table)),
   );
   const [settings, types, indexes] = rows.map((row) => shapes.parsed(shapes.item, row?.[1]));
   const capacity = capacityIn(rows[3]) as Json | undefined;
+  const history = historyIn(rows[4]);
   const item = exists(rows[0])
-    ? { ...settings, ...types, ...(indexes && { indexes }), ...(capacity && { capacity }) }
+    ? { ...settings, ...types, ...(indexes && { indexes }), ...(capacity && { capacity }), ...(history && { history }) }
     : null;
   return { table: SETTINGS, key: [table], version: Math.max(...rows.map((row) => row?.[2] ?? 0)), item };
 }

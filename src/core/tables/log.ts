@@ -53,6 +53,8 @@ export class Log {
   /** The latest configuration in the log. It takes effect when appended, committed or not (Raft thesis, 4.1). */
   config = NO_CONFIG;
   committedConfig = NO_CONFIG;
+  /** Lets a server's archive see each committed entry before it is compacted. */
+  onApplied: ((index: number, entry: Entry) => void) | undefined;
   readonly #disk: TableDisk;
   readonly #operationsMax: number;
   #entries: Entry[] = [];
@@ -230,6 +232,7 @@ export class Log {
     while (this.commitIndex < last) {
       const entry = this.entry(++this.commitIndex)!;
       this.rows.apply(this.commitIndex, entry);
+      this.onApplied?.(this.commitIndex, entry);
       this.#weight += entryWeight(entry);
       if (entry.seats !== undefined && this.commitIndex > this.committedConfig.index)
         this.committedConfig = { ...entry.seats, index: this.commitIndex };

@@ -17,6 +17,8 @@ const NEW_KINDS: readonly TableAsk["kind"][] = [
   "export",
   "restore-tables",
   "restore-items",
+  "stage",
+  "archive",
 ];
 
 /**
@@ -30,6 +32,7 @@ export function protocolOf(ask: TableAsk): 3 | 4 {
   if (ask.route !== undefined || (ask.kind === "define" && ask.settings.partitions !== undefined)) return 4;
   if ("guards" in ask && ask.guards !== undefined) return 4;
   if (ask.kind === "define" && ask.settings.capacity !== undefined) return 4;
+  if (ask.kind === "define" && ask.settings.history !== undefined) return 4;
   if (ask.kind === "hand-in") return ask.items.some(({ typed }) => typed) ? 4 : 3;
   if (ask.kind === "define") {
     const { partitionType, sortType, indexes = {} } = ask.settings;

@@ -18,6 +18,7 @@ import { isBegunBy } from "./era.ts";
 import type { MessageOf } from "./group-message.ts";
 import { mayReadCopy } from "./partitions/needs-router.ts";
 import { withEffect } from "./partitions/two-phase-commit.ts";
+import { archiveServers } from "./point-in-time/history-setting.ts";
 import { isEnough, votersOf, weakestCount } from "./quorum.ts";
 import { read } from "./reading.ts";
 import type { Recovery } from "./recovery.ts";
@@ -222,6 +223,7 @@ export class Requests {
     if (ask.kind === "plan-recovery" && !host.isLight)
       return this.#parts.recovery.survey(this.#attempt(request, host.self));
     if (ask.kind === "recover") return this.#recover(request, ask);
+    if (ask.kind === "archive") return this.#askArchive(request, ask);
     // `Group` handles "resign" for its own node. Peers may not request it.
     if (ask.kind === "resign") return this.#end(request, failed({ code: "not-ready" }));
     const isEventual = "isEventual" in ask && ask.isEventual;
@@ -364,6 +366,22 @@ export class Requests {
     if (service !== undefined) return service.take(this.#attempt(request, host.self), ask, request.deadline - host.now);
     if (!replica.reachesLeader) return this.#wake(request, host.now + RETRY_MS);
     this.#end(request, { outcome: "written", items: [], report: this.#copyReport() });
+  }
+
+  /** An archive belongs to one server, which need not be the leader. */
+  #askArchive(request: Request, { server, id, job }: Extract<TableAsk, { kind: "archive" }>): void {
+    const { host } = this.#replica;
+    if (server === undefined)
+      return this.#end(request, { outcome: "archive", body: JSON.stringify(archiveServers(host)) });
+    if (server === host.self && host.archive !== undefined)
+      return this.#end(request, { outcome: "archive", body: host.archive.poll(id, job) });
+    const suits = (node: NodeId): boolean =>
+      node !== host.self && host.reachable(node) && !host.isOlder(node) && !request.tried.has(node);
+    const target = [server, ...(request.hops === 0 ? this.#targets(0) : [])].find(suits);
+    if (target !== undefined) return this.#send(request, target);
+    if (request.open.size === 0 && host.now >= this.#linkedAt) return this.#end(request, failed({ code: "not-ready" }));
+    request.tried.clear();
+    this.#wake(request, host.now + RETRY_MS);
   }
 
   #copyReport() {

@@ -7,6 +7,7 @@ import * as shapes from "./group-message.ts";
 import { keyItem, keyOf, settingsAddress, textOf } from "./item.ts";
 import { KeyChecker, keyNames } from "./key-checker.ts";
 import { isSameJson } from "./operations.ts";
+import { assertNotRestoring } from "./point-in-time/restore-marker.ts";
 import { Refused, quoted } from "./refused.ts";
 import { type RestoredTable, tableRefusal } from "./restored-table.ts";
 import type { RowView } from "./row-view.ts";
@@ -25,6 +26,7 @@ export function restoredPlainTable(archived: ArchivedTable): RestoredTable {
   return {
     prefix: tablePrefix(name),
     stateIn(view) {
+      assertNotRestoring(view.at(settingsAddress(name)));
       if (view.at(settingsAddress(name)) === undefined) return "absent";
       const present = completeSettings(name, view);
       for (const setting of ["partition", "sort", "expires"] as const) {

@@ -30,7 +30,7 @@ export const isRestore = (ask: TableAsk): ask is RestoreAsk =>
   ask.kind === "restore-tables" || ask.kind === "restore-items";
 
 export const restoresTyped = (ask: TableAsk): boolean =>
-  isRestore(ask) && (ask.kind === "restore-items" ? [ask.target] : ask.tables).some(({ typed }) => typed);
+  "target" in ask ? ask.target.typed : ask.kind === "restore-tables" && ask.tables.some(({ typed }) => typed);
 
 interface Context {
   readonly view: RowView;

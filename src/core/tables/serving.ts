@@ -40,7 +40,7 @@ const WATCH_SHARE = 0.75;
 /** How often a request checks whether the host has loaded the code for DynamoDB's requests. */
 const ENGINE_POLL_MS = 20;
 
-export type ServedAsk = Exclude<TableAsk, { kind: "draw" | "plan-recovery" | "resign" }>;
+export type ServedAsk = Exclude<TableAsk, { kind: "archive" | "draw" | "plan-recovery" | "resign" }>;
 type AnyReadAsk = ReadAsk | Extract<TableAsk, { kind: "dynamodb-read" | "export" }>;
 
 interface Served {

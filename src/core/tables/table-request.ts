@@ -34,6 +34,7 @@ export const ROW_LENGTH_MAX = 2 ** 21;
  * room in a message for the envelope.
  */
 export const DYNAMODB_BYTES_MAX = 15 * 1_048_576;
+export const HISTORY_KEEP_MS = { min: 1_000, max: 366 * 86_400_000 };
 export const TABLE_NAME = /^[\w.-]{1,64}$/;
 
 /** "mixed" allows both numbers and strings. `12` and `"12"` are then two different keys. */
@@ -113,6 +114,11 @@ export interface TableSettings {
   readonly indexes?: Readonly<Record<string, IndexSettings>> | undefined;
   /** Limits the table's throughput. `setTable` keeps the present limit if this is omitted; "unlimited" removes it. */
   readonly capacity?: TableCapacity | "on-demand" | "unlimited" | undefined;
+  /**
+   * Makes servers record the table, so that `restoreTable` can go back by up to `keepMs`. `setTable` keeps the present
+   * setting if this is omitted; "off" deletes the recorded history.
+   */
+  readonly history?: { readonly keepMs: number } | "off" | undefined;
 }
 
 /** One table, as listed by `store.tables()`. */
@@ -319,6 +325,22 @@ type UnroutedAsk =
       readonly operation: string;
       readonly since: number;
     }
+  /** One step of a restore into a new table. Answered by "written"; see `point-in-time/staged-restore.ts`. */
+  | {
+      readonly kind: "stage";
+      readonly step: "begin" | "items" | "finish" | "abort";
+      readonly job: string;
+      readonly target: ArchivedTable;
+      readonly items: readonly string[];
+      readonly operation: string;
+    }
+  /** Starts `job` on a server's archive, or polls it. Without `server`, it lists the servers. Answered by "archive". */
+  | {
+      readonly kind: "archive";
+      readonly server?: NodeId | undefined;
+      readonly id: string;
+      readonly job?: string | undefined;
+    }
   /** Answered by "read". Each item is a `LeftItem`. */
   | { readonly kind: "left-behind"; readonly after?: string | undefined }
   /** A node returning from an earlier era gives the leader the items that the current era may lack. */
@@ -510,6 +532,8 @@ export type TableResult =
   /** Sorted by name. */
   | { readonly outcome: "tables"; readonly tables: readonly TableInfo[]; readonly report: TableReport }
   | { readonly outcome: "changes"; readonly changes: readonly ItemChanged[]; readonly cursor: string }
+  /** `body` is JSON, or undefined while the job is running. */
+  | { readonly outcome: "archive"; readonly body?: string | undefined }
   | { readonly outcome: "plan"; readonly plan: RecoveryPlan }
   | { readonly outcome: "failed"; readonly failure: TableFailure };
 

@@ -14,7 +14,7 @@ import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { TableMessage } from "../protocol/message.ts";
 import { reads } from "../protocol/protocol-versions.ts";
 import type { DynamoDbEngine } from "./dynamodb-engine.ts";
-import type { GroupHost, GroupMember } from "./group-host.ts";
+import type { ArchiveJobs, GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
 import type { Group } from "./group.ts";
 import { GuestRequests } from "./guest-requests.ts";
@@ -42,6 +42,8 @@ export class Tables {
   /** The host sets this once `wantsDynamoDb` is true. Requests that need it wait until then. */
   dynamoDb: DynamoDbEngine | undefined;
   wantsDynamoDb = false;
+  /** A server sets this before the first step. */
+  archive: ArchiveJobs | undefined;
   readonly #env: Environment;
   readonly #node: TablesNode;
   /** The state read from disk, held until the node has started. */
@@ -213,6 +215,7 @@ export class Tables {
         this.wantsDynamoDb = this.dynamoDb === undefined;
         return this.dynamoDb;
       },
+      archive: this.archive,
       random: (below) => env.random.below(below),
       nextRequest: () => env.nextRequest(),
       send(to, message) {

@@ -12,6 +12,8 @@ import { Refused, decide } from "./item.ts";
 import { leftRows } from "./left-behind.ts";
 import { isBookkeeping, ownWrites, transactionEntry, transactionResult } from "./partitions/transaction-rows.ts";
 import type { Decision, PendingEntries } from "./pending-entries.ts";
+import { assertRecordable } from "./point-in-time/history-setting.ts";
+import { stage } from "./point-in-time/staged-restore.ts";
 import type { ReadAsk } from "./reading.ts";
 import type { Replica } from "./replica.ts";
 import { isRestore, restore, restoresTyped } from "./restoring.ts";
@@ -21,7 +23,7 @@ import { ruleRow } from "./vote-rule.ts";
 
 export type WriteAsk = Exclude<
   TableAsk,
-  ReadAsk | { kind: "draw" | "dynamodb-read" | "export" | "plan-recovery" | "resign" }
+  ReadAsk | { kind: "archive" | "draw" | "dynamodb-read" | "export" | "plan-recovery" | "resign" }
 >;
 
 /** The next entry of the log: the rows that the request writes, or its rejection. `clock` is the time of expiry. */
@@ -39,6 +41,7 @@ export function decisionOf(
     const decision = evaluate(ask, replica, view, index, clock, meter);
     // The locks and decisions of transactions do not count, so that a full table accepts deletes across its groups.
     const written = decision.rows.filter((row) => row[2] === index && !isBookkeeping(row));
+    if (ask.kind === "define" || ask.kind === "dynamodb-write") assertRecordable(written, replica.host);
     const growth = written.reduce((sum, row) => sum + weightOf(row) - weightOf(view.at(row[0])), 0);
     // Left-behind items and the group's internal settings must fit even when the group is full.
     const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
@@ -72,6 +75,7 @@ function evaluate(
     return entryOf(host.dynamoDb!()!.write(ask, { view, index, wall: host.wall, meter }));
   if (ask.kind === "define") return define(ask.table, ask.settings, index, view);
   if (ask.kind === "drop") return drop(ask.table, ask.index, index, view);
+  if (ask.kind === "stage") return stage(ask, index, view, ask.target.typed ? host.dynamoDb!() : undefined);
   if (isRestore(ask))
     return restore(ask, { view, index, wall: host.wall, engine: restoresTyped(ask) ? host.dynamoDb!() : undefined });
   if (ask.kind === "recover" || ask.kind === "partition") return { rows: [] };
@@ -87,7 +91,8 @@ export function resultOfEntry(ask: WriteAsk, entry: Entry, report: TableReport):
   const share = "writes" in ask && ask.route !== undefined ? transactionResult(entry) : undefined;
   if (share !== undefined) return { outcome: "written", ...share, report };
   if (ask.kind === "batch") return { outcome: "written", ...batchResult(entry), report };
-  const items = ask.kind === "hand-in" ? [] : entry.rows.slice(isRestore(ask) ? -1 : 0).map(foundIn);
+  const items =
+    ask.kind === "hand-in" || ask.kind === "stage" ? [] : entry.rows.slice(isRestore(ask) ? -1 : 0).map(foundIn);
   return { outcome: "written", failed: entry.failed, items, report };
 }
 

@@ -24,7 +24,7 @@ const COPY_DEPTH_MAX = 48;
 /** The position of the options argument in each call. */
 const OPTIONS_AT: Partial<Record<keyof TableCalls, number>> = {
   ...{ leftBehind: 0, planRecovery: 0, tables: 0, transact: 1, together: 1, recover: 1, batch: 1, dropTable: 1 },
-  ...{ scan: 1, dropIndex: 2 },
+  ...{ scan: 1, dropIndex: 2, restoreTable: 2, tableHistory: 1 },
   ...{ setTable: 2, get: 2, put: 2, delete: 2, query: 2, update: 3 },
 };
 

@@ -55,6 +55,7 @@ import {
   describeValue,
 } from "../../driver/arguments.ts";
 import { isJson } from "../json.ts";
+import { HISTORY } from "../point-in-time/history-arguments.ts";
 import { capacityOf } from "./capacity-argument.ts";
 import { type TableHandle, itemToStore } from "./table-schema.ts";
 
@@ -112,6 +113,7 @@ const SETTINGS: Kinds<TableSettings> = {
   sortType: KEY_TYPE,
   indexes: RECORD,
   capacity: ANY,
+  history: HISTORY,
 };
 const upTo = (max: number) =>
   kind(`an integer from 1 to ${max}`, (given) => Number.isInteger(given) && Number(given) >= 1 && Number(given) <= max);

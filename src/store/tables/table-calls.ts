@@ -5,6 +5,7 @@
  */
 
 import type { Got, LeftItem, Page, RecoveryPlan, RequestOptions, TableChange, TableInfo, Written } from "../../api.ts";
+import type { HistorySpan, RestoreTableOptions, TableRestored } from "../../api/table-history.ts";
 import { toHex } from "../../base/bytes.ts";
 import { NoMajorityError, NotReadyError, OutcomeUnknownError, OverloadedError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
@@ -19,10 +20,12 @@ import {
   type TableReport,
   cursorAt,
 } from "../../core/tables/table-request.ts";
-import { oneOf, parseArgument } from "../../driver/arguments.ts";
+import { FLAG, oneOf, parseArgument } from "../../driver/arguments.ts";
 import { within } from "../../driver/time-limit.ts";
 import { untilAborted } from "../../open/shared-stores.ts";
 import type { StoreHost } from "../parts.ts";
+import { ArchiveCalls } from "../point-in-time/archive-calls.ts";
+import { MOMENT } from "../point-in-time/history-arguments.ts";
 import { CheckedWrites, type Step, type WriteRequests, isChecked } from "./checked-writes.ts";
 import { factsOf, recoveryPlan } from "./recovery-plan.ts";
 import {
@@ -88,6 +91,27 @@ export class TableCalls {
   dropIndex(table: string, index: unknown, options: unknown): Promise<void> {
     const name = parseArgument<string>("The name of an index", index, INDEX_NAME, NOTHING);
     return this.#drop(table, name, optionsOf("dropIndex", options, TRANSACT));
+  }
+
+  async restoreTable(from: string, to: string, given: unknown): Promise<TableRestored> {
+    const options = optionsOf<RestoreTableOptions>("restoreTable", given, {
+      ...REQUEST,
+      at: MOMENT,
+      keepExpired: FLAG,
+    });
+    const at = Math.floor(Number(parseArgument("The option `at` of restoreTable", options.at, MOMENT, NOTHING)));
+    const job = { type: "restore", from, to, at, keepExpired: options.keepExpired === true } as const;
+    return this.#archives([from, to], options).onAny(job);
+  }
+
+  async tableHistory(table: string, given: unknown): Promise<HistorySpan[]> {
+    const spans = await this.#archives([table], optionsOf("tableHistory", given, REQUEST)).spansOf(table);
+    return spans.map(([from, end]) => ({ from, to: end - 1 }));
+  }
+
+  #archives(tables: readonly string[], options: RequestOptions): ArchiveCalls {
+    for (const name of tables) parseArgument("The name of a table", name, INDEX_NAME, NOTHING);
+    return new ArchiveCalls(this.sender, toHex(this.#host.parts().random(16)), options);
   }
 
   async tables(given: unknown): Promise<readonly TableInfo[]> {

@@ -107,6 +107,7 @@ function lackOf(ask: TableAsk, isGuest: boolean): string {
   if (ask.kind === "batch" || ask.kind === "scan") return `has no \`${ask.kind}\``;
   if (ask.kind === "tables" || ask.kind === "drop") return "cannot list or drop tables and indexes";
   if (ask.kind === "define" && ask.settings.capacity !== undefined) return "has no `capacity`";
+  if (ask.kind === "stage" || (ask.kind === "define" && ask.settings.history)) return "has no `history`";
   if (ask.kind === "query" || (ask.kind === "define" && ask.settings.indexes)) return "has no secondary indexes";
   const misreading = "would misread its nested path, key type or fractional amount";
   return isGuest ? `cannot confine a guest to its partition keys, or ${misreading}` : misreading;

@@ -12,7 +12,7 @@ import { GLOBAL_INDEX, LOCAL_INDEX, attributeDefinitions, checkIndexes, checkUni
 import { indexOf, keyAttributesOf, keySchema, keySchemaOf, namesIn } from "./key-schema.ts";
 import { CAPACITY, TABLE_OPTIONS, capacityAfter, refuseLackingOptions } from "./table-options.ts";
 import { type IndexSettings, type KeySchema, type TypedSettings, findTable, settingsRow } from "./table.ts";
-import { tableOf, tablesIn } from "./table.ts";
+import { isBeingRestored, tableOf, tablesIn } from "./table.ts";
 import { tagList, withTags } from "./tags.ts";
 
 /** Plain tables are counted separately. */
@@ -65,7 +65,7 @@ export const createTable: WriteOperation = (request, { view, index, wall }) => {
     tableClass: input.TableClass,
     tags: withTags([], input.Tags ?? []),
   };
-  if (findTable(view, name) !== undefined)
+  if (findTable(view, name) !== undefined || isBeingRestored(view, name))
     throw new DynamoDbError("ResourceInUseException", `Table already exists: ${name}`);
   if (tablesIn(view).length >= TYPED_TABLES_MAX) {
     const message = `Subscriber limit exceeded: There is a limit of ${TYPED_TABLES_MAX} tables per subscriber`;

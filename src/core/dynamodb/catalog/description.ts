@@ -75,12 +75,12 @@ const indexDescription = (table: TypedTable, index: TypedIndex, usage: Usage, st
   ...(index.capacity && { IndexStatus: status, ...capacityDescription(index.capacity) }),
 });
 
-const elementsOf = ({ partition, sort }: KeySchema): object[] => [
+export const elementsOf = ({ partition, sort }: KeySchema): object[] => [
   ...partition.map(({ name }) => ({ AttributeName: name, KeyType: "HASH" })),
   ...sort.map(({ name }) => ({ AttributeName: name, KeyType: "RANGE" })),
 ];
 
-const capacityDescription = ({ provisioned = [0, 0], onDemand, warm }: Capacity): object => ({
+export const capacityDescription = ({ provisioned = [0, 0], onDemand, warm }: Capacity): object => ({
   ProvisionedThroughput: {
     ...named(provisioned, "ReadCapacityUnits", "WriteCapacityUnits"),
     NumberOfDecreasesToday: 0,

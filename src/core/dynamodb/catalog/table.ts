@@ -4,6 +4,7 @@ import { SETTINGS, TYPED, tablePrefix } from "../../tables/address.ts";
 import { isDropMarker } from "../../tables/drop.ts";
 import type { Row } from "../../tables/entry.ts";
 import { settingsAddress } from "../../tables/item.ts";
+import { isRestoreMarker } from "../../tables/point-in-time/restore-marker.ts";
 import type { RowView } from "../../tables/row-view.ts";
 import type { Rows } from "../../tables/rows.ts";
 import { DynamoDbError } from "../errors.ts";
@@ -101,8 +102,12 @@ export function settingsAddressOf(name: string): string {
 export function findTable(source: TableSource, nameOrArn: string): TypedTable | undefined {
   const address = settingsAddressOf(nameIn(nameOrArn));
   const row = "at" in source ? source.at(address) : source.get(address);
-  return row === undefined || isDropMarker(row) ? undefined : tableOfRow(row);
+  return row === undefined || isDropMarker(row) || isRestoreMarker(row) ? undefined : tableOfRow(row);
 }
+
+/** Such a table cannot be found yet, but its name is taken. */
+export const isBeingRestored = (view: RowView, name: string): boolean =>
+  isRestoreMarker(view.at(settingsAddressOf(name)));
 
 /** Throws the ResourceNotFoundException of operations on items. */
 export function tableIn(source: TableSource, nameOrArn: string): TypedTable {

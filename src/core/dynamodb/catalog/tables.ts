@@ -1,15 +1,17 @@
 /** DescribeTable, DeleteTable and ListTables, and the descriptions that tools ask for on their own. */
 
+import { TYPED } from "../../tables/address.ts";
 import { dropMarker } from "../../tables/drop.ts";
+import { historyRows } from "../../tables/point-in-time/history-setting.ts";
 import { viewOf } from "../../tables/row-view.ts";
-import { DynamoDbError, invalid } from "../errors.ts";
+import { invalid } from "../errors.ts";
 import type { ReadOperation, WriteOperation } from "../operation.ts";
 import { checkTableName, resourceName, tableName } from "../validation/members.ts";
 import { integer, structure, validated } from "../validation/shape.ts";
 import { nameIn } from "./arn.ts";
 import { descriptionOf } from "./description.ts";
 import { UNITS_MAX } from "./table-options.ts";
-import { findTable, namedTableIn, tablesIn } from "./table.ts";
+import { isBeingRestored, namedTableIn, tablesIn } from "./table.ts";
 
 const NAMES_MAX = 100;
 
@@ -20,7 +22,6 @@ const LIST = structure("ListTablesInput", {
   ExclusiveStartTableName: resourceName,
 });
 const LIMITS = structure("DescribeLimitsInput", {});
-const BACKUPS = structure("DescribeContinuousBackupsInput", { TableName: tableName });
 
 export const describeTable: ReadOperation = (request, { rows }) => {
   const table = namedTableIn(rows, validated(DESCRIBE, request, checkTableName).TableName);
@@ -28,13 +29,19 @@ export const describeTable: ReadOperation = (request, { rows }) => {
 };
 
 export const deleteTable: WriteOperation = (request, { view, index }) => {
-  const table = namedTableIn(view, validated(DELETE, request, checkTableName).TableName);
+  const TableName = nameIn(validated(DELETE, request, checkTableName).TableName);
+  if (isBeingRestored(view, TableName)) {
+    const response = { TableDescription: { TableName, TableStatus: "DELETING" } };
+    return { rows: [dropMarker(TYPED + TableName, index)], response };
+  }
+  const table = namedTableIn(view, TableName);
   if (table.settings.isProtected === true)
     throw invalid(
       "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.",
     );
   const TableDescription = descriptionOf(table, view, "DELETING");
-  return { rows: [dropMarker(table.storedName, index)], response: { TableDescription } };
+  const ofHistory = historyRows(table.storedName, { history: "off" }, index, view);
+  return { rows: [dropMarker(table.storedName, index), ...ofHistory], response: { TableDescription } };
 };
 
 export const listTables: ReadOperation = (request, { rows }) => {
@@ -57,17 +64,5 @@ export const describeLimits: ReadOperation = (request) => {
     AccountMaxWriteCapacityUnits: UNITS_MAX,
     TableMaxReadCapacityUnits: UNITS_MAX,
     TableMaxWriteCapacityUnits: UNITS_MAX,
-  };
-};
-
-export const describeContinuousBackups: ReadOperation = (request, { rows }) => {
-  const { TableName } = validated(BACKUPS, request, checkTableName);
-  if (findTable(rows, TableName) === undefined)
-    throw new DynamoDbError("TableNotFoundException", `Table not found: ${nameIn(TableName)}`);
-  return {
-    ContinuousBackupsDescription: {
-      ContinuousBackupsStatus: "DISABLED",
-      PointInTimeRecoveryDescription: { PointInTimeRecoveryStatus: "DISABLED" },
-    },
   };
 };

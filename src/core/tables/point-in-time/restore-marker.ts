@@ -1,0 +1,24 @@
+/**
+ * While a table is being restored, a marker takes the place of its settings. No build can parse the marker as settings,
+ * so none serves, lists or exports the incomplete table.
+ */
+
+import { SETTINGS, TYPED, parseAddress, tablePrefix } from "../address.ts";
+import type { Row } from "../entry.ts";
+import { Refused } from "../refused.ts";
+
+const START = '{"restoring":';
+
+/** `job` is the id of the restoring server, followed by the id of the restore. */
+export const restoreMarker = (job: string): string => `${START}${JSON.stringify(job)}}`;
+
+export const isRestoreMarker = (row: Row | undefined): boolean =>
+  row?.[1]?.startsWith(START) === true && row[0].startsWith(tablePrefix(SETTINGS));
+
+export const jobIn = (marker: Row): string => marker[1]!.slice(START.length + 1, -2);
+
+export function assertNotRestoring(row: Row | undefined): void {
+  if (!isRestoreMarker(row)) return;
+  const name = String(parseAddress(row![0]).key[0]).replace(TYPED, "");
+  throw new Refused(`The table "${name}" is being restored. Wait for the restore, or drop the table to cancel it`);
+}

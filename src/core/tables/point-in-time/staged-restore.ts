@@ -1,0 +1,40 @@
+/**
+ * Evaluates the steps by which a server restores into a new table. Unlike the restore of an export, which merges into
+ * tables that are in use, this one is atomic: the table appears with its last step.
+ */
+
+import { TYPED } from "../address.ts";
+import { dropMarker } from "../drop.ts";
+import type { DynamoDbEngine } from "../dynamodb-engine.ts";
+import type { Row } from "../entry.ts";
+import { settingsAddress } from "../item.ts";
+import { restoredTable } from "../restoring.ts";
+import type { RowView } from "../row-view.ts";
+import type { TableAsk } from "../table-request.ts";
+import { restoreMarker } from "./restore-marker.ts";
+
+/** `failed` means that the name is taken ("begin"), or is no longer reserved for this job (the other steps). */
+export function stage(
+  { step, job, target, items }: Extract<TableAsk, { kind: "stage" }>,
+  index: number,
+  view: RowView,
+  engine: DynamoDbEngine | undefined,
+): { rows: Row[]; failed?: number } {
+  const stored = target.typed ? TYPED + target.name : target.name;
+  const [address, marker] = [settingsAddress(stored), restoreMarker(job)];
+  if (view.at(address)?.[1] !== (step === "begin" ? undefined : marker)) return { rows: [], failed: 0 };
+  if (step === "abort") return { rows: [dropMarker(stored, index)] };
+  const table = restoredTable(target, engine);
+  if (step === "items") {
+    const restored = items.map((text) => table.itemOf(text));
+    return { rows: restored.map((item) => [item.address, item.text, index, item.expiresAt]) };
+  }
+  // The items are hidden too, because `itemOf` has checked their key types and a second pass would block the node.
+  const withoutTable: RowView = {
+    at: (each) => (each === address ? undefined : view.at(each)),
+    within: (prefix) => (prefix === table.prefix ? [] : view.within(prefix)),
+  };
+  // "begin" evaluates this as well, so that the limit on tables stops a restore before it has written any items.
+  const rows = table.create(withoutTable, index);
+  return { rows: step === "begin" ? [[address, marker, index, 0]] : rows };
+}
