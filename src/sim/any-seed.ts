@@ -4,13 +4,16 @@
  */
 
 import { GuestRun } from "./guests/guest-run.ts";
+import { SplitRun } from "./partitions/split-run.ts";
 import { type SeedOptions, type SeedOutcome, SeedRun } from "./swarm.ts";
 import { TableRun } from "./tables/table-run.ts";
 
 export interface AnySeedOptions extends SeedOptions {
   readonly guests?: boolean;
+  readonly splits?: boolean;
 }
 
 export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutcome {
+  if (options.splits === true) return new SplitRun(seed, options).run();
   return (options.guests === true ? new GuestRun(seed, options) : new SeedRun(seed, options, TableRun)).run();
 }

@@ -1,7 +1,7 @@
 /**
  * `npm run sim -- --seeds 200 [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] [--shrink]`
  * `[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small]`
- * `[--browser] [--tables] [--fast-clocks] [--guests]`
+ * `[--browser] [--tables] [--fast-clocks] [--guests] [--splits]`
  *
  * Runs seeds, `jobs` at a time, and stops at the first failure. It then prints the faults that the failure needs, the
  * events that led to it and a command to replay it, and exits with code 1. Every hundredth seed runs twice and must
@@ -14,6 +14,7 @@
  * - `--tables` adds clients, faults and checkers for tables (`table-run.ts`). With `--fast-clocks`, the clocks around a
  *   partitioned leader run at twice the speed that its lease tolerates, so some seeds must fail with a stale read.
  * - `--guests` runs short seeds with honest guests, a rogue guest and changing access (`guest-run.ts`).
+ * - `--splits` runs short seeds of bank transfers on partitioned tables (`split-run.ts`).
  */
 
 import { execFileSync } from "node:child_process";
@@ -27,6 +28,7 @@ import { describeOptions, shrink } from "./shrink.ts";
 import { sometimesPoints, tablePoints, versionsReadPoints } from "./checkers/sometimes.ts";
 import { clusterOfSeed } from "./faults/focused-faults.ts";
 import { STANDARD_GUEST_SEEDS, guestPoints } from "./guests/guest-points.ts";
+import { STANDARD_SPLIT_SEEDS, splitPoints } from "./partitions/split-points.ts";
 import { linkOfSeed } from "./seed-link.ts";
 import { type AnySeedOptions, runAnySeed } from "./any-seed.ts";
 import { HARNESS, type SeedOutcome } from "./swarm.ts";
@@ -41,7 +43,7 @@ const OTHER_TRANSCRIPT = "the second run wrote a different transcript";
 const USAGE =
   "npm run sim -- [--seeds 200] [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] [--shrink] " +
   "[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small] " +
-  "[--browser] [--tables] [--fast-clocks] [--guests]";
+  "[--browser] [--tables] [--fast-clocks] [--guests] [--splits]";
 
 /** Returns the current commit, with a note if there are uncommitted changes. */
 function commit(): string {
@@ -90,7 +92,7 @@ function explainFailure(seed: number, options: AnySeedOptions, write: (text: str
   write(`replay: ${replayOf(seed, shrunk.options, "--trace")}\n`);
   const { without = [], dropActions = [], callersMax } = shrunk.options;
   // The lab supports no mutants, tables or guests, so a link would replay a different run.
-  if ((process.env["TABRING_MUTANT"] ?? "") === "" && options.tables === undefined && options.guests !== true)
+  if ((process.env["TABRING_MUTANT"] ?? "") === "" && options.tables === undefined && !hasGuests && !hasSplits)
     write(
       `in the lab: ${linkOfSeed({ seed, variant: { without, dropActions, callersMax }, at: replay.simulatedMs })}\n`,
     );
@@ -107,12 +109,15 @@ if (mutantAt >= 0)
     ),
   );
 const line = new CommandLine(USAGE, given, {
-  flags: ["json", "trace", "all", "shrink", "hashes", "small", "browser", "tables", "fast-clocks", "guests"],
+  flags: ["json", "trace", "all", "shrink", "hashes", "small", "browser", "tables", "fast-clocks", "guests", "splits"],
   values: ["seeds", "first", "seed", "jobs", "minutes", "without", "drop", "callers"],
 });
 const hasGuests = line.has("guests");
 if (hasGuests && (["tables", "fast-clocks", "small"].some((flag) => line.has(flag)) || line.list("callers").length > 0))
   line.fail("--guests cannot be combined with --tables, --fast-clocks, --small or --callers");
+const hasSplits = line.has("splits");
+if (hasSplits && ["tables", "fast-clocks", "small", "guests"].some((flag) => line.has(flag)))
+  line.fail("--splits cannot be combined with --tables, --fast-clocks, --small or --guests");
 const onlySeed = line.number("seed");
 const settings = {
   first: onlySeed ?? line.number("first") ?? 1,
@@ -128,6 +133,7 @@ const settings = {
     callersMax: line.number("callers"),
     tables: line.has("fast-clocks") ? "fast-clocks" : line.has("tables") ? "sound-clocks" : undefined,
     guests: hasGuests,
+    splits: hasSplits,
   } satisfies AnySeedOptions,
 };
 const out = (text: string): boolean => process.stdout.write(text);
@@ -216,11 +222,13 @@ if (failed !== undefined) {
 const seconds = (performance.now() - startedAt) / 1_000;
 const countOf = (what: string): number => sometimes[what] ?? 0;
 const ofBothKinds = (what: string): number => countOf(`table ${what}`) + countOf(`table typed ${what}`);
-const points = hasGuests ? guestPoints : settings.options.tables === undefined ? sometimesPoints : tablePoints;
+const [points, standardSeeds] = hasSplits
+  ? [splitPoints, STANDARD_SPLIT_SEEDS]
+  : hasGuests
+    ? [guestPoints, STANDARD_GUEST_SEEDS]
+    : [settings.options.tables === undefined ? sometimesPoints : tablePoints, STANDARD_SEEDS];
 const neverReached =
-  totals.seeds >= (hasGuests ? STANDARD_GUEST_SEEDS : STANDARD_SEEDS) && !settings.small
-    ? points.filter((point) => countOf(point) === 0)
-    : [];
+  totals.seeds >= standardSeeds && !settings.small ? points.filter((point) => countOf(point) === 0) : [];
 const tables = settings.options.tables && {
   written: countOf("table answer written"),
   conditionsFailed: countOf("table answer refused"),

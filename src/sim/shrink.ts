@@ -64,9 +64,11 @@ export function describeOptions({
   callersMax,
   tables,
   guests,
+  splits,
 }: AnySeedOptions): string {
   return [
     ...(guests === true ? ["guests"] : []),
+    ...(splits === true ? ["splits"] : []),
     ...(tables === undefined ? [] : [tables === "fast-clocks" ? "tables fast-clocks" : "tables"]),
     ...(without.length > 0 ? [`without=${without.join(",")}`] : []),
     ...(dropped.length > 0 ? [`drop=${dropped.join(",")}`] : []),
@@ -86,6 +88,7 @@ export function parseOptions(words: readonly string[]): AnySeedOptions | undefin
     else if (name === "callers" && Number.isInteger(numbers[0])) options = { ...options, callersMax: numbers[0] };
     else if (word === "tables") options = { tables: "sound-clocks", ...options };
     else if (word === "guests") options = { ...options, guests: true };
+    else if (word === "splits") options = { ...options, splits: true };
     else if (word === "fast-clocks") options = { ...options, tables: "fast-clocks" };
     else return undefined;
   }

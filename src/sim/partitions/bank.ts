@@ -1,0 +1,132 @@
+/** The tables and accounts of a simulated bank, and the means by which its callers wait for replies. */
+
+import type { Prng } from "../../base/prng.ts";
+import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Item, TableAsk, TableResult, TableSettings } from "../../core/tables/table-request.ts";
+import { InvariantViolation } from "../checkers/invariant.ts";
+import { formatAsk, formatTableResult, outcomeOf } from "../tables/table-transcript.ts";
+import type { Simulator } from "../world/simulator.ts";
+import { type Account, BankHistory, TRIALS, tableOf } from "./bank-history.ts";
+import type { SplitPlan } from "./split-plan.ts";
+
+/** The ordinary table. */
+export const CASH = "cash";
+export const INDEX = "by-branch";
+const PATIENT_MS = 5_000;
+
+/** A sequential caller. It yields a function that arranges for it to be resumed. */
+export type Caller<Result = void> = Generator<(resume: () => void) => void, Result, void>;
+
+export function keyOf(account: Account): { readonly owner: string; readonly number: number } {
+  const [, owner = "", number] = account.split("/");
+  return { owner, number: Number(number) };
+}
+
+export const accountOf = (table: string, { owner, number }: Item): Account =>
+  `${table}/${owner as string}/${number as number}`;
+
+export class Bank {
+  readonly history = new BankHistory();
+  readonly simulator: Simulator;
+  readonly plan: SplitPlan;
+  readonly prng: Prng;
+  readonly count: (what: string) => void;
+  /** Begins the name of each owner. After a recovery, a second bank shares the tables with the first. */
+  readonly prefix: string;
+  readonly tables: readonly string[];
+  readonly accounts: readonly Account[];
+  /** The highest index of group 0 in any reply. */
+  since = 0;
+  firstEra: string | undefined;
+  /** The number of callers that have not ended. */
+  callers = 0;
+  /** The last request that failed, for failure messages. */
+  lastFailure = "";
+  /** False from the moment at which a recovery may lose writes. */
+  isJudged = true;
+  hasFaults = true;
+
+  constructor(simulator: Simulator, plan: SplitPlan, prng: Prng, count: (what: string) => void, prefix: string) {
+    this.simulator = simulator;
+    this.plan = plan;
+    this.prng = prng;
+    this.count = count;
+    this.prefix = prefix + prng.hex(1);
+    this.tables = [...plan.tables, CASH, ...(plan.hasDrops ? [TRIALS] : [])];
+    this.accounts = this.tables.flatMap((table) => {
+      const length = table === CASH ? 3 : 2 * plan.owners;
+      return Array.from({ length }, (_, i) => `${table}/${this.prefix}${i >> 1}/${i % 2}`);
+    });
+  }
+
+  accountsOf(table: string): Account[] {
+    return this.accounts.filter((account) => tableOf(account) === table);
+  }
+
+  someAccounts(count: number, among = this.accounts): Account[] {
+    return [...new Set(Array.from({ length: count }, () => this.prng.pick(among)!))];
+  }
+
+  start(caller: Caller): void {
+    const resume = (): void => {
+      const next = caller.next();
+      if (next.done === true) this.callers--;
+      else next.value(resume);
+    };
+    this.callers++;
+    resume();
+  }
+
+  *pause(msMax: Millis): Caller {
+    yield (resume) => this.simulator.after(this.prng.between(1, msMax), resume);
+  }
+
+  /** Asks a random node. The result is undefined if that node stops first. */
+  *ask(ask: TableAsk, node = this.#nodeFor(ask)): Caller<TableResult | undefined> {
+    const { simulator, prng } = this;
+    const timeoutMs =
+      this.hasFaults && !ask.kind.includes("recover") ? prng.pick([150, 1_000, 3_000, 5_000]) : PATIENT_MS;
+    let result = undefined as TableResult | undefined;
+    yield (resume) =>
+      simulator.table(node, ask, timeoutMs, (given) => {
+        result = given;
+        resume();
+      });
+    const outcome = outcomeOf(result);
+    this.count(`${ask.kind} ${outcome}`);
+    if (result?.outcome === "failed") {
+      const told = formatTableResult(result, (each) => simulator.nameOf(each));
+      this.lastFailure = `${formatAsk(ask)} at ${simulator.nameOf(node)}: ${told}`;
+      if (outcome === "elsewhere") throw new InvariantViolation("answered", `a caller got ${this.lastFailure}`);
+      if (result.failure.code === "forgotten") this.since = Math.max(this.since, result.failure.index);
+    } else if (result !== undefined && "report" in result) {
+      if (result.report.group === undefined) this.since = Math.max(this.since, result.report.index);
+      this.firstEra ??= result.report.era;
+      if (simulator.isLight(node)) this.count("light client served");
+      if (this.isOlder(node)) this.count("older build served");
+    }
+    return result;
+  }
+
+  *define(table: string): Caller<boolean> {
+    const indexes = { [INDEX]: { partition: "branch", sort: "owner" } };
+    const own = table === CASH ? {} : { indexes, partitions: this.plan.partitions };
+    const settings: TableSettings = { partition: "owner", sort: "number", ...own };
+    return (yield* this.ask({ kind: "define", table, settings, operation: this.prng.hex(16) }))?.outcome === "written";
+  }
+
+  /** Repeats an attempt until it succeeds. */
+  *insist(attempt: () => Caller<boolean>): Caller {
+    while (!(yield* attempt())) yield* this.pause(400);
+  }
+
+  isOlder(node: NodeId): boolean {
+    return this.simulator.configOf(node).protocolMax < 4;
+  }
+
+  #nodeFor({ kind }: TableAsk): NodeId {
+    const { running, lights, nodes } = this.simulator;
+    const able = [...running, ...lights].filter((node) => kind === "write" || kind === "get" || !this.isOlder(node));
+    return this.prng.pick(able) ?? nodes[0]!;
+  }
+}

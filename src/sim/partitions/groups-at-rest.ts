@@ -1,0 +1,71 @@
+/** Inspects the groups of all members after the faults and the requests have ended. */
+
+import { END } from "../../core/tables/address.ts";
+import { CATALOG, type Catalog, NO_CATALOG } from "../../core/tables/partitions/catalog.ts";
+import { covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
+import type { Replica } from "../../core/tables/replica.ts";
+import { TABLE_NAME } from "../../core/tables/table-request.ts";
+import type { Simulator } from "../world/simulator.ts";
+
+export function leadersIn(simulator: Simulator): Map<number, Replica> {
+  const groups = simulator.running.flatMap((node) => [...(simulator.tablesOf(node)?.groups.values() ?? [])]);
+  return new Map(groups.flatMap(({ replica }) => (replica.role === "leading" ? [[replica.group, replica]] : [])));
+}
+
+export const catalogOf = ({ log }: Replica): Catalog => CATALOG.in(log.rows) ?? NO_CATALOG;
+
+/** Describes what is unfinished, misplaced or left over; undefined if nothing is. */
+export function unrestIn(simulator: Simulator): string | undefined {
+  const leaders = leadersIn(simulator);
+  if (!leaders.has(0)) return "group 0 has no leader";
+  const catalog = catalogOf(leaders.get(0)!);
+  const [first] = [
+    ...wrongRanges(catalog, leaders),
+    ...wrongRows(catalog, leaders),
+    ...leftovers(simulator, catalog, leaders),
+  ];
+  return first;
+}
+
+function* wrongRanges({ tables }: Catalog, leaders: ReadonlyMap<number, Replica>): Generator<string> {
+  for (const { name, partitions, reserved, isDropped } of tables) {
+    if (isDropped || reserved.length > 0 || partitions[0]?.from !== "")
+      yield `a split or drop of ${name} is unfinished`;
+    for (const [i, { group, from }] of partitions.entries()) {
+      const leader = leaders.get(group);
+      const own = leader && partitionIn(leader.log.rows);
+      if (leader === undefined) yield `group ${group} has no leader`;
+      else if (own?.table !== name || own.from !== from || own.to !== (partitions[i + 1]?.from ?? END) || own.isSealed)
+        yield `group ${group} disagrees with the catalog about its range`;
+    }
+  }
+}
+
+/** The ranges do not overlap, so an address that is only within its group's range is in exactly one group. */
+function* wrongRows({ tables }: Catalog, leaders: ReadonlyMap<number, Replica>): Generator<string> {
+  for (const [group, { log }] of leaders)
+    for (const [address] of log.rows.all()) {
+      const [table, range] = [address.split("\0", 1)[0]!, partitionIn(log.rows)];
+      const isOwn = range === undefined ? tables.every(({ name }) => name !== table) : covers(range, address);
+      if (table.startsWith("!") || (TABLE_NAME.test(table) && !isOwn))
+        yield `group ${group} still has the row ${JSON.stringify(address)}`;
+    }
+}
+
+function* leftovers(simulator: Simulator, catalog: Catalog, leaders: ReadonlyMap<number, Replica>): Generator<string> {
+  const listed = [0, ...catalog.tables.flatMap(({ partitions }) => partitions.map(({ group }) => group))];
+  for (const node of simulator.running) {
+    const [name, tables] = [simulator.nameOf(node), simulator.tablesOf(node)];
+    for (const key of simulator.diskOf(node).tables.keys())
+      if (!listed.includes(Number(key.split("/")[1]))) yield `${name} still stores ${key} of an unlisted group`;
+    for (const [group, { replica, wakeAt }] of tables?.groups ?? []) {
+      if (wakeAt < Infinity) yield `group ${group} is not idle at ${name}`;
+      if (replica.left.length > 0) yield `${name} has not handed in the left-behind items of group ${group}`;
+      const { log } = leaders.get(group) ?? replica;
+      const isVoter = log.config.now.some((seat) => seat.node === node);
+      if (isVoter && String(replica.log.rows.all()) !== String(log.rows.all()))
+        yield `the rows of group ${group} at ${name} differ from the leader's`;
+    }
+    if ((tables?.hosted?.wakeAt ?? Infinity) < Infinity) yield `the router of ${name} is not idle`;
+  }
+}

@@ -1,0 +1,34 @@
+/** The situations that a run of many seeds with splits must reach, like those in `checkers/sometimes.ts`. */
+
+export const STANDARD_SPLIT_SEEDS = 200;
+
+/** The steps of the protocols at which faults are aimed. */
+export const MOMENTS = [
+  "catalog changed",
+  "group founded",
+  "split logged",
+  "group sealed",
+  "transaction prepared",
+  "transaction decided",
+  "transaction finished",
+] as const;
+export type Moment = (typeof MOMENTS)[number];
+
+export const splitPoints: readonly string[] = [
+  ...MOMENTS.map((moment) => `ambush after ${moment}`),
+  ...["written", "refused", "no-majority", "forgotten", "invalid", "no-table"].map((outcome) => `write ${outcome}`),
+  ...["written", "refused"].map((outcome) => `batch ${outcome}`),
+  ...["get", "query", "scan", "index", "export", "sum", "feed", "drop"].map((what) => `${what} checked`),
+  "split by load",
+  "split by size",
+  "split abandoned",
+  "transaction aborted by a participant",
+  "leader inherited locks",
+  "retry resolved a doubt",
+  "retry after a reply",
+  "cheque cashed",
+  "light client served",
+  "older build served",
+  "partition recovered",
+  "catalog recovered",
+];
