@@ -8,7 +8,6 @@
 
 import { Prng } from "../../base/prng.ts";
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
-import { SEED_ZONE } from "../../core/membership/acquaintance.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
@@ -117,7 +116,7 @@ export class SplitRun {
     const simulator = this.#simulator;
     const { servers, tabs, olderTabs, lights, tableVotes, cluster } = this.#plan;
     for (let i = 0; i < servers + tabs + olderTabs; i++) {
-      const role = i < servers ? { capacity: 0, zone: SEED_ZONE, tableVotes } : { zone: `zone-${i}` };
+      const role = i < servers ? { capacity: 0, zone: "seed", tableVotes } : { zone: `zone-${i}` };
       const config = { ...cluster.config, ...role, ...(i >= servers + tabs && { protocolMax: 3 }) };
       simulator.add({ name: `n${i}`, config, found: i === 0 ? cluster.parameters : undefined, seeds: simulator.nodes });
     }
