@@ -10,7 +10,7 @@ import { InvariantViolation } from "../checkers/invariant.ts";
 /** `table/owner/number` */
 export type Account = string;
 
-/** The partitioned table that is dropped and created again. Its accounts never hold money. */
+/** The table that is dropped and created again, with or without partitions. Its accounts never hold money. */
 export const TRIALS = "trials";
 export const tableOf = (account: Account): string => account.slice(0, account.indexOf("/"));
 

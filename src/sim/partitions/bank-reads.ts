@@ -148,8 +148,7 @@ export class FeedReader {
 
   /** Call this after the last write. */
   *finish(): Caller {
-    // A router may still have an empty result from before that write, so one empty reply is not the end.
-    for (let i = 0; i < 2; i++) yield* this.#bank.insist(() => this.read());
+    yield* this.#bank.insist(() => this.read());
     this.#open!.feed.isComplete = true;
     this.#bank.count("feed checked");
   }

@@ -35,7 +35,7 @@ export class Bank {
   readonly prefix: string;
   readonly tables: readonly string[];
   readonly accounts: readonly Account[];
-  /** The highest index of group 0 in any reply. */
+  /** The index in the latest reply of group 0. */
   since = 0;
   firstEra: string | undefined;
   /** The number of callers that have not ended. */
@@ -82,10 +82,13 @@ export class Bank {
   }
 
   /** Asks a random node. The result is undefined if that node stops first. */
-  *ask(ask: TableAsk, node = this.#nodeFor(ask)): Caller<TableResult | undefined> {
+  *ask(ask: TableAsk): Caller<TableResult | undefined> {
     const { simulator, prng } = this;
     const timeoutMs =
       this.hasFaults && !ask.kind.includes("recover") ? prng.pick([150, 1_000, 3_000, 5_000]) : PATIENT_MS;
+    // Without this pause, callers would spend an outage on requests that no node receives.
+    while (simulator.running.length === 0) yield* this.pause(500);
+    const node = this.#nodeFor(ask);
     let result = undefined as TableResult | undefined;
     yield (resume) =>
       simulator.table(node, ask, timeoutMs, (given) => {
@@ -98,9 +101,9 @@ export class Bank {
       const told = formatTableResult(result, (each) => simulator.nameOf(each));
       this.lastFailure = `${formatAsk(ask)} at ${simulator.nameOf(node)}: ${told}`;
       if (outcome === "elsewhere") throw new InvariantViolation("answered", `a caller got ${this.lastFailure}`);
-      if (result.failure.code === "forgotten") this.since = Math.max(this.since, result.failure.index);
+      if (result.failure.code === "forgotten") this.since = result.failure.index;
     } else if (result !== undefined && "report" in result) {
-      if (result.report.group === undefined) this.since = Math.max(this.since, result.report.index);
+      if (result.report.group === undefined) this.since = result.report.index;
       this.firstEra ??= result.report.era;
       if (simulator.isLight(node)) this.count("light client served");
       if (this.isOlder(node)) this.count("older build served");
@@ -110,7 +113,8 @@ export class Bank {
 
   *define(table: string): Caller<boolean> {
     const indexes = { [INDEX]: { partition: "branch", sort: "owner" } };
-    const own = table === CASH ? {} : { indexes, partitions: this.plan.partitions };
+    const partitions = table === TRIALS && this.prng.chance(0.3) ? undefined : this.plan.partitions;
+    const own = table === CASH ? {} : { indexes, partitions };
     const settings: TableSettings = { partition: "owner", sort: "number", ...own };
     return (yield* this.ask({ kind: "define", table, settings, operation: this.prng.hex(16) }))?.outcome === "written";
   }

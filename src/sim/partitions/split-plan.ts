@@ -71,7 +71,7 @@ export function sampleSplitPlan(prng: Prng, { without = [], dropActions = [], ca
     hurry: 1,
   });
   const olderTabs = has("older-versions", 0.15) ? 1 : 0;
-  const paddingBytes = has("large-items", 0.03) ? 30_000 : 0;
+  const paddingBytes = has("large-items", 0.02) ? 30_000 : 0;
   const ambushes = Array.from({ length: prng.below(5) }, () => sampleAmbush(prng));
   const recovery = { at: prng.between(4_000, faultsUntil - 4_000), kind: prng.pick(["wiped", "cut-off"] as const)! };
   const config = {
@@ -102,7 +102,7 @@ export function sampleSplitPlan(prng: Prng, { without = [], dropActions = [], ca
     owners: prng.pick([4, 6, 10])!,
     paddingBytes,
     callers: Math.min(callersMax ?? Infinity, prng.between(3, 6)),
-    thinkMsMax: prng.pick([100, 300, 600])!,
+    thinkMsMax: prng.pick([200, 500, 900])!,
     recovery: has("recoveries", 0.15) && servers + tabs > 1 ? recovery : undefined,
   };
 }

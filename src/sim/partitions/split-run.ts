@@ -28,7 +28,7 @@ import { judgeBank } from "./bank-judge.ts";
 import { FeedReader, exportAll, get, query, scan } from "./bank-reads.ts";
 import { checkUnrecoveredGroups, loseHalf, recoverIfNeeded } from "./bank-recovery.ts";
 import { dropAndCreate, payByCheque, touchAll, transfer } from "./bank-writes.ts";
-import { Bank, type Caller } from "./bank.ts";
+import { Bank, CASH, type Caller } from "./bank.ts";
 import { catalogOf, leadersIn, unrestIn } from "./groups-at-rest.ts";
 import { SplitAmbushes } from "./split-ambushes.ts";
 import { type SplitPlan, describeSplitPlan, sampleSplitPlan } from "./split-plan.ts";
@@ -60,6 +60,9 @@ export class SplitRun {
     this.#seed = seed;
     this.#simulator = new Simulator(prng.uint32(), {
       ...plan.faults,
+      // Nodes that have not met yet may each create the tables, which seeds with `--tables` cover.
+      network: { ...calmNetwork, latencyMs: plan.faults.network.latencyMs },
+      storage: calmStorage,
       ...(plan.cluster.usesCodec && { codec: { encode: encodeMessage, decode: decodeMessage } }),
       batchMs: plan.batchMs,
       makeNode: (own, light) =>
@@ -132,7 +135,11 @@ export class SplitRun {
     const budget = new Budget(simulator, buckets, new DurabilityChecker(simulator, buckets));
     const faults = new FaultInjector({ simulator, budget, plan: plan.cluster, founder: simulator.nodes[0]!, count });
     faults.schedule(plan.faults.actions);
+    simulator.runUntil(plan.cluster.workloadFrom - 500);
+    bank.start(bank.insist(() => bank.define(CASH)));
     simulator.runUntil(plan.cluster.workloadFrom);
+    simulator.network.profile = plan.faults.network;
+    simulator.setStorageProfile(() => plan.faults.storage);
     this.#startCallers(bank, plan.faults.endsAt);
     if (plan.recovery !== undefined) {
       simulator.runUntil(plan.recovery.at);
@@ -193,7 +200,6 @@ export class SplitRun {
       );
     }
     this.#serve(this.#bank);
-    bank.since = 0;
     this.#startCallers(bank, simulator.now + SECOND_BANK_MS);
     return bank;
   }

@@ -93,6 +93,8 @@ export class Host {
   #held: Happening[] | undefined;
   /** Events that will share the next step. */
   #batch: Happening[] = [];
+  /** Set while the processor is busy: the events that are waiting for it. */
+  #backlog: Happening[] | undefined;
   #frozenUntil: Millis = 0;
   #thawedAt: Millis = Number.NEGATIVE_INFINITY;
   #steppedAt: Millis = -1;
@@ -273,6 +275,7 @@ export class Host {
     this.#held = undefined;
     this.#asleepSince = undefined;
     this.#batch = [];
+    this.#backlog = undefined;
     this.storage.crash();
     this.#world.options.observer?.ended?.(this.id, buffered);
     const clients = [...this.#clients.values()];
@@ -412,7 +415,8 @@ export class Host {
     const { kind } = happening;
     const batch = this.#batch;
     const mayWait = kind === "message-received" || kind === "stored" || kind === "loaded";
-    if (!mayWait || options.batchMs === undefined || this.#node?.stepAll === undefined) this.#step(happening);
+    if (this.#backlog !== undefined) this.#backlog.push(happening);
+    else if (!mayWait || options.batchMs === undefined || this.#node?.stepAll === undefined) this.#step(happening);
     else if (batch.push(happening) === 1)
       queue.after(options.batchMs, () => {
         if (this.#batch === batch && batch.length > 0) this.#step(batch.pop()!);
@@ -459,6 +463,20 @@ export class Host {
     for (const effect of effects) this.#perform(effect);
     world.isStepping = false;
     this.#arm(node);
+    const { cpuMs } = world.options;
+    if (cpuMs !== undefined)
+      this.#stayBusy([...earlier, happening, ...effects].reduce((sum, each) => sum + cpuMs(each), 0));
+  }
+
+  /** The events that arrive in the meantime share the next step. */
+  #stayBusy(durationMs: Millis): void {
+    const backlog: Happening[] = (this.#backlog = []);
+    this.#world.queue.after(durationMs, () => {
+      if (this.#backlog !== backlog) return;
+      this.#backlog = undefined;
+      if (this.#held !== undefined) this.#held.unshift(...backlog);
+      else if (this.#batch.push(...backlog) > 0) this.#step(this.#batch.pop()!);
+    });
   }
 
   #perform(effect: Effect): void {

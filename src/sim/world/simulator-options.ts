@@ -55,6 +55,8 @@ export interface SimulatorOptions {
   readonly clockRates?: readonly number[] | undefined;
   /** If set, messages and disk results wait up to this long and then share a step, as they do in a busy tab. */
   readonly batchMs?: Millis | undefined;
+  /** If set, each event and effect keeps its node busy for this long, and later events wait for the next step. */
+  readonly cpuMs?: (what: Happening | Effect) => Millis;
   readonly observer?: Observer;
 }
 

@@ -1,0 +1,76 @@
+import { expect, test } from "vitest";
+import type { TableResult } from "../../core/tables/table-request.ts";
+import { outcomeOf } from "../tables/table-transcript.ts";
+import { CalmTables } from "./calm-tables.ts";
+import { unrestIn } from "./groups-at-rest.ts";
+import { LOADS, groupsUnder } from "./split-gains.ts";
+
+const cursorIn = (reply: TableResult) => ("cursor" in reply ? reply.cursor : undefined);
+const drop = (cluster: CalmTables, table: string) => cluster.ask({ kind: "drop", table, ...cluster.newOperation() });
+
+test("random keys split a busy table, but one hot item and ascending keys do not", () => {
+  expect(Object.fromEntries(Object.keys(LOADS).map((load) => [load, groupsUnder(load, 12)]))).toEqual({
+    "random keys": 2,
+    "one hot item": 1,
+    "ascending numbers": 1,
+    "ascending strings": 1,
+  });
+});
+
+test.each([
+  ["partitioned", "ordinary"],
+  ["ordinary", "partitioned"],
+  ["partitioned", "partitioned"],
+  ["partitioned", "absent"],
+])("a retry is forgotten if a table of its transaction was %s, and is %s after a drop", (before, after) => {
+  const cluster = new CalmTables(1, 0);
+  const define = (kind: string) => cluster.define("b", kind === "partitioned" ? "auto" : undefined);
+  cluster.define("a", "auto");
+  define(before);
+  const ask = cluster.increment(["a", "b"], [1]);
+  expect(outcomeOf(cluster.ask(ask))).toBe("written");
+  drop(cluster, "b");
+  if (after !== "absent") define(after);
+  expect(outcomeOf(cluster.ask(ask))).toBe("forgotten");
+});
+
+test("a write that was refused for lack of its table is not applied once that table exists", () => {
+  const cluster = new CalmTables(1, 0);
+  const ask = cluster.increment(["a"], [1]);
+  expect(outcomeOf(cluster.ask(ask))).toBe("no-table");
+  cluster.define("a", "auto");
+  expect(cluster.ask(ask).outcome).toBe("failed");
+});
+
+test("a node whose disk fails during a drop deletes the table's groups when the disk works again", () => {
+  const cluster = new CalmTables(3, 0);
+  const disk = cluster.simulator.diskOf(cluster.simulator.nodes[2]!);
+  cluster.define("a", "auto");
+  disk.closed = true;
+  drop(cluster, "a");
+  cluster.wait(10_000);
+  disk.closed = false;
+  cluster.wait(20_000);
+  expect(unrestIn(cluster.simulator)).toBeUndefined();
+});
+
+test("a request for changes does not end with the empty result of an earlier request's poll", () => {
+  const cluster = new CalmTables(1, 0);
+  const changes = (since?: string) => cluster.ask({ kind: "changes", table: "a", since });
+  cluster.define("a", "auto");
+  const since = cursorIn(changes(cursorIn(changes())));
+  cluster.wait(1_000);
+  cluster.ask(cluster.increment(["a"], [1]));
+  expect(changes(since)).toMatchObject({ changes: [{ key: { id: 1 } }] });
+});
+
+test("a light client whose slow write is also sent through an older member is not told that it is invalid", () => {
+  const cluster = new CalmTables(1, 0);
+  const { simulator } = cluster;
+  cluster.define("a", "auto");
+  cluster.add({ protocolMax: 3 });
+  const light = cluster.add({}, true);
+  cluster.wait(15_000);
+  simulator.diskOf(simulator.nodes[0]!).slow(1_000);
+  expect(outcomeOf(cluster.ask(cluster.increment(["a"], [1]), light))).toBe("written");
+});
