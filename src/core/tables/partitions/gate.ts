@@ -6,6 +6,7 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import { addressOf, hashIn } from "../address.ts";
 import { deepItem, parsed } from "../group-message.ts";
+import { settingsAddress } from "../item.ts";
 import type { Decision, PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
 import type { TableAsk, TableResult } from "../table-request.ts";
@@ -18,8 +19,8 @@ import { addressIn } from "./routes.ts";
 import { Splitter } from "./splitter.ts";
 import { STAMPS, localSince, withStamp } from "./stamps.ts";
 import { manageTables } from "./table-lifecycle.ts";
-import { ELSEWHERE, Tasks } from "./tasks.ts";
-import { DECISIONS, finishRows, isPrepare, operationOf, ownWrites } from "./transaction-rows.ts";
+import { ELSEWHERE, Tasks, failed } from "./tasks.ts";
+import { DECISIONS, type WritesAsk, finishRows, isPrepare, operationOf, ownWrites } from "./transaction-rows.ts";
 
 /** How long an export may hold back writes, and how long an ended hold is remembered so that it cannot begin again. */
 const HOLD_MS = 3_000;
@@ -125,8 +126,17 @@ export class Gate {
     const latest = catalogIn(this.#pending.view);
     const catalogs = [latest, CATALOG.in(this.#replica.log.rows) ?? latest];
     if (catalogs.some((catalog) => needsRouter(ask, catalog))) return ELSEWHERE;
+    if ("writes" in ask && this.#mayPrecedeDrop(ask, latest.droppedAt))
+      return failed({ code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex });
     const isDropping = (ask.kind === "define" || ask.kind === "drop") && listed(latest, ask.table)?.isDropped === true;
     return isDropping ? ELSEWHERE : undefined;
+  }
+
+  /** Whether a group of a dropped table may have committed this write, and taken its operation id along. */
+  #mayPrecedeDrop(ask: WritesAsk, droppedAt: number): boolean {
+    const { since = Infinity, operation } = ask;
+    if (since >= droppedAt || this.#pending.indexOf(operation) !== undefined) return false;
+    return ownWrites(ask).some(({ table }) => (this.#pending.view.at(settingsAddress(table))?.[2] ?? Infinity) > since);
   }
 
   #admitToPartition(ask: TableAsk, splitter: Splitter): TableResult | "wait" | undefined {

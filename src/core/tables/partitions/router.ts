@@ -129,7 +129,8 @@ export class Router {
       const { code } = result.failure;
       let failure: Failed | undefined = result;
       if (code === "forgotten") {
-        failure = yield* this.#tick(deadline);
+        const isBehind = "since" in ask && Number(ask.since) < this.#committed;
+        failure = isBehind ? undefined : yield* this.#tick(deadline);
         if ("operation" in ask) failure ??= failed({ code, mayTakeEffect: false, index: this.#committed });
       } else if (code === "elsewhere") {
         yield { at: Math.min(deadline, host.now + Math.min(RETRY_MS_MAX, attempt * RETRY_MS)) };
@@ -172,7 +173,9 @@ export class Router {
 
   #write(ask: WritesAsk, deadline: Millis): Task<TableResult> {
     const division = this.routes.divide(ask.writes);
-    if (division.length > 1) return transact(this.#host, ask, division, deadline);
+    // The home group relies on `since` to refuse a commit whose abort it has forgotten.
+    if (division.length > 1)
+      return transact(this.#host, { ...ask, since: ask.since ?? this.#committed }, division, deadline);
     return call(this.#host, ...routed(division[0]![0], ask), deadline);
   }
 

@@ -15,8 +15,11 @@ type Stamps = readonly { readonly upTo: number; readonly after: number }[];
 
 export const STAMPS = new JsonRow<Stamps>("stamps", list(STAMPS_MAX, object({ upTo: count, after: integer(-1) })));
 
-/** An operation from before the last drop may have been applied to a dropped table, so it counts as forgotten. */
-export const firstStamps = (droppedAt: number): Stamps => (droppedAt > 0 ? [{ upTo: droppedAt - 1, after: -1 }] : []);
+/**
+ * An operation from before the table was created counts as forgotten. Another group may have refused it, or applied it
+ * to an earlier table of this name.
+ */
+export const firstStamps = (createdAt: number): Stamps => [{ upTo: createdAt - 1, after: -1 }];
 
 /** An index of this group from before any attempt with this stamp; Infinity if there has been none. */
 export const localSince = (stamps: Stamps, stamp: number): number =>

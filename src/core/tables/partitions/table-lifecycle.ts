@@ -3,6 +3,7 @@
 import { END } from "../address.ts";
 import { removalRows } from "../drop.ts";
 import { NO_HISTORY } from "../history.ts";
+import { settingsAddress } from "../item.ts";
 import type { PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
 import { CATALOG, type Catalog, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
@@ -60,7 +61,7 @@ function* foundFirstGroup(replica: Replica, pending: PendingEntries, table: stri
       .map((address) => log.rows.get(address))
       .filter((row) => row !== undefined),
     DESCRIPTOR.row({ ...range, version: 0, count: 1, isSealed: false, era }, bornAt),
-    STAMPS.row(firstStamps(catalog.droppedAt), bornAt),
+    STAMPS.row(firstStamps(log.rows.get(settingsAddress(table))![2]), bornAt),
   ];
   const pages = [{ rows, outcomes: [], entries: [] }];
   if (!(yield* found(replica, group, { era, base: { index: bornAt, term: 0 }, pages, history: NO_HISTORY }))) return;

@@ -40,13 +40,11 @@ export function withEffect({ failure }: Failed, isPossible: boolean): Failed {
 
 export function* transact(
   host: GroupHost,
-  given: WritesAsk,
+  ask: WritesAsk & { readonly since: number },
   division: readonly (readonly [Target, readonly number[]])[],
   deadline: Millis,
   isRead = false,
 ): Task<ResultOf<"written">> {
-  // The home group relies on `since` to refuse a commit whose abort it has forgotten.
-  const ask = { ...given, since: given.since ?? 0 };
   const shares = division.map(([{ group }, positions]) => ({ group, positions }));
   const transaction: Transaction = { id: randomId(host), shares, isRead };
   const asked: Share[] = [];
