@@ -7,9 +7,9 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
-import { type TableAsk, cursorAt } from "../table-request.ts";
+import { type ItemChanged, type TableAsk, cursorAt } from "../table-request.ts";
 import { type Target, routed } from "./routes.ts";
-import { ELSEWHERE, type Failed, type ResultOf, type Task, allOrFailure, callAll, failed, isFailed } from "./tasks.ts";
+import { ELSEWHERE, type Failed, type ResultOf, type Task, allOrFailure, callAll, failed } from "./tasks.ts";
 
 /** Each group's own cursor. An empty one stands for the moment at which the feed starts. */
 export type Positions = Map<number, string>;
@@ -56,6 +56,7 @@ function positionOf(target: Target | undefined, targets: readonly Target[], give
 }
 
 interface Poll {
+  readonly deadline: Millis;
   result?: ResultOf<"changes">;
   endedAt: Millis;
 }
@@ -95,26 +96,31 @@ export class MergedChanges {
       return { outcome: "changes", changes: [], cursor: cursorOf(positions) };
     }
     for (const [key, { endedAt }] of this.#polls) if (host.now > endedAt + KEPT_MS) this.#polls.delete(key);
-    const polls = targets.map((target) => this.#poll(target, { ...ask, since: positions.get(target.group) }, deadline));
-    const at = host.now + WAIT_SHARE * (deadline - host.now);
-    yield { at, until: () => polls.some(({ poll }) => poll.result !== undefined) };
-    // The earliest result goes first, so that a busy group cannot starve the others.
-    const { group, key, poll } = polls.reduce((first, each) => (each.poll.endedAt < first.poll.endedAt ? each : first));
-    if (poll.result === undefined) return { outcome: "changes", changes: [], cursor: cursorOf(positions) };
-    if (this.#polls.get(key) === poll) this.#polls.delete(key);
-    if (isFailed(poll.result)) return poll.result;
-    const changes = poll.result.changes.map((each) => ({
-      ...each,
-      cursor: cursorOf(positions.set(group, each.cursor)),
-    }));
-    return { outcome: "changes", changes, cursor: cursorOf(positions.set(group, poll.result.cursor)) };
+    for (const at = host.now + WAIT_SHARE * (deadline - host.now); ;) {
+      const polls = targets.map((target) =>
+        this.#poll(target, { ...ask, since: positions.get(target.group) }, deadline),
+      );
+      yield { at, until: () => polls.some(({ poll }) => poll.result !== undefined) };
+      // The earliest result goes first, so that a busy group cannot starve the others.
+      const { group, key, poll } = polls.reduce((a, b) => (b.poll.endedAt < a.poll.endedAt ? b : a));
+      const { result } = poll;
+      let changes: ItemChanged[] = [];
+      if (result !== undefined && this.#polls.get(key) === poll) this.#polls.delete(key);
+      if (result?.outcome === "changes") {
+        changes = result.changes.map((each) => ({ ...each, cursor: cursorOf(positions.set(group, each.cursor)) }));
+        positions.set(group, result.cursor);
+      }
+      // The poll of an earlier request may have failed, or found nothing, before this request began.
+      if (result?.outcome === "failed" && poll.deadline >= deadline) return result;
+      if (changes.length > 0 || host.now >= at) return { outcome: "changes", changes, cursor: cursorOf(positions) };
+    }
   }
 
   #poll(target: Target, ask: TableAsk, deadline: Millis) {
     const host = this.#host;
     const request = routed(target, ask);
     const key = JSON.stringify(request);
-    const poll = this.#polls.get(key) ?? { endedAt: Infinity };
+    const poll = this.#polls.get(key) ?? { deadline, endedAt: Infinity };
     if (!this.#polls.has(key))
       host.call!(...request, deadline - host.now, (result) => Object.assign(poll, { result, endedAt: host.now }));
     this.#polls.set(key, poll);
