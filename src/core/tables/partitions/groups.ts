@@ -16,9 +16,10 @@ import { needsRouter } from "./needs-router.ts";
 import { GROUPS_MAX } from "./partition-request.ts";
 import { Router } from "./router.ts";
 import type { Routes } from "./routes.ts";
-import { ELSEWHERE, failed } from "./tasks.ts";
+import { ELSEWHERE, type Task, failed } from "./tasks.ts";
 
 const KNOWN_MAX = 32 * GROUPS_MAX;
+const ERASE_RETRY_MS = 5_000;
 
 export class Groups {
   readonly main: Group;
@@ -29,6 +30,8 @@ export class Groups {
   #router: Router | undefined;
   /** The keys on disk of each group but the main one. */
   readonly #keys = new Map<number, Set<string>>();
+  /** The transactions that delete retired groups. */
+  readonly #erasing = new Map<Ticket, (isStored: boolean) => void>();
   /** The groups that have something to do in this step, and when the others are next due. */
   readonly #touched = new Set<number>();
   readonly #wakeAt = new Map<number, Millis>();
@@ -108,7 +111,8 @@ export class Groups {
   onStored(ticket: Ticket, isStored: boolean): boolean {
     for (const [number, group] of this.all)
       if (group.onStored(ticket, isStored)) return this.#touch(number) !== undefined;
-    return false;
+    this.#erasing.get(ticket)?.(isStored);
+    return this.#erasing.delete(ticket);
   }
 
   settle(): void {
@@ -157,13 +161,21 @@ export class Groups {
       const number = group.replica.group;
       if (!this.#isRetired(number)) return;
       group.onRetired();
-      // If this transaction fails, the next start finds the group and deletes it again.
-      this.#node.store(
-        [...this.#keys.get(number)!].map((key) => [key, null]),
-        true,
-      );
+      this.#router!.tasks.start(this.#erase([...this.#keys.get(number)!]));
       for (const map of [this.all, this.#keys, this.#wakeAt]) map.delete(number);
     });
+  }
+
+  /** If the node stops first, its next start finds the retired group and erases it again. */
+  *#erase(keys: readonly string[]): Task {
+    while (keys.length > 0) {
+      let isErased: boolean | undefined;
+      const deletes = keys.map((key) => [key, null] as const);
+      this.#erasing.set(this.#node.store(deletes, true), (isStored) => (isErased = isStored));
+      yield { until: () => isErased !== undefined };
+      if (isErased === true) return;
+      yield { at: this.#node.now + ERASE_RETRY_MS };
+    }
   }
 
   /** Returns undefined for a retired group. */
@@ -219,15 +231,17 @@ export class Groups {
     const node = this.#node;
     const keys = new Set(saved?.keys());
     this.#keys.set(number, keys);
+    let deleted: string[] = [];
     return {
       // A partition copies this setting from group 0.
       tableVotes: undefined,
       // Builds of protocol 3 drop the messages of every group but 0.
       reachable: (peer) => node.reachable(peer) && !node.isOlder(peer),
       store(writes, isStrict) {
-        for (const [key, text] of writes)
-          if (text === null) keys.delete(key);
-          else keys.add(key);
+        // A delete may fail, in which case the group's next transaction repeats it.
+        for (const key of deleted) keys.delete(key);
+        for (const [key] of writes) keys.add(key);
+        deleted = writes.flatMap(([key, text]) => (text === null ? key : []));
         return node.store(writes, isStrict);
       },
     };
