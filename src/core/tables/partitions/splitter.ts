@@ -16,6 +16,7 @@ import { settingsOf } from "../item.ts";
 import type { PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
 import { PAGE_WEIGHT } from "../rows.ts";
+import type { TableSettings } from "../table-request.ts";
 import { CatalogSync } from "./catalog-sync.ts";
 import { hasRoom, listed } from "./catalog.ts";
 import { DESCRIPTOR, type Descriptor, covers, itemsFrom, partitionIn } from "./descriptor.ts";
@@ -48,6 +49,8 @@ export class Splitter {
   readonly #sync: CatalogSync;
   /** The catalog at the last synchronization. */
   #agreed: Routes | undefined;
+  /** A cache, because every step needs the thresholds. */
+  #settings: (TableSettings & { readonly version: number }) | undefined;
   #trimmedUpTo = Infinity;
   #examinedBytes = 0;
   #nextSplitAt: Millis = 0;
@@ -83,8 +86,10 @@ export class Splitter {
     }
   }
 
-  #limits({ table }: Descriptor): typeof SPLIT_DEFAULTS {
-    const { partitions } = settingsOf(table, (address) => this.#replica.log.rows.get(address));
+  #limits({ table, version }: Descriptor): typeof SPLIT_DEFAULTS {
+    if (this.#settings?.version !== version)
+      this.#settings = { version, ...settingsOf(table, (address) => this.#replica.log.rows.get(address)) };
+    const { partitions } = this.#settings;
     // The settings come from JSON, so none of their fields is undefined.
     return { ...SPLIT_DEFAULTS, ...(typeof partitions === "object" && partitions) } as typeof SPLIT_DEFAULTS;
   }
