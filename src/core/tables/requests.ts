@@ -41,6 +41,7 @@ const INSIST_MS = 2_500;
 const LINKING_MS = 3_000;
 const EARLIEST_MS = 300;
 const SEEN_MAX = 4_096;
+const THROUGH_OLDER = "The table is partitioned, and the request came from or through an older version of Tabring";
 
 type Caller =
   | { readonly kind: "client"; readonly request: RequestId }
@@ -61,6 +62,8 @@ interface Request {
   /** The nodes tried since the request last started over with the leader. */
   readonly tried: Set<NodeId>;
   mayTakeEffect: boolean;
+  /** Set once an older node has turned out to be unable to serve it. */
+  avoidsOlder?: true;
   /** The last "no-majority" failure from another node, with that node's vote count. */
   refusal: NoMajority | undefined;
 }
@@ -156,6 +159,15 @@ export class Requests {
     if (failure !== undefined && "mayTakeEffect" in failure && failure.code !== "no-majority") {
       const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(request);
       return this.#end(request, failed({ ...failure, mayTakeEffect }));
+    }
+    // An older build rejects a partitioned table without knowing what another attempt has written to it.
+    const isUnreliable =
+      failure?.code === "invalid"
+        ? failure.fault === THROUGH_OLDER
+        : failure?.code === "no-table" && this.#mayTakeEffect(request);
+    if (isUnreliable && this.#replica.host.isOlder(from)) {
+      request.avoidsOlder = true;
+      return this.#wake(request, this.#replica.host.now);
     }
     if (failure?.code === "older-node") return this.#refuseAsOlder(request, failure.node);
     if (failure?.code !== "no-majority" && failure?.code !== "not-ready" && failure?.code !== "overloaded") {
@@ -253,7 +265,8 @@ export class Requests {
       return this.#wake(request, Infinity);
     // Repeating a long poll would use up a guest's limits, and its member retries on its behalf anyway.
     if (ask.kind === "changes" && open.size > 0 && isGuestId(host.self)) return this.#wake(request, Infinity);
-    const isReadable = (node: NodeId): boolean => protocolOf(ask) === 3 || !host.isOlder(node);
+    const isReadable = (node: NodeId): boolean =>
+      (protocolOf(ask) === 3 && !request.avoidsOlder) || !host.isOlder(node);
     const targets = this.#targets(hops, isReadable);
     if (replica.reachesLeader && !isReadable(replica.leader!)) return this.#refuseAsOlder(request, replica.leader!);
     const isFounder = replica.era === "" && !host.isLight && bootstrap.founder === host.self;
@@ -292,8 +305,7 @@ export class Requests {
   #handOver(request: Request): void {
     const { caller, ask, deadline } = request;
     // An older build would mistake a partition's log index for one of group 0.
-    const fault = "The table is partitioned, and the request came from or through an older version of Tabring";
-    if (this.#isOlder(caller)) return this.#end(request, failed({ code: "invalid", fault }));
+    if (this.#isOlder(caller)) return this.#end(request, failed({ code: "invalid", fault: THROUGH_OLDER }));
     const isInDoubt = this.#mayTakeEffect(request);
     this.#forget(request);
     this.#replica.host.partitions!.route(ask, deadline, caller.kind !== "client", (result) =>
