@@ -743,6 +743,9 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     source: [
       "src/store/backup/archive-export.ts",
       "src/store/backup/table-export.ts",
+      "src/store/point-in-time/recorder.ts",
+      "src/store/point-in-time/segment.ts",
+      "src/core/tables/point-in-time/staged-restore.ts",
       "src/store/backup/rewind.ts",
       "src/core/backup/partition-reader.ts",
       "src/core/backup/history-pruner.ts",
@@ -750,8 +753,9 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     points: ["archive finished", "looked back at an acknowledged put", "past not covered"],
     invariants: ["archive", "look-back"],
     limits:
-      "Buckets are consistent for each partition, not across them; all tables are from one moment. Only buckets can " +
-      "be rewound, in place and by the writers' clocks. A restore writes into any bucket, table or cluster.",
+      "Buckets are consistent for each partition, not across them; all tables are from one moment. Buckets are " +
+      "rewound in place, by the writers' clocks. A table is restored to any millisecond of its leader's clock, from " +
+      "snapshots and a log on a server's disk instead of S3; partitioned tables are not.",
   },
   E15: {
     from: "DynamoDB 6",

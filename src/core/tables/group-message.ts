@@ -449,6 +449,7 @@ const unroutedAsk = union<TableAsk>("kind", {
   },
   stage: {
     step: oneOf("begin", "items", "finish", "abort"),
+    number: count,
     job: text(64, 64),
     target: archivedTable,
     items: list(LIST_MAX, anyText),

@@ -329,6 +329,8 @@ type UnroutedAsk =
   | {
       readonly kind: "stage";
       readonly step: "begin" | "items" | "finish" | "abort";
+      /** How many steps have preceded this one. */
+      readonly number: number;
       readonly job: string;
       readonly target: ArchivedTable;
       readonly items: readonly string[];

@@ -143,7 +143,13 @@ export class TableCallers {
   #onResult(node: NodeId, ask: Request, result: Reply | undefined): void {
     const outcome = outcomeOf(result);
     this.#count(`table answer ${outcome}`);
-    if (result === undefined || result.outcome === "plan" || result.outcome === "granted") return;
+    if (
+      result === undefined ||
+      result.outcome === "plan" ||
+      result.outcome === "granted" ||
+      result.outcome === "archive"
+    )
+      return;
     if (result.outcome === "changes") {
       if (result.changes.length > 0) this.#count("table changes followed");
     } else if (result.outcome === "failed") {

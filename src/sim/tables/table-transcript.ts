@@ -48,6 +48,7 @@ export function outcomeOf(result: Reply | undefined): string {
 export function formatTableResult(result: Reply | undefined, nameOf: NameOf): string {
   const outcome = outcomeOf(result);
   if (result === undefined) return "no answer";
+  if (result.outcome === "archive") return result.body ?? "running";
   if (result.outcome === "granted") return `${result.units} capacity units`;
   if (result.outcome === "changes") return `${result.changes.length} changes`;
   if (result.outcome === "tables") return `tables: ${result.tables.map(({ name }) => name).join(", ")}`;

@@ -33,10 +33,12 @@ export class Restorer {
   async restore(target: ArchivedTable, pages: TableImage["pages"], keeps: (row: Row) => boolean): Promise<number> {
     const { node, random } = this.#host.parts();
     const job = node + toHex(random(16));
+    let steps = 0;
     const run = async (step: Step, items?: string[]): Promise<void> => {
-      if (await this.#send(step, job, target, items)) return;
+      if (await this.#send(step, job, target, steps++, items)) return;
       const table = `The table "${target.name}"`;
-      if (step !== "begin") throw new TableRestoreError("failed", `${table} was dropped, which cancelled its restore.`);
+      if (step !== "begin")
+        throw new TableRestoreError("failed", `${table} was not restored: a drop or a recovery cancelled it. Retry.`);
       const message = `${table} already exists, or is being restored. Nothing was changed. Choose another name.`;
       throw new TableRestoreError("exists", message);
     };
@@ -79,9 +81,9 @@ export class Restorer {
   }
 
   /** Returns whether the step was applied. */
-  async #send(step: Step, job: string, target: ArchivedTable, items: string[] = []): Promise<boolean> {
+  async #send(step: Step, job: string, target: ArchivedTable, number = 0, items: string[] = []): Promise<boolean> {
     const { clock, random } = this.#host.parts();
-    const ask = { kind: "stage", step, job, target, items, operation: toHex(random(16)) } as const;
+    const ask = { kind: "stage", step, number, job, target, items, operation: toHex(random(16)) } as const;
     for (const end = clock.now() + STEP_MS; clock.now() < end; await this.sender.pause()) {
       const result = await this.sender.send(ask, undefined, end);
       if (result.outcome === "written") return result.failed === undefined;

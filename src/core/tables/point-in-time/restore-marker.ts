@@ -10,12 +10,12 @@ import { Refused } from "../refused.ts";
 const START = '{"restoring":';
 
 /** `job` is the id of the restoring server, followed by the id of the restore. */
-export const restoreMarker = (job: string): string => `${START}${JSON.stringify(job)}}`;
+export const restoreMarker = (job: string, steps: number): string => JSON.stringify({ restoring: job, steps });
 
 export const isRestoreMarker = (row: Row | undefined): boolean =>
   row?.[1]?.startsWith(START) === true && row[0].startsWith(tablePrefix(SETTINGS));
 
-export const jobIn = (marker: Row): string => marker[1]!.slice(START.length + 1, -2);
+export const jobIn = (marker: Row): string => (JSON.parse(marker[1]!) as { restoring: string }).restoring;
 
 export function assertNotRestoring(row: Row | undefined): void {
   if (!isRestoreMarker(row)) return;

@@ -11,23 +11,29 @@ import { settingsAddress } from "../item.ts";
 import { restoredTable } from "../restoring.ts";
 import type { RowView } from "../row-view.ts";
 import type { TableAsk } from "../table-request.ts";
-import { restoreMarker } from "./restore-marker.ts";
+import { isRestoreMarker, jobIn, restoreMarker } from "./restore-marker.ts";
 
-/** `failed` means that the name is taken ("begin"), or is no longer reserved for this job (the other steps). */
+const FAILED = { rows: [], failed: 0 };
+
+/** `failed` means that the name is taken ("begin"), or that the restore was cancelled or has lost a step. */
 export function stage(
-  { step, job, target, items }: Extract<TableAsk, { kind: "stage" }>,
+  { step, number, job, target, items }: Extract<TableAsk, { kind: "stage" }>,
   index: number,
   view: RowView,
   engine: DynamoDbEngine | undefined,
 ): { rows: Row[]; failed?: number } {
   const stored = target.typed ? TYPED + target.name : target.name;
-  const [address, marker] = [settingsAddress(stored), restoreMarker(job)];
-  if (view.at(address)?.[1] !== (step === "begin" ? undefined : marker)) return { rows: [], failed: 0 };
-  if (step === "abort") return { rows: [dropMarker(stored, index)] };
+  const address = settingsAddress(stored);
+  const present = view.at(address);
+  if (step === "abort")
+    return isRestoreMarker(present) && jobIn(present!) === job ? { rows: [dropMarker(stored, index)] } : FAILED;
+  // The marker counts the steps, because a recovery can lose acknowledged ones and still keep the marker.
+  if (present?.[1] !== (step === "begin" ? undefined : restoreMarker(job, number))) return FAILED;
+  const marker: Row = [address, restoreMarker(job, number + 1), index, 0];
   const table = restoredTable(target, engine);
   if (step === "items") {
     const restored = items.map((text) => table.itemOf(text));
-    return { rows: restored.map((item) => [item.address, item.text, index, item.expiresAt]) };
+    return { rows: [marker, ...restored.map((item): Row => [item.address, item.text, index, item.expiresAt])] };
   }
   // The items are hidden too, because `itemOf` has checked their key types and a second pass would block the node.
   const withoutTable: RowView = {
@@ -36,5 +42,5 @@ export function stage(
   };
   // "begin" evaluates this as well, so that the limit on tables stops a restore before it has written any items.
   const rows = table.create(withoutTable, index);
-  return { rows: step === "begin" ? [[address, marker, index, 0]] : rows };
+  return { rows: step === "begin" ? [marker] : rows };
 }

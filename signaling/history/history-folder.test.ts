@@ -1,0 +1,45 @@
+/** The archive of a real server, on real files, through the endpoint. */
+
+import { appendFile, mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
+import { expect, onTestFinished, test } from "vitest";
+import { COUNTERS, addOne } from "../../src/dynamodb/testing/requests.ts";
+import { startServer } from "../store-server.ts";
+
+// Paper: E14.
+test("a deleted table's history and backup survive a restart, even with torn appends", async () => {
+  const dataFolder = await mkdtemp(join(tmpdir(), "tabring-history-"));
+  onTestFinished(() => rm(dataFolder, { recursive: true, force: true }));
+  const start = async () => {
+    const server = await startServer({ port: 0, dataFolder, dynamodb: true });
+    const client = new DynamoDB({ ...server.dynamodb!, maxAttempts: 1 });
+    onTestFinished(() => server.close().finally(() => client.destroy()));
+    return [client, server] as const;
+  };
+  const { TableName } = COUNTERS;
+  const [before, server] = await start();
+  await before.createTable(COUNTERS);
+  await before.updateItem(addOne("a"));
+  expect(await readdir(dataFolder)).not.toContain("tabring.history");
+  const { BackupArn } = (await before.createBackup({ TableName, BackupName: "nightly" })).BackupDetails!;
+  await before.updateContinuousBackups({
+    TableName,
+    PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+  });
+  await before.updateItem(addOne("a"));
+  const { ContinuousBackupsDescription: described } = await before.describeContinuousBackups({ TableName });
+  await before.updateItem(addOne("a"));
+  await before.deleteTable({ TableName });
+  await server.close();
+  const folder = join(dataFolder, "tabring.history");
+  for (const name of await readdir(folder)) await appendFile(join(folder, name), "torn");
+
+  const [after] = await start();
+  const RestoreDateTime = described!.PointInTimeRecoveryDescription!.LatestRestorableDateTime;
+  await after.restoreTableFromBackup({ BackupArn, TargetTableName: "one" });
+  await after.restoreTableToPointInTime({ SourceTableName: TableName, TargetTableName: "two", RestoreDateTime });
+  expect((await after.scan({ TableName: "one" })).Items).toMatchObject([{ n: { N: "1" } }]);
+  expect((await after.scan({ TableName: "two" })).Items).toMatchObject([{ n: { N: "2" } }]);
+}, 30_000);
