@@ -107,7 +107,7 @@ export class Caller {
 }
 
 /** Returns the page's response, or undefined if the page was closed first or did not respond within `ANSWER_MS`. */
-async function answerOf<Result>(asked: Promise<Result>): Promise<Result | undefined> {
+export async function answerOf<Result>(asked: Promise<Result>): Promise<Result | undefined> {
   const late = new AbortController();
   try {
     return await Promise.race([asked, pause(ANSWER_MS, undefined, { signal: late.signal })]);

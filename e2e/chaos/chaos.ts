@@ -11,17 +11,17 @@
  * machine.
  */
 
-import { setTimeout as pause } from "node:timers/promises";
 import { Prng } from "../../src/base/prng.ts";
 import type { Tab } from "../support/cluster.ts";
 import { Caller, type CallerHost } from "./caller.ts";
-import { type Fault, inject, OTHER_FAULTS, PROCESS_FAULTS } from "./faults.ts";
+import { FaultRounds } from "./fault-rounds.ts";
+import type { Fault } from "./faults.ts";
 import { HistoryLog } from "./history.ts";
 import { type Read, type Violation, contradictions, checkReads } from "./judge.ts";
 import { Stage } from "./stage.ts";
 
-const BROWSERS = 2;
-const TABS_EACH = 4;
+export const BROWSERS = 2;
+export const TABS_EACH = 4;
 const CALLERS = 12;
 const KEYS_A_ROUND = 40;
 /** The number of keys from earlier rounds that each round reuses. */
@@ -59,10 +59,13 @@ export interface ChaosResult {
   readonly log: string | undefined;
 }
 
-/** Runs the chaos test. Always stops every process that it has started, even after a failure. */
-export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
-  const run = new Run(options);
-  const { signal } = options;
+export const runChaos = (options: ChaosOptions): Promise<ChaosResult> => playAndClose(new Run(options), options.signal);
+
+/** Always stops every process that the run has started, even after a failure. */
+export async function playAndClose<Result>(
+  run: { play(): Promise<Result>; close(): Promise<void> },
+  signal: AbortSignal | undefined,
+): Promise<Result> {
   const stopped = new Promise<never>((_, reject) =>
     signal?.addEventListener("abort", () => reject(new Error("The run was stopped."))),
   );
@@ -78,10 +81,8 @@ class Run implements CallerHost {
   readonly #prng: Prng;
   readonly log: HistoryLog;
   readonly #stage: Stage;
-  readonly #faults = new Map<Fault, number>();
   /** Keyed by kind and operation, because later rounds find the same violations again. */
   readonly #violations = new Map<string, Violation>();
-  #endsAt = 0;
   #hasPassed = false;
 
   constructor(options: ChaosOptions) {
@@ -105,11 +106,11 @@ class Run implements CallerHost {
     await this.#stage.open();
     say(`${this.#stage.tabs.length} tabs in ${this.#stage.browsers.length} browsers form a cluster.`);
     const callers = Array.from({ length: CALLERS }, (_, n) => new Caller(`caller-${n}`, this, this.#prng.fork()));
-    this.#endsAt = performance.now() + minutes * 60_000;
-    for (let round = 1; !this.#isOver; round++) {
+    const faults = new FaultRounds(this.#stage, this.log, minutes);
+    for (let round = 1; !faults.isOver; round++) {
       // No disk is wiped before the last wiped one has been repaired.
       if (round > 1) await this.#stage.repaired(this.log.keys());
-      await this.#round(round, callers);
+      await this.#round(round, callers, faults);
       await this.#check("one");
       say(
         `Round ${round}: ${this.log.count("acknowledged")} writes acknowledged, ${this.#violations.size} violations.`,
@@ -117,35 +118,15 @@ class Run implements CallerHost {
     }
     await this.#check("all");
     this.#hasPassed = this.#violations.size === 0;
-    return this.#result();
+    return this.#result(faults);
   }
 
-  get #isOver(): boolean {
-    return performance.now() > this.#endsAt;
-  }
-
-  async #round(round: number, callers: readonly Caller[]): Promise<void> {
+  async #round(round: number, callers: readonly Caller[], faults: FaultRounds): Promise<void> {
     const older = this.#prng.shuffled(this.log.keys()).slice(0, OLDER_KEYS);
     const keys = [...older, ...Array.from({ length: KEYS_A_ROUND }, (_, n) => `chaos/${round}-${n}`)];
     const isVisited = this.#options.visitors === true && round % 2 === 1;
     const disks: Fault[] = isVisited ? ["visitor"] : round > 1 ? ["wiped disk"] : [];
-    const faults = Promise.all([
-      this.#inject([...disks, ...this.#prng.shuffled(PROCESS_FAULTS)], this.#prng.fork()),
-      this.#inject(this.#prng.shuffled(OTHER_FAULTS), this.#prng.fork()),
-    ]);
-    const stop = new AbortController();
-    await Promise.all([faults.finally(() => stop.abort()), ...callers.map((caller) => caller.run(keys, stop.signal))]);
-  }
-
-  /** Injects the faults one after another until the run's time is up. */
-  async #inject(faults: readonly Fault[], prng: Prng): Promise<void> {
-    for (const fault of faults) {
-      if (this.#isOver) return;
-      this.log.note("fault", { fault });
-      this.#faults.set(fault, (this.#faults.get(fault) ?? 0) + 1);
-      await inject(fault, this.#stage, prng);
-      await pause(prng.between(200, 1_500));
-    }
+    await faults.round(disks, this.#prng, (stop) => callers.map((caller) => caller.run(keys, stop)));
   }
 
   async #check(by: "one" | "all"): Promise<void> {
@@ -167,7 +148,7 @@ class Run implements CallerHost {
     }
   }
 
-  #result(): ChaosResult {
+  #result(faults: FaultRounds): ChaosResult {
     const { minutes, seed, logPath } = this.#options;
     const violations = [...this.#violations.values()];
     const count = (kind: Violation["kind"]): number => violations.filter((each) => each.kind === kind).length;
@@ -183,7 +164,7 @@ class Run implements CallerHost {
       lost: count("lost"),
       resurrected: count("resurrected"),
       fabricated: count("fabricated"),
-      faults: Object.fromEntries(this.#faults),
+      faults: faults.counts,
       violations,
       log: this.#hasPassed ? undefined : logPath,
     };

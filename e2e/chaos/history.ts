@@ -27,9 +27,7 @@ export interface History {
   readonly outcomes: ReadonlyMap<string, Outcome>;
 }
 
-export class HistoryLog implements History {
-  readonly writes = new Map<string, Write>();
-  readonly outcomes = new Map<string, Outcome>();
+export class LogFile {
   readonly path: string;
   readonly #file: number;
 
@@ -38,6 +36,22 @@ export class HistoryLog implements History {
     mkdirSync(dirname(path), { recursive: true });
     this.#file = openSync(path, "w");
   }
+
+  /** Logs anything that helps to explain a violation. */
+  note(what: string, more: object): void {
+    writeSync(this.#file, `${JSON.stringify({ at: Date.now(), what, ...more })}\n`);
+  }
+
+  /** Closes the file, and deletes it unless `keep`. */
+  close(keep: boolean): void {
+    closeSync(this.#file);
+    if (!keep) rmSync(this.path, { force: true });
+  }
+}
+
+export class HistoryLog extends LogFile implements History {
+  readonly writes = new Map<string, Write>();
+  readonly outcomes = new Map<string, Outcome>();
 
   sending(write: Write): void {
     this.writes.set(write.operation, write);
@@ -49,11 +63,6 @@ export class HistoryLog implements History {
     this.note("outcome", { operation, outcome, ...more });
   }
 
-  /** Logs anything else that helps to explain a violation. */
-  note(what: string, more: object): void {
-    writeSync(this.#file, `${JSON.stringify({ at: Date.now(), what, ...more })}\n`);
-  }
-
   /** Every key that a caller has written or tried to write. */
   keys(): string[] {
     return [...new Set([...this.writes.values()].map(({ key }) => key))].sort();
@@ -61,11 +70,5 @@ export class HistoryLog implements History {
 
   count(outcome: Outcome): number {
     return [...this.outcomes.values()].filter((each) => each === outcome).length;
-  }
-
-  /** Closes the file, and deletes it unless `keep`. */
-  close(keep: boolean): void {
-    closeSync(this.#file);
-    if (!keep) rmSync(this.path, { force: true });
   }
 }

@@ -7,6 +7,7 @@ import { type GetOptions, type GetResult, openStore } from "../../src/index.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { JOURNAL_LIMITS } from "../../src/driver/journal.ts";
 import type { Bytes, Refusal } from "../support/cluster.ts";
+import { BankPage } from "./bank/bank-page.ts";
 import type { Write } from "./history.ts";
 import type { Read } from "./judge.ts";
 
@@ -100,7 +101,9 @@ class ChaosPage {
 declare global {
   interface Window {
     chaos: ChaosPage;
+    bank: BankPage;
   }
 }
 window.chaos = new ChaosPage();
+window.bank = new BankPage(store);
 window.tabring = { store };

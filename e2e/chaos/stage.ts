@@ -87,11 +87,11 @@ export class Stage {
   }
 
   /** Starts browsers that are not running, and opens tabs up to the planned number. */
-  async fill(): Promise<void> {
+  async fill(tabsEach = this.#tabsEach): Promise<void> {
     for (const browser of this.browsers) {
       if (!browser.runs) await browser.start();
       const more = this.#hasBriefTabs && browser === this.browsers.at(-1) ? "&brief" : "";
-      while (browser.tabs.length < this.#tabsEach) await this.#openTab(browser, more);
+      while (browser.tabs.length < tabsEach) await this.#openTab(browser, more);
     }
   }
 
@@ -232,7 +232,7 @@ export class Stage {
   }
 }
 
-const until = (what: string, condition: () => Promise<true | string>): Promise<void> =>
+export const until = (what: string, condition: () => Promise<true | string>): Promise<void> =>
   waitUntil(condition, { what, timeoutMs: TIMEOUT_MS });
 
 function readIn({ page }: Tab, keys: readonly string[], r: number): Promise<Read[]> {
