@@ -91,7 +91,7 @@ export class Playback {
   }
 
   #pace(): number {
-    let pace = this.performing ? HURRY : 1;
+    let pace = this.performing ? (this.#wait?.speed ?? HURRY) : 1;
     for (const flight of this.#viewer.time.world.flightsUnderWay)
       if (flight.fate === "under-way" && flight.arrivesAt !== undefined)
         pace = Math.min(pace, Math.max(1, flight.arrivesAt - flight.sentAt) / this.hopMs(flight));

@@ -12,7 +12,7 @@ export interface Tag {
 
 /** What a lesson or the tour changes in the drawing. */
 export interface Drawing {
-  /** Without "ring", only nodes are drawn; without "owners", nothing names the owners of the key. */
+  /** Without "ring", no ring and no votes are drawn; without "owners", nothing names the owners of the key. */
   readonly without?: "ring" | "owners" | undefined;
   /** Names a new element, with a line to it. `at` is the name of a node; without it, the line goes to the key. */
   readonly pointer?: { readonly words: string; readonly at?: string } | undefined;
@@ -66,7 +66,7 @@ export function tagsOf(node: LabNode, world: LabWorld, key: string, drawing: Dra
       (words) => tag(values.length > 1 ? "sibling" : "copy", words),
     ),
     ...tag("hint", targets.length > 0 && `hint for ${targets.join(", ")}`),
-    ...tag("seat", seatWords(node, world)),
+    ...tag("seat", drawing.without !== "ring" && seatWords(node, world)),
     ...tag("fault", faults.length > 1 ? `${faults.length} faults` : faults[0]),
     ...tag("note", note?.(node, world)),
   ];

@@ -1,8 +1,9 @@
-<!-- Draws a figure in a lesson's card: carts, versions, logs, moved partitions, several rings, or waiting times. -->
+<!-- Draws a figure in a lesson's card: carts, versions, logs, moved partitions, several rings, heat, or waiting times. -->
 <script lang="ts">
   import NodeMark from "../../components/NodeMark.svelte";
   import { SIZE, arcsOf, sector } from "../bench/ring-geometry.ts";
   import type { Figure } from "./figure.ts";
+  import HeatFigure from "./HeatFigure.svelte";
 
   let { figure }: { figure: Figure } = $props();
 </script>
@@ -84,6 +85,8 @@
       {/each}
     </div>
     <figcaption class="soft">The long wedges belong to the busiest node. A fair share is 100%.</figcaption>
+  {:else if figure.of === "heat"}
+    <HeatFigure {figure} />
   {:else}
     {@const longest = Math.max(1_000, ...figure.ms)}
     <svg class="waits" viewBox="0 0 400 100" preserveAspectRatio="none" aria-hidden="true">

@@ -2,6 +2,7 @@
 
 import type { Clock } from "../../../src/core/replica/dvvset.ts";
 import type { Key, Millis } from "../../../src/core/protocol/identifiers.ts";
+import { type TableHeat, tableHeat } from "../../../src/lab/views/table-heat.ts";
 import { type Version, versionsIn } from "../../../src/lab/views/version-graph.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import type { Quantities } from "../../../src/reconcile/quantities.ts";
@@ -19,6 +20,8 @@ export type Figure =
   | { readonly of: "logs"; readonly rows: { label: string; role: string; term: number; terms: number[] }[] }
   | { readonly of: "moves"; readonly rows: readonly { label: string; moved: readonly boolean[] }[] }
   | { readonly of: "rings"; readonly rings: readonly { label: string; marks: number[]; busiest: number }[] }
+  /** `leaders` names the leader of each partition. */
+  | ({ readonly of: "heat"; readonly leaders: readonly string[] } & TableHeat)
   | { readonly of: "waits"; readonly ms: readonly Millis[] };
 
 /** Compares conflicting carts book by book, and a merge of them with what the shopper wanted. */
@@ -77,6 +80,14 @@ export function dotsFigure(world: LabWorld, key: string): Figure {
     const context = writes.find((write) => write.operation === operation)?.context ?? [];
     return `dot ${clockWords(dots, world)}, had seen ${clockWords(context, world) || "nothing"}`;
   });
+}
+
+const CHART_SECONDS = 30;
+
+export function heatFigure(world: LabWorld): Figure {
+  const [heat, { nodes }] = [tableHeat(world, CHART_SECONDS), world];
+  const labelOf = (leader: string): string => nodeLabel(nodes.find(({ id }) => id === leader)!.name);
+  return { of: "heat", ...heat, leaders: heat.partitions.map(({ leaders }) => leaders.map(labelOf).join("/") || "?") };
 }
 
 const ENTRIES_MAX = 10;

@@ -5,6 +5,7 @@ import type { Lesson } from "./lesson.ts";
 import { lessons as placing } from "./placing.ts";
 import { lessons as quorums } from "./quorums.ts";
 import { lessons as tables } from "./tables.ts";
+import { lessons as throughput } from "./throughput.ts";
 import { lessons as versions } from "./versions.ts";
 
 const ORDER = [
@@ -26,9 +27,11 @@ const ORDER = [
   "leaving",
   "last-ticket",
   "sleeping-leader",
+  "hot-partition",
+  "hot-key",
 ];
 
-const all = [...placing, ...quorums, ...versions, ...failures, ...tables];
+const all = [...placing, ...quorums, ...versions, ...failures, ...tables, ...throughput];
 
 export const lessons: readonly Lesson[] = ORDER.map((id) => all.find((lesson) => lesson.id === id)!);
 

@@ -24,6 +24,8 @@ export interface Wait {
   readonly stops?: readonly Stop[];
   /** How long a message takes to cross the ring in real time, overriding the default. 0 disables slow motion. */
   readonly hopMs?: number;
+  /** How many times faster than real time the wait plays outside of slow motion, overriding the default. */
+  readonly speed?: number;
 }
 
 /** An event at which time pauses until the student continues. */

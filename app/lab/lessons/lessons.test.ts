@@ -30,6 +30,8 @@ const RIGHT: Readonly<Record<string, readonly string[]>> = {
   leaving: ["three"],
   "last-ticket": ["both", "ada", "taken"],
   "sleeping-leader": ["seconds", "refuses", "old"],
+  "hot-partition": ["six", "later", "among", "twenty"],
+  "hot-key": ["never", "five", "first"],
 };
 
 function play(timeline: Timeline, moves: readonly Move[]): void {

@@ -29,6 +29,25 @@ function figureFacts(figure: Figure | undefined): string[] {
       return figure.rows.map(({ label, moved }) => `${label} moves ${moved.filter(Boolean).length}`);
     case "rings":
       return figure.rings.map(({ label }) => label);
+    case "heat": {
+      const { partitions, leaders, keys, recent, seconds } = figure;
+      const busy = partitions.filter(({ sent }) => sent > 0);
+      const rush = seconds.slice(seconds.findLastIndex(({ sent }) => sent === 0) + 1);
+      const burst = rush.findIndex(({ throttled }) => throttled > 0);
+      const limited = seconds.filter(({ throttled }) => throttled > 0).map(({ admitted }) => admitted);
+      const limit = limited.sort((a, b) => a - b)[limited.length >> 1] ?? Infinity;
+      /** Tokens arrive in batches, so a measurement also stands for the whole numbers next to it. */
+      const about = (value: number) => [-1, 0, 1].map((by) => Math.round(value) + by);
+      return [
+        `${busy.length} of ${partitions.length} busy`,
+        `${new Set(leaders.filter((label) => label !== "?")).size} leaders`,
+        `${keys.length} keys`,
+        recent.admitted === recent.sent ? `all ${recent.sent} admitted` : "throttling",
+        ...about(recent.admitted).map((rate) => `about ${rate} admitted`),
+        ...about(limit).map((rate) => `was limited to ${rate}`),
+        ...(seconds.at(-rush.length - 8)?.sent ? about(burst) : []).map((span) => `bursts ${span} s after a pause`),
+      ];
+    }
     case "waits":
       return [`${figure.ms.length} bars`, `${figure.ms.filter((ms) => ms > 200).length} long bars`];
   }
@@ -151,6 +170,17 @@ const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
     { given: ["cut off A", "A is leader, no lease", "A in term 1"], reveals: ["A is follower"] },
     { given: ["cut off A", "A in term 1", "B in term 2"], reveals: [] },
   ],
+  "hot-partition": [
+    { given: ["1 of 2 busy", "10 keys", "all 10 admitted"], reveals: ["1 of 4 busy", "about 6 admitted"] },
+    { given: ["1 of 4 busy", "throttling"], reveals: ["bursts 7 s after a pause"] },
+    { given: ["1 of 4 busy", "about 6 admitted"], reveals: ["2 of 5 busy", "about 9 admitted"] },
+    { given: ["2 of 5 busy"], reveals: ["all 20 admitted"] },
+  ],
+  "hot-key": [
+    { given: ["1 of 1 busy", "1 keys", "all 10 admitted"], reveals: [] },
+    { given: ["1 of 1 busy"], reveals: ["10 keys", "2 of 2 busy", "2 leaders"] },
+    { given: ["all 10 admitted"], reveals: ["was limited to 20", "all 30 admitted"] },
+  ],
 };
 
 /** Words that state a lesson's outcome. They belong in its takeaway, and nowhere before its questions. */
@@ -173,6 +203,8 @@ const SPOILERS: Readonly<Record<string, RegExp>> = {
   leaving: /hands/,
   "last-ticket": /twice|refuses/,
   "sleeping-leader": /refused|stale/,
+  "hot-partition": /dilutes|global/,
+  "hot-key": /spread|No split/,
 };
 
 /** Matches a node's name in lowercase. The node "a" is recognised by the word or punctuation that follows it. */

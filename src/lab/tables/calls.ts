@@ -3,7 +3,7 @@
  * for a write by a put with the context of that get, as in `store.update`. A call to the table is a single request; the
  * first call also defines the table.
  *
- * This is the only file in the lab that imports the table code, so a page without calls does not load that code.
+ * The lab imports the table code only through this file, so a page without calls does not load that code.
  */
 
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -20,6 +20,7 @@ import { type CallAction, describeAct, isWriteCall } from "../worlds/actions.ts"
 import type { Answer } from "../worlds/load-generator.ts";
 import type { SimulationObserver } from "../worlds/simulation-observer.ts";
 import type { CallAnswer } from "../worlds/world.ts";
+import { TableTraffic } from "./table-traffic.ts";
 
 /** The table that calls use. Its items are `{ key, value }`. */
 const TABLE = "lab";
@@ -34,12 +35,14 @@ export interface CallEnvironment {
 type Answered = (answer: CallAnswer) => void;
 
 export class Calls {
+  readonly traffic: TableTraffic;
   readonly #env: CallEnvironment;
   #calls = 0;
   #isDefined = false;
 
   constructor(env: CallEnvironment) {
     this.#env = env;
+    this.traffic = new TableTraffic(env.watch);
   }
 
   static makeNode(options: NodeOptions, light: boolean): SimulatedNode {

@@ -1,7 +1,7 @@
 /** Generators of random lab actions for property tests. Most generated actions refer to nodes that exist. */
 
 import fc from "fast-check";
-import { CALL_HOWS, CATCHABLE_KINDS, type LabAction, STORES } from "../worlds/actions.ts";
+import { CALL_HOWS, CAPACITY_MODES, KEY_PATTERNS, CATCHABLE_KINDS, type LabAction, STORES } from "../worlds/actions.ts";
 import type { LabWorld } from "../worlds/world.ts";
 
 const node = fc.constantFrom("a", "b", "c", "d", "e", "f", "zz9");
@@ -94,6 +94,21 @@ export const acts: fc.Arbitrary<LabAction> = fc.oneof(
     node,
     swaps: fc.array(fc.tuple(fc.nat(15), fc.nat(15)), { minLength: 1, maxLength: 3 }),
     planned: fc.nat(2 ** 32 - 1),
+  }),
+  fc.record({
+    do: fc.constant("table-settings" as const),
+    node,
+    writes: fc.integer({ min: 1, max: 20 }),
+    mode: fc.constantFrom(...CAPACITY_MODES),
+    burstSeconds: fc.constantFrom(1, 300),
+    splitAtBytes: fc.constantFrom(undefined, 1_000),
+    splitAtWrites: fc.constantFrom(undefined, 2),
+  }),
+  fc.record({
+    do: fc.constant("table-load" as const),
+    perSecond: fc.nat(10),
+    keys: fc.constantFrom(...KEY_PATTERNS),
+    forMs: fc.integer({ min: 1, max: 3_000 }),
   }),
   {
     weight: 3,

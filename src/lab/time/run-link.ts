@@ -128,6 +128,11 @@ const FORMS: {
   move: [32, { node: text, swaps, planned: whole }],
   server: [33, { down: flag }],
   call: [34, { node: text, store: text, how: text, key: text, value: text }],
+  "table-settings": [
+    35,
+    { node: text, writes: whole, mode: text, burstSeconds: whole, splitAtBytes: maybe, splitAtWrites: maybe },
+  ],
+  "table-load": [36, { perSecond: whole, keys: text, forMs: whole }],
 };
 const KINDS = new Map(Object.entries(FORMS).map(([kind, [byte]]) => [byte, kind as LabAction["do"]]));
 

@@ -55,6 +55,8 @@ test("an invalid action is explained in words", () => {
     [{ do: "move", node: "a", swaps: [[0, 1]], planned: 0.5 }, /plan/],
     [{ do: "call", node: "a", store: "shelf" as never, how: "read", key: "k", value: "" }, /neither/],
     [{ do: "call", node: "a", store: "table", how: "burn" as never, key: "k", value: "" }, /kind of call/],
+    [{ do: "table-load", perSecond: 1, keys: "some" as never, forMs: 1 }, /choice of keys/],
+    [{ do: "table-load", perSecond: 501, keys: "one", forMs: 1 }, /the rate/],
     [{ do: "call", node: "a", store: "table", how: "read", key: "", value: "" }, /key/],
   ];
   for (const [act, fault] of faults) expect(validateAction(act), JSON.stringify(act)).toMatch(fault);

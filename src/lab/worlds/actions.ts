@@ -86,6 +86,17 @@ interface Actions {
   move: { node: string; swaps: readonly TokenSwap[]; planned: RingDigest };
   /** An operation that both a bucket and a table support; see `calls.ts`. A read has an empty `value`. */
   call: { node: string; store: (typeof STORES)[number]; how: (typeof CALL_HOWS)[number]; key: string; value: string };
+  /** Creates or changes the partitioned table of `table-traffic.ts`. `writes` is its capacity per second. */
+  "table-settings": {
+    node: string;
+    writes: number;
+    mode: (typeof CAPACITY_MODES)[number];
+    burstSeconds: number;
+    splitAtBytes: number | undefined;
+    splitAtWrites: number | undefined;
+  };
+  /** Replaces the stream of writes to that table. A `perSecond` of 0 stops it. */
+  "table-load": { perSecond: number; keys: (typeof KEY_PATTERNS)[number]; forMs: Millis };
 }
 
 export type LabAction = { [Kind in keyof Actions]: { readonly do: Kind } & Readonly<Actions[Kind]> }[keyof Actions];
@@ -96,6 +107,9 @@ export const STORES = ["bucket", "table"] as const;
  * The kinds of call. "read-any" reads a single copy: R = 1 in a bucket, or an eventually consistent read in a table.
  */
 export const CALL_HOWS = ["write", "write-if-absent", "read", "read-any"] as const;
+export const CAPACITY_MODES = ["per-partition", "global", "on-demand"] as const;
+/** Every key; ten keys with neighbouring hashes; one key; or that key with ten different suffixes. */
+export const KEY_PATTERNS = ["all", "neighbours", "one", "suffixed"] as const;
 
 /** A function for each kind of action. */
 type ForEachKind<Result> = { readonly [Kind in keyof Actions]: (act: Readonly<Actions[Kind]>) => Result };
@@ -137,6 +151,8 @@ export const LOAD_PER_SECOND_MAX = 500;
 export const LOAD_KEYS_MAX = 10_000;
 /** The maximum number of swaps in one plan. */
 export const SWAPS_MAX = 64;
+const BURST_SECONDS_MAX = 300;
+const SPLIT_BYTES_MAX = 1_048_576;
 const SIDE_MAX = 256;
 const QUORUM_MAX = 255;
 const FLIGHT_MAX = 2 ** 50;
@@ -226,6 +242,16 @@ const FAULTS: Partial<ForEachKind<string | undefined>> = {
     (CALL_HOWS.includes(how) ? undefined : `${how} is not a valid kind of call`) ??
     validateKey(key) ??
     validateText("the value", value, 0, VALUE_LENGTH_MAX),
+  "table-settings": ({ writes, mode, burstSeconds, splitAtBytes = 1, splitAtWrites = 1 }) =>
+    (CAPACITY_MODES.includes(mode) ? undefined : `${mode} is not a valid kind of capacity`) ??
+    validateNumber("the capacity", writes, 1, LOAD_PER_SECOND_MAX) ??
+    validateNumber("the burst", burstSeconds, 1, BURST_SECONDS_MAX) ??
+    validateNumber("the size", splitAtBytes, 1, SPLIT_BYTES_MAX) ??
+    validateNumber("the rate", splitAtWrites, 1, LOAD_PER_SECOND_MAX),
+  "table-load": ({ perSecond, keys, forMs }) =>
+    (KEY_PATTERNS.includes(keys) ? undefined : `${keys} is not a valid choice of keys`) ??
+    validateNumber("the rate", perSecond, 0, LOAD_PER_SECOND_MAX) ??
+    validateNumber("the time", forMs, 1, DURATION_MS_MAX),
 };
 
 function validateQuorum(what: string, given = 1): string | undefined {
@@ -329,6 +355,9 @@ const DESCRIPTIONS: ForEachKind<string> = {
         `${zipf ? ", few of them hot" : ""}, for ${forMs} ms`,
   move: ({ node, swaps }) => `${node} is told to swap tokens: ${swaps.map((swap) => swap.join("-")).join(", ")}`,
   call: ({ node, store, how, key, value }) => `${node} ${store}: ${how} ${key} ${value}`.trimEnd(),
+  "table-settings": ({ writes, mode }) =>
+    `the table allows ${writes} writes a second${mode === "per-partition" ? ", in equal shares" : mode === "global" ? " in total" : " at first"}`,
+  "table-load": ({ perSecond }) => `clients send ${perSecond} writes a second to the table`,
 };
 
 /** All kinds of actions. */

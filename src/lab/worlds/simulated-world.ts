@@ -35,7 +35,7 @@ import { type LabOptions, type StartingNode, validateOptions } from "./options.t
 import { SimulationObserver } from "./simulation-observer.ts";
 import { standingView } from "./preformed-view.ts";
 import { WatchedWorld } from "./watched-world.ts";
-import { LOAD_LABEL, LabError, type LoadStatus, refusal } from "./world.ts";
+import { LOAD_LABEL, LabError, type LoadStatus, type TrafficStatus, refusal } from "./world.ts";
 import type { MembershipChange } from "../../core/membership/membership-change.ts";
 
 export const NODES_EVER_MAX = 512;
@@ -52,12 +52,13 @@ export const JOIN_IN_TURN_MAX = 8;
 /** The maximum number of client contexts to keep. */
 const CONTEXTS_MAX = 10_000;
 const OPERATIONS_SEED = 0x1ab;
+const TABLE_ACTIONS: readonly LabAction["do"][] = ["call", "table-settings", "table-load"];
 
 /**
  * The actions that every simulated world supports. `catch` is unnecessary, because users can act on messages in flight.
- * `server` and `call` are added only in worlds that have a server or tables.
+ * `server` and TABLE_ACTIONS are added only in worlds that have a server or tables.
  */
-const ABILITIES = ACTION_KINDS.filter((kind) => kind !== "catch" && kind !== "server" && kind !== "call");
+const ABILITIES = ACTION_KINDS.filter((kind) => kind !== "catch" && kind !== "server" && !TABLE_ACTIONS.includes(kind));
 
 /** What a client at a node last read or wrote for a key. */
 interface Seen {
@@ -102,7 +103,7 @@ export class SimulatedWorld extends WatchedWorld {
     };
     const abilities = new Set<LabAction["do"]>(ABILITIES);
     if (options.nodes.some(isServer)) abilities.add("server");
-    if (WithCalls !== undefined) abilities.add("call");
+    if (WithCalls !== undefined) for (const kind of TABLE_ACTIONS) abilities.add(kind);
     this.abilities = abilities;
     this.#servers = options.nodes.filter(isServer).map(({ name }) => nodeIdOf(name));
     this.partitions = options.parameters.partitions;
@@ -151,6 +152,10 @@ export class SimulatedWorld extends WatchedWorld {
 
   get load(): LoadStatus | undefined {
     return this.#load && { act: this.#load.load, ...this.#load.counts };
+  }
+
+  get traffic(): TrafficStatus | undefined {
+    return this.#calls?.traffic;
   }
 
   /** Runs all events up to and including this time. */
@@ -237,9 +242,16 @@ export class SimulatedWorld extends WatchedWorld {
         return () => this.#read(node, act.key as Key, act.r);
       }
       case "call": {
-        const [node, calls] = [this.#alive(act.node), this.#calls];
-        if (calls === undefined) throw refusal("not-able", "The nodes of this world have no tables");
+        const [node, calls] = [this.#alive(act.node), this.#tables()];
         return () => calls.perform(node, act);
+      }
+      case "table-settings": {
+        const [node, { traffic }] = [this.#alive(act.node), this.#tables()];
+        return () => traffic.configure(node, act);
+      }
+      case "table-load": {
+        const { traffic } = this.#tables();
+        return () => traffic.start(act);
       }
       case "bucket": {
         const node = this.#member(act.node);
@@ -405,6 +417,11 @@ export class SimulatedWorld extends WatchedWorld {
         this.watch.recordWorldEvent(`the load is over: ${asked} requests, ${failed} of them failed so far`);
       },
     };
+  }
+
+  #tables(): Calls {
+    if (this.#calls === undefined) throw refusal("not-able", "The nodes of this world have no tables");
+    return this.#calls;
   }
 
   #several(names: readonly string[]): NodeId[] {

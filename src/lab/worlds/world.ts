@@ -54,6 +54,8 @@ export interface LabWorld {
   storedAt?(node: NodeId): readonly StoredKey[];
   /** The status of the load generator, if it is running. */
   readonly load?: LoadStatus | undefined;
+  /** The partitioned table and the writes to it, in a simulated world with tables. */
+  readonly traffic?: TrafficStatus | undefined;
   /** The key's preference list in this node's view; undefined if the node is not running or has no view. */
   preferenceListAt(node: NodeId, key: Key): PreferenceList | undefined;
   /** The preference lists of all partitions in this node's view, in order; empty if the node has no view. */
@@ -143,6 +145,25 @@ export interface LoadStatus {
   readonly asked: number;
   readonly answered: number;
   readonly failed: number;
+}
+
+export interface TrafficStatus {
+  readonly partitions: readonly TablePartition[];
+  readonly writes: readonly Readonly<TableWrite>[];
+}
+
+/** A part of the hash range, which runs from 0 to 1, and the nodes that believe that they lead it. */
+export interface TablePartition {
+  readonly from: number;
+  readonly to: number;
+  readonly leaders: readonly NodeId[];
+}
+
+/** When a write was sent, and where its key lies in the hash range. */
+export interface TableWrite {
+  readonly at: Millis;
+  readonly position: number;
+  outcome: "waiting" | "admitted" | "throttled" | "failed";
 }
 
 /** The label prefix of requests from the load generator. */
