@@ -47,9 +47,9 @@ async function unitTests() {
   return vitest([], { env: { PROPERTY_SEED: String(DAILY_SEED) } });
 }
 
-async function chaos() {
+async function chaos(mode) {
   await requireChromium();
-  return program(["e2e/chaos/run.ts", "--minutes", "10", "--visitors", "--seed", String(DAILY_SEED)], { minutes: 45 });
+  return program(["e2e/chaos/run.ts", "--minutes", "10", mode, "--seed", String(DAILY_SEED)], { minutes: 45 });
 }
 
 function fuzz() {
@@ -80,7 +80,8 @@ const STEPS = [
   ["worlds", "all explored worlds", () => program(["src/sim/exhaustive/run-explore.ts"], HOURS)],
   ["world-mutants", "mutants of the worlds", () => program(["src/sim/exhaustive/run-explored-mutants.ts"], HOURS)],
   ["load", "tabs under load", () => browserTests(["--project=load"])],
-  ["chaos", "ten minutes of chaos with visitors", chaos],
+  ["chaos", "ten minutes of chaos with visitors", () => chaos("--visitors")],
+  ["chaos", "ten minutes of chaos with a splitting table", () => chaos("--bank")],
   ["full", "slow browser tests, and those at full size", classroom],
   ["full", "server tests at full size", () => vitest(["e2e/node/servers"], FULL_SIZE)],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],

@@ -26,7 +26,7 @@ jobs:
           - { part: worlds, minutes: 330 }
           - { part: world-mutants, minutes: 330 }
           - { part: load, minutes: 55 }
-          - { part: chaos, minutes: 55 }
+          - { part: chaos, minutes: 100 }
           - { part: full, minutes: 160 }
           - { part: firefox, minutes: 55 }
           - { part: webkit, minutes: 55 }

@@ -11,9 +11,12 @@ export class FaultRounds {
   readonly #stage: Stage;
   readonly #log: LogFile;
   readonly #minutes: number;
+  readonly #recovery: (() => Promise<void>) | undefined;
   readonly #startedAt = performance.now();
 
-  constructor(stage: Stage, log: LogFile, minutes: number) {
+  /** After each fault, the next one waits for `recovery`. */
+  constructor(stage: Stage, log: LogFile, minutes: number, recovery?: () => Promise<void>) {
+    this.#recovery = recovery;
     this.#stage = stage;
     this.#log = log;
     this.#minutes = minutes;
@@ -44,6 +47,7 @@ export class FaultRounds {
       this.#log.note("fault", { fault });
       this.counts[fault] = (this.counts[fault] ?? 0) + 1;
       await inject(fault, this.#stage, prng);
+      await this.#recovery?.();
       await pause(prng.between(200, 1_500));
     }
   }

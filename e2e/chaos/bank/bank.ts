@@ -20,6 +20,8 @@ const TELLERS = 8;
 const VOTERS = 3;
 const PARTITIONS_MAX = 16;
 const SPLITS_PER_MINUTE_MAX = 4;
+const TRANSFERS_BETWEEN_FAULTS = 20;
+const CALM_MS_MAX = 20_000;
 const POLL_MS = 500;
 
 /** "untested" means that the run did not reach what it is meant to check. */
@@ -59,7 +61,7 @@ class Run implements TellerHost {
     await stage.tabs[0]!.page.evaluate((names) => window.bank.openAccounts(names), BRANCHES.flat());
     await this.#settle();
     say(`${stage.tabs.length} tabs in ${stage.browsers.length} browsers hold ${BRANCHES.flat().length} accounts.`);
-    const faults = new FaultRounds(stage, this.log, minutes);
+    const faults = new FaultRounds(stage, this.log, minutes, () => this.#awaitTransfers());
     for (let round = 1; !faults.isOver; round++) {
       await faults.round(round > 1 ? ["wiped disk"] : [], prng, (stop) => [
         this.#allowSplits(faults, prng.fork(), stop),
@@ -73,6 +75,13 @@ class Run implements TellerHost {
     }
     for (const tab of stage.tabs) await this.#audit(tab);
     return this.#conclude(faults);
+  }
+
+  /** Continuous faults would keep the table unavailable, so that they would interrupt no commit. */
+  async #awaitTransfers(): Promise<void> {
+    const wanted = this.ledger.count("acknowledged") + TRANSFERS_BETWEEN_FAULTS;
+    const endsAt = performance.now() + CALM_MS_MAX;
+    while (this.ledger.count("acknowledged") < wanted && performance.now() < endsAt) await pause(POLL_MS);
   }
 
   async #allowSplits(faults: FaultRounds, prng: Prng, stop: AbortSignal): Promise<void> {
