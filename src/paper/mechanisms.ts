@@ -672,12 +672,10 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   E7: {
     from: "DynamoDB 4.4",
     title: "a hot partition is split by the requests for its keys; this does not help with a single hot key or a scan",
-    lesson:
-      "Here the ring always has Q equal partitions, so that the position of a key depends only on its hash. With few " +
-      "popular keys their owners are hot in every placement, as the figure shows; a split does not help with a " +
-      "single hot key either. The group of the tables does not split.",
-    source: ["src/paper/figures/balance.ts"],
-    commands: ["paper:balance"],
+    source: ["src/core/tables/partitions/split-point.ts", "src/core/tables/partitions/splitter.ts"],
+    limits:
+      "Only for tables with `partitions`, up to 16 for each table; they never merge. The ring of the buckets always " +
+      "has Q equal partitions.",
   },
   E8: {
     from: "DynamoDB 4.5",

@@ -210,8 +210,17 @@ const SPOILERS: Readonly<Record<string, RegExp>> = {
 /** Matches a node's name in lowercase. The node "a" is recognised by the word or punctuation that follows it. */
 const LOWERCASE_NODE = /(?<![\w’.“])(?:[b-fmx]|a(?=[.,]| (?:is|has|and)\b))(?![\w”])/;
 
+const PICTURES = new Map(lessons.map((lesson) => [lesson.id, picturesOf(lesson)]));
+
+// Paper: E7.
+test("a busy partition splits among its hot keys, but not while it has only one", () => {
+  const [one, ten] = PICTURES.get("hot-key")!;
+  expect(one!.answered).toContain("1 of 1 busy");
+  expect(ten!.answered).toContain("2 of 2 busy");
+});
+
 describe.each(lessons)("$id", (lesson) => {
-  const pictures = picturesOf(lesson);
+  const pictures = PICTURES.get(lesson.id)!;
 
   test("each picture shows what its question says, and the outcome only afterwards", () => {
     expect(EXPECTED[lesson.id]).toHaveLength(pictures.length);

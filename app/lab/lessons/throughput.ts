@@ -41,8 +41,7 @@ const isThrottling = ({ throttled }: Rates): boolean => throttled > 0;
 const busiestIn = (world: LabWorld): number => Math.max(...tableHeat(world, 0).partitions.map(({ sent }) => sent));
 
 function leaderNote({ id }: LabNode, world: LabWorld): string | undefined {
-  const led = partitionsIn(world).filter(({ leaders }) => leaders.includes(id));
-  return led.length === 0 ? undefined : `leads ${led.length}`;
+  return partitionsIn(world).some(({ leaders }) => leaders.includes(id)) ? "leader" : undefined;
 }
 
 /** Chooses the rate that is nearest to the measured one. */
@@ -101,7 +100,8 @@ const hotPartition: Lesson = {
   rounds: [
     round({
       figure: heatFigure,
-      question: "All 10 writes a second are admitted. Now both partitions split by size. How many are admitted then?",
+      question:
+        "Two partitions share 24 writes a second, and one gets 10. Both split by size. How many of the 10 are admitted?",
       choices: { three: "About 3", six: "About 6", ten: "All 10" },
       action: "We halve the size limit of a partition, as if the table had doubled.",
       moves: [
@@ -164,7 +164,7 @@ const hotPartition: Lesson = {
       ],
       observe: byRate({ five: 5, ten: 10, twenty: 20 }),
       why:
-        "Each leader draws tokens from the table’s one bucket as it needs them, so idle partitions waste nothing. " +
+        "Each leader draws from the table’s budget as much as it needs, so idle partitions waste nothing. " +
         "This is global admission control, and Tabring’s default.",
     }),
   ],

@@ -103,7 +103,7 @@ describe("figure 8", () => {
   });
 });
 
-// Paper: D10, E7.
+// Paper: D10.
 test("with even keys only placement 3 keeps most nodes in balance; with skewed keys none does", () => {
   const rows = measureImbalance(3);
   const row = (placement: PlacementStrategy, keys: "uniform" | "zipf") =>
