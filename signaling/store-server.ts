@@ -10,7 +10,7 @@ import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
-import { TableArchive } from "../src/store/point-in-time/table-archive.ts";
+import { TableArchive } from "../src/node/archive/table-archive.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { DYNAMODB_PATH, Endpoint, serveDisabled } from "./dynamodb/endpoint.ts";
 import { SavedWrites } from "./dynamodb/saved-writes.ts";

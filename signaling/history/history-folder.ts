@@ -2,7 +2,7 @@
 
 import { constants, mkdir, open, readdir, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import type { ArchiveFiles } from "../../src/store/point-in-time/archive-files.ts";
+import type { ArchiveFiles } from "../../src/node/archive/archive-files.ts";
 import { PRIVATE_MODE, syncFolder, unlessMissing, writeAll, writePrivate } from "../storage/private-files.ts";
 
 /** The archive leaves this much of the disk to the server's log, so that it is not what stops the writes. */

@@ -19,7 +19,7 @@ const dynamoDbCode = onDemand("DynamoDB's requests", () => import("../core/dynam
 
 const PAGE_ROWS = 4_096;
 
-/** A server's archive of tables; see `store/point-in-time/`. */
+/** A server's archive of tables; see `node/archive/`. */
 export interface ArchivePort extends ArchiveJobs {
   /** Called after each step, with the replica of group 0. */
   observe(replica: Replica): void;

@@ -19,6 +19,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
       "tables",
       "partitions",
       "capacity",
+      "point-in-time",
       "schemas",
       "files",
       "channels",

@@ -1,6 +1,6 @@
 /**
- * Runs jobs on the archives of the cluster's servers, from any node. A job can take minutes, so the caller starts it and
- * then polls for its result. The time limit applies to each poll.
+ * Runs jobs on the archives of the cluster's servers, from any node. A job can take minutes, so the caller starts it
+ * and then polls for its result. The time limit applies to each poll.
  */
 
 import type { RequestOptions } from "../../api.ts";

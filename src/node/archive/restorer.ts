@@ -7,10 +7,10 @@ import type { Row } from "../../core/tables/entry.ts";
 import { isRestoreMarker, jobIn } from "../../core/tables/point-in-time/restore-marker.ts";
 import type { Rows } from "../../core/tables/rows.ts";
 import type { ArchivedTable, TableAsk } from "../../core/tables/table-request.ts";
-import type { StoreHost } from "../parts.ts";
-import { tableError } from "../tables/table-errors.ts";
-import { TableSender } from "../tables/table-sender.ts";
-import { OUTCOME_UNKNOWN } from "./archive-calls.ts";
+import type { StoreHost } from "../../store/parts.ts";
+import { OUTCOME_UNKNOWN } from "../../store/point-in-time/archive-calls.ts";
+import { tableError } from "../../store/tables/table-errors.ts";
+import { TableSender } from "../../store/tables/table-sender.ts";
 import { type TableImage, itemsOf } from "./table-image.ts";
 
 /** Long enough for several elections. */

@@ -3,7 +3,7 @@
 import { onTestFinished } from "vitest";
 import type { Item, TableVotes } from "../../../core/tables/table-request.ts";
 import { nodeId } from "../../../memory-cluster.ts";
-import { TableCluster } from "../../tables/testing/table-cluster.ts";
+import { TableCluster } from "../../../store/tables/testing/table-cluster.ts";
 import type { ArchiveFiles } from "../archive-files.ts";
 import { TableArchive } from "../table-archive.ts";
 

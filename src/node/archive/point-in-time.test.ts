@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { InvalidTableRequestError, NoTableError } from "../../base/errors.ts";
 import { Prng } from "../../base/prng.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
-import { type Book, TableCluster } from "../tables/testing/table-cluster.ts";
+import { type Book, TableCluster } from "../../store/tables/testing/table-cluster.ts";
 import { ArchiveCluster } from "./testing/archive-cluster.ts";
 
 const history = { keepMs: 86_400_000 };
@@ -58,7 +58,7 @@ test("restores to 100 random moments equal a model, across snapshots, crashes an
   }
 }, 60_000);
 
-test("a dropped table comes back under its name, with the indexes of that moment and without expired items", async () => {
+test("a dropped table comes back under its name, with its earlier indexes and without expired items", async () => {
   const cluster = await ArchiveCluster.recording();
   const store = cluster.at(1);
   const settings = { partition: "id", expires: "until", indexes: { by: { partition: "by" } } };

@@ -12,8 +12,8 @@ import type { Replica } from "../../core/tables/replica.ts";
 import type { Rows } from "../../core/tables/rows.ts";
 import { completeSettings } from "../../core/tables/table-list.ts";
 import type { ArchivePort } from "../../driver/table-start.ts";
-import { INTERNALS, type StoreInternals } from "../internals.ts";
-import { type Job, type JobResult, OUTCOME_UNKNOWN } from "./archive-calls.ts";
+import { INTERNALS, type StoreInternals } from "../../store/internals.ts";
+import { type Job, type JobResult, OUTCOME_UNKNOWN } from "../../store/point-in-time/archive-calls.ts";
 import { CorruptFile } from "./archive-files.ts";
 import { BackupOperations } from "./backup-operations.ts";
 import { type ArchiveParts, Recorder } from "./recorder.ts";
@@ -34,7 +34,7 @@ export class TableArchive implements ArchivePort {
   readonly #results = new Map<string, string>();
   #restorer: Restorer | undefined;
   #replica: Replica | undefined;
-  /** The term and commit index of the last search for interrupted restores, and whether to search at the next commit. */
+  /** The log position of the last search for interrupted restores, and whether to search at the next commit. */
   #searched = { term: -1, index: 0, isDue: true };
   #isStopped = false;
 

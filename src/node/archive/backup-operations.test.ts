@@ -2,9 +2,9 @@
 
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { expect, test } from "vitest";
-import { dynamodbConfig } from "../dynamodb.ts";
-import { ArchiveCluster } from "../store/point-in-time/testing/archive-cluster.ts";
-import { COUNTERS, addOne } from "./testing/requests.ts";
+import { dynamodbConfig } from "../../dynamodb.ts";
+import { COUNTERS, addOne } from "../../dynamodb/testing/requests.ts";
+import { ArchiveCluster } from "./testing/archive-cluster.ts";
 
 const TableName = "counters";
 const BY_COUNT = {

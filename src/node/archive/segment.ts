@@ -8,6 +8,7 @@ import { tablePrefix } from "../../core/tables/address.ts";
 import { isDropMarker } from "../../core/tables/drop.ts";
 import { type Entry, type Row, batchesOf, rowWeight } from "../../core/tables/entry.ts";
 import { historyAddress, historyIn } from "../../core/tables/point-in-time/history-setting.ts";
+import { type Span, union } from "../../store/point-in-time/spans.ts";
 import {
   type ArchiveFiles,
   CorruptFile,
@@ -17,7 +18,6 @@ import {
   writeFrames,
   writeManifest,
 } from "./archive-files.ts";
-import { type Span, union } from "./spans.ts";
 import { type TableImage, settingsAddresses, settingsView } from "./table-image.ts";
 
 const GAPS_MAX = 1_024;

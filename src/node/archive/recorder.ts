@@ -13,9 +13,9 @@ import { type Entry, type Row, entryWeight } from "../../core/tables/entry.ts";
 import { historyIn } from "../../core/tables/point-in-time/history-setting.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import type { Clock } from "../../driver/ports.ts";
+import { type Span, coveredOnce, includes } from "../../store/point-in-time/spans.ts";
 import { type ArchiveFiles, readManifests, removeFiles } from "./archive-files.ts";
 import { type Manifest, Segment } from "./segment.ts";
-import { type Span, coveredOnce, includes } from "./spans.ts";
 import { itemsOf, settingsAddresses } from "./table-image.ts";
 
 const PREFIX = "history-";
