@@ -88,8 +88,8 @@ export function errorOf(failure: Failure, doubt: Doubt): DynamoDbError {
     case "full":
       return new DynamoDbError(
         "ItemCollectionSizeLimitExceededException",
-        `The tables have reached Tabring's limit of ${GROUP_BYTES_MAX / 1_048_576} MiB in all. ${NOTHING} Delete ` +
-          "items or tables.",
+        `The tables have reached Tabring's limit of ${(failure.bytesMax ?? GROUP_BYTES_MAX) / 1_048_576} MiB ` +
+          `in all. ${NOTHING} Delete items or tables.`,
       );
     case "invalid":
       return new DynamoDbError("ValidationException", `${failure.fault}. ${NOTHING}`);

@@ -47,12 +47,15 @@ export function removalRows(table: string, index: number, view: RowView): Row[] 
   return [...present, ...capacityAddressesIn(table, view)].map((address) => [address, null, index, 0]);
 }
 
-/** The addresses that remain of dropped tables. Every marker follows its table's rows. */
-export function remainsOfDropped(view: RowView): string[] {
-  return [...view.within(tablePrefix(SETTINGS))].filter(isDropMarker).flatMap(([marker]) => {
+/** The addresses that remain of dropped tables, up to about `countMax`. Every marker follows its table's rows. */
+export function remainsOfDropped(view: RowView, countMax = Infinity): string[] {
+  const remains: string[] = [];
+  for (const [marker] of [...view.within(tablePrefix(SETTINGS))].filter(isDropMarker)) {
     const table = String(parseAddress(marker).key[0]);
     // The drop of a typed table writes only its marker.
-    const ofCapacity = capacityAddressesIn(table, view);
-    return ofCapacity.concat([...[...view.within(tablePrefix(table))].map(([address]) => address), marker]);
-  });
+    remains.push(...capacityAddressesIn(table, view));
+    for (const [address] of view.within(tablePrefix(table))) if (remains.push(address) >= countMax) return remains;
+    remains.push(marker);
+  }
+  return remains;
 }

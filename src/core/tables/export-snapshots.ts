@@ -54,7 +54,8 @@ export class ExportSnapshots {
       if (from > 0) return { outcome: "failed", failure: { code: "changes-gone" } };
       if (this.#held.size >= SNAPSHOTS_MAX) return { outcome: "failed", failure: { code: "overloaded" } };
       // Left-behind items belong to this cluster's history, not to its tables.
-      const rows = committed.all().filter(([address]) => !address.startsWith(tablePrefix(LEFT_BEHIND)));
+      const leftBehind = tablePrefix(LEFT_BEHIND);
+      const rows = committed.all().filter((row) => !row[0].startsWith(leftBehind));
       snapshot = { rows, report, heldUntil: 0 };
       this.#held.set(id, snapshot);
     }

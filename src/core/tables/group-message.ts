@@ -267,7 +267,7 @@ const failure = union<TableFailure>("code", {
   "older-node": { node },
   denied: { mayTakeEffect: flag, denial },
   "no-table": { table: tableName, isTyped: maybe(flag) },
-  full: {},
+  full: { bytesMax: maybe(count) },
   overloaded: {},
   "changes-gone": {},
   "not-ready": {},
@@ -509,7 +509,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     seats: knownSeats,
     page,
     number: count,
-    count: integer(1, 4_096),
+    count: integer(1, LIST_MAX),
     history: maybe(history),
   },
   "append-reply": {

@@ -264,6 +264,11 @@ export class Leader {
       index >= this.#noOpIndex && index <= this.#ownMatchIndex && isQuorum(log.config, (node) => this.has(node, index));
     const index = Math.max(...indexes.filter((each) => each > log.commitIndex && isCommitted(each)));
     if (index > log.commitIndex) {
+      // Otherwise the log could move on during every transfer of a large snapshot, and the follower never catch up.
+      log.neededFrom = Infinity;
+      for (const [node, { transfer, nextIndex }] of this.#followers)
+        if (answers(node))
+          log.neededFrom = Math.min(log.neededFrom, transfer ? transfer.snapshot.at.index + 1 : nextIndex);
       log.commit(index);
       if (this.#followers.size > 0) this.#noticeAt = Math.min(this.#noticeAt, host.now + COMMIT_NOTICE_MS);
     }

@@ -5,7 +5,8 @@
  *
  *   base <= snapshot <= commitIndex <= last
  *
- * Limits: committed entries beyond LOG_WEIGHT_MAX are compacted. The leader limits the uncommitted ones.
+ * Limits: committed entries beyond LOG_WEIGHT_MAX are compacted once their pages are written; see PACE. The leader
+ * limits the uncommitted ones. One incoming snapshot at a time.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -14,9 +15,21 @@ import { type Entry, type LogPosition, type Page, entryWeight, batchesOf } from 
 import * as shapes from "./group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, type TermStart, lastTerms, unknownUpTo, upTo } from "./history.ts";
 import { PAGE_WEIGHT, Rows } from "./rows.ts";
+import { StoredPages } from "./stored-pages.ts";
 import type { TableDisk } from "./table-disk.ts";
 
 const LOG_WEIGHT_MAX = 4 * 1_048_576;
+/**
+ * The weight of pages that may be written per weight of committed entries. The cost of a write therefore does not grow
+ * with the tables. Instead, writes that are scattered over all pages let the log grow to about half the tables' size.
+ */
+const PACE = 2;
+/** How much unused allowance for writing pages is carried over to later commits. */
+const CREDIT_MAX = 524_288;
+/** The most entries by which one commit shortens the log. */
+const SHRINK_MAX = 1_024;
+/** An incoming snapshot with more pages than this is written to disk as it arrives. */
+const UNSTAGED_PAGES_MAX = 16;
 
 export interface SavedLog {
   /** The position before the first entry. Without rows, the newest entry that this node may have acknowledged. */
@@ -24,8 +37,11 @@ export interface SavedLog {
   /** The committed configuration. It applies unless a later entry has another. */
   readonly seats: shapes.IndexedConfiguration;
   readonly hasRows: boolean;
+  /** Every page has the effects of the entries up to this index. */
   readonly snapshot: number;
   readonly pages: number;
+  /** Some pages have the effects of the entries up to this index. Builds of protocol 3 drop this field. */
+  readonly pagesUpTo?: number | undefined;
   readonly committed: number;
   readonly lastIndex: number;
   /**
@@ -55,6 +71,8 @@ export class Log {
   committedConfig = NO_CONFIG;
   /** Lets a server's archive see each committed entry before it is compacted. */
   onApplied: ((index: number, entry: Entry) => void) | undefined;
+  /** A lagging follower needs the entries from this index on. They are kept unless they outweigh the rows. */
+  neededFrom = Infinity;
   readonly #disk: TableDisk;
   readonly #operationsMax: number;
   #entries: Entry[] = [];
@@ -64,10 +82,15 @@ export class Log {
   /** The total weight of the committed entries. */
   #weight = 0;
   #snapshot = 0;
-  #pages = 0;
+  readonly #pages: StoredPages;
+  #pagesUpTo: number | undefined;
+  /** The weight of pages that may be written now. */
+  #credit = CREDIT_MAX;
+  #incoming: { readonly index: number; readonly term: number; readonly pages: Page[]; readonly rows: Rows } | undefined;
 
   constructor(disk: TableDisk, operationsMax: number) {
     this.#disk = disk;
+    this.#pages = new StoredPages(disk);
     this.#operationsMax = operationsMax;
     this.rows = new Rows(operationsMax);
   }
@@ -78,20 +101,20 @@ export class Log {
    */
   restore(saved: SavedLog, read: <T>(shape: Shape<T>, key: string) => T | undefined): boolean {
     const pages = Array.from({ length: saved.pages }, (_, i) => read(shapes.page, `page/${i}`));
-    this.rows = new Rows(
-      this.#operationsMax,
-      pages.filter((page) => page !== undefined),
-    );
+    this.rows = new Rows(this.#operationsMax);
+    // Outcomes are evicted in order, so those after the snapshot are left to the replay.
+    for (const page of pages) if (page !== undefined) this.rows.load(page, saved.snapshot);
     this.#compacted = (saved.hasHistory && read(shapes.history, "history")) || unknownUpTo(saved.base.index);
     this.hasRows = saved.hasRows;
-    this.#pages = saved.pages;
+    this.#pages.load(pages);
+    this.#pagesUpTo = saved.pagesUpTo;
     this.base = saved.base;
     this.commitIndex = this.#snapshot = saved.snapshot;
     this.config = this.committedConfig = saved.seats;
     for (let index = saved.base.index + 1; index <= saved.lastIndex; index++) {
       const entry = read(shapes.entry, `log/${index}`);
-      // An entry that is lost before the snapshot gets a placeholder, because the snapshot has its effects.
-      if (entry === undefined && index > saved.snapshot) break;
+      // A lost entry gets a placeholder if pages are ahead of it, because the state before it cannot be rebuilt.
+      if (entry === undefined && index > Math.max(saved.snapshot, saved.pagesUpTo ?? 0)) break;
       this.#push(entry ?? { term: this.last.term, wall: 0, rows: [] });
       if (index <= saved.snapshot) this.#weight += entryWeight(this.#entries.at(-1)!);
     }
@@ -105,9 +128,14 @@ export class Log {
 
   get saved(): SavedLog {
     const { base, hasRows, commitIndex: committed } = this;
-    const [seats, snapshot, pages] = [this.committedConfig, this.#snapshot, this.#pages];
+    const [seats, snapshot, pages, pagesUpTo] = [
+      this.committedConfig,
+      this.#snapshot,
+      this.#pages.count,
+      this.#pagesUpTo,
+    ];
     const hasHistory = this.#compacted.from < base.index;
-    return { base, seats, hasRows, snapshot, pages, committed, lastIndex: this.last.index, hasHistory };
+    return { base, seats, hasRows, snapshot, pages, pagesUpTo, committed, lastIndex: this.last.index, hasHistory };
   }
 
   get history(): History {
@@ -115,7 +143,8 @@ export class Log {
   }
 
   get memory(): unknown {
-    return [this.saved, this.#compacted, this.#entries, this.rows.memory];
+    const incoming = this.#incoming && [this.#incoming.index, this.#incoming.term, this.#incoming.pages];
+    return [this.saved, this.#compacted, this.#entries, this.rows.memory, incoming];
   }
 
   get last(): LogPosition {
@@ -160,47 +189,111 @@ export class Log {
 
   commit(index: number): void {
     if (index <= this.commitIndex) return;
+    const [count, weightBefore] = [index - this.commitIndex, this.#weight];
+    // New pages would overwrite the staged ones, and a log that advances needs no snapshot.
+    this.#dropIncoming();
     this.#apply(index);
     // The commit index need not be flushed: after a restart the node learns it again from the leader.
     this.#disk.changed("lazy");
-    while (this.#weight > LOG_WEIGHT_MAX) {
-      if (this.base.index === this.#snapshot) this.#storeSnapshot(this.rows.pages());
-      const oldest = this.#entries.shift()!;
+    this.#credit = Math.min(CREDIT_MAX, this.#credit) + PACE * (this.#weight - weightBefore);
+    this.#compact(count + SHRINK_MAX);
+  }
+
+  /** Returns false if the pace does not allow it. */
+  #writePage(): boolean {
+    if (this.#credit <= 0) return false;
+    this.#credit -= this.#pages.writeNext(this.rows);
+    this.#pagesUpTo = this.commitIndex;
+    return true;
+  }
+
+  #compact(countMax: number): void {
+    while (this.#pages.hasOvergrown) if (!this.#writePage()) break;
+    let count = 0;
+    while (this.#weight > LOG_WEIGHT_MAX && count < countMax) {
+      const index = this.base.index + 1;
+      if (index >= this.neededFrom && this.#weight <= this.rows.bytes) break;
+      if (this.#pages.dirtySince <= index) {
+        if (this.#writePage()) continue;
+        break;
+      }
+      const oldest = this.#entries[count++]!;
       this.#weight -= entryWeight(oldest);
-      this.base = { index: this.base.index + 1, term: oldest.term };
+      this.base = { index, term: oldest.term };
       this.#disk.set(`log/${this.base.index}`, null);
       if (this.#starts[0]?.[0] === this.base.index || this.#compacted.from === this.base.index - 1) {
         this.#storeHistory(this.history);
         this.#starts = this.#starts.filter((start) => start[0] > this.base.index);
       }
     }
+    if (count > 0) this.#entries.splice(0, count);
+    this.#snapshot = Math.max(this.#snapshot, this.base.index);
   }
 
   /**
-   * A snapshot of the committed state, in at least one page. It also includes the committed entries still in the log,
+   * A snapshot of the committed state, in at least one page. It also includes the latest committed entries,
    * so that change cursors stay valid if the receiver becomes the leader.
    */
   snapshot(): Snapshot {
     const entries = this.#entries.slice(0, this.commitIndex - this.base.index);
+    let skipped = entries.length;
+    for (let weight = 0; skipped > 0; skipped--) {
+      weight += entryWeight(entries[skipped - 1]!);
+      if (weight > LOG_WEIGHT_MAX) break;
+    }
+    entries.splice(0, skipped);
+    const baseIndex = this.base.index + skipped;
     const runs = entries.length === 0 ? [[]] : batchesOf(entries, entryWeight, PAGE_WEIGHT);
     return {
       at: { index: this.commitIndex, term: this.termAt(this.commitIndex)! },
-      base: this.base,
+      base: { index: baseIndex, term: this.termAt(baseIndex)! },
       seats: this.committedConfig,
       pages: [...this.rows.pages(), ...runs.map((run) => ({ rows: [], outcomes: [], entries: run }))],
     };
   }
 
-  install({ base, seats, pages }: Omit<Snapshot, "at">, history: History | undefined): void {
-    this.clear(base, seats, history);
+  /** Replaces the log and the rows, in one step. */
+  install(snapshot: Omit<Snapshot, "at">, history: History | undefined): void {
+    this.#adopt(snapshot, history, new Rows(this.#operationsMax, snapshot.pages));
+    this.#pages.replace(this.rows.pages());
+  }
+
+  /**
+   * Takes a page of the leader's snapshot, and returns how many it has. The last one installs the snapshot. Until then
+   * the present rows and entries stay valid, in memory and on disk, because they may have been acknowledged.
+   */
+  receive(copy: Omit<shapes.MessageOf<"copy">, "type" | "group" | "era" | "incarnation" | "round">): number {
+    const { at, term, page, number, count } = copy;
+    if (this.#incoming?.term !== term || this.#incoming.index !== at.index) {
+      this.#dropIncoming();
+      this.#incoming = { index: at.index, term, pages: [], rows: new Rows(this.#operationsMax) };
+    }
+    const { pages, rows } = this.#incoming;
+    if (number !== pages.length) return pages.length;
+    const isStaged = count > UNSTAGED_PAGES_MAX;
+    rows.load(page);
+    if (isStaged && page.entries.length === 0) this.#pages.stage(page);
+    if (pages.push(page) < count) return pages.length;
+    this.#adopt({ ...copy, pages }, copy.history, rows);
+    if (isStaged) this.#pages.adoptStaged();
+    else this.#pages.replace(rows.pages());
+    return count;
+  }
+
+  #dropIncoming(): void {
+    this.#incoming = undefined;
+    this.#pages.dropStaged();
+  }
+
+  #adopt({ base, seats, pages }: Omit<Snapshot, "at">, history: History | undefined, rows: Rows): void {
+    this.#reset(base, seats, history);
     this.hasRows = true;
-    this.rows = new Rows(this.#operationsMax, pages);
+    this.rows = rows;
     for (const entry of pages.flatMap(({ entries }) => entries)) {
       this.append(entry);
       this.#weight += entryWeight(entry);
     }
-    this.commitIndex = this.last.index;
-    this.#storeSnapshot(this.rows.pages());
+    this.#snapshot = this.commitIndex = this.last.index;
   }
 
   /**
@@ -208,6 +301,11 @@ export class Log {
    * that lacks that entry. `history` is undefined if the leader speaks protocol 3.
    */
   clear(base: LogPosition, seats: shapes.IndexedConfiguration, history: History | undefined): void {
+    this.#reset(base, seats, history);
+    this.#pages.replace([]);
+  }
+
+  #reset(base: LogPosition, seats: shapes.IndexedConfiguration, history: History | undefined): void {
     for (let index = this.last.index; index > this.base.index; index--) this.#disk.set(`log/${index}`, null);
     this.base = base;
     this.hasRows = false;
@@ -218,7 +316,8 @@ export class Log {
     this.#starts = [];
     this.#storeHistory(history ?? unknownUpTo(base.index));
     this.#weight = 0;
-    this.#storeSnapshot([]);
+    this.#snapshot = base.index;
+    this.#incoming = this.#pagesUpTo = undefined;
     this.#disk.changed("strict");
   }
 
@@ -233,6 +332,7 @@ export class Log {
       const entry = this.entry(++this.commitIndex)!;
       this.rows.apply(this.commitIndex, entry);
       this.onApplied?.(this.commitIndex, entry);
+      this.#pages.onApplied(this.commitIndex, entry);
       this.#weight += entryWeight(entry);
       if (entry.seats !== undefined && this.commitIndex > this.committedConfig.index)
         this.committedConfig = { ...entry.seats, index: this.commitIndex };
@@ -242,12 +342,5 @@ export class Log {
   #storeHistory(history: History): void {
     this.#compacted = lastTerms(upTo(history, this.base.index), TERMS_MAX);
     this.#disk.set("history", this.#compacted.from < this.base.index ? JSON.stringify(this.#compacted) : null);
-  }
-
-  #storeSnapshot(pages: readonly Page[]): void {
-    for (let i = 0; i < Math.max(pages.length, this.#pages); i++)
-      this.#disk.set(`page/${i}`, i < pages.length ? JSON.stringify(pages[i]) : null);
-    this.#pages = pages.length;
-    this.#snapshot = this.commitIndex;
   }
 }

@@ -39,6 +39,7 @@ export class Reconfiguration {
   #isSettled = false;
   /** The `tableVotes` setting that the last check used. */
   #rule: TableVotes | undefined;
+  #isForServersOnly = false;
 
   constructor(replica: Replica, leader: Leader) {
     this.#replica = replica;
@@ -92,6 +93,9 @@ export class Reconfiguration {
       }
     if (this.#transfer !== undefined) return this.#advanceTransfer();
     if (this.#rule !== ruleIn(log.rows)) [this.#rule, this.#isSettled] = [ruleIn(log.rows), false];
+    const { isForServersOnly } = this.#replica;
+    if (this.#isForServersOnly !== isForServersOnly)
+      [this.#isForServersOnly, this.#isSettled] = [isForServersOnly, false];
     if (this.#isSettled || log.config.index > log.commitIndex) return;
     if (log.config.old !== undefined) leader.append({ rows: [], seats: { now: log.config.now } });
     else if (this.#replica.isVoter) this.#reconfigure();
@@ -107,8 +111,9 @@ export class Reconfiguration {
   }
 
   #eligible(): GroupMember[] {
-    const { host, spares } = this.#replica;
-    const staying = host.members().filter(({ node, isLeaving }) => !isLeaving && !spares.has(node));
+    const { host, spares, isForServersOnly } = this.#replica;
+    const able = host.members().filter(({ isServer, isOlder }) => !isForServersOnly || (isServer && !isOlder));
+    const staying = able.filter(({ node, isLeaving }) => !isLeaving && !spares.has(node));
     return staying.filter(({ node }) => host.reachable(node) && !this.#unresponsive.has(node));
   }
 
@@ -119,8 +124,9 @@ export class Reconfiguration {
     const eligible = this.#eligible();
     const preferred = preferredFor(partitionIn(log.rows), eligible);
     const incumbents = [...preferred.map(({ node }) => node), host.self, ...votersOf(log.config), ...leader.followers];
+    const rule = this.#isForServersOnly ? "servers" : this.#rule;
     const { voters, learners } =
-      eligible.length > 0 ? selectVoters(eligible, incumbents, this.#rule) : { voters: log.config.now, learners: [] };
+      eligible.length > 0 ? selectVoters(eligible, incumbents, rule) : { voters: log.config.now, learners: [] };
     const wanted = [...voters.map(({ node }) => node), ...learners];
     for (const node of wanted) leader.add(node);
     if (!sameVoters(voters, log.config.now)) {

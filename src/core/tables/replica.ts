@@ -7,14 +7,11 @@
  *   standing   candidate. Requests votes in the next term, once its own vote is flushed
  *   waiting    leader, but not serving until its no-op is committed and the old lease has expired (`leader.ts`)
  *   leading    leader that serves requests (`serving.ts`)
- *
- * Limits: one incoming snapshot at a time.
  */
 
 import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Shape } from "../protocol/shapes.ts";
-import { type LogPosition, type Page } from "./entry.ts";
 import { eraAfter, sharedUpTo } from "./era.ts";
 import type { GroupHost, GroupSeed } from "./group-host.ts";
 import type { Body, GroupMessage, IndexedConfiguration, MessageOf } from "./group-message.ts";
@@ -25,13 +22,14 @@ import { Log, NO_CONFIG, START } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import { STATE_FORMAT, type SavedState, savedState } from "./saved-state.ts";
 import { TableDisk, diskPrefix } from "./table-disk.ts";
-import type { GroupChange, LeftItem, TableVotes } from "./table-request.ts";
+import { GROUP_BYTES_MAX, type GroupChange, type LeftItem, type TableVotes } from "./table-request.ts";
 import { defaultRule, ruleIn, ruleRow } from "./vote-rule.ts";
 
 /** A new era skips this many indexes, so that the item versions of the old era are not reused. */
 const ERA_GAP = 2 ** 20;
 /** A status message carries two terms: the last committed one, and possibly an uncommitted one. */
 const STATUS_TERMS = 2;
+const SERVERS_BYTES_MAX = 128 * 1_048_576;
 
 export type Role = "following" | "asking" | "standing" | "waiting" | "leading";
 /** The group's stored values by key. A corrupt value is undefined. */
@@ -76,7 +74,6 @@ export class Replica {
   #announcement: { readonly term: number; readonly rule: TableVotes } | undefined;
   /** The history of the previous era that this era continues; undefined if this node has not learned it. */
   #origin: History | undefined;
-  #incomingSnapshot: { readonly at: LogPosition; readonly term: number; readonly pages: Page[] } | undefined;
 
   constructor(host: GroupHost, saved: SavedTables) {
     this.host = host;
@@ -99,6 +96,12 @@ export class Replica {
     const origin = read(shapes.origin, "origin");
     if (origin?.era === this.era) this.#origin = origin.history;
     if (!this.log.restore(state.log, read)) this.distrustDisk();
+    // Delete the pages of a snapshot that was still arriving.
+    const pagePrefix = `${diskPrefix(this.group)}page/`;
+    for (const key of saved.keys()) {
+      const slot = key.startsWith(pagePrefix) ? Number(key.slice(pagePrefix.length)) : -1;
+      if (slot >= state.log.pages) this.disk.set(`page/${slot}`, null);
+    }
     // A node that served in its current term has waited out all other leases and acknowledged no leader since.
     if (this.term > 0 && this.served === this.term) this.ackedAt = -Infinity;
   }
@@ -112,7 +115,6 @@ export class Replica {
   get memory(): unknown {
     const { role, leader, ackedAt, heardAt, clockOffsetMs, left } = this;
     const parts = [
-      this.#incomingSnapshot,
       this.spares,
       this.suspended,
       this.concededTo,
@@ -134,9 +136,24 @@ export class Replica {
     return this.#reportedConfig.index > config.index || config.now.length === 0 ? this.#reportedConfig : config;
   }
 
-  /** The cluster's `tableVotes`. Undefined if this node has no rows and no leader has announced the setting. */
+  /** The `tableVotes` in effect. Undefined if this node has no rows and no leader has announced the setting. */
   get rule(): TableVotes | undefined {
+    if (this.isForServersOnly) return "servers";
     return this.#announcement?.rule ?? (this.log.hasRows ? (ruleIn(this.log.rows) ?? "shared") : undefined);
+  }
+
+  /** The size beyond which this node, as the leader, rejects writes that add data. */
+  get bytesMax(): number {
+    return this.#isServer && ruleIn(this.log.rows) === "servers" ? SERVERS_BYTES_MAX : GROUP_BYTES_MAX;
+  }
+
+  /** Whether the rows are too large for tabs and older builds, which then get neither a vote nor a copy. */
+  get isForServersOnly(): boolean {
+    return this.log.rows.isLarge && this.#isServer;
+  }
+
+  get #isServer(): boolean {
+    return this.host.members().some(({ node, isServer }) => isServer && node === this.host.self);
   }
 
   /**
@@ -244,6 +261,7 @@ export class Replica {
   follow(leader?: NodeId): void {
     if (this.leads) this.note("stepped-down");
     this.role = "following";
+    this.log.neededFrom = Infinity;
     this.leader = leader;
   }
 
@@ -312,7 +330,7 @@ export class Replica {
     this.era = era;
     this.served = 0;
     this.#reportedConfig = NO_CONFIG;
-    this.#incomingSnapshot = this.promised = this.concededTo = this.#announcement = this.#origin = undefined;
+    this.promised = this.concededTo = this.#announcement = this.#origin = undefined;
     this.#keepOrigin(origin);
   }
 
@@ -401,19 +419,14 @@ export class Replica {
 
   onSnapshot(from: NodeId, message: MessageOf<"copy">): void {
     const { log } = this;
-    const { at, term, number } = message;
+    const { at } = message;
     if (!this.#accepts(from, message)) return;
     // The log already has this position. Installing would drop later entries, which may have been acknowledged.
     if (log.hasRows && (at.index <= log.commitIndex || log.termAt(at.index) === at.term))
       return this.#reply(from, message, "has", at.index);
     if (at.index < log.commitIndex) return this.#reply(from, message, "differs", 0);
-    if (this.#incomingSnapshot?.term !== term || this.#incomingSnapshot.at.index !== at.index)
-      this.#incomingSnapshot = { at, term, pages: [] };
-    const { pages } = this.#incomingSnapshot;
-    if (number === pages.length) pages.push(message.page);
-    if (pages.length < message.count) return this.#reply(from, message, "empty", pages.length);
-    this.#incomingSnapshot = undefined;
-    log.install({ ...message, pages }, message.history);
+    const received = log.receive(message);
+    if (received < message.count) return this.#reply(from, message, "empty", received);
     this.#reply(from, message, "has", log.commitIndex);
   }
 
@@ -426,7 +439,7 @@ export class Replica {
     this.follow(from);
     if (this.contradicts(history)) this.#reportedConfig = NO_CONFIG;
     this.log.clear(at, seats, history);
-    this.#incomingSnapshot = this.concededTo = undefined;
+    this.concededTo = undefined;
     this.isDoubtful = false;
     if (isDoubtful) this.sendStatus(from);
   }

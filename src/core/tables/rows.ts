@@ -6,16 +6,21 @@ import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWei
 import { type IndexDefinition, RowIndex } from "./row-index.ts";
 import { SortedList } from "./sorted-list.ts";
 
-const OUTCOME_WEIGHT = 64;
+export const OUTCOME_WEIGHT = 64;
 /** Keeps a page below 64 KiB, the size at which Chromium moves a value into a file of its own. */
 export const PAGE_WEIGHT = 48_000;
 /** Building a full table's index at once would block a node for a second, and a phone until its links time out. */
 const SLICE_WEIGHT = 256 * 1_024;
 /** The pause between two slices. */
 export const SLICE_PAUSE_MS = 1;
+/** The gap keeps a size near the threshold from sending the tabs one snapshot after another. */
+const LARGE_ABOVE_BYTES = 32 * 1_048_576;
+const LARGE_DOWN_TO_BYTES = 24 * 1_048_576;
 
 export class Rows {
   bytes = 0;
+  /** Whether the rows are too large for a tab to keep a copy. */
+  isLarge = false;
   /** Sorted by address. */
   readonly #rows = new SortedList<Row>();
   /** The secondary indexes that have been used, by table prefix. Bounded by the rows that define them. */
@@ -36,10 +41,13 @@ export class Rows {
 
   constructor(outcomesMax: number, pages: readonly Page[] = []) {
     this.#outcomesMax = outcomesMax;
-    for (const { rows, outcomes, digests } of pages) {
-      for (const row of rows) this.#set(row);
-      for (const [i, outcome] of outcomes.entries()) this.#remember(outcome, digests?.[i]);
-    }
+    for (const page of pages) this.load(page);
+  }
+
+  /** Adds the next page of a snapshot, without the outcomes of entries after `upTo`. */
+  load({ rows, outcomes, digests }: Page, upTo = Infinity): void {
+    for (const row of rows) this.#set(row);
+    for (const [i, outcome] of outcomes.entries()) if (outcome[1] <= upTo) this.#remember(outcome, digests?.[i]);
   }
 
   /** Operations up to this index may have been forgotten. */
@@ -104,8 +112,11 @@ export class Rows {
     }
   }
 
-  expiredAt(clock: Millis): Row[] {
-    return Array.from(this.#expiring.between("", `${encodePart(clock)}\uffff`), ([, row]) => row);
+  expiredAt(clock: Millis, countMax = Infinity): Row[] {
+    const rows: Row[] = [];
+    for (const [, row] of this.#expiring.between("", `${encodePart(clock)}\uffff`))
+      if (rows.push(row) >= countMax) break;
+    return rows;
   }
 
   outcomeOf(operation: string): Outcome | undefined {
@@ -132,16 +143,17 @@ export class Rows {
 
   /** Takes a snapshot. Rows are immutable, so it shares them instead of copying. */
   pages(): Page[] {
-    const ofOutcomes = batchesOf(this.#outcomes.values(), () => OUTCOME_WEIGHT, PAGE_WEIGHT);
-    return [
-      ...batchesOf(this.#rows.all(), rowWeight, PAGE_WEIGHT).map((rows) => ({ rows, outcomes: [], entries: [] })),
-      ...ofOutcomes.map((run) => ({
-        rows: [],
-        outcomes: run.map(({ outcome }) => outcome),
-        digests: run.map(({ digest }) => digest),
-        entries: [],
-      })),
-    ];
+    const runs = batchesOf(this.#rows.all(), rowWeight, PAGE_WEIGHT);
+    return [...runs.map((rows) => ({ rows, outcomes: [], entries: [] })), ...this.outcomePages()];
+  }
+
+  outcomePages(): Page[] {
+    return batchesOf(this.#outcomes.values(), () => OUTCOME_WEIGHT, PAGE_WEIGHT).map((run) => ({
+      rows: [],
+      outcomes: run.map(({ outcome }) => outcome),
+      digests: run.map(({ digest }) => digest),
+      entries: [],
+    }));
   }
 
   #remember(outcome: Outcome, digest = 0): void {
@@ -153,6 +165,7 @@ export class Rows {
     const old = row[1] === null ? this.#rows.delete(row[0]) : this.#rows.set(row);
     if (this.#indexes.size > 0) this.#updateIndexes(row);
     this.bytes += (row[1] === null ? 0 : rowWeight(row)) - (old === undefined ? 0 : rowWeight(old));
+    this.isLarge = this.bytes > (this.isLarge ? LARGE_DOWN_TO_BYTES : LARGE_ABOVE_BYTES);
     if (old !== undefined && old[3] > 0) this.#expiring.delete(expiryKeyOf(old));
     if (row[3] > 0 && row[1] !== null) this.#expiring.set([expiryKeyOf(row), row]);
   }

@@ -42,6 +42,7 @@ export const savedState: Shape<SavedState> = object({
     hasRows: flag,
     snapshot: count,
     pages: count,
+    pagesUpTo: or(undefined, count),
     committed: count,
     lastIndex: count,
     hasHistory: or(undefined, flag),

@@ -6,7 +6,7 @@
 const LEAF_MAX = 512;
 
 /** Binary search: the first index in a sorted array whose element does not satisfy `isBefore`. */
-function lowerBound<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
+export function lowerBound<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -26,13 +26,20 @@ export class SortedList<Item extends readonly [key: string, ...rest: unknown[]]>
   }
 
   all(): Item[] {
-    return this.#leaves.flat();
+    // `flat` takes many times as long.
+    return ([] as Item[]).concat(...this.#leaves);
   }
 
   get(key: string): Item | undefined {
     const [leaf, at] = this.#find((each) => each < key);
     const item = this.#leaves[leaf]?.[at];
     return item?.[0] === key ? item : undefined;
+  }
+
+  /** The last item whose key is not greater than this one. */
+  atOrBefore(key: string): Item | undefined {
+    const [leaf, at] = this.#find((each) => each <= key);
+    return at > 0 ? this.#leaves[leaf]![at - 1] : this.#leaves[leaf - 1]?.at(-1);
   }
 
   /** Returns the item that it has replaced. */

@@ -16,11 +16,13 @@ import { PAGE_WEIGHT } from "./rows.ts";
 
 /** Typed tables count their time to live in seconds. */
 const TTL_CHECK_MS = 1_000;
+/** The most rows that are deleted in one step. The next slice waits until they are committed. */
+const SLICE_ROWS = 2_048;
 
 export class Sweeper {
   readonly #replica: Replica;
   readonly #pending: PendingEntries;
-  /** An earlier leader may have stopped in the middle of a drop. */
+  /** A drop has further slices, or an earlier leader may have stopped in the middle of one. */
   #mayHaveDropped = true;
   /** The last entry that deleted rows of a dropped table. */
   #droppedUpTo = 0;
@@ -51,14 +53,16 @@ export class Sweeper {
     return this.#replica.log.commitIndex < this.#typedExpiry.index;
   }
 
-  /** Deletes the rows that have expired by `clock`. */
-  expire(clock: Millis): void {
+  /** Deletes the rows that have expired by `clock`. Returns false if more remain for a later slice. */
+  expire(clock: Millis): boolean {
     const { log } = this.#replica;
     const { rows, expiring } = this.#pending;
-    if (log.rows.firstExpiry > clock && expiring === 0) return;
-    const committed = log.rows.expiredAt(clock).filter(([address]) => !rows.has(address));
+    if (log.rows.firstExpiry > clock && expiring === 0) return true;
+    const slice = log.rows.expiredAt(clock, SLICE_ROWS);
+    const committed = slice.filter(([address]) => !rows.has(address));
     const pending = [...rows.values()].filter((row) => row[3] > 0 && row[3] <= clock);
     this.#delete([...committed, ...pending].map(([address]) => address));
+    return slice.length < SLICE_ROWS;
   }
 
   /**
@@ -82,8 +86,9 @@ export class Sweeper {
   /** Must run before any further write, so that a table of the same name starts empty. */
   finishDrops(appended?: Decision): void {
     if (!this.#mayHaveDropped && appended?.rows.some(isDropMarker) !== true) return;
-    this.#mayHaveDropped = false;
-    const remains = remainsOfDropped(this.#pending.view);
+    if (this.#mayHaveDropped && this.isDropping) return;
+    const remains = remainsOfDropped(this.#pending.view, SLICE_ROWS);
+    this.#mayHaveDropped = remains.length >= SLICE_ROWS;
     this.#delete(remains);
     if (remains.length > 0) this.#droppedUpTo = this.#replica.log.last.index;
   }

@@ -25,7 +25,7 @@ export const BATCH_ITEMS_MAX = 1_000;
 /** The maximum size of a transaction, of a batch, and of a page of results. */
 export const PAGE_BYTES_MAX = 1_048_576;
 export const PAGE_ITEMS_MAX = 1_000;
-/** The maximum size of all tables together. Beyond it, writes that add data are rejected. */
+/** The maximum size of a group in which tabs may vote; see `Replica.bytesMax`. */
 export const GROUP_BYTES_MAX = 16 * 1_048_576;
 /** The maximum length of a row's text. Every build drops a message that has a longer one. */
 export const ROW_LENGTH_MAX = 2 ** 21;
@@ -484,7 +484,9 @@ export type TableFailure =
   | { readonly code: "denied"; readonly mayTakeEffect: boolean; readonly denial: TableDenial }
   /** `isTyped` means that a typed table has this name. */
   | { readonly code: "no-table"; readonly table: string; readonly isTyped?: boolean | undefined }
-  | { readonly code: "full" | "overloaded" | "changes-gone" | "not-ready" };
+  /** `bytesMax` is the limit that applied, unless that is GROUP_BYTES_MAX. */
+  | { readonly code: "full"; readonly bytesMax?: number | undefined }
+  | { readonly code: "overloaded" | "changes-gone" | "not-ready" };
 
 export type TableResult =
   | {

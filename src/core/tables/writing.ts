@@ -44,8 +44,10 @@ export function decisionOf(
     if (ask.kind === "define" || ask.kind === "dynamodb-write") assertRecordable(written, replica.host);
     const growth = written.reduce((sum, row) => sum + weightOf(row) - weightOf(view.at(row[0])), 0);
     // Left-behind items and the group's internal settings must fit even when the group is full.
-    const bytesMax = (ask.kind === "hand-in" || ask.kind === "set-votes" ? 3 : 1) * GROUP_BYTES_MAX;
-    if (growth > 0 && log.rows.bytes + pending.weight + growth > bytesMax) throw new Refused({ code: "full" });
+    const reserve = ask.kind === "hand-in" ? 2 * GROUP_BYTES_MAX : 0;
+    const { bytesMax } = replica;
+    if (growth > 0 && ask.kind !== "set-votes" && log.rows.bytes + pending.weight + growth > bytesMax + reserve)
+      throw new Refused({ code: "full", ...(bytesMax !== GROUP_BYTES_MAX && { bytesMax }) });
     if (meter !== undefined && "writes" in ask) {
       // The entry of a transaction across groups has intents in place of the resulting rows.
       const { rows } = ask.route?.transaction

@@ -107,8 +107,8 @@ export const indexMutants = mutantsIn<Mutant>({
       trap: SURVIVES,
       bug: "A drop deletes its marker before the items, so the next leader does not finish it.",
       ...by("drop-outlives-its-leader"),
-      find: "[...[...view.within(tablePrefix(table))].map(([address]) => address), marker]",
-      replace: "[marker, ...[...view.within(tablePrefix(table))].map(([address]) => address)]",
+      find: "remains.push(marker);",
+      replace: "remains.unshift(marker);",
     },
   },
   "core/tables/reading.ts": {
@@ -120,6 +120,13 @@ export const indexMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/sweeper.ts": {
+    "drop-ends-after-a-slice": {
+      trap: "A table can be neither used nor created again.",
+      bug: "The leader deletes only the first slice of a dropped table's rows.",
+      ...by("crash-between-pages"),
+      find: "remains.length >= SLICE_ROWS",
+      replace: "false",
+    },
     "unfinished-drop": {
       trap: "A table can be neither used nor created again.",
       bug: "A new leader does not look for drops that its predecessor left unfinished.",

@@ -202,7 +202,37 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "true",
     },
   },
+  "core/tables/stored-pages.ts": {
+    "page-dirty-since-its-last-change": {
+      trap: "A restarted replica has other rows than it acknowledged.",
+      bug: "A changed page holds back only the last entry that changed it.",
+      ...by("crash-between-pages"),
+      find: "if (!this.#dirty.has(part)) this.#dirty.set",
+      replace: "this.#dirty.set",
+    },
+    "staged-over-the-present-pages": {
+      trap: "A restarted replica has other rows than it acknowledged.",
+      bug: "An incoming snapshot overwrites the present pages before it is complete.",
+      ...by("crash-during-a-snapshot"),
+      find: "this.count + this.#staged.length}`, JSON",
+      replace: "this.#staged.length}`, JSON",
+    },
+    "former-pages-survive-a-snapshot": {
+      trap: "A restarted replica has other rows than it acknowledged.",
+      bug: "Installing a large snapshot leaves the former pages on disk.",
+      ...by("crash-during-a-snapshot"),
+      find: "slot < this.count; slot++",
+      replace: "slot < 0; slot++",
+    },
+  },
   "core/tables/log.ts": {
+    "replay-starts-at-the-newest-page": {
+      trap: "A restarted replica has other rows than it acknowledged.",
+      bug: "A restart replays only the entries after the page that was written last.",
+      ...by("crash-between-pages"),
+      find: "Math.max(this.#snapshot, this.base.index)",
+      replace: "this.#pagesUpTo ?? this.#snapshot",
+    },
     "copies-uncommitted-rows": {
       trap: "A replica shows a write that never happens.",
       bug: "A snapshot includes the leader's uncommitted entries.",

@@ -43,6 +43,7 @@ export function requestFor(verb: string, command: TableCommand): Request | undef
     return { kind: "set-ttl", table, attribute, isEnabled: state !== "off", ...command.operation() };
   }
   if (verb !== "fill") return undefined;
+  const from = numbersOf(words).get("from") ?? 0;
   const put = (i: number): ItemWrite => ({ table, kind: "put", item: { [settings.partition]: FILL_KEY + i } });
-  return { kind: "batch", writes: Array.from({ length: FILL_ITEMS }, (_, i) => put(i)), ...command.operation() };
+  return { kind: "batch", writes: Array.from({ length: FILL_ITEMS }, (_, i) => put(from + i)), ...command.operation() };
 }

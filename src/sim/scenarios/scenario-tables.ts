@@ -126,6 +126,10 @@ export class ScenarioTables {
         if (result?.outcome !== "tables") return outcomeOf(result);
         return result.tables.map(({ name, typed }) => (typed ? TYPED : "") + name).join(" ") || "nothing";
       }
+      case "staged": {
+        const keys = [...simulator.diskOf(node).tables.keys()].filter((key) => key.includes("/0/page/"));
+        return keys.length - (simulator.tablesOf(node)?.group?.replica.log.saved.pages ?? 0);
+      }
       case "rows":
         return (
           simulator

@@ -197,7 +197,8 @@ function restoreError(failure: TableFailure, ask: TableAsk, state: string): Erro
   switch (failure.code) {
     case "full":
       return new TablesFullError(
-        `The archive's items do not fit: all tables together are limited to ${GROUP_BYTES_MAX / 1_048_576} MiB. ` +
+        `The archive's items do not fit: all tables together are limited to ` +
+          `${(failure.bytesMax ?? GROUP_BYTES_MAX) / 1_048_576} MiB. ` +
           `${state} Delete items, drop tables, or restore one table at a time.`,
       );
     case "invalid":

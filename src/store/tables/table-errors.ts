@@ -79,8 +79,8 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
       return throttled(failure, operationOf(ask));
     case "full":
       return new TablesFullError(
-        `The tables have reached their size limit of ${GROUP_BYTES_MAX / 1_048_576} MiB. ${NOTHING} ` +
-          "Delete items, or keep large values in a bucket.",
+        `The tables have reached their size limit of ${(failure.bytesMax ?? GROUP_BYTES_MAX) / 1_048_576} MiB. ` +
+          `${NOTHING} Delete items, or keep large values in a bucket.`,
       );
     case "changes-gone":
       return new ChangesGoneError(
