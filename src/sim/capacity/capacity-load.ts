@@ -17,7 +17,7 @@ const UNITS = { write: 4, eventual: 0.5 };
 const OVERLOAD = 2;
 const TIMEOUT_MS = 10_000;
 
-export interface Load {
+interface Load {
   readonly request: keyof typeof UNITS;
   /** The share of the requests that go to one key, through one node. */
   readonly skew: number;
@@ -37,7 +37,7 @@ export const LOADS = {
   "4 partitions, eventual, leader crashes": { request: "eventual", skew: 0.5, partitions: 4, crashes: true },
 } as const satisfies Record<string, Load>;
 
-export interface Trial {
+interface Trial {
   readonly rate: number;
   readonly burstSeconds: number;
   readonly seconds: number;
