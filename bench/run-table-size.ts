@@ -193,13 +193,14 @@ async function measureArchive(server: Server, items: number): Promise<void> {
 }
 
 async function addServer(first: Server): Promise<void> {
-  const second = await start(await scope.folder("second"), "--invite", await first.child.invite());
+  const second = await start(await scope.folder("second"), "--metrics", "--invite", await first.child.invite());
   await second.read();
-  const { report } = await first.table.get({ id: 0 }, PATIENT);
-  while ((await second.table.get({ id: 0 }, { reads: "eventual", ...PATIENT })).report.by === report.by) {
+  const metrics = new URL("/metrics", await second.child.invite());
+  while (!/^tabring_tables_bytes [1-9]/m.test(await (await fetch(metrics)).text())) {
     await write(first, WRITERS, () => prng.below(count));
-    await sleep(100);
+    await sleep(1_000);
   }
+  await sleep(1_000);
   console.log(`the second server: ${pauseOf(await second.read())}`);
 }
 
@@ -212,12 +213,12 @@ try {
   await store.setTable("items", { partition: "id", indexes: { teams: { partition: "team" } } }, PATIENT);
   await phase("index build", server, () => table.query(1, { index: "teams", limit: 1, ...PATIENT }));
   await measureArchive(server, items);
+  await phase("copy to a second server, during writes", server, () => addServer(server));
   await fill(server, items, Infinity).catch((error: unknown) => {
     if (!(error instanceof TablesFullError)) throw error;
     console.log(`${error.name}: ${error.message}`);
   });
   console.log(`a delete is then written: ${(await table.delete({ id: items }, PATIENT)).written}`);
-  await phase("copy of the full tables to a second server, during writes", server, () => addServer(server));
 } finally {
   await scope.close();
 }

@@ -11,8 +11,8 @@ export const tableCode = onDemand("the tables in archives", () => import("./arch
 
 /** The chunk size for copying an in-memory archive. */
 const SOURCE_BYTES = 1_048_576;
-/** Twice what all tables may hold. It bounds the memory for an archive that no cluster has written. */
-const TABLE_TEXT_MAX = 32 * 1_048_576;
+/** What a cluster can hold: 128 MiB in the main group and in each of 32 partitions. */
+const TABLE_TEXT_MAX = 33 * 128 * 1_048_576;
 
 /** Copies the bytes: the caller may reuse one buffer for all chunks, or change the archive while it is read. */
 async function* bytesOf(source: ArchiveSource): AsyncGenerator<Uint8Array> {
