@@ -1,4 +1,4 @@
-<!-- A table's hash range as a band of partitions, with their load and leaders, above a chart of its writes over time. -->
+<!-- A table's hash range as a band of partitions, with their load and leaders, and its writes over time. -->
 <script lang="ts">
   import type { Figure } from "./figure.ts";
 

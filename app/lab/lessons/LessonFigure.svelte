@@ -1,4 +1,4 @@
-<!-- Draws a figure in a lesson's card: carts, versions, logs, moved partitions, several rings, heat, or waiting times. -->
+<!-- Draws a figure in a lesson's card: carts, versions, logs, moved partitions, rings, heat, or waiting times. -->
 <script lang="ts">
   import NodeMark from "../../components/NodeMark.svelte";
   import { SIZE, arcsOf, sector } from "../bench/ring-geometry.ts";

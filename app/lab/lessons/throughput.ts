@@ -84,8 +84,8 @@ const hotPartition: Lesson = {
     "A shop pays for 24 writes a second to its table. Each partition gets an equal share, and throttles (refuses) " +
     "the rest. Ten popular books lie in one partition.",
   takeaway:
-    "With fixed shares, a growing table dilutes its throughput. Bursting covers a short rush, a split divides the hot " +
-    "keys, and global admission control lets any partition use what the others leave.",
+    "With fixed shares, a growing table dilutes its throughput. Bursting covers a short rush, a split divides the " +
+    "hot keys, and global admission control lets any partition use what the others leave.",
   before: [
     table({ mode: "global", burstSeconds: 300, splitAtBytes: undefined }),
     wait(3_000),
@@ -101,7 +101,8 @@ const hotPartition: Lesson = {
     round({
       figure: heatFigure,
       question:
-        "Two partitions share 24 writes a second, and one gets 10. Both split by size. How many of the 10 are admitted?",
+        "Two partitions share 24 writes a second, and one gets 10. Both split by size. How many of " +
+        "the 10 are admitted?",
       choices: { three: "About 3", six: "About 6", ten: "All 10" },
       action: "We halve the size limit of a partition, as if the table had doubled.",
       moves: [
@@ -142,7 +143,7 @@ const hotPartition: Lesson = {
       observe: (world) => {
         const { partitions, recent } = tableHeat(world, 0);
         const busy = partitions.filter(({ sent }) => sent > 0).length;
-        const seen = `They are in ${count(busy, "partition")}, which admit ${Math.round(recent.admitted)} writes a second.`;
+        const seen = `They are in ${count(busy, "partition")}, which admit ${Math.round(recent.admitted)} a second.`;
         return { answer: busy > 1 ? "among" : "beside", seen };
       },
       why:
@@ -152,7 +153,8 @@ const hotPartition: Lesson = {
     round({
       figure: heatFigure,
       question:
-        "The rush doubles to 20 writes a second. Then all partitions get one common budget of 24. How many are admitted?",
+        "The rush doubles to 20 writes a second. Then all partitions get one common budget of 24. " +
+        "How many are admitted?",
       choices: { five: "About 5", ten: "About 10", twenty: "All 20" },
       action: "We stop further splits, double the load, and then replace the shares with one budget.",
       moves: [
@@ -190,7 +192,8 @@ const hotKey: Lesson = {
   rounds: [
     round({
       figure: heatFigure,
-      question: `Partitions may now split at ${BUSY_WRITES} writes a second, and this one gets 10. How often does it split?`,
+      question:
+        `Partitions now split at ${BUSY_WRITES} writes a second, and this one gets 10. How ` + "often will it split?",
       choices: { never: "Never", once: "Once", often: "Repeatedly" },
       action: "We allow splits for consumption. The leader examines its load every 10 seconds.",
       moves: [table({ mode: "global", splitAtWrites: BUSY_WRITES }), run(14)],
@@ -199,13 +202,15 @@ const hotKey: Lesson = {
         const answer = length === 1 ? "never" : length === 2 ? "once" : "often";
         return { answer, seen: `The table has ${count(length, "partition")}.` };
       },
-      why: "One key has one hash. Wherever the range is cut, one side would get all writes, so the leader does not try.",
+      why:
+        "One key has one hash. Wherever the range is cut, one side would get all writes, so the " +
+        "leader does not try.",
     }),
     round({
       figure: heatFigure,
       question:
-        "The shop now adds a suffix from #0 to #9 to the key. How many writes a second does the busiest partition get " +
-        "in the end?",
+        "The shop now adds a suffix from #0 to #9 to the key. How many writes a second does the busiest partition " +
+        "get in the end?",
       choices: { one: "About 1", five: "About 5", ten: "All 10" },
       action: "Each sale now writes one of ten keys.",
       moves: [
@@ -217,11 +222,12 @@ const hotKey: Lesson = {
       ],
       observe: (world) => {
         const busiest = Math.round(busiestIn(world));
-        const seen = `The busiest of ${count(partitionsIn(world).length, "partition")} gets ${busiest} writes a second.`;
+        const seen = `The busiest of ${count(partitionsIn(world).length, "partition")} gets ${busiest} a second.`;
         return { answer: busiest < 3 ? "one" : busiest < 8 ? "five" : "ten", seen };
       },
       why:
-        `Two leaders share the work, and each stays below ${BUSY_WRITES}. This is write sharding. Its price is that a ` +
+        `Two leaders share the work, and each stays below ${BUSY_WRITES}. This is write sharding. ` +
+        "Its price is that a " +
         "reader has to fetch all ten keys.",
     }),
     round({

@@ -312,6 +312,8 @@ export function describeAct(act: LabAction): string {
   return (DESCRIPTIONS[act.do] as (act: LabAction) => string)(act);
 }
 
+const MODE_WORDS = { "per-partition": "in equal shares", global: "in total", "on-demand": "at first" };
+
 const DESCRIPTIONS: ForEachKind<string> = {
   put: ({ node, key, value }) => `${node} put ${key} ${value}`,
   delete: ({ node, key }) => `${node} delete ${key}`,
@@ -355,8 +357,7 @@ const DESCRIPTIONS: ForEachKind<string> = {
         `${zipf ? ", few of them hot" : ""}, for ${forMs} ms`,
   move: ({ node, swaps }) => `${node} is told to swap tokens: ${swaps.map((swap) => swap.join("-")).join(", ")}`,
   call: ({ node, store, how, key, value }) => `${node} ${store}: ${how} ${key} ${value}`.trimEnd(),
-  "table-settings": ({ writes, mode }) =>
-    `the table allows ${writes} writes a second${mode === "per-partition" ? ", in equal shares" : mode === "global" ? " in total" : " at first"}`,
+  "table-settings": ({ writes, mode }) => `the table allows ${writes} writes a second ${MODE_WORDS[mode]}`,
   "table-load": ({ perSecond }) => `clients send ${perSecond} writes a second to the table`,
 };
 
