@@ -95,7 +95,7 @@ test("questions stay in sight with their ring and figure, on a laptop and at 200
       }
       await page.setViewportSize(ZOOMED);
       await page.getByTestId("lab-next").click();
-      if (moves.some((move) => move.do === "wait" && move.stops)) await page.getByTestId("lab-finish").click();
+      if (moves.some((move) => move.do === "wait" && move.stops?.length)) await page.getByTestId("lab-finish").click();
       await expect(page.getByTestId("lesson-outcome")).toBeVisible();
       await page.getByTestId("lab-next").click();
     }

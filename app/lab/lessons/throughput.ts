@@ -192,8 +192,7 @@ const hotKey: Lesson = {
   rounds: [
     round({
       figure: heatFigure,
-      question:
-        `Partitions now split at ${BUSY_WRITES} writes a second, and this one gets 10. How ` + "often will it split?",
+      question: `Partitions split at ${BUSY_WRITES} writes a second, and this one gets 10. How often will it split?`,
       choices: { never: "Never", once: "Once", often: "Repeatedly" },
       action: "We allow splits for consumption. The leader examines its load every 10 seconds.",
       moves: [table({ mode: "global", splitAtWrites: BUSY_WRITES }), run(14)],
@@ -227,8 +226,7 @@ const hotKey: Lesson = {
       },
       why:
         `Two leaders share the work, and each stays below ${BUSY_WRITES}. This is write sharding. ` +
-        "Its price is that a " +
-        "reader has to fetch all ten keys.",
+        "Its price is that a reader has to fetch all ten keys.",
     }),
     round({
       figure: heatFigure,
