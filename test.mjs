@@ -85,6 +85,7 @@ const BACKGROUND_STEPS = [
   // The range includes seed 100, which runs twice to check that the simulator is deterministic.
   ["sim", "simulator, 16 fixed seeds", () => seeds(96, 16)],
   ["sim", "simulator, 8 fixed seeds with tables", () => seeds(1, 8, "--tables")],
+  ["sim", "simulator, 6 fixed seeds with splits", () => seeds(1, 6, "--splits")],
   // The long checks use the first 500 seeds of the day.
   ["sim", `simulator, 4 fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED + 501, 4)],
 ];

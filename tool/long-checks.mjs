@@ -22,6 +22,7 @@ import {
 
 const FRESH_SEEDS = 500;
 const GUEST_SEEDS = 2_000;
+const SPLIT_SEEDS = 500;
 /** The limit for steps that may take hours on two cores. It exists only to end a step that hangs. */
 const HOURS = { minutes: 300 };
 /** Runs the tests that are tagged `@full` at their full size (`e2e/support/full.ts`). */
@@ -74,6 +75,7 @@ const STEPS = [
   ["tables", `simulator, ${FRESH_SEEDS} fresh seeds with tables`, () => seeds(DAILY_SEED, FRESH_SEEDS, "--tables")],
   ["tables", "admission control under skewed loads", () => program(["src/sim/capacity/run-capacity.ts"], HOURS)],
   ["guests", `simulator, ${GUEST_SEEDS} fresh seeds with guests`, () => seeds(DAILY_SEED, GUEST_SEEDS, "--guests")],
+  ["splits", `simulator, ${SPLIT_SEEDS} fresh seeds with splits`, () => seeds(DAILY_SEED, SPLIT_SEEDS, "--splits")],
   ["fuzz", "ten minutes of fuzzing the parsers", fuzz],
   ["unit", `all unit tests, with property seed ${DAILY_SEED}`, unitTests],
   ["mutants", "all mutants of buckets, tables and guests", () => program(["src/sim/mutants/run-mutants.ts"], HOURS)],

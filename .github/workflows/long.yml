@@ -20,6 +20,7 @@ jobs:
           - { part: seeds, minutes: 330 }
           - { part: tables, minutes: 330 }
           - { part: guests, minutes: 60 }
+          - { part: splits, minutes: 60 }
           - { part: fuzz, minutes: 30 }
           - { part: unit, minutes: 40 }
           - { part: mutants, minutes: 330 }

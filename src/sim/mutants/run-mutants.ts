@@ -1,12 +1,12 @@
 /**
  * `npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10]`
- * `[--tables] [--guests]`
+ * `[--tables] [--guests] [--splits]`
  *
  * Tests the checkers: runs each mutant until a seed fails, `jobs` mutants at a time (by default one for each
  * core), each in its own copy of the source. The exit code is 1 if a mutant is not caught. Most mutants run
  * with all seeds from `first`, some only with the seeds of their theme (`focused-faults.ts`) or with one
  * scenario. `seeds-max` limits the number of seeds for each; quick ones come first (`quick-first.ts`).
- * `--tables` and `--guests` run only the mutants of that topic, each of which names its scenario or its seed.
+ * `--tables`, `--guests` and `--splits` run only the mutants of that topic, each of which names its scenario or its seed.
  *
  * The unchanged source runs first, with `control` seeds, and later with every seed that caught a mutant. If
  * such a seed fails anyway, it proves nothing: the search continues after it, and the exit code is 1.
@@ -25,6 +25,7 @@ import { quickFirst } from "./quick-first.ts";
 import { CommandLine } from "../run-arguments.ts";
 import { mutantNamed, mutants, runSeeds } from "./run-mutated.ts";
 import type { FailedSeed, SeedsReport } from "./run-to-failure.ts";
+import { splitMutants } from "./split-mutants.ts";
 import { tableMutants } from "./table-mutants.ts";
 
 interface Finding extends Pick<Mutant, "name" | "trap"> {
@@ -43,9 +44,9 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
 
 const line = new CommandLine(
   "npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10] " +
-    "[--tables] [--guests]",
+    "[--tables] [--guests] [--splits]",
   process.argv.slice(2),
-  { flags: ["json", "tables", "guests"], values: ["first", "seeds-max", "jobs", "control", "only"] },
+  { flags: ["json", "tables", "guests", "splits"], values: ["first", "seeds-max", "jobs", "control", "only"] },
 );
 const isJson = line.has("json");
 const firstSeed = line.number("first", 1) ?? 1;
@@ -78,7 +79,7 @@ function passesAnyway(seed: number, flags: readonly string[]): Promise<boolean> 
   return passes;
 }
 
-async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed }: Mutant): Promise<Finding> {
+async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed, splitSeed }: Mutant): Promise<Finding> {
   const { first, step } = theme === undefined ? { first: firstSeed, step: 1 } : seedsOfTheme(theme, firstSeed);
   const startedAt = performance.now();
   const finding = (seeds: number, failed: FailedSeed | undefined, message: string | undefined): Finding => ({
@@ -104,11 +105,13 @@ async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed }: Mutan
         return finding(0, undefined, `the unchanged source fails it too: ${firstLine(unfit.message)}`);
       return finding(0, failed, failed && firstLine(failed.message));
     }
-    const flags = tableSeed !== undefined ? ["--tables"] : guestSeed !== undefined ? ["--guests"] : [];
-    const known = tableSeed ?? guestSeed;
-    // All seeds with guests are quick.
+    const flags = Object.entries({ "--tables": tableSeed, "--guests": guestSeed, "--splits": splitSeed }).flatMap(
+      ([flag, seed]) => (seed === undefined ? [] : flag),
+    );
+    const known = tableSeed ?? guestSeed ?? splitSeed;
+    // All seeds with guests or splits are quick.
     const usual =
-      guestSeed === undefined
+      (guestSeed ?? splitSeed) === undefined
         ? quickFirst(first, seedsMax, step)
         : Array.from({ length: seedsMax }, (_, i) => first + i);
     const order = known === undefined ? usual : [known, ...usual].slice(0, seedsMax);
@@ -152,6 +155,7 @@ const ofTopics = [
     ? [...tableMutants, ...itemMutants, ...indexMutants, ...capacityMutants, ...historyMutants, ...backupMutants]
     : []),
   ...(line.has("guests") ? guestMutants : []),
+  ...(line.has("splits") ? splitMutants : []),
 ];
 const control = ofTopics.length > 0 ? [] : quickFirst(firstSeed, controlSeeds);
 const unfit = (await runSeeds(undefined, ["--each", ...control.map(String)])).failed;

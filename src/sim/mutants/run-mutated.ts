@@ -21,6 +21,7 @@ import { itemMutants } from "./item-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
 import type { SeedsReport } from "./run-to-failure.ts";
+import { splitMutants } from "./split-mutants.ts";
 import { tableMutants } from "./table-mutants.ts";
 
 const PROJECT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -41,6 +42,7 @@ export const mutants = [
   ...backupMutants,
   ...linkMutants,
   ...guestMutants,
+  ...splitMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */

@@ -1,6 +1,6 @@
 /**
  * `tsx run-to-failure.ts SEED...`, `--each SEED...` or `--scenario NAME`; `run-mutants.ts` starts it
- * in mutated trees. `--tables` after the seeds runs them with tables, and `--guests` with guests.
+ * in mutated trees. `--tables`, `--guests` or `--splits` after the seeds selects that kind of seed.
  *
  * Runs seeds until one fails or, with `--each`, all of the given ones. Prints one line of JSON: the number of
  * seeds that ran, and those that failed. A scenario counts as seed 0 and fails if one of its checks or an
@@ -49,8 +49,9 @@ function failureOfScenario(name: string): FailedSeed | undefined {
 const mode: AnySeedOptions = {
   tables: process.argv.includes("--tables") ? "sound-clocks" : undefined,
   guests: process.argv.includes("--guests"),
+  splits: process.argv.includes("--splits"),
 };
-const words = process.argv.slice(2).filter((word) => word !== "--tables" && word !== "--guests");
+const words = process.argv.slice(2).filter((word) => !["--tables", "--guests", "--splits"].includes(word));
 const [scenario] = words[0] === "--scenario" ? words.slice(1) : [];
 const each = words[0] === "--each";
 const seeds = scenario !== undefined ? [0] : words.slice(each ? 1 : 0).map(Number);

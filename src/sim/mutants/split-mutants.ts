@@ -1,0 +1,171 @@
+/** Deliberate bugs in splits and in commits across groups; see `mutants.ts`. Each names a seed that catches it. */
+
+import { type Mutant, mutantsIn } from "./mutants.ts";
+
+export const splitMutants = mutantsIn<Mutant>({
+  "core/tables/partitions/gate.ts": {
+    "split-freezes-nothing": {
+      trap: "A write during a split is lost.",
+      bug: "Writes to the moving side are not held back.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "return frozenFrom !== undefined && scope.some((address) => hashIn(address) >= frozenFrom);",
+      replace: "return false;",
+    },
+    "split-admits-new-locks": {
+      trap: "A transaction during a split is half applied.",
+      bug: "Intents are not held back during a split.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "return frozenFrom !== undefined || now < this.#priorityUntil;",
+      replace: "return now < this.#priorityUntil;",
+    },
+    "write-ignores-locks": {
+      trap: "A transaction overwrites a concurrent write.",
+      bug: "Only reads and transactions wait for locks.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "if (scope.some((address) => locks.has(address)))",
+      replace: 'if ((ask.kind === "get" || isPrepare(ask)) && scope.some((address) => locks.has(address)))',
+    },
+    "read-ignores-locks": {
+      trap: "A committed transaction appears group by group.",
+      bug: "Strong reads do not wait for locks.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "if (scope.some((address) => locks.has(address)))",
+      replace: 'if (ask.kind !== "get" && scope.some((address) => locks.has(address)))',
+    },
+    "commit-after-abort": {
+      trap: "A slow transaction is half applied.",
+      bug: "The home group commits an attempt that it has aborted.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "    if (abort !== undefined && pending.indexOf(abort) !== undefined) return ELSEWHERE;\n",
+    },
+    "export-ignores-locks": {
+      trap: "An export has half of a transaction.",
+      bug: "A snapshot is taken while intents are open.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "(intents > 0 || this.#pending.weight > 0)",
+      replace: "this.#pending.weight > 0",
+    },
+    "partition-forgets-silently": {
+      trap: "A late retry is applied twice.",
+      bug: "A partition assumes that it remembers every operation.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "return this.#splitter === undefined || since === Infinity ? since : localSince(this.#stamps, since);",
+      replace: "return this.#splitter === undefined ? since : Infinity;",
+    },
+  },
+  "core/tables/partitions/descriptor.ts": {
+    "outdated-route-served": {
+      trap: "An item is read from a group that no longer has it.",
+      bug: "A group does not compare the route with its range.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "route?.to === descriptor.to && route.version",
+      replace: "route?.version",
+    },
+  },
+  "core/tables/partitions/splitter.ts": {
+    "split-moves-locked-items": {
+      trap: "A prepared write stays in the parent.",
+      bug: "A split does not wait for open intents.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "    yield { at: host.now + DRAIN_MS, until: () => this.#open.intents === 0 };\n    if (this.#open.intents > 0) return false;\n",
+    },
+    "child-forgets-operations": {
+      trap: "A retry after a split is applied twice.",
+      bug: "The new group inherits no operation ids.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "      ...page,\n",
+      replace: "      ...page,\n      outcomes: [],\n      digests: [],\n",
+    },
+    "parent-keeps-moved-items": {
+      trap: "Scans and exports have an item twice.",
+      bug: "The moved side is not deleted.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "const moved = descriptor === undefined ?",
+      replace: "const moved = descriptor !== null ?",
+    },
+  },
+  "core/tables/partitions/catalog.ts": {
+    "abandoned-split-kept": {
+      trap: "An interrupted split leaves a group behind.",
+      bug: "Reservations are never retired.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "each.parent === parent && each.order < order",
+      replace: "each.parent === 0 && parent === 0 && each.order < order",
+    },
+  },
+  "core/tables/partitions/open-transactions.ts": {
+    "new-leader-forgets-locks": {
+      trap: "Prepared items are overwritten after an election.",
+      bug: "A new leader does not load the open intents.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "...pending.view.within(INTENTS), ",
+    },
+    "participant-aborts-alone": {
+      trap: "A committed transaction is half applied.",
+      bug: "A participant aborts whatever the home group replies.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "!isFailed(outcome) && outcome.failed === undefined",
+      replace: "false",
+    },
+    "decision-deleted-early": {
+      trap: "A committed transaction is half applied.",
+      bug: "The home group deletes its decision without waiting for the participants.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "let groups = participantsIn(row);",
+      replace: "let groups: number[] = [];",
+    },
+  },
+  "core/tables/partitions/two-phase-commit.ts": {
+    "doubtful-commit-aborted": {
+      trap: "A transaction that timed out is half applied.",
+      bug: "The coordinator aborts although the home group may have committed.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "if (!mayTakeEffect(decided)) abort();",
+      replace: "abort();",
+    },
+    "participant-vote-ignored": {
+      trap: "A transaction is applied although a condition failed.",
+      bug: "The coordinator drops the votes.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: 'vote = combined(vote, result, ask.kind === "batch");',
+      replace: "vote = {};",
+    },
+  },
+  "core/tables/partitions/merged-changes.ts": {
+    "feed-skips-to-the-split": {
+      trap: "A slow feed misses changes.",
+      bug: "The position in a new group always begins at its split.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "Number(index) > target.bornAt ?",
+      replace: "index !== undefined ?",
+    },
+  },
+  "core/tables/partitions/merged-pages.ts": {
+    "merged-page-skips-an-item": {
+      trap: "A scan misses items.",
+      bug: "A full page continues after the first item that did not fit.",
+      caughtBy: ["serializable"],
+      splitSeed: 1,
+      find: "next: entries[i - 1]!.cursor",
+      replace: "next: cursor",
+    },
+  },
+});
