@@ -20,6 +20,8 @@ const ENTRY_BYTES = 262_144;
 const PACE = 8;
 /** The file is flushed in steps, because one large flush would delay the flushes of commits. */
 const FLUSH_BYTES = 16 * 1_048_576;
+/** The most that is encoded in one turn of the event loop, during which the server answers nothing. */
+const TURN_BYTES = 4 * 1_048_576;
 const CATCH_UPS_MAX = 4;
 const KEYS_PER_SCAN = 1_024;
 /** Longer than any key in the log, so it sorts after all of them. */
@@ -109,7 +111,7 @@ export class LogRewrite {
       this.#owedBytes = Math.max(0, this.#owedBytes - pageBytes);
       page = [];
       pageBytes = 0;
-      if (this.#owedBytes > 0 && entries.length * ENTRY_BYTES < FLUSH_BYTES) continue;
+      if (this.#owedBytes > 0 && entries.length * ENTRY_BYTES < TURN_BYTES) continue;
       await this.#append(entries);
       entries = [];
       if (this.end - this.#flushedEnd >= FLUSH_BYTES) await this.#flush();
