@@ -234,7 +234,7 @@ const hotKey: Lesson = {
         "An on-demand table allows twice its previous peak, which is 10 writes a second. Sales jump to 30. When are " +
         "they throttled?",
       choices: WHEN,
-      action: "We switch to on-demand capacity, and triple the load.",
+      action: "We stop further splits, switch to on-demand capacity, and triple the load.",
       moves: [table({ mode: "on-demand", writes: 20 }), load(30, "suffixed"), run(17)],
       observe: byThrottling(16),
       why: "The table admitted 20 writes a second at once. That became its new peak, so the limit then doubled.",
