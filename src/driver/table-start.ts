@@ -59,6 +59,10 @@ export class TablesWatch {
     this.#archive = archive;
   }
 
+  get routesIndex(): number | undefined {
+    return this.#node.tables?.hosted?.routesIndex;
+  }
+
   get status() {
     const { tables, view: cluster } = this.#node;
     const view = tables?.group?.view;

@@ -29,6 +29,7 @@ export class OperationIds {
   readonly #remembered = new Map<string, number | null>();
   /** The highest index that is known to be committed. */
   #committed = 0;
+  #routesIndex = 0;
 
   constructor(random: (bytes: number) => Uint8Array) {
     this.#random = random;
@@ -37,6 +38,15 @@ export class OperationIds {
   /** Overwrites the index instead of keeping the maximum, because a recovery or a restored backup can lower it. */
   onCommitted(index: number): void {
     this.#committed = index;
+  }
+
+  /**
+   * A partition refuses a `since` from before its table was created, so such a write could not be retried after a
+   * timeout. Each index counts only once, so that it cannot undo a later `onCommitted`.
+   */
+  onRoutes(index: number): void {
+    if (index !== this.#routesIndex) this.#committed = Math.max(this.#committed, index);
+    this.#routesIndex = index;
   }
 
   /** `given` is the option `operation` of a call. */

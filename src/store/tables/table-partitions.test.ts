@@ -164,3 +164,16 @@ test("thresholds can change, but a table cannot become partitioned later", async
     expect(await cluster.failure(call)).toBeInstanceOf(InvalidArgumentError);
   }
 });
+
+test("a member's first write to a table that another one created can be retried after a timeout", async () => {
+  const { cluster } = await bank(3);
+  await cluster.clock.pass(3_000);
+  const table = cluster.at(2).table<Account>("accounts");
+  const add = (operation?: string) => table.update({ id: 1 }, { add: { cents: 1 } }, { operation });
+  cluster.cutOff(2);
+  const { operation, mayTakeEffect } = await cluster.failure<NoMajorityError>(add());
+  expect(mayTakeEffect).toBe(true);
+  cluster.hub.heal();
+  await cluster.clock.pass(20_000);
+  expect((await cluster.run(add(operation))).item?.cents).toBe(1);
+});

@@ -34,6 +34,7 @@ export class TableSender {
     end: Millis,
     askOf: (id: { readonly operation: string; readonly since: number }) => TableAsk,
   ): Promise<Outcome<Name>> {
+    this.operations.onRoutes(this.#host.driver().tables?.routesIndex ?? 0);
     const begun = this.operations.begin(options.operation);
     const ask = askOf({ operation: begun.operation, since: begun.since });
     const result = await this.send(ask, options.signal, end);

@@ -71,6 +71,11 @@ export class Groups {
     return this.#router?.routes;
   }
 
+  /** A committed index of group 0 that is at least as new as `routes`. */
+  get routesIndex(): number | undefined {
+    return this.#router?.committed;
+  }
+
   /** The groups that hold tables, as far as this node knows. */
   get inUse(): Group[] {
     const listed = this.#hasCurrentRoutes ? this.routes!.catalog.tables.flatMap(groupsOf) : undefined;

@@ -67,6 +67,10 @@ export class Router {
     this.tasks.start(this.#readCatalog());
   }
 
+  get committed(): number {
+    return this.#committed;
+  }
+
   /** Asks for a read of the catalog that begins after this call, and returns its number. */
   refresh(): number {
     return (this.#reads.wanted = this.#reads.begun + 1);
