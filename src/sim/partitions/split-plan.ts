@@ -76,7 +76,8 @@ export function sampleSplitPlan(prng: Prng, { without = [], dropActions = [], ca
   const recovery = { at: prng.between(4_000, faultsUntil - 4_000), kind: prng.pick(["wiped", "cut-off"] as const)! };
   const config = {
     ...defaultConfig,
-    ...(has("small-memory", 0.25) && { tableOperationsMax: 16 }),
+    // The build of protocol 3 drops `since`, so no leader can tell that a retry through it is too old.
+    ...(has("small-memory", 0.25) && olderTabs === 0 && { tableOperationsMax: 16 }),
     ...(prng.chance(0.2) && { tableLeaseMs: 0 }),
   };
   const parameters = parametersFrom({ n: 3, r: 2, w: 2, partitions: 8 });
