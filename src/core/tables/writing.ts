@@ -90,7 +90,10 @@ const weightOf = (row: Row | undefined): number => (typeof row?.[1] === "string"
 export function resultOfEntry(ask: WriteAsk, entry: Entry, report: TableReport): TableResult {
   if (entry.failure !== undefined) return { outcome: "failed", failure: entry.failure };
   if (ask.kind === "dynamodb-write") return { outcome: "dynamodb", ...replyIn(entry), report };
-  const share = "writes" in ask && ask.route !== undefined ? transactionResult(entry) : undefined;
+  const share = "writes" in ask ? transactionResult(entry) : undefined;
+  // After a drop, the retry of a transaction across groups may have no coordinator to collect the other items.
+  if (share !== undefined && ask.route?.transaction === undefined)
+    return { outcome: "written", failed: share.failed, refused: share.refused, items: [], report };
   if (share !== undefined) return { outcome: "written", ...share, report };
   if (ask.kind === "batch") return { outcome: "written", ...batchResult(entry), report };
   const items =

@@ -48,6 +48,16 @@ test.each([
   expect(outcomeOf(cluster.ask(ask))).toBe("forgotten");
 });
 
+test("the retry of a transaction whose partitioned table was dropped returns no internal rows as its items", () => {
+  const cluster = new CalmTables(1, 0);
+  cluster.define("a", "auto");
+  cluster.define("b");
+  const ask = cluster.increment(["a", "b"], [1]);
+  cluster.ask(ask);
+  drop(cluster, "a");
+  expect(cluster.ask(ask)).toMatchObject({ outcome: "written", items: [] });
+});
+
 test("a write that was refused for lack of its table is not applied once that table exists", () => {
   const cluster = new CalmTables(1, 0);
   const ask = cluster.increment(["a"], [1]);
