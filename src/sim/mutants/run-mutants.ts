@@ -6,7 +6,7 @@
  * core), each in its own copy of the source. The exit code is 1 if a mutant is not caught. Most mutants run
  * with all seeds from `first`, some only with the seeds of their theme (`focused-faults.ts`) or with one
  * scenario. `seeds-max` limits the number of seeds for each; quick ones come first (`quick-first.ts`).
- * `--tables`, `--guests` and `--splits` run only the mutants of that topic, each of which names its scenario or its seed.
+ * `--tables`, `--guests` and `--splits` run only the mutants of that topic. Each names its scenario or its seed.
  *
  * The unchanged source runs first, with `control` seeds, and later with every seed that caught a mutant. If
  * such a seed fails anyway, it proves nothing: the search continues after it, and the exit code is 1.

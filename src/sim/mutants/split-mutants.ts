@@ -76,7 +76,9 @@ export const splitMutants = mutantsIn<Mutant>({
       bug: "A split does not wait for open intents.",
       caughtBy: ["serializable"],
       splitSeed: 1,
-      find: "    yield { at: host.now + DRAIN_MS, until: () => this.#open.intents === 0 };\n    if (this.#open.intents > 0) return false;\n",
+      find:
+        "yield { at: host.now + DRAIN_MS, until: () => this.#open.intents === 0 };\n" +
+        "    if (this.#open.intents > 0) return false;\n",
     },
     "child-forgets-operations": {
       trap: "A retry after a split is applied twice.",

@@ -11,7 +11,7 @@ function stateIn(word: string): AccountState {
   return { account: accountOf(word[0]!), transfers, cents: transfers.length, version: transfers.length };
 }
 
-/** Each part of the script has a name, a start, an end, and then states or, for a transfer, its accounts and outcome. */
+/** Each part has a name, a start, an end, and then states or, for a transfer, its accounts and outcome. */
 function verdictOf(script: string): string | undefined {
   const history = new BankHistory();
   for (const part of script.split("; ")) {

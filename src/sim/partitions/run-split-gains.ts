@@ -20,7 +20,8 @@ const print = (...cells: string[]) =>
   );
 
 print(
-  `Each request, message and disk transaction takes ${CPU_COSTS.eachMs} ms of CPU, plus ${CPU_COSTS.kibibyteMs} ms per KiB.`,
+  `Each request, message and disk transaction takes ${CPU_COSTS.eachMs} ms of CPU, ` +
+    `plus ${CPU_COSTS.kibibyteMs} ms per KiB.`,
 );
 print("writes a second", "1 group", "2 groups", "4 groups");
 for (const [name, servers, tabs] of CLUSTERS) {
