@@ -14,7 +14,7 @@ export type Account = string;
 export const TRIALS = "trials";
 export const tableOf = (account: Account): string => account.slice(0, account.indexOf("/"));
 
-export interface Interval {
+interface Interval {
   readonly startedAt: number;
   readonly endedAt: number;
 }
@@ -45,7 +45,7 @@ export interface AccountState {
 }
 
 /** The states of some accounts at one moment of the interval. An eventual read starts at 0. */
-export interface Reading extends Interval {
+interface Reading extends Interval {
   /** That of the transfer, if the states are its reply. */
   readonly name: string;
   readonly states: readonly AccountState[];

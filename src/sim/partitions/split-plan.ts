@@ -22,7 +22,7 @@ const SPARED: readonly FaultClass[] = [
   "removals",
 ];
 
-export const AMBUSH_KINDS = ["crash", "cut-off", "freeze", "power-cut", "crash of others"] as const;
+const AMBUSH_KINDS = ["crash", "cut-off", "freeze", "power-cut", "crash of others"] as const;
 
 /** A fault at the leader that reaches `moment`, after `skipped` such moments have passed. */
 export interface SplitAmbush {
