@@ -304,8 +304,11 @@ export class Requests {
   /** Passes a request for a partitioned table to this node's router. */
   #handOver(request: Request): void {
     const { caller, ask, deadline } = request;
+    // Older builds send no `since`, which still shows after a member without the catalog has forwarded the write.
+    const isFromOlder = request.hops > 1 && "writes" in ask && ask.since === undefined;
     // An older build would mistake a partition's log index for one of group 0.
-    if (this.#isOlder(caller)) return this.#end(request, failed({ code: "invalid", fault: THROUGH_OLDER }));
+    if (isFromOlder || this.#isOlder(caller))
+      return this.#end(request, failed({ code: "invalid", fault: THROUGH_OLDER }));
     const isInDoubt = this.#mayTakeEffect(request);
     this.#forget(request);
     this.#replica.host.partitions!.route(ask, deadline, caller.kind !== "client", (result) =>
