@@ -67,7 +67,6 @@ class Run implements TellerHost {
         this.#allowSplits(faults, prng.fork(), stop),
         ...Array.from({ length: TELLERS }, () => runTeller(this, prng.fork(), stop)),
       ]);
-      await stage.rest();
       await this.#settle();
       await this.#audit(prng.pick(stage.tabs)!);
       const transfers = `${ledger.count("acknowledged")} transfers acknowledged`;
@@ -97,7 +96,10 @@ class Run implements TellerHost {
     }
   }
 
-  /** Waits until every group can afford to lose a disk, and counts the splits. */
+  /**
+   * Waits until every group can afford to lose a disk, and counts the splits. The ring may keep an absent member,
+   * because a tab joins as a new one if it opens while another tab runs its node.
+   */
   #settle(): Promise<void> {
     return until("every group has a leader and all its voters", async () => {
       const views = (await Promise.all(this.stage.tabs.map((tab) => tab.status()))).flatMap((status) => {
@@ -108,7 +110,13 @@ class Run implements TellerHost {
       this.#splits = groups.size - 2;
       for (const { group, leader, seenBy, reached, missing } of views)
         if (leader === seenBy && reached.length === VOTERS && missing.length === 0) groups.delete(group);
-      return groups.size === 0 || JSON.stringify(views.filter(({ group }) => groups.has(group)));
+      if (groups.size === 0) return true;
+      const unsettled = views.filter(({ group }) => groups.has(group));
+      this.log.note("unsettled", { unsettled });
+      // Only a request makes a browser run the voters of its closed tabs.
+      const scan = async () => void (await window.tabring!.store.table("bank").scan());
+      await Promise.all(this.stage.browsers.map(({ tabs }) => answerOf(tabs[0]!.page.evaluate(scan))));
+      return JSON.stringify(unsettled);
     });
   }
 
