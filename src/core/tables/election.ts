@@ -22,6 +22,7 @@ const LONG_AGO_MS = 3_600_000;
 /** A leader that leaves a request unanswered and has sent nothing for this long may be replaced. */
 const LEADER_SILENCE_MS = 1_500;
 const JITTER_MS = 150;
+const HEAD_START_MS = 200;
 const RETRY_MS = 400;
 const ATTEMPTS_MAX = 6;
 
@@ -69,6 +70,8 @@ export class Election {
     if (this.wakeAt < Infinity) return;
     const isAlone = isQuorum(this.#replica.log.config, (node) => node === host.self);
     this.wakeAt = host.now + (isAlone || this.#isServer(host.self) ? 0 : 1 + host.random(JITTER_MS));
+    // Partitions transfer leadership between equal nodes, and the others must not outrun the target.
+    if (this.#replica.group !== 0 && !isAlone) this.wakeAt += HEAD_START_MS;
   }
 
   /** Starts or repeats the pre-vote when it is due. Gives up when a leader appears or the attempts are used up. */

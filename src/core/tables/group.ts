@@ -56,6 +56,7 @@ export class Group {
   /** What the last status said about this node's disk and about `tableVotes`. */
   #announced = "";
   #isClosing = false;
+  #ledUntil: Millis = -Infinity;
   /** The commit index at which this leader last looked for changes of the catalog. */
   #catalogIndex = 0;
 
@@ -316,7 +317,7 @@ export class Group {
       const service = new Service(replica, leader, this.#requests.admission, (request, result) =>
         this.#requests.onResult(this.#host.self, request, result),
       );
-      this.#leadership = { leader, service, reconfiguration: new Reconfiguration(replica, leader) };
+      this.#leadership = { leader, service, reconfiguration: new Reconfiguration(replica, leader, this.#ledUntil) };
     } else if (message.type === "news") {
       if (this.#divergence.onStatus(from, message)) return this.#beginEra();
       replica.onStatus(from, message);
@@ -378,6 +379,7 @@ export class Group {
     const leadership = this.#leadership;
     if (leadership === undefined || this.replica.leads) return;
     this.#leadership = undefined;
+    this.#ledUntil = this.#host.now;
     this.#scheduleStatus();
     for (const [request, mayTakeEffect] of leadership.service.abandon())
       this.#requests.onAbandoned(request, mayTakeEffect);

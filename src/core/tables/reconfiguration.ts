@@ -41,7 +41,10 @@ export class Reconfiguration {
   #rule: TableVotes | undefined;
   #isForServersOnly = false;
 
-  constructor(replica: Replica, leader: Leader) {
+  /** `ledUntil` is when this node last stopped leading the group. */
+  constructor(replica: Replica, leader: Leader, ledUntil: Millis = -Infinity) {
+    // If this node has won against the target of its own transfer, repeating that transfer could go on forever.
+    if (replica.group !== 0) this.#transferRetryAt = ledUntil + TRANSFER_RETRY_MS;
     this.#replica = replica;
     this.#leader = leader;
   }

@@ -66,6 +66,20 @@ test("a write that was refused for lack of its table is not applied once that ta
   expect(cluster.ask(ask).outcome).toBe("failed");
 });
 
+test("a partition keeps its leader if the preferred server is too far away to win a transfer", () => {
+  const cluster = new CalmTables(3, 0);
+  const { simulator } = cluster;
+  simulator.network.moveAway(simulator.nodes.toSorted()[0]!, 300);
+  cluster.ask({
+    kind: "define",
+    table: "a",
+    settings: { partition: "id", partitions: "auto" },
+    ...cluster.newOperation(),
+  });
+  cluster.wait(40_000);
+  expect(unrestIn(simulator)).toBeUndefined();
+});
+
 test("a node whose disk fails during a drop deletes the table's groups when the disk works again", () => {
   const cluster = new CalmTables(3, 0);
   const disk = cluster.simulator.diskOf(cluster.simulator.nodes[2]!);
