@@ -69,7 +69,9 @@ test("a write that was refused for lack of its table is not applied once that ta
 test("a partition keeps its leader if the preferred server is too far away to win a transfer", () => {
   const cluster = new CalmTables(3, 0);
   const { simulator } = cluster;
-  simulator.network.moveAway(simulator.nodes.toSorted()[0]!, 300);
+  cluster.define("first", "auto");
+  // The second group prefers the second server.
+  simulator.network.moveAway(simulator.nodes.toSorted()[1]!, 300);
   cluster.ask({
     kind: "define",
     table: "a",
