@@ -32,7 +32,7 @@ export const splitMutants = mutantsIn<Mutant>({
       trap: "A committed transaction appears group by group.",
       bug: "Strong reads do not wait for locks.",
       caughtBy: ["serializable"],
-      splitSeed: 7,
+      splitSeed: 36,
       find: "if (scope.some((address) => locks.has(address)))",
       replace: 'if (ask.kind !== "get" && scope.some((address) => locks.has(address)))',
     },
