@@ -17,9 +17,10 @@ import type { ScannedRecord } from "../protocol/effect.ts";
 import type { NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { ClusterMerge } from "../membership/cluster-merge.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
-import { holds, isGone, memberOf } from "../membership/membership.ts";
+import { holds, isGone, memberOf, stays } from "../membership/membership.ts";
 import type { ReleaseReply, ReleaseRequest } from "../protocol/message.ts";
 import { type Ring, placementDigest } from "../ring/ring.ts";
+import { tokenShares } from "../ring/token-claims.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
 import { type Environment, scan } from "../protocol/environment.ts";
 
@@ -101,11 +102,8 @@ export class PartitionRelease {
 
   /** Partitions that this node holds, and those that may still have records here. */
   get remaining(): number {
-    const { ring, self } = this.#env;
-    const own = ring === undefined ? undefined : memberOf(ring.view, self);
-    let held = 0;
-    for (let p = 0; own !== undefined && p < (ring?.view.claims.length ?? 0); p++) if (holds(own, p)) held++;
-    return held + this.#toClear.size;
+    const { ring } = this.#env;
+    return (ring === undefined ? 0 : this.#held(ring).length) + this.#toClear.size;
   }
 
   get memory(): unknown {
@@ -157,11 +155,10 @@ export class PartitionRelease {
   /** Tells a former owner which of the requested partitions this node owns, holds and serves. */
   onRequest(from: NodeId, message: ReleaseRequest): void {
     const { ring, self } = this.#env;
-    const own = ring === undefined ? undefined : memberOf(ring.view, self);
-    const same = ring !== undefined && own !== undefined && placementDigest(ring.view) === message.claims;
+    const same = ring !== undefined && placementDigest(ring.view) === message.claims;
     const partitions = same
       ? message.partitions.filter(
-          (p) => p < ring.view.claims.length && holds(own, p) && ring.owns(self, p) && this.#servesReads(p),
+          (p) => p < ring.view.claims.length && heldBy(ring, self, p) && ring.owns(self, p) && this.#servesReads(p),
         )
       : [];
     this.#env.send(from, { kind: "release-reply", request: message.request, partitions }, "background");
@@ -289,29 +286,28 @@ export class PartitionRelease {
 
   /** Partitions that this node holds but does not own, and that all owners hold according to the view. */
   #releasable(ring: Ring): Partition[] {
-    const { self } = this.#env;
-    const own = memberOf(ring.view, self);
-    const found: Partition[] = [];
-    if (own === undefined) return found;
-    for (let p = 0; p < ring.view.claims.length; p++) {
-      if (!holds(own, p) || ring.owns(self, p) || this.#closing.has(p)) continue;
-      if (ring.preferenceList(p).owners.every((node) => heldBy(ring, node, p))) found.push(p);
-    }
-    return found;
+    return this.#held(ring).filter(
+      (p) => !ring.owns(this.#env.self, p) && !this.#closing.has(p) && isHeldByOwners(ring, p),
+    );
+  }
+
+  #held(ring: Ring): Partition[] {
+    const own = memberOf(ring.view, this.#env.self);
+    return own === undefined ? [] : [...ring.view.claims.keys()].filter((p) => holds(own, p));
   }
 
   /** Asks the owners whether they serve the releasable partitions. Supersedes any request that still lacks replies. */
   #queryOwners(): void {
     const { ring } = this.#env;
     this.#query = undefined;
-    const partitions = ring === undefined ? [] : this.#releasable(ring).filter((p) => !this.#released.has(p));
-    if (ring === undefined || partitions.length === 0) return;
+    if (ring === undefined) return;
+    const partitions = this.#releasable(ring).filter((p) => !this.#released.has(p) && this.#isReady(p));
+    if (partitions.length === 0) return;
     const claims = placementDigest(ring.view);
     const question: ReleaseQuery = { claims, requests: new Map(), missing: new Map() };
     const byOwner = new Map<NodeId, Partition[]>();
     for (const partition of partitions) {
-      const { owners } = ring.preferenceList(partition);
-      if (!owners.every((owner) => this.#env.reachable(owner))) continue;
+      const owners = ring.ownersOf(partition);
       question.missing.set(partition, new Set(owners));
       for (const owner of owners) (byOwner.get(owner) ?? byOwner.set(owner, []).get(owner)!).push(partition);
     }
@@ -330,20 +326,21 @@ export class PartitionRelease {
     const what = this.#released.size > 0 ? "closing" : "clearing";
     const open = what === "closing" ? this.#released : [...this.#toClear].filter((p) => !this.#clear.has(p));
     const owners = new Map<Partition, readonly NodeId[]>();
+    const missing = new Map<Partition, Set<NodeId>>();
     const byOwner = new Map<NodeId, Partition[]>();
     for (const partition of open) {
       if (owners.size >= ROUND_MAX) break;
       if (!this.#isReady(partition)) continue;
       const list = ring.ownersOf(partition);
       owners.set(partition, list);
+      missing.set(partition, new Set(list));
+      if (what === "closing") this.#closing.add(partition);
       for (const owner of list) (byOwner.get(owner) ?? byOwner.set(owner, []).get(owner)!).push(partition);
     }
     if (what === "closing") this.#released.clear();
     if (owners.size === 0) return;
-    const missing = new Map([...owners].map(([partition, list]) => [partition, new Set(list)]));
     const number = ++this.#rounds;
     this.#round = { number, what, owners, missing };
-    if (what === "closing") for (const partition of owners.keys()) this.#closing.add(partition);
     // An exchange with nothing to send ends synchronously, before `start` returns.
     this.#beginning = true;
     for (const [owner, partitions] of byOwner)
@@ -353,11 +350,14 @@ export class PartitionRelease {
     this.#endRound();
   }
 
-  /** True when all owners can be reached and hold the partition. */
+  /** True when no owner is still to come, and all owners can be reached and hold the partition. */
   #isReady(partition: Partition): boolean {
     const { ring } = this.#env;
-    const owners = ring?.ownersOf(partition) ?? [];
-    return ring !== undefined && owners.every((node) => this.#env.reachable(node) && heldBy(ring, node, partition));
+    return (
+      ring !== undefined &&
+      isHeldByOwners(ring, partition) &&
+      ring.ownersOf(partition).every((node) => this.#env.reachable(node))
+    );
   }
 
   /**
@@ -391,12 +391,13 @@ export class PartitionRelease {
 
   /** Discards replies and exchanges that do not cover all current owners. */
   #dropChanged(ring: Ring): void {
+    const isOutdated = (partition: Partition, owners: readonly NodeId[]) =>
+      awaitsOwner(ring, partition) || ring.ownersOf(partition).some((owner) => !owners.includes(owner));
     for (const [partition, owners] of this.#round?.owners ?? [])
-      if (ring.preferenceList(partition).owners.some((owner) => !owners.includes(owner))) this.#leaveRound(partition);
+      if (isOutdated(partition, owners)) this.#leaveRound(partition);
     for (const partition of this.#released)
       if (!this.#releasable(ring).includes(partition)) this.#released.delete(partition);
-    for (const [partition, owners] of this.#clear)
-      if (ring.preferenceList(partition).owners.some((owner) => !owners.includes(owner))) this.#clear.delete(partition);
+    for (const [partition, owners] of this.#clear) if (isOutdated(partition, owners)) this.#clear.delete(partition);
     this.#endRound();
   }
 
@@ -418,6 +419,23 @@ export class PartitionRelease {
     if (this.#toClear.size > 0 || (ring !== undefined && this.#releasable(ring).length > 0))
       timers.set("hand-over", now + RETRY_MS);
   }
+}
+
+/**
+ * Whether the partition has fewer than N owners only because a member has lost all its tokens to concurrent claims.
+ * Releasing it then would leave too few copies. The wait ends because `claimsAfterGiving` serves every member whose
+ * share is at least one token.
+ */
+function awaitsOwner(ring: Ring, partition: Partition): boolean {
+  const { members, claims, parameters } = ring.view;
+  const owners = ring.ownersOf(partition);
+  if (owners.length >= parameters.n || parameters.placement !== 3) return false;
+  const shares = tokenShares(members.filter(stays), claims.length, parameters.n);
+  return [...shares].some(([node, share]) => share >= 1 && !owners.includes(node));
+}
+
+function isHeldByOwners(ring: Ring, partition: Partition): boolean {
+  return !awaitsOwner(ring, partition) && ring.ownersOf(partition).every((node) => heldBy(ring, node, partition));
 }
 
 /** Whether the view says that `node` holds the partition. The view may contain a node's claim before its entry. */

@@ -1077,6 +1077,14 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/transfer/partition-release.ts": {
+    "released-to-too-few-owners": {
+      trap: "An acknowledged put has fewer copies than promised.",
+      bug: "A partition is released while it lacks an owner, because a member is still waiting for tokens.",
+      caughtBy: ["scenario"],
+      scenario: "holder-without-tokens",
+      find: "owners.length >= parameters.n ||",
+      replace: "owners.length >= 1 ||",
+    },
     "removed-goes-empty-handed": {
       trap: "Data is lost that only a removed node had.",
       bug: "A removed node that returns discards its data.",
