@@ -444,6 +444,10 @@ export class NodeParts {
     this.follower.onPeerUp(peer);
   }
 
+  /**
+   * Called when messages to or from the peer may have been lost. If only a spare link was closed, the peer is still
+   * reachable through other members, so a mechanism that has no retry of its own must resend its request.
+   */
   #peerDown(peer: NodeId): void {
     this.access?.lists.onPeerDown(peer);
     this.gossip.onPeerDown(peer);

@@ -410,3 +410,11 @@ describe('the reply "same"', () => {
     expect(new CoordinatorFixture().get().ownRead().replyGet(2, { outcome: "same" }).answers).toEqual([]);
   });
 });
+
+test("a get with pr=3 succeeds when the link to an owner closes but a route remains", () => {
+  const fixture = new CoordinatorFixture().get({ replicas: 3, owners: 3 }).ownRead(one).replyGet(2, { set: one });
+  fixture.gets.onPeerDown(nodeNamed(3));
+  expect([fixture.answers, fixture.reads]).toEqual([[], members(1, 2, 3, 3)]);
+  fixture.replyGet(3, { set: two });
+  expect(fixture.result).toMatchObject({ outcome: "got", set: both });
+});

@@ -216,6 +216,11 @@ export class GetCoordinator {
     for (const get of [...this.#gets.values()]) {
       if (get.reserve.get(peer) === false) get.reserve.delete(peer);
       if (get.tally.was(peer) !== "waiting") continue;
+      // A peer that still has a route is asked again, because no fallback can replace an owner for `pr`.
+      if (this.#env.reachable(peer)) {
+        this.#forgetSent(get, peer);
+        if (this.#askQuietly(get, peer)) continue;
+      }
       get.tally.refuse(peer);
       get.owners.withdraw(peer);
       this.#askFallback(get, this.#env.listOf(get.key));
@@ -254,6 +259,10 @@ export class GetCoordinator {
     get.tally.forget(node);
     get.owners.forget(node);
     get.reserve.delete(node);
+    this.#forgetSent(get, node);
+  }
+
+  #forgetSent(get: Get, node: NodeId): void {
     get.asked.delete(node);
     for (const [request, sent] of get.sent) {
       if (sent.node !== node) continue;

@@ -492,3 +492,11 @@ describe("an owner that is late", () => {
     expect(fixture.report?.hintedFor).toEqual(nodesNamed(2, 3));
   });
 });
+
+test("a put with pw=3 succeeds when the link to an owner closes but a route remains", () => {
+  const fixture = new CoordinatorFixture().put({ replicas: 3, owners: 3 }).ownStored().replyPut(2);
+  fixture.puts.onPeerDown(nodeNamed(3));
+  expect([fixture.answers, fixture.writes]).toEqual([[], to(2, 3, 3)]);
+  fixture.replyPut(3);
+  expect([fixture.result?.outcome, fixture.puts.size, fixture.hints]).toEqual(["put", 0, []]);
+});

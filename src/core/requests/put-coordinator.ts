@@ -275,7 +275,13 @@ export class PutCoordinator {
   onPeerDown(peer: NodeId): void {
     this.#busy.forget(peer);
     for (const put of [...this.#puts.values()])
-      for (const [request, { node }] of [...put.sent]) if (node === peer) this.#refused(put, request);
+      for (const [request, { node, owner }] of [...put.sent]) {
+        if (node !== peer) continue;
+        // A peer that still has a route gets the write again, because no fallback can replace an owner for `pw`.
+        if (this.#env.reachable(node) && this.#send(put, node, owner, node === owner ? undefined : owner))
+          this.#forgetSent(put, request);
+        else this.#refused(put, request);
+      }
   }
 
   /** The ring has changed, so puts in flight send their write to the members of both the old and the new ring. */

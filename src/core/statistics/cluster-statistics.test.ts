@@ -94,6 +94,16 @@ test("a member that is unreachable, disconnects or does not answer in time count
   expect(asker.told()).toEqual([{ request: 71, members: [SELF], silent: OTHERS }]);
 });
 
+test("a member whose link closes is asked again if it still has a route", () => {
+  const asker = new Asker();
+  asker.survey.start(70, TIMEOUT_MS);
+  const asked = asker.asked();
+  asker.survey.onPeerDown(OTHERS[0]);
+  expect(asker.asked()).toEqual([asked[0]]);
+  for (const each of asked) asker.answer(each);
+  expect(asker.told()).toEqual([{ request: 70, members: [SELF, ...OTHERS], silent: [] }]);
+});
+
 test("a departed member is neither asked nor silent, and a node without a cluster reports only itself", () => {
   const asker = new Asker(oneGone);
   asker.survey.start(70, TIMEOUT_MS);

@@ -5,7 +5,7 @@
  *   reported   all members have replied, or the timeout expired. The caller gets the replies and the ids of the members
  *              that did not reply
  *
- * Nothing in the protocol depends on the replies, so each member is asked only once, on the background lane. A wrong
+ * Nothing in the protocol depends on the replies, so requests use the background lane and have no retry timer. A wrong
  * reply can distort a metric but never affects data. Limits: SURVEYS_MAX concurrent surveys. Beyond that, the caller
  * gets only this node's statistics, with all other members listed as silent.
  */
@@ -54,7 +54,7 @@ export class StatisticsCollector {
     for (const member of ring?.view.members ?? []) {
       const { node } = member;
       if (node === self || isGone(member)) continue;
-      const asked = !full && this.#env.send(node, { kind: "statistics-request", request: own }, "background");
+      const asked = !full && this.#sendRequest(node, own);
       (asked ? survey.waiting : survey.silent).add(node);
     }
     this.#surveys.set(own, survey);
@@ -69,9 +69,11 @@ export class StatisticsCollector {
     this.#evaluate(request, survey);
   }
 
+  /** The request or its reply may be lost with the link, so a peer that still has a route is asked again. */
   onPeerDown(peer: NodeId): void {
     for (const [own, survey] of this.#surveys) {
-      if (!survey.waiting.delete(peer)) continue;
+      if (!survey.waiting.has(peer) || this.#sendRequest(peer, own)) continue;
+      survey.waiting.delete(peer);
       survey.silent.add(peer);
       this.#evaluate(own, survey);
     }
@@ -88,6 +90,10 @@ export class StatisticsCollector {
   /** Called when the caller cancels the survey. */
   onAbandoned(request: RequestId): void {
     for (const [own, survey] of this.#surveys) if (survey.request === request) this.#end(own);
+  }
+
+  #sendRequest(node: NodeId, request: RequestId): boolean {
+    return this.#env.send(node, { kind: "statistics-request", request }, "background");
   }
 
   #evaluate(own: RequestId, { request, answers, waiting, silent }: Open): void {

@@ -75,9 +75,11 @@ test("a holder that is silent, goes down or cannot read is left out", () => {
   sizes.start(7, [0, 1, 3], 1_000);
   sizes.onFailed(scan().ticket);
   expect(told()).toEqual([]);
+  env.down.add(b);
   sizes.onPeerDown(b);
   expect(told()).toMatchObject([{ request: 7, sizes: [] }]);
 
+  env.down.delete(b);
   sizes.start(8, [1], 1_000);
   const [name] = env.pass(1_000);
   sizes.onTimeout(Number(name!.split(":")[1]));
@@ -95,4 +97,14 @@ test("peers' requests are processed one at a time, and each gets its reply", () 
     { to: b, message: reply(1, [0, 1, 3]) },
     { to: c, message: reply(2, [0, 0, 0]) },
   ]);
+});
+
+test("a holder whose link closes is asked again if it still has a route", () => {
+  const { sizes, asked, told } = world();
+  sizes.start(7, [1], 1_000);
+  const requests = asked();
+  sizes.onPeerDown(b);
+  expect(asked()).toEqual(requests);
+  sizes.onReply(b, reply(requests.get(b)!.request, [1, 5, 50]));
+  expect(told()).toMatchObject([{ request: 7, sizes: [{ partition: 1, keys: 5 }] }]);
 });

@@ -26,7 +26,8 @@ const BYTES_PER_PAGE = 1_048_576;
 interface Inquiry {
   /** The caller's request. */
   readonly request: RequestId;
-  readonly waiting: Set<NodeId>;
+  /** The holders that have not replied, with the partitions requested from each. */
+  readonly waiting: Map<NodeId, readonly Partition[]>;
   readonly sizes: PartitionSize[];
 }
 
@@ -68,13 +69,12 @@ export class PartitionSizes {
   /** Starts an inquiry into the sizes of these partitions. */
   start(request: RequestId, partitions: readonly Partition[], timeoutMs: Millis): void {
     const own = this.#env.nextRequest();
-    const inquiry: Inquiry = { request, waiting: new Set(), sizes: [] };
+    const inquiry: Inquiry = { request, waiting: new Map(), sizes: [] };
     if (this.#inquiries.size < INQUIRIES_MAX) {
       for (const [node, asked] of this.#byHolder(partitions)) {
         if (node === this.#env.self) this.#counts.push(newCount("own", own, asked));
-        else if (!this.#env.send(node, { kind: "sizes-request", request: own, partitions: asked }, "background"))
-          continue;
-        inquiry.waiting.add(node);
+        else if (!this.#sendRequest(node, own, asked)) continue;
+        inquiry.waiting.set(node, asked);
       }
     }
     this.#inquiries.set(own, inquiry);
@@ -99,14 +99,21 @@ export class PartitionSizes {
     this.#evaluate(request, inquiry);
   }
 
+  /** The request or its reply may be lost with the link, so a peer that still has a route is asked again. */
   onPeerDown(peer: NodeId): void {
-    for (const [own, inquiry] of this.#inquiries) if (inquiry.waiting.delete(peer)) this.#evaluate(own, inquiry);
+    for (const [own, inquiry] of this.#inquiries) {
+      const asked = inquiry.waiting.get(peer);
+      if (asked === undefined || this.#sendRequest(peer, own, asked)) continue;
+      inquiry.waiting.delete(peer);
+      this.#evaluate(own, inquiry);
+    }
   }
 
   onTimeout(own: RequestId): void {
     const inquiry = this.#inquiries.get(own);
-    inquiry?.waiting.clear();
-    if (inquiry !== undefined) this.#evaluate(own, inquiry);
+    if (inquiry === undefined) return;
+    inquiry.waiting.clear();
+    this.#evaluate(own, inquiry);
   }
 
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
@@ -138,6 +145,10 @@ export class PartitionSizes {
     this.#nextPartition(count);
     this.#nextPage();
     return true;
+  }
+
+  #sendRequest(node: NodeId, request: RequestId, partitions: readonly Partition[]): boolean {
+    return this.#env.send(node, { kind: "sizes-request", request, partitions }, "background");
   }
 
   /** Assigns each partition to a holder, preferably this node. */
@@ -176,18 +187,16 @@ export class PartitionSizes {
   }
 
   #reply({ to, request, sizes }: Count): void {
-    if (to !== "own") {
-      this.#env.send(to.node, { kind: "sizes-reply", request, sizes }, "background", to.epoch);
-      return;
-    }
-    this.onReply(this.#env.self, { kind: "sizes-reply", request, sizes });
+    const reply = { kind: "sizes-reply", request, sizes } as const;
+    if (to === "own") this.onReply(this.#env.self, reply);
+    else this.#env.send(to.node, reply, "background", to.epoch);
   }
 
   #evaluate(own: RequestId, { request, waiting, sizes }: Inquiry): void {
     if (waiting.size > 0 || !this.#inquiries.delete(own)) return;
     this.#env.timers.clear(`sizes-timeout:${own}`);
-    const sorted = sizes.slice().sort((a, b) => a.partition - b.partition);
-    this.#env.emit({ kind: "answer", request, what: { kind: "report-sizes", sizes: sorted } });
+    sizes.sort((a, b) => a.partition - b.partition);
+    this.#env.emit({ kind: "answer", request, what: { kind: "report-sizes", sizes } });
   }
 }
 
