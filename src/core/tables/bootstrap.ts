@@ -6,6 +6,10 @@
  * If two nodes try at the same time, the one with the higher id gives up and promises the other. The promises that it
  * has collected then count for the other node.
  *
+ * Majorities need not intersect if the cluster grows, and a founder may serve writes before any member hears of its
+ * group. A promise is then the only sign of that group. Members therefore pass their promises on to newcomers, and no
+ * node bootstraps while it knows of a promise to a rival that has neither given up nor departed.
+ *
  * Limits: one attempt at a time, and one reply per member.
  */
 
@@ -29,6 +33,8 @@ export class Bootstrap {
   readonly #replica: Replica;
   /** The members that were asked, and the node that each has promised. */
   readonly #replies = new Map<NodeId, NodeId | undefined>();
+  /** The members to which this node has passed on its promise since their link last changed. */
+  readonly #promiseSentTo = new Set<NodeId>();
   #silentAttempts = 0;
   wakeAt: Millis = Infinity;
 
@@ -37,16 +43,25 @@ export class Bootstrap {
   }
 
   get memory(): unknown {
-    return [this.#replies, this.#silentAttempts, this.wakeAt];
+    return [this.#replies, this.#promiseSentTo, this.#silentAttempts, this.wakeAt];
   }
 
   get count(): VoteCount {
     const reachable = (node: NodeId): boolean => this.#replica.host.reachable(node);
     const witnesses = this.#witnesses().map(({ node }) => ({ node, votes: 1 }));
     // A single witness is enough to tell this node about the existing group.
-    return witnesses.length > 0
-      ? { ...countOf(witnesses, reachable), needed: 1 }
-      : weakestCount(this.#electors(), reachable);
+    if (witnesses.length > 0) return { ...countOf(witnesses, reachable), needed: 1 };
+    const count = weakestCount(this.#electors(), reachable);
+    const missing = this.missingFounders.map((node) => ({ node, votes: 1 }));
+    return isEnough(count) && missing.length > 0 ? { needed: missing.length, reached: [], missing } : count;
+  }
+
+  /** The unreachable nodes that may have bootstrapped a group. A removal or a recovery ends the wait for them. */
+  get missingFounders(): NodeId[] {
+    const { host, era } = this.#replica;
+    if (era !== "") return [];
+    const { founder } = this;
+    return (founder === host.self ? this.#rivals() : [founder]).filter((node) => !host.reachable(node));
   }
 
   /**
@@ -88,8 +103,29 @@ export class Bootstrap {
   }
 
   onReply(from: NodeId, promised: NodeId): void {
-    if (this.#replies.has(from)) this.#replies.set(from, promised);
+    const { host, era, isDoubtful } = this.#replica;
+    if (era !== "" || isDoubtful) return;
+    const own = this.#promised();
+    if (own === host.self || this.#replies.has(from)) this.#replies.set(from, promised);
+    // A promise that was passed on has the same effect as a request from the founder that it names.
+    if (own === undefined && !host.hasDeparted(promised)) this.#promise(promised);
     if (promised === from) this.#yieldTo(from);
+  }
+
+  onLinkChanged(node: NodeId): void {
+    this.#promiseSentTo.delete(node);
+  }
+
+  /** Passes this node's promise on, because the founder may not know of the members that this node now reaches. */
+  onMembers(): void {
+    const { host, isDoubtful } = this.#replica;
+    const promised = this.#promised();
+    if (promised === undefined || promised === host.self || isDoubtful) return;
+    for (const { node } of host.members()) {
+      if (node === host.self || node === promised || this.#promiseSentTo.has(node) || !host.reachable(node)) continue;
+      this.#promiseSentTo.add(node);
+      this.#replica.send(node, { type: "found-reply", promised });
+    }
   }
 
   /** Returns true if this node should bootstrap the group now. */
@@ -101,6 +137,7 @@ export class Bootstrap {
     const silent = [...this.#replies].filter(([node, reply]) => reply === undefined && host.reachable(node)).length;
     const hasAll = silent === 0;
     let founds = isOpen && (isOver || hasAll) && isQuorum(this.#electors(), (node) => this.#supports(node));
+    if (this.#rivals().length > 0) founds = false;
     if (founds && 2 * silent >= this.#replies.size) founds = ++this.#silentAttempts >= SILENT_ATTEMPTS_MAX;
     if (founds || isOver || !isOpen) this.wakeAt = Infinity;
     if (founds || !isOpen) this.#replies.clear();
@@ -113,6 +150,14 @@ export class Bootstrap {
     for (let i = 0; i < this.#replies.size && promised !== undefined; i++, promised = this.#replies.get(promised))
       if (promised === this.#replica.host.self) return true;
     return false;
+  }
+
+  /** The other founders that the replies name. Only a founder's own reply shows that it has given up. */
+  #rivals(): NodeId[] {
+    const { host } = this.#replica;
+    return [...new Set(this.#replies.values())]
+      .filter((node) => node !== undefined)
+      .filter((node) => node !== host.self && !host.hasDeparted(node) && (this.#replies.get(node) ?? node) === node);
   }
 
   #yieldTo(rival: NodeId): void {
@@ -129,6 +174,7 @@ export class Bootstrap {
   #promise(node: NodeId): void {
     if (this.#replica.promised === node) return;
     this.#replica.promised = node;
+    this.#promiseSentTo.clear();
     this.#replica.disk.changed("strict");
   }
 

@@ -147,6 +147,7 @@ export type Body =
   | { readonly type: "reply"; readonly request: RequestId; readonly result: TableResult }
   /** Asks for a promise that only the sender may bootstrap the group; see `bootstrap.ts`. */
   | { readonly type: "found" }
+  /** Also sent without a request, to pass a promise on to other members. */
   | { readonly type: "found-reply"; readonly promised: NodeId }
   /** Asks for the state of the receiver's log, to plan a recovery; see `recovery.ts`. */
   | { readonly type: "survey"; readonly request: RequestId }

@@ -189,6 +189,7 @@ export class Group {
   /** The peer has become reachable or unreachable. */
   onPeer(node: NodeId): void {
     this.#statusSentTo.delete(node);
+    this.#bootstrap.onLinkChanged(node);
     this.#leadership?.leader.onLinkChanged(node);
     this.#leadership?.reconfiguration.onChange(node);
     if (this.#election.via === node) this.#election.via = undefined;
@@ -201,6 +202,7 @@ export class Group {
 
   onMembers(): void {
     this.#isStatusDue = true;
+    this.#bootstrap.onMembers();
     this.#internal.retry();
     this.#leadership?.reconfiguration.onChange();
     this.#onIncarnation(this.#host.incarnationOf(this.#host.self));

@@ -52,7 +52,9 @@ export class Recovery {
   }
 
   onSurvey(from: NodeId, request: RequestId): void {
-    const { log, leads, isDoubtful, served, term, promised, knownSeats: seats } = this.#replica;
+    const { log, leads, isDoubtful, served, term, knownSeats: seats } = this.#replica;
+    // A founder that waits for a rival reports that rival, because the planning node may not have heard of it.
+    const promised = this.#bootstrap.missingFounders[0] ?? this.#replica.promised;
     // Report the time of the last committed entry. A leader that wakes up late may have appended its last entry after
     // its successor's writes.
     const last = log.hasRows ? { ...log.last, wall: log.entry(log.commitIndex)?.wall ?? 0 } : undefined;

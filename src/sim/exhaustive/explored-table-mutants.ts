@@ -135,6 +135,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       replace: "(node) => this.#replies.get(node) !== undefined",
       also: [
         { file: "core/tables/bootstrap.ts", find: "promised === host.self && rival < host.self", replace: "false" },
+        { file: "core/tables/bootstrap.ts", find: "this.#rivals().length > 0", replace: "false" },
       ],
     },
   },

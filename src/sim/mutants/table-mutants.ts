@@ -13,6 +13,29 @@ const STUCK = "The tables are unavailable although a quorum is reachable.";
 const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
 
 export const tableMutants = mutantsIn<Mutant>({
+  "core/tables/bootstrap.ts": {
+    "rival-founder-outvoted": {
+      trap: SOLD_TWICE,
+      bug: "A majority bootstraps a group although a reply names another founder that has not given up.",
+      ...by("silent-founder-is-not-outvoted"),
+      find: "if (this.#rivals().length > 0) founds = false;",
+      replace: "",
+    },
+    "promise-not-inherited": {
+      trap: SOLD_TWICE,
+      bug: "A newcomer ignores a promise that a member passes on.",
+      ...by("newcomers-inherit-a-promise"),
+      find: "own === undefined && !host.hasDeparted(promised)",
+      replace: "false",
+    },
+    "removed-founder-awaited": {
+      trap: STUCK,
+      bug: "A founder keeps waiting for a rival that was removed.",
+      ...by("silent-founder-is-removed"),
+      find: " && !host.hasDeparted(node)",
+      replace: "",
+    },
+  },
   "core/tables/election.ts": {
     "vote-not-flushed": {
       trap: "A voter votes twice in a term, and two leaders are elected.",
