@@ -119,6 +119,12 @@ const tableRowsOf = ({ disks }: MemoryCluster): string[] =>
     meta.keys().flatMap((key) => (key.startsWith("table/") ? key + Buffer.from(meta.get(key)!).toString() : [])),
   );
 
+/** Chunks load in real time, which changes the order of steps. A run is deterministic only once they are loaded. */
+async function secondRun(run: () => Promise<unknown[]>): Promise<unknown[]> {
+  await run();
+  return run();
+}
+
 /** Exercises the features that load on demand. Returns their results and a digest of every step of every node. */
 async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
   const cluster = await Cluster.of(2, "built", {}, { history: { notes: { keepMs: 3_600_000 } } });
@@ -157,7 +163,8 @@ async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
 }
 
 test("a cluster of the built code takes the same steps as one of the source", async () => {
-  expect(await transcriptOf(builtCluster("dist"))).toEqual(await transcriptOf(MemoryCluster));
+  const transcript = await secondRun(() => transcriptOf(builtCluster("dist")));
+  expect(transcript).toEqual(await secondRun(() => transcriptOf(MemoryCluster)));
 });
 
 /** The build shortens property names, and gives each lazy chunk its own copy of the modules that chunks share. */
@@ -205,10 +212,30 @@ async function tableResultsOf(Cluster: typeof MemoryCluster, configOf: typeof dy
 
 test("indexes, DynamoDB's requests and table backups work in the built code as in the source", async () => {
   const builtDoor = built<{ dynamodbConfig: typeof dynamodbConfig }>("dist", "src/dynamodb.js");
-  const results = await tableResultsOf(builtCluster("dist"), builtDoor.dynamodbConfig);
-  expect(results).toEqual(await tableResultsOf(MemoryCluster, dynamodbConfig));
+  const results = await secondRun(() => tableResultsOf(builtCluster("dist"), builtDoor.dynamodbConfig));
+  expect(results).toEqual(await secondRun(() => tableResultsOf(MemoryCluster, dynamodbConfig)));
   expect(results).toContainEqual(expect.stringMatching(/^InvalidTableRequestError: .*Nothing was restored/));
   expect(results.at(-2)).toMatchObject({ Items: [{ copies: { N: "0.0000001" } }] });
+});
+
+async function partitionResultsOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
+  const cluster = await Cluster.of(2, "built");
+  const [{ clock }, store] = [cluster, cluster.stores[0]!];
+  const capacity = { reads: 100, writes: 100 };
+  await clock.during(store.setTable("seats", { partition: "seat", partitions: { splitAtBytes: 1_000 }, capacity }));
+  const table = store.table("seats");
+  const puts = Array.from({ length: 20 }, (_, seat) => ({ table, put: { seat, by: "Emma" } }));
+  await clock.during(store.batch(puts));
+  await clock.pass(3_000);
+  const results = [await clock.during(store.transact(puts)), await clock.during(table.scan()), store.status.tables];
+  expect(store.status.tables!.partitions!.length).toBeGreaterThan(1);
+  await cluster.close();
+  return [...results, tableRowsOf(cluster)];
+}
+
+test("the built code splits and meters a table like the source, and stores the same rows", async () => {
+  const results = await secondRun(() => partitionResultsOf(builtCluster("dist")));
+  expect(results).toEqual(await secondRun(() => partitionResultsOf(MemoryCluster)));
 });
 
 test("with reapAfterMs, the built code loads its reaper and drops a tombstone", async () => {
