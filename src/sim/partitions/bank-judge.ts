@@ -35,7 +35,7 @@ export function judgeBank(history: BankHistory, isComplete: boolean): void {
 
 function ordersOf(states: readonly AccountState[]): Orders {
   const latest = new Map<Account, AccountState>();
-  for (const state of states.toSorted((a, b) => a.transfers.length - b.transfers.length)) {
+  for (const state of [...states].sort((a, b) => a.transfers.length - b.transfers.length)) {
     const { account, transfers, version } = state;
     const before = latest.get(account) ?? state;
     const lost = before.transfers.find((name, i) => transfers[i] !== name);
@@ -118,14 +118,14 @@ function checkDrops({ transfers, readings, drops }: BankHistory): void {
       !isLasting(leg) && leg.cents !== undefined && transfer.applied?.[i] === true ? { ...transfer, ...leg } : [],
     ),
   );
-  for (const { name, startedAt, endedAt, states } of readings.toSorted((a, b) => a.endedAt - b.endedAt))
+  for (const { name, startedAt, endedAt, states } of [...readings].sort((a, b) => a.endedAt - b.endedAt))
     for (const { account, transfers: seen } of states.filter((state) => !isLasting(state))) {
-      const droppedAt = drops.findLast((drop) => drop.endedAt < startedAt)?.startedAt ?? 0;
+      const droppedAt = drops.filter((drop) => drop.endedAt < startedAt).at(-1)?.startedAt ?? 0;
       for (const each of seen) {
         if (!appliedAt.has(each)) appliedAt.set(each, Math.min(endedAt, transfers.get(each)!.endedAt));
         if (appliedAt.get(each)! < droppedAt) fail("dropped", `${name} found ${each} in ${account} after a drop`);
       }
-      const keptFrom = drops.findLast((drop) => drop.startedAt < endedAt)?.endedAt ?? 0;
+      const keptFrom = drops.filter((drop) => drop.startedAt < endedAt).at(-1)?.endedAt ?? 0;
       const due = writes.filter((each) => each.account === account && each.startedAt > keptFrom);
       const lost = due.find((each) => each.endedAt < startedAt && !seen.includes(each.name));
       if (lost !== undefined)

@@ -75,7 +75,7 @@ export function* scan(bank: Bank, table = bank.prng.pick(bank.tables)!): Caller<
   }
   const found = foundIn(table, items);
   const owners = found.map(([account]) => keyOf(account).owner);
-  const sorted = isReverse ? owners.toSorted().reverse() : owners.toSorted();
+  const sorted = isReverse ? [...owners].sort().reverse() : [...owners].sort();
   check(bank, branch === undefined || sorted.join() === owners.join(), "pages", `an index returned ${owners.join()}`);
   for (const account of bank.accountsOf(table).filter((each) => (branch ?? keyOf(each).number) === keyOf(each).number))
     record(bank, index === undefined ? "scan" : "index", startedAt, [account], found);
