@@ -122,3 +122,31 @@ test("a guest's batch needs the right to every item, and has the guest's own ope
   await cluster.run(stockOf(owner).put({ isbn: "a" }, { operation }));
   expect(await cluster.run(guest.batch([own], { operation }))).toMatchObject([{ written: true, item: { buyer } }]);
 });
+
+test("a guest's rights hold in every partition of a split table, and a denied transaction leaves no locks", async () => {
+  const { cluster, owner, guest, orders, buyer } = await shop();
+  const partitions = { splitAtBytes: 1_000, max: 3 };
+  await cluster.run(owner.setTable("stock", { partition: "isbn", partitions }));
+  await cluster.run(owner.setTable("orders", { partition: "buyer", sort: "n", partitions }));
+  const names = Array.from({ length: 40 }, (_, i) => `name-${i}`);
+  await cluster.run(owner.batch(names.map((isbn) => ({ table: stockOf(owner), put: { isbn } }))));
+  await cluster.run(owner.batch(names.map((name) => ({ table: owner.table("orders"), put: { buyer: name, n: 1 } }))));
+  await cluster.clock.pass(3_000);
+  expect(owner.status.tables!.partitions).toHaveLength(6);
+
+  const inStock = { table: stockOf(guest), check: { isbn: "name-1" }, if: "present" } as const;
+  const own = { table: orders, update: { buyer, n: 1 }, change: { add: { count: 1 } } };
+  for (const name of names.slice(0, 6)) {
+    // The note passes the guest's own check, so the partition's leader has to refuse the item.
+    const foreign = { table: orders, put: { buyer: name, n: 1, note: buyer } };
+    const refusal = { ...refusedAs("rights"), target: `orders/${name}` };
+    expect(await cluster.failure(guest.transact([inStock, own, foreign]))).toMatchObject(refusal);
+    const gets = [own.update, { buyer: name, n: buyer as never }].map((get) => ({ table: orders, get }));
+    expect(await cluster.failure(guest.together(gets))).toMatchObject(refusal);
+  }
+  for (let i = 0; i < 2; i++)
+    await cluster.run(guest.transact([inStock, own], { operation: "1".repeat(32), timeoutMs: 1_000 }));
+  expect((await cluster.run(orders.query(buyer))).items).toEqual([{ buyer, n: 1, count: 1 }]);
+  expect((await cluster.run(stockOf(guest).scan())).items).toHaveLength(40);
+  expect((await cluster.run(owner.table("orders").scan())).items.filter(({ note }) => note)).toEqual([]);
+});
