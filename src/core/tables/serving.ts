@@ -195,7 +195,8 @@ export class Service {
 
   #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
     const { log, host } = this.#replica;
-    if (log.rows.firstExpiry <= served.clock!) return void this.#sweeper.expire(served.clock!);
+    if (this.#sweeper.hasExpired(served.clock!, this.#gate))
+      return void this.#sweeper.expire(served.clock!, this.#gate);
     if (ask.kind === "export") return this.#end(request, this.#exports.read(ask, log.rows, report, host.now));
     const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;
     if (mayWatch && served.index === log.commitIndex) return;
@@ -242,7 +243,8 @@ export class Service {
   #write(ask: WriteAsk, served: Served): number | Refusal {
     const { clock = 0, digest } = served;
     const operation = "operation" in ask ? ask.operation : undefined;
-    if (!this.#sweeper.expire(clock)) return "waiting";
+    // An internal step reads no items, and may have to release the locks that keep them from expiring.
+    if (ask.kind !== "partition" && !this.#sweeper.expire(clock, this.#gate)) return "waiting";
     const known = operation === undefined ? undefined : this.#pending.indexOf(operation);
     if (known !== undefined) return known;
     // A participant has throttled this transaction, and its coordinator only had to learn that it is no retry.

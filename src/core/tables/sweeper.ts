@@ -10,6 +10,7 @@ import { parseAddress } from "./address.ts";
 import { isDropMarker, remainsOfDropped } from "./drop.ts";
 import { batchesOf, rowWeight } from "./entry.ts";
 import { settingsAddress } from "./item.ts";
+import type { Gate } from "./partitions/gate.ts";
 import type { Decision, PendingEntries } from "./pending-entries.ts";
 import type { Replica } from "./replica.ts";
 import { PAGE_WEIGHT } from "./rows.ts";
@@ -53,16 +54,24 @@ export class Sweeper {
     return this.#replica.log.commitIndex < this.#typedExpiry.index;
   }
 
-  /** Deletes the rows that have expired by `clock`. Returns false if more remain for a later slice. */
-  expire(clock: Millis): boolean {
+  /** Deletes the expired rows that `gate` does not protect. Returns false if more remain for a later slice. */
+  expire(clock: Millis, gate?: Gate): boolean {
     const { log } = this.#replica;
     const { rows, expiring } = this.#pending;
     if (log.rows.firstExpiry > clock && expiring === 0) return true;
     const slice = log.rows.expiredAt(clock, SLICE_ROWS);
     const committed = slice.filter(([address]) => !rows.has(address));
     const pending = [...rows.values()].filter((row) => row[3] > 0 && row[3] <= clock);
-    this.#delete([...committed, ...pending].map(([address]) => address));
+    const expired = [...committed, ...pending].map(([address]) => address);
+    this.#delete(gate === undefined ? expired : expired.filter((address) => gate.mayExpire(address)));
     return slice.length < SLICE_ROWS;
+  }
+
+  /** Whether a read could see an expired row. Locked rows do not count, because the gate holds back their readers. */
+  hasExpired(clock: Millis, gate?: Gate): boolean {
+    const { rows } = this.#replica.log;
+    if (rows.firstExpiry > clock) return false;
+    return rows.expiredAt(clock, 1 + (gate?.locks.size ?? 0)).some(([address]) => gate?.locks.has(address) !== true);
   }
 
   /**

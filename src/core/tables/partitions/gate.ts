@@ -81,6 +81,17 @@ export class Gate {
     return this.#splitter === undefined ? this.#admitToMain(ask) : this.#admitToPartition(ask, this.#splitter);
   }
 
+  get locks(): ReadonlySet<string> {
+    return this.#open.locks;
+  }
+
+  /** A transaction may renew the item that it has locked, and a split's new group would delete its copy again. */
+  mayExpire(address: string): boolean {
+    const frozenFrom = this.#splitter?.frozenFrom;
+    const isMoving = frozenFrom !== undefined && hashIn(address) >= frozenFrom;
+    return !isMoving && !this.locks.has(address);
+  }
+
   /** An index of this group from before the first attempt of a write. */
   sinceOf(since: number): number {
     return this.#splitter === undefined || since === Infinity ? since : localSince(this.#stamps, since);
