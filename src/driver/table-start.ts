@@ -10,6 +10,7 @@ import type { ArchiveJobs } from "../core/tables/group-host.ts";
 import { partitionStatuses } from "../core/tables/partitions/status.ts";
 import { isEnough } from "../core/tables/quorum.ts";
 import type { Replica } from "../core/tables/replica.ts";
+import type { TablesView } from "../core/tables/table-request.ts";
 import { Tables } from "../core/tables/tables.ts";
 import { decodeTableRow, encodeTableRow } from "./table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
@@ -61,6 +62,11 @@ export class TablesWatch {
 
   get routesIndex(): number | undefined {
     return this.#node.tables?.hosted?.routesIndex;
+  }
+
+  /** The groups that hold tables, as far as this node has heard of them. */
+  get views(): TablesView[] {
+    return this.#node.tables?.hosted?.inUse.flatMap(({ view }) => view ?? []) ?? [];
   }
 
   get status() {

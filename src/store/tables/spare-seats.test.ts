@@ -112,3 +112,22 @@ test("a spare that gives no majority stays open until a tab wants its slot or th
   await cluster.at(tab).close();
   expect(browser.spares.size).toBe(0);
 });
+
+test.each([1, 6])("tab %i alone takes over the votes of every partition, and opens each spare once", async (n) => {
+  const cluster = await TableCluster.stocked(6);
+  await cluster.run(cluster.at(1).setTable("seats", { partition: "id", partitions: { splitAtBytes: 1_000, max: 4 } }));
+  const table = cluster.at(1).table("seats");
+  await cluster.run(cluster.at(1).batch(Array.from({ length: 80 }, (_, id) => ({ table, put: { id } }))));
+  await cluster.clock.pass(5_000);
+  const browser = await afterClosing(cluster, [1, 2, 3, 4, 5, 6]);
+  // With this latency, a change of voters lasts for several polls.
+  Object.assign(cluster.hub, { schedule: (task: () => void) => cluster.clock.after(100, task) });
+  const store = await cluster.open(n);
+  await cluster.clock.pass(60_000);
+  const voters = store.status.tables!.partitions!.map(({ reached, missing }) => [...reached, ...missing]);
+  expect(voters).toMatchObject(Array(4).fill([{ node: nodeId(n) }]));
+  expect(browser.spares.size).toBe(0);
+  const opened = cluster.stores.slice(6).map(({ status }) => status.node);
+  expect(opened).toEqual([...new Set(opened)]);
+  expect((await cluster.run(store.table("seats").scan())).items).toHaveLength(80);
+});

@@ -110,11 +110,10 @@ export class SpareSeats implements Spares {
   }
 
   #isNeeded(node: NodeId): boolean {
-    const tables = this.#host.driver().inspect()?.tables;
-    if (tables === undefined) return this.#host.parts().clock.now() < this.#neededAt + UNUSED_MS;
-    const groups = [tables, ...(this.#host.driver().tables?.status?.partitions ?? [])];
+    const groups = this.#host.driver().tables?.views ?? [];
+    if (groups.length === 0) return this.#host.parts().clock.now() < this.#neededAt + UNUSED_MS;
     const isVoter = groups.some(({ reached, missing }) => [...reached, ...missing].some((seat) => seat.node === node));
-    return isVoter || tables.oldSeats !== undefined || !groups.every(isEnough);
+    return isVoter || groups.some((group) => group.oldSeats !== undefined || !isEnough(group));
   }
 
   /**

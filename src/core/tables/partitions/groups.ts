@@ -48,6 +48,7 @@ export class Groups {
       claims: (ask) => {
         if (node.isLight || ask.route !== undefined) return false;
         if (ask.kind === "plan-recovery") return this.all.size > 1 || (this.routes?.all.length ?? 0) > 0;
+        if (ask.kind === "get" && ask.keys.length === 0) return (this.routes?.all.length ?? 0) > 0;
         return needsRouter(ask, this.routes?.catalog ?? NO_CATALOG);
       },
       route: (...given) => this.#routerNow().route(...given),

@@ -163,6 +163,9 @@ export class Router {
     if (ask.kind === "export" && ask.group !== undefined)
       return yield* call(host, ...directTo(ask.group, ask), deadline);
     if (ask.kind === "export") return yield* takeSnapshots(host, routes, deadline);
+    // An empty read makes every group elect a leader; see `store/tables/spare-seats.ts`.
+    if (ask.kind === "get" && ask.keys.length === 0)
+      return (yield* callAll(host, [MAIN, ...routes.all].map(probeOf), deadline))[0]!;
     const tables = tablesOf(ask).flatMap((table) => listed(routes.catalog, table) ?? []);
     if (tables.some(({ partitions, isDropped }) => isDropped || partitions.length === 0)) return ELSEWHERE;
     if (tables.length > 0) {
