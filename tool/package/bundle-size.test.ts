@@ -119,7 +119,7 @@ const tableRowsOf = ({ disks }: MemoryCluster): string[] =>
     meta.keys().flatMap((key) => (key.startsWith("table/") ? key + Buffer.from(meta.get(key)!).toString() : [])),
   );
 
-/** Chunks load in real time, which changes the order of steps. A run is deterministic only once they are loaded. */
+/** Waiting for a chunk changes a cluster's steps, and another test file may have loaded the source's chunks already. */
 async function secondRun(run: () => Promise<unknown[]>): Promise<unknown[]> {
   await run();
   return run();
