@@ -35,7 +35,7 @@ export interface DynamoDbEngine {
   read(call: DynamoDbCall, context: ReadContext): DynamoDbReply;
   write(call: DynamoDbCall, context: WriteContext): { readonly rows: readonly Row[]; readonly reply: DynamoDbReply };
   /** The addresses of items whose time to live has passed by `clock`. Called for every eventual read. */
-  expired(rows: Rows, clock: Millis): readonly string[];
+  expired(rows: Rows, clock: Millis, countMax?: number): readonly string[];
   /** Throws `Refused` if the archived settings are invalid. */
   restoredTable(archived: ArchivedTable): RestoredTable;
 }

@@ -330,7 +330,7 @@ export class Requests {
     const engine = host.dynamoDb?.();
     if (engine === undefined || log.commitIndex < ask.atLeast) return undefined;
     // The leader deletes expired items only when it serves a request.
-    if (this.#replica.reachesLeader && engine.expired(log.rows, wall).length > 0) return undefined;
+    if (this.#replica.reachesLeader && engine.expired(log.rows, wall, 1).length > 0) return undefined;
     const reply = engine.read(ask, { rows: log.rows, wall, meter });
     return reply.isError ? undefined : { outcome: "dynamodb", ...reply, report };
   }

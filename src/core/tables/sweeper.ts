@@ -27,7 +27,7 @@ export class Sweeper {
   #mayHaveDropped = true;
   /** The last entry that deleted rows of a dropped table. */
   #droppedUpTo = 0;
-  /** When typed items are next checked for expiry, and the last entry that deleted any. */
+  /** When typed items are next checked for expiry (0 between two slices), and the last entry that deleted any. */
   #typedExpiry = { checkAt: 0, index: 0 };
 
   constructor(replica: Replica, pending: PendingEntries) {
@@ -75,21 +75,23 @@ export class Sweeper {
   }
 
   /**
-   * Deletes the typed items whose time to live has passed. Returns false if the index of their expiry times is still
-   * being built. The host must have loaded the engine.
+   * Deletes the typed items whose time to live has passed. Returns false if more remain, or if the index of their
+   * expiry times is still being built. The host must have loaded the engine.
    */
   expireTyped(clock: () => Millis): boolean {
     const { log, host } = this.#replica;
     if (host.now < this.#typedExpiry.checkAt) return true;
-    const expired = this.#replica.unlessBuilding(() => host.dynamoDb!()!.expired(log.rows, clock()));
+    if (this.#typedExpiry.checkAt === 0 && this.isExpiringTyped) return false;
+    const expired = this.#replica.unlessBuilding(() => host.dynamoDb!()!.expired(log.rows, clock(), SLICE_ROWS));
     if (expired === "building") return false;
     // An uncommitted entry may have extended the item's time, or disabled its table's time to live.
     const isPending = (address: string): boolean =>
       [address, settingsAddress(parseAddress(address).table)].some((each) => this.#pending.rows.has(each));
     this.#delete(expired.filter((address) => !isPending(address)));
     const index = expired.length > 0 ? log.last.index : this.#typedExpiry.index;
-    this.#typedExpiry = { checkAt: host.now + TTL_CHECK_MS, index };
-    return true;
+    const isDone = expired.length < SLICE_ROWS;
+    this.#typedExpiry = { checkAt: isDone ? host.now + TTL_CHECK_MS : 0, index };
+    return isDone;
   }
 
   /** Must run before any further write, so that a table of the same name starts empty. */

@@ -47,12 +47,13 @@ export const describeTimeToLive: ReadOperation = (request, { rows }) => {
 };
 
 /** Costs one search per table that has a time to live, in an index of its items by their expiry time. */
-export const expired: DynamoDbEngine["expired"] = (rows, clock) => {
+export const expired: DynamoDbEngine["expired"] = (rows, clock, countMax = Infinity) => {
   const addresses: string[] = [];
   for (const table of tablesIn(viewOf(rows))) {
     if (table.settings.ttlAttribute === undefined) continue;
     const [first, last] = [timeKey(Math.max(0, clock - AGE_MAX_MS)), `${timeKey(clock)}\u0001`];
-    for (const [, [address]] of expiryIndex(rows, table).between(first, last)) addresses.push(address);
+    for (const [, [address]] of expiryIndex(rows, table).between(first, last))
+      if (addresses.push(address) >= countMax) return addresses;
   }
   return addresses;
 };
