@@ -123,7 +123,7 @@ test("a guest's batch needs the right to every item, and has the guest's own ope
   expect(await cluster.run(guest.batch([own], { operation }))).toMatchObject([{ written: true, item: { buyer } }]);
 });
 
-test("a guest's rights hold in every partition of a split table, and a denied transaction leaves no locks", async () => {
+test("a guest's rights hold in every partition, and a denied transaction leaves no locks", async () => {
   const { cluster, owner, guest, orders, buyer } = await shop();
   const partitions = { splitAtBytes: 1_000, max: 3 };
   await cluster.run(owner.setTable("stock", { partition: "isbn", partitions }));
