@@ -335,7 +335,10 @@ export class TableRun {
       if (group?.replica.era !== era) return `${name} is not in the leader's era`;
       const { replica, view } = group;
       if (replica.isDoubtful) return `the disk of ${name} is still untrusted`;
-      if (replica.left.length > 0) return `${name} has not submitted its left-behind items`;
+      // A leader of protocol 3 cannot take typed items, so they wait on their node's disk (docs/upgrades.md).
+      const mustWait = node !== leader && replica.host.isOlder(leader);
+      if (replica.left.flat().some(({ typed }) => typed !== true || !mustWait))
+        return `${name} has not submitted its left-behind items`;
       if (view?.isAsleep !== true) return `the group is not idle at ${name}`;
       if ((replica.log.hasRows || votersOf(log.config).includes(node)) && replica.log.commitIndex !== log.last.index)
         return `${name} has committed ${replica.log.commitIndex} of ${log.last.index} entries`;
