@@ -420,7 +420,7 @@ const partitionStep = union<PartitionStep>("type", {
 export const ask: Shape<TableAsk> = (given, path) => Object.assign(unroutedAsk(given, path), routing(given, path));
 
 const unroutedAsk = union<TableAsk>("kind", {
-  define: { table: tableName, settings, operation },
+  define: { table: tableName, settings, operation, since: maybe(count) },
   write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards },
   batch: { writes: list(BATCH_ITEMS_MAX, write), operation, since: maybe(count), guards },
   drop: { table: tableName, index: maybe(tableName), operation, since: maybe(count) },

@@ -220,7 +220,13 @@ export type TableAsk = UnroutedAsk & { readonly route?: Route<TableFailure> | un
 
 type UnroutedAsk =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
-  | { readonly kind: "define"; readonly table: string; readonly settings: TableSettings; readonly operation: string }
+  | {
+      readonly kind: "define";
+      readonly table: string;
+      readonly settings: TableSettings;
+      readonly operation: string;
+      readonly since?: number | undefined;
+    }
   /**
    * An atomic transaction, answered by "written". `since` is an index that was committed before the operation was first
    * sent. If the leader no longer remembers all operations after that index, it rejects an unknown operation as

@@ -50,7 +50,7 @@ export class ScoresWorkload {
       kind: "define",
       table,
       settings: { ...SCORE_KEYS, indexes },
-      operation: this.#world.operation().operation,
+      ...this.#world.operation(),
     };
   }
 

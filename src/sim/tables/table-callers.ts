@@ -137,7 +137,7 @@ export class TableCallers {
   }
 
   define(table: string): TableAsk {
-    return { kind: "define", table, settings: SETTINGS[table]!, operation: this.operation() };
+    return { kind: "define", table, settings: SETTINGS[table]!, operation: this.operation(), since: this.#committed };
   }
 
   #onResult(node: NodeId, ask: Request, result: Reply | undefined): void {
@@ -194,7 +194,9 @@ export class TableCallers {
         (failure?.code === "no-majority" && failure.mayTakeEffect) ||
         failure?.code === "throttled";
       // Sometimes retry a successful write too, because a reply can get lost between the node and the caller.
-      if ("since" in ask && prng.chance(isOpen ? this.#plan.retryProbability : failure ? 0 : 0.05)) {
+      // `setTable` has no option `operation`, so its caller cannot do that.
+      const mayRepeat = "since" in ask && ask.kind !== "define";
+      if (mayRepeat && prng.chance(isOpen ? this.#plan.retryProbability : failure ? 0 : 0.05)) {
         this.#count("table write repeated");
         this.#simulator.after(prng.below(PAUSE_MS), () => this.#call(prng.pick(this.#nodes()), ask));
       } else if (failure?.code === "no-table") {
@@ -276,6 +278,7 @@ export class TableCallers {
       table: "stock",
       settings: { ...SETTINGS["stock"]!, capacity },
       operation: this.operation(),
+      since: this.#committed,
     };
   }
 

@@ -79,9 +79,7 @@ export class TableCalls {
   async setTable(table: string, given: unknown, options: unknown): Promise<void> {
     // Called only to validate the name.
     this.#owner.table(table);
-    const operation = toHex(this.#host.parts().random(16));
-    const ask = { kind: "define", table, settings: settingsOf(given), operation } as const;
-    await this.sender.ask(ask, optionsOf("setTable", options, REQUEST));
+    await this.sender.define(table, settingsOf(given), optionsOf("setTable", options, REQUEST));
   }
 
   dropTable(table: string, options: unknown): Promise<void> {

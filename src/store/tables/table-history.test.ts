@@ -1,12 +1,13 @@
 /** Tables keep a single history despite late creation attempts, reused or very old operation ids, and new leaders. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import {
   InvalidTableRequestError,
   type NoMajorityError,
   OperationReusedError,
   OutcomeUnknownError,
 } from "../../base/errors.ts";
+import { Driver } from "../../driver/driver.ts";
 import { nodeId } from "../../memory-cluster.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 import { tableError } from "./table-errors.ts";
@@ -80,6 +81,18 @@ test("an add whose reply is lost is not applied again after its outcome is forgo
   const again = cluster.stock(1).update(A, { add: { left: 5 } }, { operation: error.operation });
   expect(await cluster.failure(again)).toBeInstanceOf(OutcomeUnknownError);
   expect((await cluster.run(cluster.stock(1).get(A))).item?.left).toBe(5);
+});
+
+test("a setTable that arrives again after its id is forgotten does not bring back a dropped table", async () => {
+  const cluster = await TableCluster.stocked(2, FORGETFUL);
+  await writeOthers(cluster, 1, 20);
+  const sent = vi.spyOn(Driver.prototype, "table");
+  await cluster.run(cluster.at(2).setTable("gone", { partition: "id" }));
+  const [driver, [late]] = [sent.mock.contexts.at(-1) as Driver, sent.mock.lastCall!];
+  await cluster.run(cluster.at(1).dropTable("gone"));
+  await writeOthers(cluster, 1, 20);
+  await cluster.run(driver.table(late, 5_000));
+  expect((await cluster.run(cluster.at(1).tables())).map(({ name }) => name)).toEqual(["stock"]);
 });
 
 test("an application-supplied id is rejected once it is forgotten, but new writes are accepted", async () => {

@@ -8,7 +8,7 @@ import { NotReadyError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { TableAsk, TableFailure, TableResult, VoteCount } from "../../core/tables/table-request.ts";
+import type { TableAsk, TableFailure, TableResult, TableSettings, VoteCount } from "../../core/tables/table-request.ts";
 import type { StoreHost } from "../parts.ts";
 import { OperationIds } from "./operation-ids.ts";
 import { knownRefusal } from "./table-denials.ts";
@@ -55,6 +55,25 @@ export class TableSender {
       }
     }
     throw tableError(plainCopy(failure), ask, this.#host.guest());
+  }
+
+  /**
+   * `since` keeps a delayed attempt from undoing a later drop or change of settings. While the call is still open,
+   * applying the settings again is harmless, so a forgotten operation is simply repeated.
+   */
+  async define(table: string, settings: TableSettings, options: RequestOptions): Promise<void> {
+    const end = this.endOf(options);
+    for (let isInDoubt = false; ;) {
+      const { operation, since } = this.operations.begin(undefined);
+      const ask = { kind: "define", table, settings, operation, since } as const;
+      const result = await this.send(ask, options.signal, end);
+      if (result.outcome !== "failed") return;
+      const failure = plainCopy(result.failure);
+      if (failure.code === "no-majority" && isInDoubt) throw tableError({ ...failure, mayTakeEffect: true }, ask);
+      if (failure.code !== "forgotten") throw tableError(failure, ask, this.#host.guest());
+      isInDoubt ||= failure.mayTakeEffect;
+      this.operations.onCommitted(failure.index);
+    }
   }
 
   async ask<Name extends TableResult["outcome"]>(
