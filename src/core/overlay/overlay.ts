@@ -188,7 +188,7 @@ export class Overlay {
   }
 
   onUnlink(from: NodeId): void {
-    this.#spare.onUnlink(from);
+    this.#spare.onUnlink(from, !this.#isLarge);
   }
 
   /** Forwards a routed message, or returns true if it is addressed to this node and valid. */
@@ -222,7 +222,9 @@ export class Overlay {
     this.onRing();
     this.#spare.expire();
     if (this.#isRouting) this.#tickRouting(this.#routes!.liveness);
-    if (!isServer(this.#env.config)) this.#spare.shedLights();
+    if (isServer(this.#env.config)) return;
+    this.#spare.shedLights();
+    if (!this.#isLarge) this.#spare.shedDeparted(this.#members);
   }
 
   #tickRouting(liveness: Liveness): void {

@@ -11,6 +11,7 @@
  */
 
 import type { FailureDetector } from "../membership/failure-detector.ts";
+import { hasDeparted, memberOf } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
@@ -26,6 +27,8 @@ const CLOSING_MS = 1_000;
 const NEWCOMER_MS = 5_000;
 /** How long a surplus light client gets to learn about other members. */
 const LIGHT_MS = 1_000;
+/** How long surplus departed members get to hand over their data before they must make room. */
+const DEPARTED_MS = 10_000;
 
 /** These messages go to whichever peers are linked, so they do not justify keeping a link. */
 const HOUSEKEEPING = /^(gossip|load|probe|channel|liveness|routed|unlink)/;
@@ -48,6 +51,8 @@ export class SpareLinks {
   #countedSince: Millis = 0;
   /** Peers that asked to unlink, with the time until which they are not dialled. */
   readonly #declined = new Map<NodeId, Millis>();
+  /** Since when departed members have taken more than their share of the link slots. */
+  #crowdedSince: Millis | undefined;
 
   constructor(env: Environment, detector: Detector) {
     this.#env = env;
@@ -87,11 +92,14 @@ export class SpareLinks {
     else this.#demand.set(peer, (this.#demand.get(peer) ?? 0) + 1);
   }
 
-  onUnlink(peer: NodeId): void {
+  /** `isMesh`: the ring is small, so this node dials every member, even one that has declined. */
+  onUnlink(peer: NodeId, isMesh: boolean): void {
     const link = this.#links.get(peer);
     if (link === undefined) return;
     link.closingSince = this.#env.now;
     this.#declined.set(peer, this.#env.now + IDLE_MS);
+    // A departed member that redialled immediately would take back the slot that the peer has just freed.
+    if (isMesh && this.#hasDeparted(this.#env.self)) this.#detector.turnAway(peer, IDLE_MS);
     this.#close(peer);
   }
 
@@ -110,24 +118,45 @@ export class SpareLinks {
       const mustYield = surplus > 0 && (canBeAsked || now - link.upAt >= NEWCOMER_MS);
       if (!isIdle && !mustYield) continue;
       surplus--;
-      this.#env.note({ what: "unlinked", peer, why: isIdle ? "idle" : "full" });
-      const isAsked = this.#env.reads(peer, "unlink") && this.#env.send(peer, { kind: "unlink" }, "foreground");
-      link.closingSince = now;
-      if (!isAsked) this.#close(peer);
+      this.#unlink(peer, link, isIdle ? "idle" : "full");
     }
     this.#dial(Math.min(-surplus, ON_DEMAND_MAX - spare.length));
   }
 
   /** Disconnects the newest light clients if they leave too few link slots for members. Also applies to small rings. */
   shedLights(): void {
-    const { now, config } = this.#env;
-    const allowed = (config.linksMax + linkBudget(config.linksMax)) >> 1;
+    const { now } = this.#env;
+    const allowed = this.#allowed();
     if (this.#links.size <= allowed) return;
     const open = this.#open();
     const lights = open.filter(([peer, { upAt }]) => this.#detector.isLight(peer) && now - upAt >= LIGHT_MS);
     for (const [peer] of lights.reverse().slice(0, Math.max(0, open.length - allowed))) {
       this.#env.note({ what: "unlinked", peer, why: "full" });
       this.#close(peer);
+    }
+  }
+
+  /**
+   * Keeps room for `members` in a small ring. Departed members do not count towards the ring's size, but they link to
+   * every member until their data is handed over, and may be waiting for the very member that they lock out. All nodes
+   * keep those with the lowest ids, because a hand-over needs links to all owners of a partition at the same time.
+   */
+  shedDeparted(members: readonly NodeId[]): void {
+    const { now } = this.#env;
+    const allowed = this.#allowed();
+    const links = this.size > allowed ? [...this.#links].filter(([peer]) => !this.#detector.isLight(peer)) : [];
+    const surplus = links.length - allowed;
+    const isDue = now - (this.#crowdedSince ?? now) >= DEPARTED_MS;
+    this.#crowdedSince = surplus > 0 ? (this.#crowdedSince ?? now) : undefined;
+    if (!isDue) return;
+    if (surplus > 0) {
+      const departed = links.filter(([peer]) => this.#hasDeparted(peer)).sort(([a], [b]) => (a < b ? 1 : -1));
+      for (const [peer, link] of departed.slice(0, surplus))
+        if (link.closingSince === undefined) this.#unlink(peer, link, "full");
+    } else {
+      // Members that were refused have backed off, so they would lose the race for the free slots.
+      for (const peer of members)
+        if (!this.#links.has(peer)) this.#env.emit({ kind: "connect", peer, ifPresent: true });
     }
   }
 
@@ -147,6 +176,25 @@ export class SpareLinks {
     this.#demand.clear();
     for (const [peer] of wanted.sort(([, a], [, b]) => b - a).slice(0, Math.max(0, places)))
       this.#env.emit({ kind: "connect", peer, ifPresent: true });
+  }
+
+  /** The number of links beyond which light clients and departed members must make room. */
+  #allowed(): number {
+    const { linksMax } = this.#env.config;
+    return (linksMax + linkBudget(linksMax)) >> 1;
+  }
+
+  #hasDeparted(node: NodeId): boolean {
+    const { ring } = this.#env;
+    const member = ring && memberOf(ring.view, node);
+    return member !== undefined && hasDeparted(member);
+  }
+
+  #unlink(peer: NodeId, link: Link, why: "idle" | "full"): void {
+    this.#env.note({ what: "unlinked", peer, why });
+    const isAsked = this.#env.reads(peer, "unlink") && this.#env.send(peer, { kind: "unlink" }, "foreground");
+    link.closingSince = this.#env.now;
+    if (!isAsked) this.#close(peer);
   }
 
   #open(): [NodeId, Link][] {

@@ -23,6 +23,12 @@ export const linkMutants = mutantsIn<Mutant>({
       ...by("most-neighbours-end"),
       find: "if (silentMs >= REPORT_AFTER_MS) liveness.report(node);\n      else ",
     },
+    "departed-keep-their-links": {
+      trap: "Removed nodes take the last link slots, and wait forever for the member that they lock out.",
+      bug: "A small ring never closes a link to a departed member.",
+      ...by("removed-nodes-fill-the-links"),
+      find: "if (!this.#isLarge) this.#spare.shedDeparted(this.#members);",
+    },
   },
   "core/overlay/liveness.ts": {
     "absence-never-refuted": {
