@@ -360,8 +360,15 @@ export class GroupChecker {
     // An operator who recovers before any tables are known accepts that other nodes may be creating some.
     if (this.#plans.some(({ era }) => era === "")) return;
     if (this.#hasOlderBuild || members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
+    // A recovered era starts at a positive index, even if a crash erases it before it has elected a leader.
+    const hadLeader = (era: string): boolean => [...this.#leaders.keys()].some((key) => key.startsWith(`${era} `));
     for (const [era, { index }] of this.tree.committed)
-      if (index > 0 && members.some((member) => era.includes(member.node)) && !this.#wasCutOff(replica, era))
+      if (
+        index > 0 &&
+        hadLeader(era) &&
+        members.some((member) => era.includes(member.node)) &&
+        !this.#wasCutOff(replica, era)
+      )
         throw new InvariantViolation("one-leader", `${this.#name(node)} bootstraps a second group`);
   }
 
