@@ -56,11 +56,13 @@ const SLOW = [
   "e2e/node/{aws-cli,backup-script,move}.test.ts",
   "app/lab/assignments/break-it.test.ts",
   "src/lab/views/request-waterfall.test.ts",
-  "src/lab/worlds/simulated-world.test.ts",
+  "src/lab/worlds/{seed,simulated}-world.test.ts",
   "src/paper/figures/**",
   "src/sim/{run-pool,swarm,thousand-visitors}.test.ts",
+  "src/sim/tables/table-run.test.ts",
   "src/store/buckets/list-costs.test.ts",
   "src/store/large-ring.test.ts",
+  "src/wire/recent-writes-bytes.test.ts",
 ];
 const omitted = process.env["TABRING_OMIT_SLOW"] === "1" ? SLOW : [];
 
