@@ -12,6 +12,8 @@ import { crc32 } from "../../base/crc32.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 
 export const ERA = /^(\d{6}\.\d{14}\.[0-9a-f]{32}\.\d{1,10}\.\d{1,16})?$/;
+/** A new era skips this many indexes, so that the item versions of the old era are not reused. */
+export const ERA_GAP = 2 ** 20;
 const WALL_END = 10 ** 14 - 1;
 
 const markOf = (era: string): string => String(crc32(utf8Encode(era)));
@@ -31,4 +33,10 @@ export function sharedUpTo(earlier: string, era: string): number {
 export function isBegunBy(era: string, parent: string, founder: NodeId): boolean {
   const [, , by, mark] = era.split(".");
   return by === founder && mark === markOf(parent);
+}
+
+/** All indexes below this one belong to earlier eras. */
+export function firstIndexOf(era: string): number {
+  const [count, , , , from] = era.split(".");
+  return Number(count) > 1 ? Number(from) + ERA_GAP : 0;
 }

@@ -12,7 +12,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Shape } from "../protocol/shapes.ts";
-import { eraAfter, sharedUpTo } from "./era.ts";
+import { ERA_GAP, eraAfter, sharedUpTo } from "./era.ts";
 import type { GroupHost, GroupSeed } from "./group-host.ts";
 import type { Body, GroupMessage, IndexedConfiguration, MessageOf } from "./group-message.ts";
 import * as shapes from "./group-message.ts";
@@ -25,8 +25,6 @@ import { TableDisk, diskPrefix } from "./table-disk.ts";
 import { GROUP_BYTES_MAX, type GroupChange, type LeftItem, type TableVotes } from "./table-request.ts";
 import { defaultRule, ruleIn, ruleRow } from "./vote-rule.ts";
 
-/** A new era skips this many indexes, so that the item versions of the old era are not reused. */
-const ERA_GAP = 2 ** 20;
 /** A status message carries two terms: the last committed one, and possibly an uncommitted one. */
 const STATUS_TERMS = 2;
 const SERVERS_BYTES_MAX = 128 * 1_048_576;

@@ -3,6 +3,16 @@
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
 export const splitMutants = mutantsIn<Mutant>({
+  "core/tables/partitions/catalog-sync.ts": {
+    "recovered-home-accepts-retries": {
+      trap: "A retry after a recovery is applied twice in the other groups.",
+      bug: "A recovered partition takes an operation that it has lost for a new one.",
+      caughtBy: ["once"],
+      splitSeed: 320_815_481,
+      find: "if (partitionIn(log.rows)?.era !== era)",
+      replace: "if (false)",
+    },
+  },
   "core/tables/partitions/gate.ts": {
     "split-freezes-nothing": {
       trap: "A write during a split is lost.",

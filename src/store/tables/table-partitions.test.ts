@@ -5,7 +5,7 @@ import { version3 } from "../../testing/recorded-store.ts";
 import { blob } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import type { Table, TableChange } from "../../api.ts";
-import { ChangesGoneError, NoMajorityError, NoTableError } from "../../base/errors.ts";
+import { ChangesGoneError, NoMajorityError, NoTableError, OutcomeUnknownError } from "../../base/errors.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 interface Account {
@@ -151,6 +151,21 @@ test("one recovery brings back every group that has lost its majority", async ()
   await cluster.run(store.commit(plan, { accept: "loss" }));
   expect((await cluster.run(table.scan())).items).toHaveLength(80);
   expect(store.status.tables!.available).toBe(true);
+});
+
+test.each(["stock", "accounts"])("a recovery of its home in %s makes a transaction unsafe to retry", async (home) => {
+  const { cluster, store, table, fill } = await bank(3);
+  await fill();
+  const updates = IDS.slice(0, 20).map((id) => ({ table, update: { id }, change: { add: { cents: 1 } } }));
+  const last = { table: store.table(home), put: { id: 100, isbn: "a" } };
+  const send = (operation?: string) => store.transact([...updates, last], { operation });
+  cluster.cutOff(3);
+  // Another group may have applied its share of an operation that the home has lost.
+  const { operation } = await cluster.failure<NoMajorityError>(table.put({ id: 1, bank: "b", cents: 0 }));
+  await cluster.clock.pass(20_000);
+  await cluster.run(store.commit(await cluster.run(store.plan({ kind: "recover" })), { accept: "loss" }));
+  expect(await cluster.failure(send(operation!.slice(0, -4) + "0000"))).toBeInstanceOf(OutcomeUnknownError);
+  expect((await cluster.run(send()))[0]!.item).toMatchObject({ cents: 1 });
 });
 
 test("thresholds can change, but a table cannot become partitioned later", async () => {

@@ -13,6 +13,7 @@ import { orderOf } from "./founding.ts";
 import type { OpenTransactions } from "./open-transactions.ts";
 import type { PartitionStep, SplitReport } from "./partition-request.ts";
 import { Routes, copiedAddresses, probeOf } from "./routes.ts";
+import { STAMPS, afterRecovery } from "./stamps.ts";
 import { committed } from "./table-lifecycle.ts";
 import { type Task, call, isFailed, randomId } from "./tasks.ts";
 
@@ -41,7 +42,7 @@ export class CatalogSync {
       const children = partitionIn(log.rows)?.children ?? [];
       const report = { table: table.name, parent: group, order, children, wanted };
       if (withReport(routes.catalog, report) === routes.catalog) {
-        this.#adopt(routes, table.name, table.isDropped);
+        this.#adopt(routes, table.name, table.isDropped, read.report.index);
         return routes;
       }
       if (!(yield* this.#tell({ type: "report", ...report }))) return undefined;
@@ -53,7 +54,7 @@ export class CatalogSync {
     return !isFailed(yield* call(host, 0, { kind: "partition", step, operation: randomId(host) }));
   }
 
-  #adopt(routes: Routes, table: string, isSealed: boolean): void {
+  #adopt(routes: Routes, table: string, isSealed: boolean, mainIndex: number): void {
     const { log, era, group } = this.#replica;
     const targets = routes.of(table);
     const own = targets.find((each) => each.group === group);
@@ -68,6 +69,8 @@ export class CatalogSync {
       DESCRIPTOR.row({ ...range, ...route, isSealed, era }, index),
       ...copiedAddresses(table).map((address): Row => [address, routes.view.at(address)?.[1] ?? null, index, 0]),
     ].filter(([address, text]) => (log.rows.get(address)?.[1] ?? null) !== text);
+    if (partitionIn(log.rows)?.era !== era)
+      rows.push(STAMPS.row(afterRecovery(STAMPS.in(log.rows, this.#pending.rows) ?? [], mainIndex), index));
     if (rows.length > 0) this.#pending.append({ rows });
   }
 

@@ -5,6 +5,7 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import { addressOf, hashIn } from "../address.ts";
+import { firstIndexOf } from "../era.ts";
 import { deepItem, parsed } from "../group-message.ts";
 import { settingsAddress } from "../item.ts";
 import type { Decision, PendingEntries } from "../pending-entries.ts";
@@ -137,7 +138,7 @@ export class Gate {
     const latest = catalogIn(this.#pending.view);
     const catalogs = [latest, CATALOG.in(this.#replica.log.rows) ?? latest];
     if (catalogs.some((catalog) => needsRouter(ask, catalog))) return ELSEWHERE;
-    if ("writes" in ask && this.#mayPrecedeDrop(ask, latest.droppedAt))
+    if ("writes" in ask && (this.#mayPrecedeDrop(ask, latest.droppedAt) || this.#mayPrecedeRecovery(ask)))
       return failed({ code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex });
     const isDropping = (ask.kind === "define" || ask.kind === "drop") && listed(latest, ask.table)?.isDropped === true;
     return isDropping ? ELSEWHERE : undefined;
@@ -148,6 +149,12 @@ export class Gate {
     const { since = Infinity, operation } = ask;
     if (since >= droppedAt || this.#pending.indexOf(operation) !== undefined) return false;
     return ownWrites(ask).some(({ table }) => (this.#pending.view.at(settingsAddress(table))?.[2] ?? Infinity) > since);
+  }
+
+  /** Whether a recovery may have lost this group's share of the transaction, while other groups have kept theirs. */
+  #mayPrecedeRecovery({ route, since = Infinity, operation }: WritesAsk): boolean {
+    if (route?.transaction === undefined || this.#pending.indexOf(operation) !== undefined) return false;
+    return since < firstIndexOf(this.#replica.era);
   }
 
   #admitToPartition(ask: TableAsk, splitter: Splitter): TableResult | "wait" | undefined {

@@ -21,6 +21,11 @@ export const STAMPS = new JsonRow<Stamps>("stamps", list(STAMPS_MAX, object({ up
  */
 export const firstStamps = (createdAt: number): Stamps => [{ upTo: createdAt - 1, after: -1 }];
 
+/** A recovery may have lost the id of a transaction whose other shares were applied, so earlier ones are forgotten. */
+export function afterRecovery(stamps: Stamps, mainIndex: number): Stamps {
+  return [...firstStamps(mainIndex + 1), ...stamps.slice(1).filter(({ upTo }) => upTo > mainIndex)];
+}
+
 /** An index of this group from before any attempt with this stamp; Infinity if there has been none. */
 export const localSince = (stamps: Stamps, stamp: number): number =>
   stamps.find(({ upTo }) => upTo >= stamp)?.after ?? Infinity;
