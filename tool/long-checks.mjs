@@ -67,6 +67,11 @@ async function otherBrowser(name, requireBrowser) {
   return browserTests(["--project=full", `${name}.full.e2e.ts`], FULL_SIZE);
 }
 
+function archiveSeeds(first, count) {
+  const numbers = Array.from({ length: count }, (_, i) => String(first + i));
+  return program(["src/node/archive/testing/run-archive-seeds.ts", ...numbers], HOURS);
+}
+
 const STEPS = [
   // A run of 50 seeds or more must reach every `sometimes` point. Seeds 70 to 119 are known to do so.
   ["seeds", "simulator, 50 fixed seeds", () => seeds(70, 50)],
@@ -74,6 +79,7 @@ const STEPS = [
   ["tables", "simulator, 24 fixed seeds with tables", () => seeds(1, 24, "--tables")],
   ["tables", `simulator, ${FRESH_SEEDS} fresh seeds with tables`, () => seeds(DAILY_SEED, FRESH_SEEDS, "--tables")],
   ["tables", "admission control under skewed loads", () => program(["src/sim/capacity/run-capacity.ts"], HOURS)],
+  ["tables", "point-in-time restores under faults, 20 fresh seeds", () => archiveSeeds(DAILY_SEED, 20)],
   ["guests", `simulator, ${GUEST_SEEDS} fresh seeds with guests`, () => seeds(DAILY_SEED, GUEST_SEEDS, "--guests")],
   ["splits", `simulator, ${SPLIT_SEEDS} fresh seeds with splits`, () => seeds(DAILY_SEED, SPLIT_SEEDS, "--splits")],
   ["fuzz", "ten minutes of fuzzing the parsers", fuzz],

@@ -33,6 +33,8 @@ export interface ArchiveParts {
   readonly clock: Clock;
   readonly random: (bytes: number) => Uint8Array;
   readonly notice: (text: string) => void;
+  /** Tests lower this limit. */
+  readonly pendingWeightMax?: number;
 }
 
 export class Recorder {
@@ -240,7 +242,7 @@ export class Recorder {
   #isBacklogged(): boolean {
     let weight = 0;
     for (const { pendingWeight } of this.#segments) weight += pendingWeight;
-    return weight > PENDING_WEIGHT_MAX;
+    return weight > (this.#parts.pendingWeightMax ?? PENDING_WEIGHT_MAX);
   }
 
   #segmentsOf(table: string): Segment[] {

@@ -54,8 +54,7 @@ export class Restorer {
       await run("finish");
       return count;
     } catch (error) {
-      // If this fails too, `abortOrphans` does it later.
-      await this.#send("abort", job, target).catch(() => {});
+      await this.#send("abort", job, target).catch(() => void this.#abortPatiently(job, target));
       throw error;
     } finally {
       this.#active.delete(job);
@@ -71,13 +70,21 @@ export class Restorer {
       if (this.#active.has(job)) continue;
       this.#active.add(job);
       const target = { name: stored.replace(TYPED, ""), typed: stored.startsWith(TYPED), settings: "" };
-      const release = () => this.#active.delete(job);
-      this.sender
-        .pause()
-        .then(() => this.#send("abort", job, target))
-        .then(release, release);
+      void this.#abortPatiently(job, target).then(() => this.#active.delete(job));
     }
     return markers.length > 0;
+  }
+
+  /** Waits for a leader until the store closes, because in idle tables no commit would prompt another attempt. */
+  async #abortPatiently(job: string, target: ArchivedTable): Promise<void> {
+    for (;;)
+      try {
+        await this.sender.pause();
+        await this.#send("abort", job, target);
+        return;
+      } catch (error) {
+        if (!(error instanceof TableRestoreError) || error.reason !== "interrupted") return;
+      }
   }
 
   /** Returns whether the step was applied. */

@@ -1,12 +1,12 @@
 /**
  * `npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10]`
- * `[--tables] [--guests] [--splits]`
+ * `[--tables] [--guests] [--splits] [--archive]`
  *
  * Tests the checkers: runs each mutant until a seed fails, `jobs` mutants at a time (by default one for each
  * core), each in its own copy of the source. The exit code is 1 if a mutant is not caught. Most mutants run
  * with all seeds from `first`, some only with the seeds of their theme (`focused-faults.ts`) or with one
  * scenario. `seeds-max` limits the number of seeds for each; quick ones come first (`quick-first.ts`).
- * `--tables`, `--guests` and `--splits` run only the mutants of that topic. Each names its scenario or its seed.
+ * `--tables`, `--guests`, `--splits` and `--archive` run only that topic's mutants. Each names its scenario or seed.
  *
  * The unchanged source runs first, with `control` seeds, and later with every seed that caught a mutant. If
  * such a seed fails anyway, it proves nothing: the search continues after it, and the exit code is 1.
@@ -14,6 +14,7 @@
 
 import { availableParallelism } from "node:os";
 import { type ThemeName, seedsOfTheme } from "../faults/focused-faults.ts";
+import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
@@ -44,9 +45,12 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
 
 const line = new CommandLine(
   "npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10] " +
-    "[--tables] [--guests] [--splits]",
+    "[--tables] [--guests] [--splits] [--archive]",
   process.argv.slice(2),
-  { flags: ["json", "tables", "guests", "splits"], values: ["first", "seeds-max", "jobs", "control", "only"] },
+  {
+    flags: ["json", "tables", "guests", "splits", "archive"],
+    values: ["first", "seeds-max", "jobs", "control", "only"],
+  },
 );
 const isJson = line.has("json");
 const firstSeed = line.number("first", 1) ?? 1;
@@ -105,13 +109,13 @@ async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed, splitSe
         return finding(0, undefined, `the unchanged source fails it too: ${firstLine(unfit.message)}`);
       return finding(0, failed, failed && firstLine(failed.message));
     }
-    const flags = Object.entries({ "--tables": tableSeed, "--guests": guestSeed, "--splits": splitSeed }).flatMap(
-      ([flag, seed]) => (seed === undefined ? [] : flag),
-    );
-    const known = tableSeed ?? guestSeed ?? splitSeed;
-    // All seeds with guests or splits are quick.
+    const archiveSeed = archiveMutants.find((mutant) => mutant.name === name)?.archiveSeed;
+    const kinds = { "--tables": tableSeed, "--guests": guestSeed, "--splits": splitSeed, "--archive": archiveSeed };
+    const flags = Object.entries(kinds).flatMap(([flag, seed]) => (seed === undefined ? [] : flag));
+    const known = tableSeed ?? guestSeed ?? splitSeed ?? archiveSeed;
+    // All seeds with guests, splits or an archive are quick.
     const usual =
-      (guestSeed ?? splitSeed) === undefined
+      (guestSeed ?? splitSeed ?? archiveSeed) === undefined
         ? quickFirst(first, seedsMax, step)
         : Array.from({ length: seedsMax }, (_, i) => first + i);
     const order = known === undefined ? usual : [known, ...usual].slice(0, seedsMax);
@@ -156,6 +160,7 @@ const ofTopics = [
     : []),
   ...(line.has("guests") ? guestMutants : []),
   ...(line.has("splits") ? splitMutants : []),
+  ...(line.has("archive") ? archiveMutants : []),
 ];
 const control = ofTopics.length > 0 ? [] : quickFirst(firstSeed, controlSeeds);
 const unfit = (await runSeeds(undefined, ["--each", ...control.map(String)])).failed;

@@ -11,6 +11,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
+import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
@@ -28,6 +29,8 @@ const PROJECT = fileURLToPath(new URL("../../..", import.meta.url));
 const SOURCE = join(PROJECT, "src");
 /** Everything that the simulator imports, directly or indirectly. */
 const FOLDERS = ["base", "core", "wire", "sim"];
+/** The seeds of the archive run whole stores, so they need all of the source. */
+const ARCHIVE_SCRIPT = "node/archive/testing/run-archive-seeds.ts";
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
@@ -43,6 +46,7 @@ export const mutants = [
   ...linkMutants,
   ...guestMutants,
   ...splitMutants,
+  ...archiveMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */
@@ -67,7 +71,7 @@ export function sourceOf(file: string): string {
  *
  * @throws Error if a patch no longer matches the source.
  */
-export function makeTree(mutant: Mutant | undefined): string {
+export function makeTree(mutant: Mutant | undefined, folders = FOLDERS): string {
   // Apply the patches before copying anything, so that a patch that does not match leaves no folder behind.
   const texts = new Map<string, string>();
   if (mutant !== undefined)
@@ -75,7 +79,7 @@ export function makeTree(mutant: Mutant | undefined): string {
       texts.set(patch.file, patched(texts.get(patch.file) ?? sourceOf(patch.file), patch));
   mkdirSync(SCRATCH, { recursive: true });
   const tree = mkdtempSync(join(SCRATCH, `${mutant?.name ?? "control"}-`));
-  for (const folder of FOLDERS)
+  for (const folder of folders)
     cpSync(join(SOURCE, folder), join(tree, folder), { recursive: true, filter: (path) => !path.endsWith(".test.ts") });
   for (const [file, text] of texts) writeFileSync(join(tree, file), text);
   return tree;
@@ -132,14 +136,17 @@ function startIn(
 }
 
 /**
- * Runs seeds in a new copy of the source; `words` are the arguments of `run-to-failure.ts`.
+ * Runs seeds in a new copy of the source; `words` are the arguments of `run-to-failure.ts`, or seeds and
+ * `--archive`.
  *
  * @throws Error if the mutant does not match, or the process printed no report.
  */
 export async function runSeeds(mutant: Mutant | undefined, words: readonly string[]): Promise<SeedsReport> {
-  const tree = makeTree(mutant);
+  const isArchive = words.includes("--archive");
+  const tree = makeTree(mutant, isArchive ? ["."] : FOLDERS);
   try {
-    const child = startIn(tree, mutant, [bundleIn(tree, "sim/mutants/run-to-failure.ts"), ...words], "pipe");
+    const script = bundleIn(tree, isArchive ? ARCHIVE_SCRIPT : "sim/mutants/run-to-failure.ts");
+    const child = startIn(tree, mutant, [script, ...words.filter((word) => word !== "--archive")], "pipe");
     const overdue = setTimeout(() => child.kill("SIGKILL"), MINUTES_MAX * 60_000);
     let output = "";
     child.stdout?.setEncoding("utf8").on("data", (text: string) => (output += text));

@@ -4,35 +4,9 @@ import { onTestFinished } from "vitest";
 import type { Item, TableVotes } from "../../../core/tables/table-request.ts";
 import { nodeId } from "../../../memory-cluster.ts";
 import { TableCluster } from "../../../store/tables/testing/table-cluster.ts";
-import type { ArchiveFiles } from "../archive-files.ts";
+import type { ArchiveParts } from "../recorder.ts";
 import { TableArchive } from "../table-archive.ts";
-
-class MemoryFiles implements ArchiveFiles {
-  contents = new Map<string, Uint8Array>();
-  /** A write then stores half of its bytes and fails. */
-  isFull = false;
-  beforeRead: ((name: string, offset: number) => Promise<unknown> | undefined) | undefined;
-
-  list = () => Promise.resolve([...this.contents.keys()]);
-  remove = (name: string) => Promise.resolve(void this.contents.delete(name));
-  replace = (name: string, bytes: Uint8Array) =>
-    this.isFull ? Promise.reject(new Error("ENOSPC")) : this.write(name, 0, [bytes]);
-
-  async read(name: string, offset: number, length: number): Promise<Uint8Array> {
-    await this.beforeRead?.(name, offset);
-    return this.contents.get(name)?.subarray(offset, offset + length) ?? new Uint8Array();
-  }
-
-  write(name: string, offset: number, chunks: Iterable<Uint8Array>): Promise<void> {
-    const all = Buffer.concat([this.contents.get(name)?.subarray(0, offset) ?? new Uint8Array(), ...chunks]);
-    this.contents.set(name, this.isFull ? all.subarray(0, (offset + all.length) >> 1) : all);
-    return this.isFull ? Promise.reject(new Error("ENOSPC")) : Promise.resolve();
-  }
-
-  named(ending: string): string[] {
-    return [...this.contents.keys()].filter((name) => name.endsWith(ending));
-  }
-}
+import { MemoryFiles } from "./memory-files.ts";
 
 export class ArchiveCluster extends TableCluster {
   readonly notices: string[] = [];
@@ -62,10 +36,10 @@ export class ArchiveCluster extends TableCluster {
     return this.#files.get(n)!;
   }
 
-  async startServer(n: number): Promise<void> {
+  async startServer(n: number, parts: Partial<ArchiveParts> = {}): Promise<void> {
     const random = (bytes: number) => new Uint8Array(bytes).fill(n);
     const notice = (text: string) => void this.notices.push(text);
-    const archive = await TableArchive.open({ files: this.files(n), clock: this.#clock, random, notice });
+    const archive = await TableArchive.open({ files: this.files(n), clock: this.#clock, random, notice, ...parts });
     this.#archives.set(n, archive);
     archive.attach(await this.start(n));
     await this.clock.pass(5_000);
