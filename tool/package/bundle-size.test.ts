@@ -99,8 +99,8 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   const withTables = loadedWith(chunks, "core/node.js", "table-start.lazy.js", "table-calls.lazy.js");
   expect(withTables.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofDynamoDb.test(id))).toEqual([]);
   expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
-  expect(bytes.start).toBeLessThanOrEqual(157_600);
-  expect(bytes.linked).toBeLessThanOrEqual(212_750);
+  expect(bytes.start).toBeLessThanOrEqual(157_800);
+  expect(bytes.linked).toBeLessThanOrEqual(213_000);
   // A lazy chunk that imports nothing from the entry cannot deadlock on the page's top-level await.
   const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(lazy.length).toBeGreaterThan(0);

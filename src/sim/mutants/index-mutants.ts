@@ -159,8 +159,8 @@ export const indexMutants = mutantsIn<Mutant>({
       trap: EARLY,
       bug: "Typed items expire by the leader's own clock.",
       ...by("typed-time-to-live"),
-      find: "log.rows, clock())",
-      replace: "log.rows, host.wall)",
+      find: "log.rows, clock()",
+      replace: "log.rows, host.wall",
     },
   },
   "core/dynamodb/catalog/time-to-live.ts": {

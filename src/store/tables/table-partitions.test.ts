@@ -165,7 +165,7 @@ test.each(["stock", "accounts"])("a recovery of its home in %s makes a transacti
   await cluster.clock.pass(20_000);
   await cluster.run(store.commit(await cluster.run(store.plan({ kind: "recover" })), { accept: "loss" }));
   expect(await cluster.failure(send(operation!.slice(0, -4) + "0000"))).toBeInstanceOf(OutcomeUnknownError);
-  expect((await cluster.run(send()))[0]!.item).toMatchObject({ cents: 1 });
+  expect((await cluster.run(send()))[0].item).toMatchObject({ cents: 1 });
 });
 
 test("thresholds can change, but a table cannot become partitioned later", async () => {
