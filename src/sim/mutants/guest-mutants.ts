@@ -501,7 +501,7 @@ export const guestMutants = mutantsIn<Mutant>({
       trap: "A guest's value appears to be a member's.",
       bug: "A put is forwarded in a format without its actor.",
       caughtBy: ["guest-rights"],
-      guestSeed: 39,
+      guestSeed: 170,
       find: 'isByGuest && !this.#env.reads(node, "follow-request")',
       replace: "false",
     },
