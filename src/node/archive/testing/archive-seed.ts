@@ -149,7 +149,9 @@ class ArchiveRun {
     const restore = this.#restore(at);
     await clock.pass(1_000);
     this.#files.get(1)!.isFull = false;
-    check(held !== undefined, `the restore to ${at} did not begin`);
+    for (const [, each] of files) each.beforeRead = () => undefined;
+    // A server that has started a new segment has a snapshot of one frame, so its restore cannot be held.
+    if (held === undefined) return this.#judge(at, await clock.during(restore), ["restored"]);
     const { server, resume } = held;
     this.#checker.onSeen(at, await this.#scanCopy());
     await this.#under(fault, server, async () => {
