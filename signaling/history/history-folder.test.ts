@@ -1,24 +1,19 @@
 /** The archive of a real server, on real files, through the endpoint. */
 
-import { appendFile, mkdtemp, readdir, rm, statfs } from "node:fs/promises";
+import { appendFile, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { COUNTERS, addOne } from "../../src/dynamodb/testing/requests.ts";
 import { startServer } from "../store-server.ts";
 import { historyFolder } from "./history-folder.ts";
 
-vi.mock(import("node:fs/promises"), async (original) => {
-  const real = await original();
-  return { ...real, statfs: vi.fn(real.statfs) as typeof statfs };
-});
-
 test("a write stops when less than 256 MiB is free, and gives back the space that it took", async () => {
   const dataFolder = await mkdtemp(join(tmpdir(), "tabring-history-"));
   onTestFinished(() => rm(dataFolder, { recursive: true, force: true }));
-  for (const bavail of [256, 256, 255]) vi.mocked(statfs).mockResolvedValueOnce({ bavail, bsize: 1_048_576 } as never);
-  const files = historyFolder(dataFolder);
+  const freeMib = [256, 256, 255];
+  const files = historyFolder(dataFolder, async () => freeMib.shift()!);
   await files.write("a.log", 0, [Uint8Array.of(1)]);
   await expect(files.write("a.log", 1, [Uint8Array.of(2), Uint8Array.of(3)])).rejects.toThrow("less than 256 MiB");
   expect(await files.read("a.log", 0, 3)).toEqual(Uint8Array.of(1));

@@ -8,7 +8,12 @@ import { PRIVATE_MODE, syncFolder, unlessMissing, writeAll, writePrivate } from 
 /** The archive leaves this much of the disk to the server's log, so that it is not what stops the writes. */
 const RESERVED_MIB = 256;
 
-export function historyFolder(dataFolder: string): ArchiveFiles {
+async function freeMibIn(folder: string): Promise<number> {
+  const { bavail, bsize } = await statfs(folder);
+  return (bavail * bsize) / 1_048_576;
+}
+
+export function historyFolder(dataFolder: string, freeMib = freeMibIn): ArchiveFiles {
   const folder = join(dataFolder, "tabring.history");
   const create = async (): Promise<void> => {
     if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined) await syncFolder(dataFolder);
@@ -29,9 +34,7 @@ export function historyFolder(dataFolder: string): ArchiveFiles {
       try {
         let end = offset;
         for (const chunk of chunks) {
-          const { bavail, bsize } = await statfs(folder);
-          if (bavail * bsize < RESERVED_MIB * 1_048_576)
-            throw new Error(`less than ${RESERVED_MIB} MiB of disk is free`);
+          if ((await freeMib(folder)) < RESERVED_MIB) throw new Error(`less than ${RESERVED_MIB} MiB of disk is free`);
           await writeAll(file, chunk, end);
           end += chunk.length;
         }
