@@ -305,6 +305,9 @@ export class Group {
       if (isCurrent && replica.leads && branch !== undefined && this.#divergence.onReport(from, branch))
         this.#beginEra();
     } else if (message.type === "append-reply" && isCurrent) {
+      // A partition's preferred leader may have been loading its code when the voters were chosen.
+      if (replica.group !== 0 && message.mayLead && leadership?.leader.canTakeOver(from) === false)
+        leadership.reconfiguration.onChange();
       leadership?.leader.onReply(from, message);
       leadership?.reconfiguration.onHeard(from);
     } else if (message.type === "vote") {

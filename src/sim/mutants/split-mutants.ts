@@ -70,6 +70,26 @@ export const splitMutants = mutantsIn<Mutant>({
       replace: "return this.#splitter === undefined ? since : Infinity;",
     },
   },
+  "core/tables/serving.ts": {
+    "leader-without-code-ignores-catalog": {
+      trap: "A write to a partitioned table lands in group 0, where no read finds it.",
+      bug: "The leader of group 0 checks the catalog only once it has loaded the code for partitions.",
+      caughtBy: ["no-lost-write", "serializable"],
+      splitSeed: 1,
+      find: "return this.#hasPartitions() ? admitToMain(ask, this.#replica, this.#pending) : undefined;",
+      replace: "return undefined;",
+    },
+  },
+  "core/tables/partitions/code-loading.ts": {
+    "loading-is-tried-once": {
+      trap: "A node whose download has failed never leads a partition or deletes a retired one.",
+      bug: "Only a request makes a node try again.",
+      caughtBy: ["convergence", "served"],
+      splitSeed: 1,
+      find: "yield { at: this.#host.now + RETRY_MS, until: this.#isLoaded };",
+      replace: "return;",
+    },
+  },
   "core/tables/partitions/descriptor.ts": {
     "outdated-route-served": {
       trap: "An item is read from a group that no longer has it.",

@@ -9,14 +9,17 @@ import type { Millis, NodeId, RequestId, Ticket } from "../../protocol/identifie
 import type { GroupHost, GroupSeed, PartitionsHost } from "../group-host.ts";
 import type { GroupMessage } from "../group-message.ts";
 import { Group } from "../group.ts";
+import type { LazyCode } from "../lazy-code.ts";
 import type { SavedTables } from "../replica.ts";
 import type { TableResult } from "../table-request.ts";
 import { NO_CATALOG, groupsOf } from "./catalog.ts";
+import { CodeLoading } from "./code-loading.ts";
 import { needsRouter } from "./needs-router.ts";
+import type { PartitionCode } from "./partition-code.ts";
 import { GROUPS_MAX } from "./partition-request.ts";
-import { Router } from "./router.ts";
+import type { Router } from "./router.ts";
 import type { Routes } from "./routes.ts";
-import { ELSEWHERE, type Task, failed } from "./tasks.ts";
+import { ELSEWHERE, type Task, Tasks, failed } from "./tasks.ts";
 
 const KNOWN_MAX = 32 * GROUPS_MAX;
 const ERASE_RETRY_MS = 5_000;
@@ -26,7 +29,9 @@ export class Groups {
   readonly all = new Map<number, Group>();
   readonly #node: GroupHost;
   readonly #partitions: PartitionsHost;
-  /** Created at the first sign of a partitioned table. */
+  readonly #tasks = new Tasks();
+  readonly #loading: CodeLoading;
+  /** Created at the first sign of a partitioned table, once its code has arrived. */
   #router: Router | undefined;
   /** The keys on disk of each group but the main one. */
   readonly #keys = new Map<number, Set<string>>();
@@ -41,8 +46,9 @@ export class Groups {
   #announced = "";
   #hasCurrentRoutes = false;
 
-  constructor(node: GroupHost, saved: SavedTables = new Map()) {
+  constructor(node: GroupHost, code: LazyCode<PartitionCode>, saved: SavedTables = new Map()) {
     this.#node = node;
+    this.#loading = new CodeLoading(node, code, this.#tasks, () => this.#onLoaded());
     const routes = (): Routes | undefined => this.routes;
     this.#partitions = {
       claims: (ask) => {
@@ -51,7 +57,8 @@ export class Groups {
         if (ask.kind === "get" && ask.keys.length === 0) return (this.routes?.all.length ?? 0) > 0;
         return needsRouter(ask, this.routes?.catalog ?? NO_CATALOG);
       },
-      route: (...given) => this.#routerNow().route(...given),
+      code: () => this.#loading.code(),
+      route: (...given) => this.#route(...given),
       found: (number, seed) => this.#found(number, seed),
       isRetired: (number) => this.#isRetired(number),
       get routesDigest() {
@@ -86,7 +93,7 @@ export class Groups {
   }
 
   get wakeAt(): Millis {
-    return Math.min(this.#router?.tasks.wakeAt ?? Infinity, ...this.#wakeAt.values());
+    return Math.min(this.#tasks.wakeAt, ...this.#wakeAt.values());
   }
 
   each(act: (group: Group) => void): void {
@@ -135,14 +142,14 @@ export class Groups {
       }
       const { replica } = this.main;
       if (replica.role === "leading") this.#onAnnounced(replica.era, replica.catalog);
-      this.#router?.tasks.advance(now);
+      this.#tasks.advance(now);
     }
   }
 
   #onAnnounced(era: string, catalog: number | undefined): void {
     if (this.#node.isLight || (catalog === undefined && this.#router === undefined)) return;
     const announced = `${era} ${catalog}`;
-    if (announced !== this.#announced) this.#routerNow().refresh();
+    if (announced !== this.#announced) this.#routerNow()?.refresh();
     this.#announced = announced;
   }
 
@@ -150,8 +157,23 @@ export class Groups {
     return this.#hasCurrentRoutes && this.routes!.catalog.retired.includes(number);
   }
 
-  #routerNow(): Router {
-    return (this.#router ??= new Router(this.main.replica.host, {
+  #route(...request: Parameters<Router["route"]>): void {
+    const [, deadline, , reply] = request;
+    const router = this.#routerNow();
+    if (router !== undefined) router.route(...request);
+    else this.#loading.wait(deadline, (failure) => (failure ? reply(failure) : this.#route(...request)));
+  }
+
+  #onLoaded(): void {
+    this.#routerNow()!.refresh();
+    // This node may now lead partitions, and one of them may be waiting for a leader.
+    this.each((group) => group.onMembers());
+  }
+
+  #routerNow(): Router | undefined {
+    const code = this.#loading.code();
+    if (code === undefined) return undefined;
+    return (this.#router ??= new code.Router(this.main.replica.host, this.#tasks, {
       onRoutes: (isCurrent) => this.#onRoutes(isCurrent),
       reachesLeader: () => this.main.replica.reachesLeader && !this.#node.isOlder(this.main.replica.leader!),
       groups: () => [
@@ -167,7 +189,7 @@ export class Groups {
       const number = group.replica.group;
       if (!this.#isRetired(number)) return;
       group.onRetired();
-      this.#router!.tasks.start(this.#erase([...this.#keys.get(number)!]));
+      this.#tasks.start(this.#erase([...this.#keys.get(number)!]));
       for (const map of [this.all, this.#keys, this.#wakeAt]) map.delete(number);
     });
   }
@@ -200,7 +222,7 @@ export class Groups {
     const group = new Group(this.#hostOf(number, saved), saved);
     this.all.set(number, group);
     // The catalog says whether the group is still in use.
-    if (number > 0 && this.routes?.all.some((each) => each.group === number) !== true) this.#routerNow().refresh();
+    if (number > 0 && this.routes?.all.some((each) => each.group === number) !== true) this.#routerNow()?.refresh();
     return group;
   }
 

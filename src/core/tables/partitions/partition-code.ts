@@ -1,0 +1,7 @@
+/** The lazy chunk that a node needs to route requests to partitions and to lead one. A follower needs none of it. */
+
+import { Gate } from "./gate.ts";
+import { Router } from "./router.ts";
+
+export const partitionCode = { Gate, Router };
+export type PartitionCode = typeof partitionCode;
