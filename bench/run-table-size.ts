@@ -122,14 +122,14 @@ async function write({ table }: Server, writes: number, nextId: () => number): P
   await Promise.all(Array.from({ length: WRITERS }, writer));
 }
 
-/** The servers take turns, so that both meet the same load on the machine. The empty one overwrites 100 items. */
-async function compare(name: string, empty: Server, large: Server, writes: number, nextId: () => number) {
+/** The servers take turns, so that both meet the same load on the machine. */
+async function compare(name: string, empty: Server, large: Server, writes: number, nextId: (at: Server) => number) {
   const totals = [empty, large].map((server) => ({ server, ms: 0, cpuMs: 0, pauseMs: 0 }));
   for (let round = 0; round < rounds; round++)
     for (const total of totals) {
       const { server } = total;
       const [before, at] = [await server.read(), performance.now()];
-      await write(server, writes, server === large ? nextId : () => prng.below(100));
+      await write(server, writes, () => nextId(server));
       total.ms += performance.now() - at;
       const after = await server.read();
       total.cpuMs += after.cpuMs - before.cpuMs;
@@ -156,9 +156,11 @@ async function measureWrites(large: Server): Promise<number> {
   }
   const empty = await start(await scope.folder("empty"));
   for (const server of [empty, large]) await write(server, ROUND_WRITES, () => prng.below(100));
-  await compare("random overwrites", empty, large, ROUND_WRITES, () => prng.below(count));
-  let items = count;
-  await compare("inserts", empty, large, WRITERS * Math.ceil(count / 20 / rounds / WRITERS), () => items++);
+  await compare("random overwrites", empty, large, ROUND_WRITES, (at) => prng.below(at === large ? count : 100));
+  // An insert checks more than an overwrite, so the empty server must insert too.
+  let [items, few] = [count, 100];
+  const inserts = WRITERS * Math.ceil(count / 20 / rounds / WRITERS);
+  await compare("inserts", empty, large, inserts, (at) => (at === large ? items++ : few++));
   await showMemory("after the writes", large);
   await empty.store.close();
   await empty.child.ended("SIGKILL");
