@@ -105,8 +105,8 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   expect(groups).toHaveLength(1);
   expect(bytesOf(groups)).toBeLessThanOrEqual(48_000);
   expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
-  expect(bytes.start).toBeLessThanOrEqual(157_800);
-  expect(bytes.linked).toBeLessThanOrEqual(213_000);
+  expect(bytes.start).toBeLessThanOrEqual(158_000);
+  expect(bytes.linked).toBeLessThanOrEqual(213_200);
   // A lazy chunk that imports nothing from the entry cannot deadlock on the page's top-level await.
   const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(lazy.length).toBeGreaterThan(0);

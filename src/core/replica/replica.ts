@@ -19,6 +19,7 @@ import { type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, spareEntrie
 import type { ReadRecord, RecordRead, StoredRecord, Write } from "../protocol/effect.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
 import { type HistoryLedger, NO_PAST, type Past } from "../backup/history-ledger.ts";
+import { HeldReads } from "./held-reads.ts";
 import { KeyCache, type KeyState, type Place, bytesOf } from "./key-cache.ts";
 import { type LeafChange, LeafSums, UNKNOWN_DIGEST } from "./leaf-sums.ts";
 import { type Digest, type Leaf, type MerkleForest, recordDigest } from "../repair/merkle-forest.ts";
@@ -71,8 +72,8 @@ interface StoreInFlight {
   /** What changes in the Merkle tree; undefined for a hint. */
   readonly leafChange: LeafChange | undefined;
   readonly durability: Durability;
-  /** Set for a buffered write, which is merged again if its store fails. */
-  readonly record: StoredRecord | undefined;
+  /** Null for a removal. */
+  readonly record: StoredRecord | null;
   /** If the transaction also stores a replaced record in the history, when that record was replaced; otherwise 0. */
   readonly pastUntil: Millis;
   readonly waiters: { readonly origin: Origin }[];
@@ -87,7 +88,7 @@ export interface Buffering {
 }
 /** What a replica reports to its node. */
 export interface ReplicaEvents extends Buffering {
-  /** A record or a hint is on the disk. The set may be newer than the one that was stored. */
+  /** A record or a hint is on the disk. */
   stored(key: Key, set: DvvSet): void;
   /** The tab is hidden, so its timers may be a second late. */
   isHidden?(): boolean;
@@ -99,6 +100,7 @@ export class Replica {
   readonly #hints: HintIndex;
   readonly #node: ReplicaEvents;
   readonly #buffer = new WriteBuffer();
+  readonly #heldReads = new HeldReads();
   /** Writes that were acknowledged from memory, failed to reach the disk once, and are being merged again. */
   readonly #retries: { readonly key: Key; readonly set: DvvSet }[] = [];
   readonly sharedFlush: SharedFlush;
@@ -213,7 +215,7 @@ export class Replica {
   /** Writes that were acknowledged from memory and are not on the disk yet, for the simulator's checkers. */
   *buffered(): Generator<readonly [Key, DvvSet]> {
     for (const { state, durability, record } of this.#stores.values())
-      if (durability === "buffered" && record !== undefined) yield [state.key, record.set];
+      if (durability === "buffered" && record !== null) yield [state.key, record.set];
     for (const { key, set } of this.#retries) yield [key, set];
   }
 
@@ -325,8 +327,9 @@ export class Replica {
     state.storesInFlight--;
     if (this.#buffer.settle(ticket) && this.#buffer.size === 0) this.#node.ended();
     if (leafChange !== undefined) this.#sums.onStored(state, leafChange);
-    const stored = at(state, place);
-    if (stored !== undefined) this.#node.stored(state.key, stored.set);
+    // The record in memory may be newer, and its own store may still fail.
+    if (store.record !== null && at(state, place) !== undefined) this.#node.stored(state.key, store.record.set);
+    for (const read of this.#heldReads.release(ticket, true)) this.#env.complete(read);
     // The index drops a hint only once its removal is durable, so stores from before the removal are ignored.
     const latest = lastStoreOf(state, place) === ticket;
     if (place !== "record" && latest && state.waiting === undefined && at(state, place) === undefined)
@@ -365,7 +368,8 @@ export class Replica {
       state.waiting ??= [];
     }
     for (const { origin } of store.waiters) this.#refuse(state.key, origin, "storage");
-    if (this.#buffer.settle(ticket) && store.record !== undefined) this.#mergeAgain(state, store.record.set);
+    if (this.#buffer.settle(ticket) && store.record !== null) this.#mergeAgain(state, store.record.set);
+    for (const { key, origin } of this.#heldReads.release(ticket, false)) this.read(key, origin);
     this.#settle(state);
   }
 
@@ -392,6 +396,7 @@ export class Replica {
       softTo: this.#softTo,
       buffer: this.#buffer.memory,
       retries: this.#retries,
+      heldReads: this.#heldReads.memory,
       loads: [...this.#loads].map(([ticket, { state, reads }]) => ({ ticket, key: state.key, reads })),
       stores: [...this.#stores].map(([ticket, store]) => {
         return [ticket, store.state.key, store.place, store.durability, store.waiters];
@@ -448,7 +453,10 @@ export class Replica {
         const has = work.origin.kind === "peer" ? work.origin.has : undefined;
         const found = has !== undefined && has === digestOf(state, set) ? "same" : "found";
         const outcome = state.damaged ? "failed" : set === EMPTY ? "missing" : found;
-        this.#env.complete({ kind: "read", origin: work.origin, key: state.key, outcome, set });
+        const read = { kind: "read", origin: work.origin, key: state.key, outcome, set } as const;
+        const awaited = work.origin.kind === "follow" && outcome === "found" ? this.#unacknowledgedStores(state) : [];
+        if (awaited.length > 0) this.#heldReads.hold(read, awaited);
+        else this.#env.complete(read);
         break;
       }
       case "read-record": {
@@ -490,6 +498,12 @@ export class Replica {
       default:
         unreachable(work);
     }
+  }
+
+  /** The stores of what is now in memory. A buffered write is acknowledged already, so it may be shown. */
+  #unacknowledgedStores({ lastStore, lastHintStores }: State): Ticket[] {
+    const latest = [lastStore ?? [], ...(lastHintStores?.values() ?? [])].flat();
+    return latest.filter((ticket) => this.#stores.has(ticket) && this.#stores.get(ticket)!.durability !== "buffered");
   }
 
   #shorten(state: State, before: DvvSet): void {
@@ -638,15 +652,7 @@ export class Replica {
     if (place !== "record") {
       const durability = asked === "strict" ? "strict" : "relaxed";
       if (durability === "relaxed") this.#softTo = ticket;
-      this.#stores.set(ticket, {
-        state,
-        place,
-        leafChange: undefined,
-        durability,
-        record: undefined,
-        pastUntil,
-        waiters,
-      });
+      this.#stores.set(ticket, { state, place, leafChange: undefined, durability, record, pastUntil, waiters });
       const address = hintAddress(state.key, state.position, place);
       this.flush();
       this.#env.store(ticket, [{ store: "hints", address, record }, ...kept], durability);
@@ -666,7 +672,7 @@ export class Replica {
     }
     const durability = asked === "strict" ? "strict" : "relaxed";
     if (durability === "relaxed") this.#softTo = ticket;
-    this.#stores.set(ticket, { state, place, leafChange, durability, record: undefined, pastUntil, waiters });
+    this.#stores.set(ticket, { state, place, leafChange, durability, record, pastUntil, waiters });
     this.flush();
     this.#env.store(ticket, writes, durability);
   }

@@ -72,6 +72,22 @@ export function patched(text: string, { file, find, replace = "" }: Patch): stri
 /** The files follow the life of a write: minting, merging, disk, quorum, hints, links, membership, transfer. */
 export const mutants = mutantsIn<Mutant>({
   "core/replica/replica.ts": {
+    "follower-reads-an-unstored-version": {
+      trap: "A live list shows a failed write forever, and hides the value that it was to replace.",
+      bug: "A follower's page is read from memory while the record's store is in flight.",
+      caughtBy: ["scenario"],
+      scenario: "followed-while-a-commit-fails",
+      find: "if (awaited.length > 0)",
+      replace: "if (false)",
+    },
+    "follower-hears-an-unstored-version": {
+      trap: "A live list shows a failed write forever, and hides the value that it was to replace.",
+      bug: "When a store ends, followers are sent the record in memory, which may be newer.",
+      caughtBy: ["scenario"],
+      scenario: "followed-while-a-commit-fails",
+      find: "this.#node.stored(state.key, store.record.set)",
+      replace: "this.#node.stored(state.key, at(state, place)!.set)",
+    },
     "hint-in-flight-is-no-copy": {
       trap: "An acknowledged put has fewer copies than promised.",
       bug: "A node accepts the hint of a leaving node while it is still storing another hint of the same key.",
