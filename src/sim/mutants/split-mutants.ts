@@ -90,6 +90,16 @@ export const splitMutants = mutantsIn<Mutant>({
       replace: "return;",
     },
   },
+  "core/tables/partitions/groups.ts": {
+    "recovery-skips-unlisted-groups": {
+      trap: "After a recovery, a transaction stays open forever, and left-behind items are never listed.",
+      bug: "A recovery considers only the groups in the catalog.",
+      caughtBy: ["convergence"],
+      splitSeed: 1_180,
+      find: "[...this.all.keys(), ...this.routes!",
+      replace: "[...this.inUse.map(({ replica }) => replica.group), ...this.routes!",
+    },
+  },
   "core/tables/partitions/descriptor.ts": {
     "outdated-route-served": {
       trap: "An item is read from a group that no longer has it.",

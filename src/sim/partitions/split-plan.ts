@@ -107,7 +107,7 @@ export function sampleSplitPlan(prng: Prng, { without = [], dropActions = [], ca
     callers: Math.min(callersMax ?? Infinity, prng.between(3, 6)),
     thinkMsMax: prng.pick([200, 500, 900])!,
     recovery: has("recoveries", 0.15) && servers + tabs > 1 ? recovery : undefined,
-    loadsCode: has("lazy-code", 0.4),
+    loadsCode: has("lazy-code", 0.25),
   };
 }
 

@@ -176,9 +176,8 @@ export class Groups {
     return (this.#router ??= new code.Router(this.main.replica.host, this.#tasks, {
       onRoutes: (isCurrent) => this.#onRoutes(isCurrent),
       reachesLeader: () => this.main.replica.reachesLeader && !this.#node.isOlder(this.main.replica.leader!),
-      groups: () => [
-        ...new Set([...this.inUse.map(({ replica }) => replica), ...this.routes!.all].map(({ group }) => group)),
-      ],
+      // A group that the catalog has lost needs a leader too: to hand in its items, and to end its transactions.
+      groups: () => [...new Set([...this.all.keys(), ...this.routes!.all.map(({ group }) => group)])],
       timedOut: () => failed({ code: "no-majority", mayTakeEffect: false, hasTables: true, ...this.main.count }),
     }));
   }
