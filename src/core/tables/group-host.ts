@@ -6,7 +6,6 @@ import type { DynamoDbEngine } from "./dynamodb-engine.ts";
 import type { LogPosition, Page } from "./entry.ts";
 import type { GroupMessage } from "./group-message.ts";
 import type { History } from "./history.ts";
-import type { PartitionCode } from "./partitions/partition-code.ts";
 import type { GroupChange, TableAsk, TableResult, TableVotes } from "./table-request.ts";
 
 /** A member that has not departed and whose build supports tables. */
@@ -34,8 +33,8 @@ export interface GroupSeed {
 
 /** What a group needs from its node for partitioned tables; see `partitions/README.md`. */
 export interface PartitionsHost {
-  /** Undefined until the node's host has loaded it. Calling this asks it to, and every group is settled afterwards. */
-  code(): PartitionCode | undefined;
+  /** Whether the code that the leader of a partition needs is loaded. */
+  hasCode(): boolean;
   /** Whether the request concerns a partitioned table, so that it must be passed to `route`. */
   claims(ask: TableAsk): boolean;
   route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void;

@@ -13,6 +13,7 @@ import type { GroupHost, GroupSeed } from "./group-host.ts";
 import { type GroupMessage, ask as askShape } from "./group-message.ts";
 import { InternalRequests } from "./internal-requests.ts";
 import { Leader } from "./leader.ts";
+import type { PartitionCodeSource } from "./partitions/partition-code.ts";
 import { catalogVersion } from "./partitions/routes.ts";
 import { votersOf } from "./quorum.ts";
 import { Reconfiguration } from "./reconfiguration.ts";
@@ -39,6 +40,7 @@ interface Leadership {
 export class Group {
   readonly replica: Replica;
   readonly #host: GroupHost;
+  readonly #partitionCode: PartitionCodeSource;
   readonly #election: Election;
   readonly #bootstrap: Bootstrap;
   readonly #recovery: Recovery;
@@ -60,9 +62,10 @@ export class Group {
   /** The commit index at which this leader last looked for changes of the catalog. */
   #catalogIndex = 0;
 
-  constructor(host: GroupHost, saved: SavedTables = new Map()) {
+  constructor(host: GroupHost, saved: SavedTables = new Map(), partitionCode: PartitionCodeSource = () => undefined) {
     const replica = (this.replica = new Replica(host, saved));
     this.#host = host;
+    this.#partitionCode = partitionCode;
     this.#checkedAt = host.now;
     this.#election = new Election(replica);
     this.#bootstrap = new Bootstrap(replica);
@@ -319,7 +322,7 @@ export class Group {
       if (leadership?.leader.followers.includes(from) === false) leadership.reconfiguration.onChange(from, true);
     } else if (message.type === "vote-reply" && this.#election.onReply(from, message)) {
       const leader = new Leader(replica, this.#election.oldLeaseEndsAt);
-      const service = new Service(replica, leader, this.#requests.admission, (request, result) =>
+      const service = new Service(replica, leader, this.#requests.admission, this.#partitionCode, (request, result) =>
         this.#requests.onResult(this.#host.self, request, result),
       );
       this.#leadership = { leader, service, reconfiguration: new Reconfiguration(replica, leader, this.#ledUntil) };

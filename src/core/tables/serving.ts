@@ -24,6 +24,7 @@ import { guardFailure } from "./partition-guard.ts";
 import { CATALOG } from "./partitions/catalog.ts";
 import type { Gate } from "./partitions/gate.ts";
 import { admitToMain } from "./partitions/main-gate.ts";
+import type { PartitionCodeSource } from "./partitions/partition-code.ts";
 import { PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
@@ -71,6 +72,7 @@ const isFromRouter = (ask: ServedAsk): boolean => ask.kind === "partition" || as
 export class Service {
   readonly buckets: TokenBuckets;
   readonly #admission: Admission;
+  readonly #partitionCode: PartitionCodeSource;
   readonly #replica: Replica;
   readonly #leader: Leader;
   readonly #answer: (request: RequestId, result: TableResult) => void;
@@ -88,6 +90,7 @@ export class Service {
     replica: Replica,
     leader: Leader,
     admission: Admission,
+    partitionCode: PartitionCodeSource,
     answer: (request: RequestId, result: TableResult) => void,
   ) {
     this.#replica = replica;
@@ -96,6 +99,7 @@ export class Service {
     this.#pending = new PendingEntries(replica, leader);
     this.#sweeper = new Sweeper(replica, this.#pending);
     this.#admission = admission;
+    this.#partitionCode = partitionCode;
     this.buckets = new TokenBuckets(replica, this.#pending);
   }
 
@@ -195,14 +199,13 @@ export class Service {
   }
 
   #openGate(): void {
-    const code = this.#replica.host.partitions!.code();
+    const code = this.#partitionCode();
     if (code !== undefined) this.#gate ??= new code.Gate(this.#replica, this.#pending);
   }
 
   #admit(ask: ServedAsk): ReturnType<Gate["admit"]> {
     if (this.#gate !== undefined) return this.#gate.admit(ask);
-    const { group, host } = this.#replica;
-    if ((group !== 0 || isFromRouter(ask)) && host.partitions!.code() === undefined) return "wait";
+    if ((this.#replica.group !== 0 || isFromRouter(ask)) && this.#partitionCode() === undefined) return "wait";
     return this.#hasPartitions() ? admitToMain(ask, this.#replica, this.#pending) : undefined;
   }
 

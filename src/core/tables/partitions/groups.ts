@@ -57,7 +57,7 @@ export class Groups {
         if (ask.kind === "get" && ask.keys.length === 0) return (this.routes?.all.length ?? 0) > 0;
         return needsRouter(ask, this.routes?.catalog ?? NO_CATALOG);
       },
-      code: () => this.#loading.code(),
+      hasCode: () => this.#loading.code() !== undefined,
       route: (...given) => this.#route(...given),
       found: (number, seed) => this.#found(number, seed),
       isRetired: (number) => this.#isRetired(number),
@@ -218,7 +218,7 @@ export class Groups {
   }
 
   #add(number: number, saved?: SavedTables): Group {
-    const group = new Group(this.#hostOf(number, saved), saved);
+    const group = new Group(this.#hostOf(number, saved), saved, () => this.#loading.code());
     this.all.set(number, group);
     // The catalog says whether the group is still in use.
     if (number > 0 && this.routes?.all.some((each) => each.group === number) !== true) this.#routerNow()?.refresh();

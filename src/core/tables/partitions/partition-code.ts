@@ -5,3 +5,5 @@ import { Router } from "./router.ts";
 
 export const partitionCode = { Gate, Router };
 export type PartitionCode = typeof partitionCode;
+/** Returns undefined until the code is loaded. Calling it starts the loading, after which every group is settled. */
+export type PartitionCodeSource = () => PartitionCode | undefined;
