@@ -41,9 +41,10 @@ class StoredLog {
     return this;
   }
 
-  receive({ pages, ...whole }: Snapshot, upTo = pages.length): void {
+  receive({ pages, ...whole }: Snapshot, upTo = pages.length, electedAt = 1): void {
+    const history = { from: 0, starts: [[1, 1, electedAt] as const] };
     for (const [number, page] of pages.slice(0, upTo).entries())
-      this.log.receive({ ...whole, term: 1, page, number, count: pages.length });
+      this.log.receive({ ...whole, term: 1, history, page, number, count: pages.length });
   }
 
   reopen(): boolean {
@@ -110,6 +111,15 @@ test("a follower keeps its own state until the last page of a snapshot has arriv
   follower.fill(300).receive(snapshot);
   expect(follower.state).toBe(leader.state);
   follower.expectToSurviveCrash();
+});
+
+test("a follower does not mix the snapshots that a leader sent before and after it was restored from a backup", () => {
+  const [original, restored, follower] = [new StoredLog().fill(20), new StoredLog().fill(20), new StoredLog()];
+  original.write([0]);
+  restored.write([1]);
+  follower.receive(original.log.snapshot(), 1);
+  follower.receive(restored.log.snapshot(), Infinity, 2);
+  expect(follower.state).toBe(restored.state);
 });
 
 test("entries are kept for a follower that catches up, until they outweigh the rows", () => {

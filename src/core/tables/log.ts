@@ -86,7 +86,7 @@ export class Log {
   #pagesUpTo: number | undefined;
   /** The weight of pages that may be written now. */
   #credit = CREDIT_MAX;
-  #incoming: { readonly index: number; readonly term: number; readonly pages: Page[]; readonly rows: Rows } | undefined;
+  #incoming: { readonly id: string; readonly pages: Page[]; readonly rows: Rows } | undefined;
 
   constructor(disk: TableDisk, operationsMax: number) {
     this.#disk = disk;
@@ -143,7 +143,7 @@ export class Log {
   }
 
   get memory(): unknown {
-    const incoming = this.#incoming && [this.#incoming.index, this.#incoming.term, this.#incoming.pages];
+    const incoming = this.#incoming && [this.#incoming.id, this.#incoming.pages];
     return [this.saved, this.#compacted, this.#entries, this.rows.memory, incoming];
   }
 
@@ -264,9 +264,11 @@ export class Log {
    */
   receive(copy: Omit<shapes.MessageOf<"copy">, "type" | "group" | "era" | "incarnation" | "round">): number {
     const { at, term, page, number, count } = copy;
-    if (this.#incoming?.term !== term || this.#incoming.index !== at.index) {
+    // A leader that was restored from a backup can reuse a term and an index, but not the time at which the term began.
+    const id = [term, at.index, copy.history?.starts.at(-1)].join();
+    if (this.#incoming?.id !== id) {
       this.#dropIncoming();
-      this.#incoming = { index: at.index, term, pages: [], rows: new Rows(this.#operationsMax) };
+      this.#incoming = { id, pages: [], rows: new Rows(this.#operationsMax) };
     }
     const { pages, rows } = this.#incoming;
     if (number !== pages.length) return pages.length;
