@@ -28,6 +28,8 @@ export class AnswerChecker {
   /** The epochs of the earlier starts of each node. */
   readonly #earlier = new Map<NodeId, readonly Epoch[]>();
   readonly #startsAreKept: boolean;
+  /** The nodes that have not reported the end of their start. `inspect` shows only the end of a batch of events. */
+  readonly #starting = new Set<NodeId>();
 
   /** Set `startsAreKept` if no disk is ever restored and no node stops before it has persisted its start. */
   constructor(world: Pick<Watched, "nameOf" | "inspect">, { startsAreKept = false } = {}) {
@@ -38,9 +40,11 @@ export class AnswerChecker {
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     if (event.kind === "started") {
       this.#announced.set(node, new Map());
+      if (this.#world.inspect(node)?.phase === "starting") this.#starting.add(node);
       this.#earlier.set(node, [...(this.#earlier.get(node) ?? []), ...(this.#sent.get(node)?.epochs ?? [])]);
       this.#sent.set(node, { requests: new Set(), epochs: new Set() });
     } else if (event.kind === "message-received") this.#checkLateness(node, event, effects);
+    if (noted(effects, "phase")) this.#starting.delete(node);
     const gently = noted(effects, "epochs-renewed");
     for (const effect of effects) {
       if (effect.kind === "send") {
@@ -103,7 +107,7 @@ export class AnswerChecker {
     if (told !== undefined && epoch >= told.asked) told.oldest = told.asked;
     if (message.kind === "ping" || message.kind === "pong") return;
     // A node that is still starting drops every message without emitting a trace event.
-    if (told === undefined || epoch >= told.oldest || this.#world.inspect(node)?.phase === "starting") return;
+    if (told === undefined || epoch >= told.oldest || this.#starting.has(node)) return;
     const dropped = effects.some(
       (effect) => effect.kind === "note" && effect.note.what === "late-dropped" && effect.note.from === from,
     );

@@ -63,7 +63,11 @@ export class Budget {
     const after = new Set(this.#shownAt(disk).map(({ operation }) => operation));
     const gone = before.filter(({ operation }) => !after.has(operation));
     const lost = gone.some(({ history, operation }) => isPromised(operation) && !this.#mayLose(history, operation, 1));
-    if (lost || !this.everythingHeld()) {
+    // Reaping assumes that no disk is rolled back to before it.
+    const undoesReaping = [...this.#history.keys].some(([key, history]) =>
+      setsOnDisk(disk, key).some((set) => history.backFromTheDead(set) !== undefined),
+    );
+    if (lost || undoesReaping || !this.everythingHeld()) {
       disk.goBackTo(now);
       return false;
     }

@@ -302,12 +302,13 @@ export class FaultInjector {
   }
 
   /**
-   * Has an operator remove the members whose disks are lost, if the run has any departures. Returns false if there is
-   * nothing to remove. Call this after all faults have healed.
+   * Has an operator remove the members whose disks are lost, if the cluster may be waiting for them. Returns false if
+   * there is nothing to remove. Call this after all faults have healed.
    */
   removeLost(): boolean {
-    const { simulator } = this.#world;
-    if (this.#departing.size === 0) return false;
+    const { simulator, plan } = this.#world;
+    // With r = 1, a new holder serves reads only after it has compared its copy with all n others.
+    if (this.#departing.size === 0 && plan.parameters.r > 1) return false;
     const [operator] = simulator.running.filter((node) => simulator.inspect(node)?.phase === "member");
     const members = operator === undefined ? [] : (simulator.viewOf(operator)?.members ?? []);
     const wiped = simulator.nodes.filter((node) => simulator.stateOf(node) === "wiped");

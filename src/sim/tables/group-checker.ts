@@ -56,6 +56,8 @@ export class GroupChecker {
   readonly ballots: Ballots;
   /** The number of table messages and transactions so far. */
   activity = 0;
+  /** The followers that have yet to answer a leader's greeting. */
+  readonly #greeted = new Set<NodeId>();
   /** When a page of a snapshot was last sent. */
   snapshotSentAt: Millis = -Infinity;
   readonly #simulator: Simulator;
@@ -139,13 +141,23 @@ export class GroupChecker {
         this.#onAnswer(node, effect.request, effect.what.result);
       else if (effect.kind === "send" && effect.message.kind === "table-message") {
         const { topic, text } = effect.message;
-        if (topic !== "news" || !this.#hasNewPath(node, effect.to, effects)) this.activity++;
+        if (!this.#isGreeting(node, effect.to, topic, effects)) this.activity++;
         if (topic === "copy") this.snapshotSentAt = simulator.now;
         if (topic === "vote" || topic === "vote-reply") this.#onVote(node, effect.to, JSON.parse(text) as GroupMessage);
       }
   }
 
-  /** A large ring opens and closes links even while it is idle, and the two ends then greet each other again. */
+  /**
+   * A large ring opens and closes links even while it is idle, and the two ends then greet each other again. They send
+   * their status, and a leader checks its follower's log once.
+   */
+  #isGreeting(node: NodeId, peer: NodeId, topic: string, effects: readonly Effect[]): boolean {
+    if (topic === "append-reply") return this.#greeted.delete(node);
+    if ((topic !== "news" && topic !== "append") || !this.#hasNewPath(node, peer, effects)) return false;
+    if (topic === "append") this.#greeted.add(peer);
+    return true;
+  }
+
   #hasNewPath(node: NodeId, peer: NodeId, effects: readonly Effect[]): boolean {
     const isOfLink = (note: Note): boolean =>
       (note.what === "peer-up" || note.what === "peer-down") && note.peer === peer;
