@@ -56,8 +56,8 @@ export class GroupChecker {
   readonly ballots: Ballots;
   /** The number of table messages and transactions so far. */
   activity = 0;
-  /** The followers that have yet to answer a leader's greeting. */
-  readonly #greeted = new Set<NodeId>();
+  /** The replies that a leader's greeting may still get, each as sender, receiver and topic. */
+  readonly #greetingReplies = new Set<string>();
   /** When a page of a snapshot was last sent. */
   snapshotSentAt: Millis = -Infinity;
   readonly #simulator: Simulator;
@@ -152,9 +152,9 @@ export class GroupChecker {
    * their status, and a leader checks its follower's log once.
    */
   #isGreeting(node: NodeId, peer: NodeId, topic: string, effects: readonly Effect[]): boolean {
-    if (topic === "append-reply") return this.#greeted.delete(node);
-    if ((topic !== "news" && topic !== "append") || !this.#hasNewPath(node, peer, effects)) return false;
-    if (topic === "append") this.#greeted.add(peer);
+    if ((topic !== "news" && topic !== "append") || !this.#hasNewPath(node, peer, effects))
+      return this.#greetingReplies.delete(`${node} ${peer} ${topic}`);
+    if (topic === "append") this.#greetingReplies.add(`${peer} ${node} append-reply`).add(`${peer} ${node} news`);
     return true;
   }
 
