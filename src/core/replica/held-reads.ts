@@ -5,12 +5,9 @@
  * Limits: those of the pages in `follow/follow-server.ts`.
  */
 
-import type { Completion } from "../protocol/environment.ts";
 import type { Ticket } from "../protocol/identifiers.ts";
 
-type Read = Extract<Completion, { kind: "read" }>;
-
-export class HeldReads {
+export class HeldReads<Read> {
   /** Each read, with the stores that it still waits for. */
   readonly #held = new Map<Read, Set<Ticket>>();
 

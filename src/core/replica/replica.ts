@@ -28,7 +28,7 @@ import type { Actor, AskedDurability, Durability, Key, Millis, NodeId, Ticket } 
 import { isGone, memberOf } from "../membership/membership.ts";
 import type { ClientWrite, PutPurpose } from "../protocol/message.ts";
 import { actorToContinue, earlierMint, isBloatedByGuest, mint, reusesOperation } from "./mint.ts";
-import type { Origin, Refusal, Environment } from "../protocol/environment.ts";
+import type { Completion, Origin, Refusal, Environment } from "../protocol/environment.ts";
 import { SharedFlush } from "./shared-flush.ts";
 import { BUFFER_MS, WriteBuffer } from "./write-buffer.ts";
 import { CLOCKS_DIFFER_MS } from "./write-clock.ts";
@@ -100,7 +100,7 @@ export class Replica {
   readonly #hints: HintIndex;
   readonly #node: ReplicaEvents;
   readonly #buffer = new WriteBuffer();
-  readonly #heldReads = new HeldReads();
+  readonly #heldReads = new HeldReads<Extract<Completion, { kind: "read" }>>();
   /** Writes that were acknowledged from memory, failed to reach the disk once, and are being merged again. */
   readonly #retries: { readonly key: Key; readonly set: DvvSet }[] = [];
   readonly sharedFlush: SharedFlush;
