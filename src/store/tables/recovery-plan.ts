@@ -10,7 +10,7 @@ import { voteMessage } from "./table-errors.ts";
 const isVoter = (seat: Partial<Seat> | null | undefined): boolean =>
   typeof seat?.node === "string" && Number.isInteger(seat.votes);
 const VOTERS = kind("an array of voters", (given) => Array.isArray(given) && given.every(isVoter));
-const FACTS: Kinds<RecoveryFacts> = {
+const GROUP_FACTS: Kinds<Omit<RecoveryFacts, "groups">> = {
   needed: WHOLE,
   reached: VOTERS,
   missing: VOTERS,
@@ -21,7 +21,12 @@ const FACTS: Kinds<RecoveryFacts> = {
   lastWallMs: NUMBER,
   isLastLeader: FLAG,
   isDoubtful: FLAG,
-  groups: kind("an array of plans", (given) => Array.isArray(given)),
+};
+const isGroupPlan = (plan: Record<string, unknown> | null | undefined): boolean =>
+  Object.entries({ ...GROUP_FACTS, group: WHOLE }).every(([name, fits]) => fits.own(plan?.[name], {}) !== undefined);
+const FACTS: Kinds<RecoveryFacts> = {
+  ...GROUP_FACTS,
+  groups: kind("an array of plans", (given) => Array.isArray(given) && given.every(isGroupPlan)),
 };
 
 export function recoveryPlan(facts: RecoveryFacts): RecoveryPlan {
@@ -40,6 +45,30 @@ export function factsOf(plan: Readonly<Record<string, unknown>>): RecoveryFacts 
   const facts = Object.fromEntries(taken) as RecoveryFacts;
   if (!facts.isNeeded) throw notNeeded();
   return facts;
+}
+
+/**
+ * Narrows an accepted plan to what is still needed according to `current`, a plan that has just been made. Throws if a
+ * recovery would now continue from a different copy, because that is not the loss that the caller has accepted.
+ */
+export function stillNeeded(accepted: RecoveryFacts, current: RecoveryFacts): RecoveryFacts {
+  const needed = groupsOf(accepted).filter(({ group, era, source, lastIndex, lastWallMs }) => {
+    const now = groupsOf(current).find((plan) => plan.group === group && plan.isNeeded);
+    if (now?.era === era && now.source !== source && (now.lastIndex !== lastIndex || now.lastWallMs > lastWallMs))
+      throw new InvalidTableRequestError(
+        `The newest reachable copy of the tables is no longer the one in the plan. ${NOTHING} Create a new plan.`,
+      );
+    return now !== undefined;
+  });
+  // A plan that is no longer needed is still sent. Only its source knows whether this very plan has been committed
+  // before, in which case the call succeeds.
+  const isNeeded = needed.length > 0;
+  if (accepted.groups === undefined) return { ...accepted, isNeeded };
+  return { ...accepted, groups: isNeeded ? needed : accepted.groups.map((plan) => ({ ...plan, isNeeded })) };
+}
+
+function groupsOf(facts: RecoveryFacts): NonNullable<RecoveryFacts["groups"]> {
+  return facts.groups ?? [{ ...facts, group: 0 }];
 }
 
 function scopeOf({ groups }: RecoveryFacts): string[] {

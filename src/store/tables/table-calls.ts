@@ -27,7 +27,7 @@ import type { StoreHost } from "../parts.ts";
 import { ArchiveCalls } from "../point-in-time/archive-calls.ts";
 import { MOMENT } from "../point-in-time/history-arguments.ts";
 import { CheckedWrites, type Step, type WriteRequests, isChecked } from "./checked-writes.ts";
-import { factsOf, recoveryPlan } from "./recovery-plan.ts";
+import { factsOf, recoveryPlan, stillNeeded } from "./recovery-plan.ts";
 import {
   CHANGES,
   INDEX_NAME,
@@ -211,7 +211,11 @@ export class TableCalls {
   async recover(plan: Readonly<Record<string, unknown>>, given: unknown): Promise<void> {
     const options = optionsOf<RequestOptions & { accept?: string }>("commit", given, { ...REQUEST, accept: LOSS });
     parseArgument("The option `accept` of a recovery", options.accept, LOSS, `${NOTHING} Read the plan's \`summary\`.`);
-    await this.sender.ask({ kind: "recover", plan: factsOf(plan) }, options);
+    const accepted = factsOf(plan);
+    const end = this.sender.endOf(options);
+    // Missing nodes may have returned while a person was reading the plan.
+    const { plan: current } = await this.sender.ask<"plan">({ kind: "plan-recovery" }, options, end);
+    await this.sender.ask({ kind: "recover", plan: stillNeeded(accepted, current) }, options, end);
   }
 
   /** Internal: a server calls this before it stops, to hand over its vote. */
