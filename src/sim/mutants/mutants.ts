@@ -1266,8 +1266,8 @@ export const mutants = mutantsIn<Mutant>({
     "opens-on-the-word-of-newcomers": {
       trap: "A read misses an acknowledged write.",
       bug: "A new holder starts to serve reads after comparing only with holders that do not serve reads themselves.",
-      caughtBy: ["strict-quorum", "placement"],
-      theme: "crowds",
+      caughtBy: ["scenario"],
+      scenario: "forgotten-newcomers",
       find: "this.#peers.get(node)?.unopened.has(partition) !== true || isMissed(node)",
       replace: "true",
     },
