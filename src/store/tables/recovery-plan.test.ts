@@ -43,7 +43,8 @@ describe.each([
     const { cluster, store, plan, other, readLate } = await planAlone(3);
     const missingLeader = store.status.tables!.leader;
     await cluster.start(other);
-    while (store.status.tables!.reached.length < 2) await cluster.clock.pass(1);
+    for (let ms = 0; ms < 1_000 && store.status.tables!.reached.length < 2; ms++) await cluster.clock.pass(1);
+    expect(store.status.tables!.reached).toHaveLength(2);
     expect(store.status.tables!.leader).toBe(missingLeader);
     expect(await cluster.failure(store.commit(plan, ACCEPT))).toBeInstanceOf(InvalidTableRequestError);
     expect(await readLate()).toEqual(LATE);
