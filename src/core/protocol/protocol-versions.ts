@@ -3,8 +3,7 @@
  * several versions, announces them to its peers, and sends each peer only what that peer can read. Readers are upgraded
  * before writers (DynamoDB, ATC 2022: read-write deployments).
  *
- *   1   records, hints, transfers, Merkle trees, buckets, departures, sizes, statistics. This is the version of the
- *       recorded build in `sim/older-builds`
+ *   1   records, hints, transfers, Merkle trees, buckets, departures, sizes, statistics
  *   2   the log of recent writes; reaping by proof; archives and point-in-time reads; light clients; hop counts in
  *       forwarded requests; write durability (dw, buffers); load in gossip and in size replies; one more counter in the
  *       statistics
@@ -18,6 +17,10 @@
  *       knows of tables (`membership/acquaintance.ts`); dormant members (`membership/dormant-entries.ts`); `label` and
  *       `dormantAfterMs` in a member's entry; routing and liveness gossip in large rings (`overlay/overlay.ts`);
  *       guests, roles and revocations (`access/`)
+ *
+ * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
+ * nodes send each other, including the JSON inside table and access messages, belongs to version 5. The first such
+ * change raises PROTOCOL_VERSION and adds its line above. `sim/older-builds` has a recorded build of each version.
  */
 
 import type { NodeId } from "./identifiers.ts";
