@@ -7,7 +7,6 @@ import { MemberAccess } from "./member-access.ts";
 import { MemberNode, type NodeOptions } from "./node.ts";
 import * as optIn from "./opt-in-parts.ts";
 import { StatisticsCollector } from "./statistics/cluster-statistics.ts";
-import { partitionCode } from "./tables/partitions/partition-code.ts";
 import { Tables } from "./tables/tables.ts";
 import { Reaping } from "./tombstones/reaping.ts";
 
@@ -18,7 +17,6 @@ export class DynamoNode extends MemberNode {
     this.addCollector(StatisticsCollector);
     this.addReaper(Reaping);
     this.addTables(Tables, options.savedTables ?? new Map());
-    this.tables!.partitionCode.code = partitionCode;
     this.addAccess(MemberAccess, options.savedAccess);
   }
 }

@@ -7,7 +7,6 @@ import type { LightClient } from "../core/light-client.ts";
 import { memberOf } from "../core/membership/membership.ts";
 import type { MemberNode } from "../core/node.ts";
 import type { ArchiveJobs } from "../core/tables/group-host.ts";
-import type { LazyCode } from "../core/tables/lazy-code.ts";
 import { partitionStatuses } from "../core/tables/partitions/status.ts";
 import { isEnough } from "../core/tables/quorum.ts";
 import type { Replica } from "../core/tables/replica.ts";
@@ -17,11 +16,7 @@ import { decodeTableRow, encodeTableRow } from "./table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 
-const loadDynamoDb = onDemand("DynamoDB's requests", async () => (await import("../core/dynamodb/engine.ts")).engine);
-const loadPartitions = onDemand(
-  "partitioned tables",
-  async () => (await import("../core/tables/partitions/partition-code.ts")).partitionCode,
-);
+const dynamoDbCode = onDemand("DynamoDB's requests", () => import("../core/dynamodb/engine.ts"));
 
 const PAGE_ROWS = 4_096;
 
@@ -58,6 +53,7 @@ export class TablesWatch {
   readonly #archive: ArchivePort | undefined;
   #before: string | undefined;
   #sources: readonly unknown[] = [];
+  #isLoading = false;
 
   constructor(node: MemberNode | LightClient, archive?: ArchivePort) {
     this.#node = node;
@@ -92,8 +88,7 @@ export class TablesWatch {
    */
   hasChanged(): boolean {
     const { tables } = this.#node;
-    loadIfWanted(tables?.dynamoDb, loadDynamoDb);
-    loadIfWanted(tables?.partitionCode, loadPartitions);
+    if (tables?.wantsDynamoDb === true) this.#loadDynamoDb(tables);
     if (tables?.group !== undefined) this.#archive?.observe(tables.group.replica);
     // This runs after every step, so compare the inputs cheaply before building the status.
     const sources: unknown[] = [tables?.peerChanges, tables?.hosted?.routes, tables?.group?.replica.rule];
@@ -105,13 +100,15 @@ export class TablesWatch {
     this.#before = JSON.stringify(this.status);
     return this.#before !== before;
   }
-}
 
-/** The core decides what a failure means for its requests, and when to try again. */
-function loadIfWanted<Code>(lazy: LazyCode<Code> | undefined, load: () => Promise<Code>): void {
-  if (lazy?.beginLoading() !== true) return;
-  load().then(
-    (code) => lazy.endLoading(code),
-    () => lazy.endLoading(undefined),
-  );
+  /** If loading fails, a waiting request asks again until it times out. */
+  #loadDynamoDb(tables: Tables): void {
+    tables.wantsDynamoDb = false;
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    dynamoDbCode().then(
+      ({ engine }) => (tables.dynamoDb = engine),
+      () => (this.#isLoading = false),
+    );
+  }
 }

@@ -25,22 +25,19 @@ const folder = mkdtempSync(join(tmpdir(), "tabring-"));
 afterAll(() => rmSync(folder, { recursive: true }), 60_000);
 symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"), "junction");
 copyFileSync(join(ROOT, "package.json"), join(folder, "package.json"));
-/** The copies of the package, each with the files that it lacks. */
-const COPIES = { dist: undefined, offline: ".lazy.js", unpartitioned: "partition-code.lazy.js" };
 for (const [path, text] of files)
-  for (const [copy, lacking] of Object.entries(COPIES)) {
-    if (lacking !== undefined && (path.endsWith(lacking) || path.endsWith(".map"))) continue;
+  for (const copy of path.endsWith(".lazy.js") ? ["dist"] : ["dist", "offline"]) {
     mkdirSync(dirname(join(folder, copy, path)), { recursive: true });
     writeFileSync(join(folder, copy, path), text);
   }
 
-/** Loads the compiled code through Node, bypassing Vitest. */
-function built<Exports>(copy: keyof typeof COPIES, module: string): Exports {
+/** Loads the compiled code through Node, bypassing Vitest. The "offline" copy has no lazy chunks. */
+function built<Exports>(copy: "dist" | "offline", module: string): Exports {
   const path = join(folder, copy, module);
   return createRequire(path)(path) as Exports;
 }
 
-const builtCluster = (copy: keyof typeof COPIES) =>
+const builtCluster = (copy: "dist" | "offline") =>
   built<{ MemoryCluster: typeof MemoryCluster }>(copy, "src/memory-cluster.js").MemoryCluster;
 
 async function chunksOf(name: string): Promise<Chunk[]> {
@@ -98,12 +95,9 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
     /\/dist\/(signaling\/|src\/((files|dynamodb|inspector|svelte|react|crdt)[./]|(node|bindings|reconcile)\/))/;
   const all = chunks.flatMap(({ moduleIds }) => moduleIds);
   expect(all.filter((id) => id.includes("/dist/src/")).length).toBeGreaterThan(0);
-  const ofOtherTables = /dynamodb\/(?!engine\.load)|big\.js|partition-code\.lazy/;
+  const ofDynamoDb = /dynamodb\/(?!engine\.load)|big\.js/;
   const withTables = loadedWith(chunks, "core/node.js", "table-start.lazy.js", "table-calls.lazy.js");
-  expect(withTables.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofOtherTables.test(id))).toEqual([]);
-  const groups = chunks.filter(({ name }) => name === "table-start.lazy");
-  expect(groups).toHaveLength(1);
-  expect(bytesOf(groups)).toBeLessThanOrEqual(48_000);
+  expect(withTables.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofDynamoDb.test(id))).toEqual([]);
   expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
   expect(bytes.start).toBeLessThanOrEqual(158_000);
   expect(bytes.linked).toBeLessThanOrEqual(213_200);
@@ -242,16 +236,6 @@ async function partitionResultsOf(Cluster: typeof MemoryCluster): Promise<unknow
 test("the built code splits and meters a table like the source, and stores the same rows", async () => {
   const results = await secondRun(() => partitionResultsOf(builtCluster("dist")));
   expect(results).toEqual(await secondRun(() => partitionResultsOf(MemoryCluster)));
-});
-
-test("without the chunk for partitions, only a partitioned table rejects with NotReadyError", async () => {
-  const cluster = await builtCluster("unpartitioned").of(2, "built");
-  const [{ clock }, store] = [cluster, cluster.stores[0]!];
-  const error = await clock.during(store.setTable("seats", { partition: "seat", partitions: "auto" }).catch(String));
-  expect(error).toMatch(/^NotReadyError: The code for partitioned tables could not be loaded/);
-  await clock.during(store.setTable("seats", { partition: "seat" }));
-  expect(await clock.during(store.table("seats").put({ seat: 1 }))).toMatchObject({ written: true });
-  await cluster.close();
 });
 
 test("with reapAfterMs, the built code loads its reaper and drops a tombstone", async () => {

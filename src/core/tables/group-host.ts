@@ -33,8 +33,6 @@ export interface GroupSeed {
 
 /** What a group needs from its node for partitioned tables; see `partitions/README.md`. */
 export interface PartitionsHost {
-  /** Whether the code that the leader of a partition needs is loaded. */
-  hasCode(): boolean;
   /** Whether the request concerns a partitioned table, so that it must be passed to `route`. */
   claims(ask: TableAsk): boolean;
   route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void;

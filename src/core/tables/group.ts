@@ -13,7 +13,6 @@ import type { GroupHost, GroupSeed } from "./group-host.ts";
 import { type GroupMessage, ask as askShape } from "./group-message.ts";
 import { InternalRequests } from "./internal-requests.ts";
 import { Leader } from "./leader.ts";
-import type { PartitionCodeSource } from "./partitions/partition-code.ts";
 import { catalogVersion } from "./partitions/routes.ts";
 import { votersOf } from "./quorum.ts";
 import { Reconfiguration } from "./reconfiguration.ts";
@@ -40,7 +39,6 @@ interface Leadership {
 export class Group {
   readonly replica: Replica;
   readonly #host: GroupHost;
-  readonly #partitionCode: PartitionCodeSource;
   readonly #election: Election;
   readonly #bootstrap: Bootstrap;
   readonly #recovery: Recovery;
@@ -62,10 +60,9 @@ export class Group {
   /** The commit index at which this leader last looked for changes of the catalog. */
   #catalogIndex = 0;
 
-  constructor(host: GroupHost, saved: SavedTables = new Map(), partitionCode: PartitionCodeSource = () => undefined) {
+  constructor(host: GroupHost, saved: SavedTables = new Map()) {
     const replica = (this.replica = new Replica(host, saved));
     this.#host = host;
-    this.#partitionCode = partitionCode;
     this.#checkedAt = host.now;
     this.#election = new Election(replica);
     this.#bootstrap = new Bootstrap(replica);
@@ -308,9 +305,6 @@ export class Group {
       if (isCurrent && replica.leads && branch !== undefined && this.#divergence.onReport(from, branch))
         this.#beginEra();
     } else if (message.type === "append-reply" && isCurrent) {
-      // A partition's preferred leader may have been loading its code when the voters were chosen.
-      if (replica.group !== 0 && message.mayLead && leadership?.leader.canTakeOver(from) === false)
-        leadership.reconfiguration.onChange();
       leadership?.leader.onReply(from, message);
       leadership?.reconfiguration.onHeard(from);
     } else if (message.type === "vote") {
@@ -322,7 +316,7 @@ export class Group {
       if (leadership?.leader.followers.includes(from) === false) leadership.reconfiguration.onChange(from, true);
     } else if (message.type === "vote-reply" && this.#election.onReply(from, message)) {
       const leader = new Leader(replica, this.#election.oldLeaseEndsAt);
-      const service = new Service(replica, leader, this.#requests.admission, this.#partitionCode, (request, result) =>
+      const service = new Service(replica, leader, this.#requests.admission, (request, result) =>
         this.#requests.onResult(this.#host.self, request, result),
       );
       this.#leadership = { leader, service, reconfiguration: new Reconfiguration(replica, leader, this.#ledUntil) };

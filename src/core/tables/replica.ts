@@ -164,7 +164,6 @@ export class Replica {
   }
 
   get mayLead(): boolean {
-    if (this.group !== 0 && !this.host.partitions!.hasCode()) return false;
     const isSound = !this.isDoubtful && !this.disk.isFailing;
     return isSound && this.isVoter && isQuorum(this.log.config, (node) => this.host.reachable(node));
   }

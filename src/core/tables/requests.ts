@@ -17,7 +17,7 @@ import type { Election } from "./election.ts";
 import { isBegunBy } from "./era.ts";
 import type { MessageOf } from "./group-message.ts";
 import { mayReadCopy } from "./partitions/needs-router.ts";
-import { withEffect } from "./partitions/tasks.ts";
+import { withEffect } from "./partitions/two-phase-commit.ts";
 import { archiveServers } from "./point-in-time/history-setting.ts";
 import { isEnough, votersOf, weakestCount } from "./quorum.ts";
 import { read } from "./reading.ts";

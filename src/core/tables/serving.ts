@@ -17,14 +17,11 @@ import type { Refusal } from "./capacity/meter.ts";
 import { TokenBuckets } from "./capacity/token-buckets.ts";
 import type { Entry } from "./entry.ts";
 import { ExportSnapshots } from "./export-snapshots.ts";
-import { CODE_POLL_MS } from "./lazy-code.ts";
 import type { Leader } from "./leader.ts";
 import { digestOfAsk } from "./operations.ts";
 import { guardFailure } from "./partition-guard.ts";
 import { CATALOG } from "./partitions/catalog.ts";
-import type { Gate } from "./partitions/gate.ts";
-import { admitToMain } from "./partitions/main-gate.ts";
-import type { PartitionCodeSource } from "./partitions/partition-code.ts";
+import { Gate } from "./partitions/gate.ts";
 import { PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
@@ -40,6 +37,8 @@ const PENDING_WEIGHT_MAX = 1_048_576;
 const RENEW_SHARE = 0.5;
 /** A request for changes is a long poll that waits for this share of its timeout. */
 const WATCH_SHARE = 0.75;
+/** How often a request checks whether the host has loaded the code for DynamoDB's requests. */
+const ENGINE_POLL_MS = 20;
 
 export type ServedAsk = Exclude<TableAsk, { kind: "archive" | "draw" | "plan-recovery" | "resign" }>;
 type AnyReadAsk = ReadAsk | Extract<TableAsk, { kind: "dynamodb-read" | "export" }>;
@@ -67,12 +66,9 @@ const REUSED: TableResult = {
 const isRead = (ask: ServedAsk): ask is AnyReadAsk =>
   "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind" || ask.kind === "export";
 
-const isFromRouter = (ask: ServedAsk): boolean => ask.kind === "partition" || ask.route !== undefined;
-
 export class Service {
   readonly buckets: TokenBuckets;
   readonly #admission: Admission;
-  readonly #partitionCode: PartitionCodeSource;
   readonly #replica: Replica;
   readonly #leader: Leader;
   readonly #answer: (request: RequestId, result: TableResult) => void;
@@ -80,7 +76,7 @@ export class Service {
   readonly #pending: PendingEntries;
   readonly #sweeper: Sweeper;
   readonly #exports = new ExportSnapshots();
-  /** Undefined in group 0 while no table is partitioned, and until its code has arrived. */
+  /** Undefined in group 0 while no table is partitioned. */
   #gate: Gate | undefined;
   #enginePollAt: Millis = Infinity;
   /** When a request continues to build an index, or checks whether its tokens have arrived. */
@@ -90,7 +86,6 @@ export class Service {
     replica: Replica,
     leader: Leader,
     admission: Admission,
-    partitionCode: PartitionCodeSource,
     answer: (request: RequestId, result: TableResult) => void,
   ) {
     this.#replica = replica;
@@ -99,7 +94,6 @@ export class Service {
     this.#pending = new PendingEntries(replica, leader);
     this.#sweeper = new Sweeper(replica, this.#pending);
     this.#admission = admission;
-    this.#partitionCode = partitionCode;
     this.buckets = new TokenBuckets(replica, this.#pending);
   }
 
@@ -140,7 +134,7 @@ export class Service {
     if (!isTransferring) this.buckets.recordPeaks();
     if (!isTransferring) this.#sweeper.finishDrops();
     this.#answerWrites();
-    if (this.#hasPartitions()) this.#openGate();
+    this.#openGate();
     this.#gate?.advance(isTransferring);
     if (this.#served.size === 0) return;
     const leader = this.#leader;
@@ -150,13 +144,13 @@ export class Service {
     for (const [request, served] of this.#served) {
       const { ask } = served;
       if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
-      const verdict = this.#admit(ask);
+      const verdict = this.#gate?.admit(ask);
       if (verdict !== undefined) {
         if (verdict !== "wait") this.#end(request, verdict);
         continue;
       }
       if (("action" in ask || restoresTyped(ask)) && host.dynamoDb?.() === undefined) {
-        this.#enginePollAt = host.now + CODE_POLL_MS;
+        this.#enginePollAt = host.now + ENGINE_POLL_MS;
         continue;
       }
       if (isUndecided && !isRead(ask)) continue;
@@ -193,20 +187,10 @@ export class Service {
     this.#gate?.advance(isTransferring);
   }
 
-  #hasPartitions(): boolean {
+  #openGate(isNeeded = false): void {
     const { group, log } = this.#replica;
-    return group !== 0 || CATALOG.in(log.rows, this.#pending.rows) !== undefined;
-  }
-
-  #openGate(): void {
-    const code = this.#partitionCode();
-    if (code !== undefined) this.#gate ??= new code.Gate(this.#replica, this.#pending);
-  }
-
-  #admit(ask: ServedAsk): ReturnType<Gate["admit"]> {
-    if (this.#gate !== undefined) return this.#gate.admit(ask);
-    if ((this.#replica.group !== 0 || isFromRouter(ask)) && this.#partitionCode() === undefined) return "wait";
-    return this.#hasPartitions() ? admitToMain(ask, this.#replica, this.#pending) : undefined;
+    if (this.#gate === undefined && (isNeeded || group !== 0 || CATALOG.in(log.rows, this.#pending.rows) !== undefined))
+      this.#gate = new Gate(this.#replica, this.#pending);
   }
 
   #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
@@ -269,7 +253,7 @@ export class Service {
     const meter = this.#admission.meterFor(ask);
     const early = meter?.refusal();
     if (early !== undefined) return early;
-    if (isFromRouter(ask)) this.#openGate();
+    if (ask.kind === "partition" || ask.route !== undefined) this.#openGate(true);
     this.#gate?.recordStamp(ask);
     const decision =
       ask.kind === "partition"

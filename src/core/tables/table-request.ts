@@ -492,9 +492,7 @@ export type TableFailure =
   | { readonly code: "no-table"; readonly table: string; readonly isTyped?: boolean | undefined }
   /** `bytesMax` is the limit that applied, unless that is GROUP_BYTES_MAX. */
   | { readonly code: "full"; readonly bytesMax?: number | undefined }
-  /** With `lacksCode`, this node has not been able to load the code for partitions. Peers drop that field. */
-  | { readonly code: "not-ready"; readonly lacksCode?: true }
-  | { readonly code: "overloaded" | "changes-gone" };
+  | { readonly code: "overloaded" | "changes-gone" | "not-ready" };
 
 export type TableResult =
   | {

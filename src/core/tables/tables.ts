@@ -18,9 +18,7 @@ import type { ArchiveJobs, GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
 import type { Group } from "./group.ts";
 import { GuestRequests } from "./guest-requests.ts";
-import { LazyCode } from "./lazy-code.ts";
 import { Groups } from "./partitions/groups.ts";
-import type { PartitionCode } from "./partitions/partition-code.ts";
 import type { SavedTables } from "./replica.ts";
 
 export type { SavedTables } from "./replica.ts";
@@ -41,8 +39,9 @@ export class Tables {
   hosted: Groups | undefined;
   /** Counts the link and membership changes that have been passed to the group. */
   peerChanges = 0;
-  readonly dynamoDb = new LazyCode<DynamoDbEngine>();
-  readonly partitionCode = new LazyCode<PartitionCode>();
+  /** The host sets this once `wantsDynamoDb` is true. Requests that need it wait until then. */
+  dynamoDb: DynamoDbEngine | undefined;
+  wantsDynamoDb = false;
   /** A server sets this before the first step. */
   archive: ArchiveJobs | undefined;
   readonly #env: Environment;
@@ -148,7 +147,7 @@ export class Tables {
   #touch(): Groups {
     this.#isTouched = true;
     if (this.group === undefined) this.#changes.add(undefined);
-    const groups = (this.hosted ??= new Groups(this.#host(), this.partitionCode, this.#saved));
+    const groups = (this.hosted ??= new Groups(this.#host(), this.#saved));
     this.#saved = undefined;
     for (const peer of this.#changes)
       groups.each((group) => (peer === undefined ? group.onMembers() : group.onPeer(peer)));
@@ -212,7 +211,10 @@ export class Tables {
       hasDeparted: isOver,
       reachable: (id) => id === env.self || (env.reachable(id) && env.reads(id, "table-message")),
       isOlder: (id) => id !== env.self && node.versionWith(id) < 4,
-      dynamoDb: () => this.dynamoDb.request(),
+      dynamoDb: () => {
+        this.wantsDynamoDb = this.dynamoDb === undefined;
+        return this.dynamoDb;
+      },
       archive: this.archive,
       random: (below) => env.random.below(below),
       nextRequest: () => env.nextRequest(),

@@ -202,7 +202,7 @@ export const indexMutants = mutantsIn<Mutant>({
       trap: "The first request of DynamoDB times out.",
       bug: "The leader sets no timer to see whether the engine has been loaded.",
       ...by("typed-engine-loads-slowly"),
-      find: "this.#enginePollAt = host.now + CODE_POLL_MS;",
+      find: "this.#enginePollAt = host.now + ENGINE_POLL_MS;",
     },
     "expired-item-read": {
       trap: "A read returns an item that the same request has found expired.",

@@ -70,26 +70,6 @@ export const splitMutants = mutantsIn<Mutant>({
       replace: "return this.#splitter === undefined ? since : Infinity;",
     },
   },
-  "core/tables/serving.ts": {
-    "leader-without-code-ignores-catalog": {
-      trap: "A write to a partitioned table lands in group 0, where no read finds it.",
-      bug: "The leader of group 0 checks the catalog only once it has loaded the code for partitions.",
-      caughtBy: ["no-lost-write", "serializable"],
-      splitSeed: 73,
-      find: "return this.#hasPartitions() ? admitToMain(ask, this.#replica, this.#pending) : undefined;",
-      replace: "return undefined;",
-    },
-  },
-  "core/tables/partitions/code-loading.ts": {
-    "loading-is-tried-once": {
-      trap: "A node whose download has failed never leads a partition or deletes a retired one.",
-      bug: "Only a request makes a node try again.",
-      caughtBy: ["convergence", "served"],
-      splitSeed: 4,
-      find: "yield { at: this.#host.now + RETRY_MS, until: this.#isLoaded };",
-      replace: "return;",
-    },
-  },
   "core/tables/partitions/groups.ts": {
     "recovery-skips-unlisted-groups": {
       trap: "After a recovery, a transaction stays open forever, and left-behind items are never listed.",

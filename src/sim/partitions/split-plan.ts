@@ -56,8 +56,6 @@ export interface SplitPlan {
   readonly thinkMsMax: Millis;
   /** Half of the members lose their disks or are cut off, and an operator recovers without them. */
   readonly recovery: { readonly at: Millis; readonly kind: "wiped" | "cut-off" } | undefined;
-  /** After each start, nodes have to load the code for partitions, which may be slow or fail. */
-  readonly loadsCode: boolean;
 }
 
 export function sampleSplitPlan(prng: Prng, { without = [], dropActions = [], callersMax }: PlanOptions): SplitPlan {
@@ -107,7 +105,6 @@ export function sampleSplitPlan(prng: Prng, { without = [], dropActions = [], ca
     callers: Math.min(callersMax ?? Infinity, prng.between(3, 6)),
     thinkMsMax: prng.pick([200, 500, 900])!,
     recovery: has("recoveries", 0.15) && servers + tabs > 1 ? recovery : undefined,
-    loadsCode: has("lazy-code", 0.25),
   };
 }
 
@@ -128,7 +125,6 @@ export function describeSplitPlan(plan: SplitPlan): string {
     "small-memory": plan.cluster.config.tableOperationsMax < defaultConfig.tableOperationsMax,
     "large-items": plan.paddingBytes > 0,
     batches: plan.batchMs !== undefined,
-    "lazy-code": plan.loadsCode,
     drops: plan.hasDrops,
     ambush: plan.ambushes.length > 0,
     [`recoveries (${plan.recovery?.kind})`]: plan.recovery !== undefined,

@@ -29,8 +29,6 @@ export const splitPoints: readonly string[] = [
   "cheque cashed",
   "light client served",
   "older build served",
-  "loading failed",
-  "write not-ready",
   "partition recovered",
   "catalog recovered",
 ];

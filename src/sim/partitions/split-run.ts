@@ -21,7 +21,6 @@ import { describeFault } from "../faults/fault-plan.ts";
 import * as recorded from "../older-builds/version-3.js";
 import { SeedTrace } from "../seed-trace.ts";
 import { type SeedOptions, type SeedOutcome, failureFrom } from "../swarm.ts";
-import { CodeLoader, LazyNode, type Loading } from "../tables/code-loader.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
 import { calmStorage } from "../world/virtual-storage.ts";
@@ -49,7 +48,6 @@ export class SplitRun {
   readonly #trace: SeedTrace | undefined;
   readonly #bank: Bank;
   readonly #ambushes: SplitAmbushes;
-  readonly #loader: CodeLoader;
   #feeds: FeedReader[] = [];
   /** When a node last sent a message about tables. */
   #activeAt: Millis = 0;
@@ -59,7 +57,6 @@ export class SplitRun {
   constructor(seed: number, options: SeedOptions, fixed: Partial<SplitPlan> = {}) {
     const prng = Prng.fromNumber(seed).fork();
     const plan = (this.#plan = { ...sampleSplitPlan(prng.fork(), options), ...fixed });
-    const Member = plan.loadsCode ? LazyNode : DynamoNode;
     this.#seed = seed;
     this.#simulator = new Simulator(prng.uint32(), {
       ...plan.faults,
@@ -69,7 +66,7 @@ export class SplitRun {
       ...(plan.cluster.usesCodec && { codec: { encode: encodeMessage, decode: decodeMessage } }),
       batchMs: plan.batchMs,
       makeNode: (own, light) =>
-        new (light ? DynamoClient : own.config.protocolMax < 4 ? recorded.DynamoNode : Member)(own),
+        new (light ? DynamoClient : own.config.protocolMax < 4 ? recorded.DynamoNode : DynamoNode)(own),
       observer: {
         stepped: (node, event, effects) => {
           this.#trace?.onStep(node, event, effects);
@@ -81,7 +78,6 @@ export class SplitRun {
     this.#trace = options.trace === true ? new SeedTrace(this.#simulator, options.onLine) : undefined;
     this.#bank = new Bank(this.#simulator, plan, prng.fork(), (what) => this.#sometimes.count(what), "a");
     this.#ambushes = new SplitAmbushes(this.#bank);
-    this.#loader = new CodeLoader(this.#simulator, () => this.#loading());
   }
 
   run(): SeedOutcome {
@@ -115,17 +111,8 @@ export class SplitRun {
 
   #onStep(node: NodeId, effects: readonly Effect[]): void {
     this.#ambushes.onStep(node);
-    this.#loader.onStep(node);
     if (effects.some((effect) => effect.kind === "send" && effect.message.kind === "table-message"))
       this.#activeAt = this.#simulator.now;
-  }
-
-  #loading(): ReturnType<Loading> {
-    const { prng, hasFaults, count } = this.#bank;
-    if (!hasFaults || prng.chance(0.5)) return { delayMs: prng.below(50) };
-    const fails = prng.chance(0.4);
-    if (fails) count("loading failed");
-    return { delayMs: prng.pick([20, 300, 1_500, 4_000])!, fails };
   }
 
   #addNodes(): void {

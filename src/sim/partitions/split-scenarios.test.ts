@@ -25,7 +25,7 @@ test.each([
 ] as const)("the bank stays correct through a %s at the step: %s", (kind, moment, point) => {
   const ambushes = [{ moment, kind, skipped: 1, afterMs: 0, durationMs: 1_000 }];
   const bank = { tables: ["accounts"], partitions: { splitAtBytes: 700, max: 2 }, callers: 2, thinkMsMax: 900 };
-  const without = [...faultClasses, "recoveries", "drops", "older-versions", "large-items", "lazy-code"];
+  const without = [...faultClasses, "recoveries", "drops", "older-versions", "large-items"];
   const { failure, sometimes } = new SplitRun(1, { without }, { ...bank, servers: 0, tabs: 3, ambushes }).run();
   expect(failure).toBeUndefined();
   expect(sometimes).toHaveProperty(point);

@@ -33,7 +33,7 @@ import { isSessionKey } from "../clients/workload.ts";
 import { Budget } from "../faults/durability-budget.ts";
 import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
 import { AccessCheckers } from "../guests/access-checkers.ts";
-import { CodeLoader } from "../tables/code-loader.ts";
+import { EngineLoader } from "../tables/engine-loader.ts";
 import { GroupChecker } from "../tables/group-checker.ts";
 import type { HostOptions, Observer } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
@@ -70,7 +70,7 @@ export class ScenarioCluster {
   readonly #links: LinkChecker;
   #answers: AnswerChecker;
   readonly #tables: GroupChecker;
-  readonly #loader: CodeLoader;
+  readonly #loader: EngineLoader;
   readonly #hedging = new HedgingChecker();
   readonly #config: Config;
   readonly #parameters: ClusterParameters;
@@ -135,7 +135,7 @@ export class ScenarioCluster {
     this.#dormancy = new DormancyChecker(simulator, () => undefined);
     this.#answers = new AnswerChecker(simulator, { startsAreKept: true });
     this.#tables = new GroupChecker(simulator, () => undefined);
-    this.#loader = new CodeLoader(simulator, (node) => ({ delayMs: this.loadingMs.get(node) ?? 0 }));
+    this.#loader = new EngineLoader(simulator, (node) => ({ delayMs: this.loadingMs.get(node) ?? 0 }));
     this.transcript.quiet = true;
     // Nodes join one after another. The ring then depends only on their names, and no random choice can change
     // the scenario.

@@ -11,7 +11,7 @@ import { votersOf } from "../../core/tables/quorum.ts";
 import type { GroupChange } from "../../core/tables/table-request.ts";
 import type { FaultInjector } from "../faults/fault-injector.ts";
 import type { Simulator } from "../world/simulator.ts";
-import type { Loading } from "./code-loader.ts";
+import type { Loading } from "./engine-loader.ts";
 import type { TableCallers } from "./table-callers.ts";
 import type { TableFaultClass, TablePlan } from "./table-plan.ts";
 

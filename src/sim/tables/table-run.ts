@@ -20,7 +20,7 @@ import type { Sometimes } from "../checkers/sometimes.ts";
 import type { FaultInjector } from "../faults/fault-injector.ts";
 import type { Phase } from "../settled-cluster.ts";
 import type { Simulator } from "../world/simulator.ts";
-import { CodeLoader } from "./code-loader.ts";
+import { EngineLoader } from "./engine-loader.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { placeOf } from "./history-judge.ts";
 import { SCORE_TABLES } from "./scores-workload.ts";
@@ -53,7 +53,7 @@ export class TableRun {
   readonly #checker: GroupChecker;
   readonly #callers: TableCallers;
   readonly #faults: TableFaults;
-  readonly #loader: CodeLoader;
+  readonly #loader: EngineLoader;
   readonly #started = new Set<NodeId>();
   /** When the faults ended; Infinity until then. */
   #healedAt: Millis = Infinity;
@@ -71,7 +71,7 @@ export class TableRun {
     this.#checker = new GroupChecker(simulator, count);
     const callers = (this.#callers = new TableCallers(simulator, plan, prng.fork(), count));
     this.#faults = new TableFaults({ simulator, injector, callers, plan, prng: prng.fork(), count });
-    this.#loader = new CodeLoader(simulator, this.#faults.loading);
+    this.#loader = new EngineLoader(simulator, this.#faults.loading);
     if (plan.classes.has("restored-table-disks")) injector.onTablesRestored = (node) => this.#checker.onRestored(node);
   }
 

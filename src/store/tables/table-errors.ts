@@ -93,11 +93,7 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
     case "overloaded":
       return new OverloadedError();
     case "not-ready":
-      return new NotReadyError(
-        failure.lacksCode
-          ? `The code for partitioned tables could not be loaded. ${NOTHING} Try again, or reload the page.`
-          : `This node has not joined its cluster yet. ${NOTHING} Wait for \`ready()\`.`,
-      );
+      return new NotReadyError(`This node has not joined its cluster yet. ${NOTHING} Wait for \`ready()\`.`);
     default:
       return unreachable(failure);
   }

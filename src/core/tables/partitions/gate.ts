@@ -5,21 +5,23 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import { addressOf, hashIn } from "../address.ts";
+import { firstIndexOf } from "../era.ts";
 import { deepItem, parsed } from "../group-message.ts";
+import { settingsAddress } from "../item.ts";
 import type { Decision, PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
 import type { TableAsk, TableResult } from "../table-request.ts";
-import { CATALOG, catalogIn, groupsOf, withReport, withRetired } from "./catalog.ts";
+import { CATALOG, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
+import { needsRouter } from "./needs-router.ts";
 import { DESCRIPTOR, isRoutedTo, partitionIn } from "./descriptor.ts";
-import { admitToMain } from "./main-gate.ts";
 import { OpenTransactions } from "./open-transactions.ts";
 import type { PartitionStep } from "./partition-request.ts";
 import { addressIn } from "./routes.ts";
 import { Splitter } from "./splitter.ts";
 import { STAMPS, localSince, withStamp } from "./stamps.ts";
 import { manageTables } from "./table-lifecycle.ts";
-import { ELSEWHERE, Tasks } from "./tasks.ts";
-import { DECISIONS, finishRows, isPrepare, operationOf, ownWrites } from "./transaction-rows.ts";
+import { ELSEWHERE, Tasks, failed } from "./tasks.ts";
+import { DECISIONS, type WritesAsk, finishRows, isPrepare, operationOf, ownWrites } from "./transaction-rows.ts";
 
 /** How long an export may hold back writes, and how long an ended hold is remembered so that it cannot begin again. */
 const HOLD_MS = 3_000;
@@ -77,8 +79,7 @@ export class Gate {
     // The transaction was aborted while this request was on its way.
     const abort = route?.transaction && operationOf(route.transaction.id, isPrepare(ask) ? "finish" : "resolve");
     if (abort !== undefined && pending.indexOf(abort) !== undefined) return ELSEWHERE;
-    if (this.#splitter === undefined) return admitToMain(ask, this.#replica, pending);
-    return this.#admitToPartition(ask, this.#splitter);
+    return this.#splitter === undefined ? this.#admitToMain(ask) : this.#admitToPartition(ask, this.#splitter);
   }
 
   get locks(): ReadonlySet<string> {
@@ -131,6 +132,29 @@ export class Gate {
 
   get #stamps() {
     return STAMPS.in(this.#replica.log.rows, this.#pending.rows) ?? [];
+  }
+
+  #admitToMain(ask: TableAsk): TableResult | undefined {
+    const latest = catalogIn(this.#pending.view);
+    const catalogs = [latest, CATALOG.in(this.#replica.log.rows) ?? latest];
+    if (catalogs.some((catalog) => needsRouter(ask, catalog))) return ELSEWHERE;
+    if ("writes" in ask && (this.#mayPrecedeDrop(ask, latest.droppedAt) || this.#mayPrecedeRecovery(ask)))
+      return failed({ code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex });
+    const isDropping = (ask.kind === "define" || ask.kind === "drop") && listed(latest, ask.table)?.isDropped === true;
+    return isDropping ? ELSEWHERE : undefined;
+  }
+
+  /** Whether a group of a dropped table may have committed this write, and taken its operation id along. */
+  #mayPrecedeDrop(ask: WritesAsk, droppedAt: number): boolean {
+    const { since = Infinity, operation } = ask;
+    if (since >= droppedAt || this.#pending.indexOf(operation) !== undefined) return false;
+    return ownWrites(ask).some(({ table }) => (this.#pending.view.at(settingsAddress(table))?.[2] ?? Infinity) > since);
+  }
+
+  /** Whether a recovery may have lost this group's share of the transaction, while other groups have kept theirs. */
+  #mayPrecedeRecovery({ route, since = Infinity, operation }: WritesAsk): boolean {
+    if (route?.transaction === undefined || this.#pending.indexOf(operation) !== undefined) return false;
+    return since < firstIndexOf(this.#replica.era);
   }
 
   #admitToPartition(ask: TableAsk, splitter: Splitter): TableResult | "wait" | undefined {

@@ -9,17 +9,14 @@ import type { Millis, NodeId, RequestId, Ticket } from "../../protocol/identifie
 import type { GroupHost, GroupSeed, PartitionsHost } from "../group-host.ts";
 import type { GroupMessage } from "../group-message.ts";
 import { Group } from "../group.ts";
-import type { LazyCode } from "../lazy-code.ts";
 import type { SavedTables } from "../replica.ts";
 import type { TableResult } from "../table-request.ts";
 import { NO_CATALOG, groupsOf } from "./catalog.ts";
-import { CodeLoading } from "./code-loading.ts";
 import { needsRouter } from "./needs-router.ts";
-import type { PartitionCode } from "./partition-code.ts";
 import { GROUPS_MAX } from "./partition-request.ts";
-import type { Router } from "./router.ts";
+import { Router } from "./router.ts";
 import type { Routes } from "./routes.ts";
-import { ELSEWHERE, type Task, Tasks, failed } from "./tasks.ts";
+import { ELSEWHERE, type Task, failed } from "./tasks.ts";
 
 const KNOWN_MAX = 32 * GROUPS_MAX;
 const ERASE_RETRY_MS = 5_000;
@@ -29,9 +26,7 @@ export class Groups {
   readonly all = new Map<number, Group>();
   readonly #node: GroupHost;
   readonly #partitions: PartitionsHost;
-  readonly #tasks = new Tasks();
-  readonly #loading: CodeLoading;
-  /** Created at the first sign of a partitioned table, once its code has arrived. */
+  /** Created at the first sign of a partitioned table. */
   #router: Router | undefined;
   /** The keys on disk of each group but the main one. */
   readonly #keys = new Map<number, Set<string>>();
@@ -46,9 +41,8 @@ export class Groups {
   #announced = "";
   #hasCurrentRoutes = false;
 
-  constructor(node: GroupHost, code: LazyCode<PartitionCode>, saved: SavedTables = new Map()) {
+  constructor(node: GroupHost, saved: SavedTables = new Map()) {
     this.#node = node;
-    this.#loading = new CodeLoading(node, code, this.#tasks, () => this.#onLoaded());
     const routes = (): Routes | undefined => this.routes;
     this.#partitions = {
       claims: (ask) => {
@@ -57,8 +51,7 @@ export class Groups {
         if (ask.kind === "get" && ask.keys.length === 0) return (this.routes?.all.length ?? 0) > 0;
         return needsRouter(ask, this.routes?.catalog ?? NO_CATALOG);
       },
-      hasCode: () => this.#loading.code() !== undefined,
-      route: (...given) => this.#route(...given),
+      route: (...given) => this.#routerNow().route(...given),
       found: (number, seed) => this.#found(number, seed),
       isRetired: (number) => this.#isRetired(number),
       get routesDigest() {
@@ -93,7 +86,7 @@ export class Groups {
   }
 
   get wakeAt(): Millis {
-    return Math.min(this.#tasks.wakeAt, ...this.#wakeAt.values());
+    return Math.min(this.#router?.tasks.wakeAt ?? Infinity, ...this.#wakeAt.values());
   }
 
   each(act: (group: Group) => void): void {
@@ -142,14 +135,14 @@ export class Groups {
       }
       const { replica } = this.main;
       if (replica.role === "leading") this.#onAnnounced(replica.era, replica.catalog);
-      this.#tasks.advance(now);
+      this.#router?.tasks.advance(now);
     }
   }
 
   #onAnnounced(era: string, catalog: number | undefined): void {
     if (this.#node.isLight || (catalog === undefined && this.#router === undefined)) return;
     const announced = `${era} ${catalog}`;
-    if (announced !== this.#announced) this.#routerNow()?.refresh();
+    if (announced !== this.#announced) this.#routerNow().refresh();
     this.#announced = announced;
   }
 
@@ -157,23 +150,8 @@ export class Groups {
     return this.#hasCurrentRoutes && this.routes!.catalog.retired.includes(number);
   }
 
-  #route(...request: Parameters<Router["route"]>): void {
-    const [, deadline, , reply] = request;
-    const router = this.#routerNow();
-    if (router !== undefined) router.route(...request);
-    else this.#loading.wait(deadline, (failure) => (failure ? reply(failure) : this.#route(...request)));
-  }
-
-  #onLoaded(): void {
-    this.#routerNow()!.refresh();
-    // This node may now lead partitions, and one of them may be waiting for a leader.
-    this.each((group) => group.onMembers());
-  }
-
-  #routerNow(): Router | undefined {
-    const code = this.#loading.code();
-    if (code === undefined) return undefined;
-    return (this.#router ??= new code.Router(this.main.replica.host, this.#tasks, {
+  #routerNow(): Router {
+    return (this.#router ??= new Router(this.main.replica.host, {
       onRoutes: (isCurrent) => this.#onRoutes(isCurrent),
       reachesLeader: () => this.main.replica.reachesLeader && !this.#node.isOlder(this.main.replica.leader!),
       // A group that the catalog has lost needs a leader too: to hand in its items, and to end its transactions.
@@ -188,7 +166,7 @@ export class Groups {
       const number = group.replica.group;
       if (!this.#isRetired(number)) return;
       group.onRetired();
-      this.#tasks.start(this.#erase([...this.#keys.get(number)!]));
+      this.#router!.tasks.start(this.#erase([...this.#keys.get(number)!]));
       for (const map of [this.all, this.#keys, this.#wakeAt]) map.delete(number);
     });
   }
@@ -218,10 +196,10 @@ export class Groups {
   }
 
   #add(number: number, saved?: SavedTables): Group {
-    const group = new Group(this.#hostOf(number, saved), saved, () => this.#loading.code());
+    const group = new Group(this.#hostOf(number, saved), saved);
     this.all.set(number, group);
     // The catalog says whether the group is still in use.
-    if (number > 0 && this.routes?.all.some((each) => each.group === number) !== true) this.#routerNow()?.refresh();
+    if (number > 0 && this.routes?.all.some((each) => each.group === number) !== true) this.#routerNow().refresh();
     return group;
   }
 

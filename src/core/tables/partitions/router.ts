@@ -17,17 +17,16 @@ import {
   ELSEWHERE,
   type Failed,
   type Task,
-  type Tasks,
+  Tasks,
   allOrFailure,
   call,
   callAll,
   failed,
   isFailed,
   randomId,
-  withEffect,
 } from "./tasks.ts";
 import type { WritesAsk } from "./transaction-rows.ts";
-import { mayTakeEffect, transact } from "./two-phase-commit.ts";
+import { mayTakeEffect, transact, withEffect } from "./two-phase-commit.ts";
 import { directTo, planRecovery, recover, restoreItems, takeSnapshots } from "./whole-tables.ts";
 
 const REQUESTS_MAX = 10_000;
@@ -49,9 +48,9 @@ export interface RouterParts {
 }
 
 export class Router {
+  readonly tasks = new Tasks();
   routes = new Routes([]);
   readonly #host: GroupHost;
-  readonly #tasks: Tasks;
   readonly #parts: RouterParts;
   readonly #changes: MergedChanges;
   /** An index that group 0 is known to have committed. */
@@ -61,12 +60,11 @@ export class Router {
   #readFailure: Failed | undefined;
   #hasRoutes = false;
 
-  constructor(host: GroupHost, tasks: Tasks, parts: RouterParts) {
-    this.#tasks = tasks;
+  constructor(host: GroupHost, parts: RouterParts) {
     this.#host = host;
     this.#parts = parts;
     this.#changes = new MergedChanges(host);
-    this.#tasks.start(this.#readCatalog());
+    this.tasks.start(this.#readCatalog());
   }
 
   get committed(): number {
@@ -79,9 +77,9 @@ export class Router {
   }
 
   route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void {
-    if (this.#tasks.size >= REQUESTS_MAX) return reply(failed({ code: "overloaded" }));
+    if (this.tasks.size >= REQUESTS_MAX) return reply(failed({ code: "overloaded" }));
     const task = this.#serve(ask, deadline, isForwarded);
-    this.#tasks.start(
+    this.tasks.start(
       (function* () {
         reply(yield* task);
       })(),

@@ -25,13 +25,6 @@ export const failed = (failure: TableFailure): Failed => ({ outcome: "failed", f
 export const isFailed = (result: TableResult): result is Failed => result.outcome === "failed";
 export const ELSEWHERE = failed({ code: "elsewhere", mayTakeEffect: false });
 
-/** Returns the failure with this `mayTakeEffect`. One that always promises "nothing was written" is replaced. */
-export function withEffect({ failure }: Failed, isPossible: boolean): Failed {
-  if ("mayTakeEffect" in failure) return failed({ ...failure, mayTakeEffect: isPossible });
-  if (!isPossible || failure.code === "invalid" || failure.code === "full") return failed(failure);
-  return failed({ code: "no-majority", mayTakeEffect: true, hasTables: true, needed: 1, reached: [], missing: [] });
-}
-
 export class Tasks {
   readonly #waiting = new Map<Task<unknown>, Wait>();
 

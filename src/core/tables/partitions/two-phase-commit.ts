@@ -20,9 +20,9 @@ import {
   type Task,
   call,
   callAll,
+  failed,
   isFailed,
   randomId,
-  withEffect,
 } from "./tasks.ts";
 import { type Verdict, type WritesAsk, combined, commits, finishAsk, operationOf } from "./transaction-rows.ts";
 
@@ -30,6 +30,13 @@ import { type Verdict, type WritesAsk, combined, commits, finishAsk, operationOf
 const REJECTIONS = ["invalid", "full", "no-table", "throttled"];
 
 export const mayTakeEffect = ({ failure }: Failed): boolean => "mayTakeEffect" in failure && failure.mayTakeEffect;
+
+/** Returns the failure with this `mayTakeEffect`. One that always promises "nothing was written" is replaced. */
+export function withEffect({ failure }: Failed, isPossible: boolean): Failed {
+  if ("mayTakeEffect" in failure) return failed({ ...failure, mayTakeEffect: isPossible });
+  if (!isPossible || failure.code === "invalid" || failure.code === "full") return failed(failure);
+  return failed({ code: "no-majority", mayTakeEffect: true, hasTables: true, needed: 1, reached: [], missing: [] });
+}
 
 export function* transact(
   host: GroupHost,

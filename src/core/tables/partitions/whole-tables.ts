@@ -18,8 +18,8 @@ import {
   callAll,
   isFailed,
   randomId,
-  withEffect,
 } from "./tasks.ts";
+import { withEffect } from "./two-phase-commit.ts";
 
 type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
 
