@@ -30,7 +30,7 @@ async function shownCart(tab: Tab): Promise<Record<string, string>> {
 }
 
 // Paper: D26.
-test("a cart changed on both sides of a cut has two siblings in every tab, until one tab merges them", async () => {
+test("a cart changed on both sides of a cut has two siblings in every tab, until one merges them @smoke", async () => {
   const [ada, bela, chidi, dora, emil] = cluster.tabs as [Tab, Tab, Tab, Tab, Tab];
   const books = await ada.page
     .getByTestId("book")

@@ -68,7 +68,7 @@ const write = ({ page }: Tab, keys: string[]) =>
 const listed = ({ page }: Tab) =>
   page.evaluate(async () => (await window.tabring!.store.bucket("notes").list()).map(({ value }) => value));
 
-test("after four tabs have closed and the server has restarted, a new browser and a phone find all", async () => {
+test("after four tabs close and the server restarts, a new browser and a phone find all data @smoke", async () => {
   let server = await start("overnight");
   const device = await browser.newContext();
   for (let i = 0; i < 4; i++) await open(linkTo(server), device);

@@ -15,7 +15,7 @@ test.beforeEach(async () => {
 test.afterEach(() => cluster.close());
 
 // Paper: D41.
-test("a light client puts and gets without being a member, also after a member is closed", async () => {
+test("a light client puts and gets without being a member, also after a member is closed @smoke", async () => {
   const members = [...cluster.tabs];
   const ids = await idsOf(members);
   const [first, second, third] = [members[0]!, members[1]!, members[2]!];

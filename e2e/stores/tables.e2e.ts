@@ -137,7 +137,7 @@ test("after all tabs have closed, at once or in turn, and a server restart, a ne
   for (const day of ["monday", "tuesday"]) await assertAll(stranger, day);
 });
 
-test("after a browser with three tabs has quit without a goodbye, another device writes at once", async () => {
+test("after a browser with three tabs has quit without a goodbye, another device writes at once @smoke", async () => {
   cluster = await openCluster({ tabs: 3 });
   const [first] = cluster.tabs as [Tab];
   await first.page.evaluate(() => window.tabring!.store.setTable("notes", { partition: "day", sort: "number" }));
