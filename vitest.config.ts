@@ -87,8 +87,8 @@ export default defineConfig({
     coverage: {
       provider: "v8",
       // Report on the library and the server. The simulator, the lab and the paper's experiments are not shipped.
-      include: ["{src,signaling}/**/*.ts"],
-      exclude: ["src/{sim,lab,paper}/**", "**/*.d.ts", "{src/*,src/*/*,signaling}/testing/**"],
+      include: ["{src,signaling,cli,playwright}/**/*.ts"],
+      exclude: ["src/{sim,lab,paper}/**", "**/*.d.ts", "{src/*,src/*/*,signaling,signaling/*,cli}/testing/**"],
       reporter: ["text-summary", "html"],
       reportOnFailure: true,
     },
@@ -103,7 +103,7 @@ export default defineConfig({
           // Test files share a process and load common modules only once, which is three times as fast. This is safe
           // because the only module-level state is caches.
           isolate: false,
-          include: ["{src,signaling,app,e2e,bench,tool}/**/*.test.ts"],
+          include: ["{src,signaling,cli,playwright,app,e2e,bench,tool}/**/*.test.ts"],
           exclude: ["**/*.browser.test.ts", "**/node_modules/**", "**/dist/**", ...omitted],
         },
       },

@@ -2,7 +2,7 @@
 /**
  * The `tabring` command. Starts the server with the flags defined in `cli/settings.ts`, and prints its address, who can
  * reach it, and the invite link. The link contains the secret, which is shown nowhere else. With a subcommand, such as
- * `tabring export`, it is a client instead; see `commands/command-line.ts`.
+ * `tabring export`, it is a client instead; see `cli/command-line.ts`.
  */
 
 import { createRequire } from "node:module";
@@ -12,13 +12,13 @@ import { TabringError } from "../src/base/errors.ts";
 import { serveAccessCalls } from "../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../src/bindings/hint-news.ts";
 import { inviteLink } from "../src/open/invite.ts";
-import { dynamoDbLines } from "./cli/dynamodb-lines.ts";
-import { withoutSecret } from "./cli/invite-file.ts";
-import { inviteLines, linkAt } from "./cli/invite-lines.ts";
-import { COMMANDS_HELP, findCommand, runAndExit } from "./commands/command-line.ts";
+import { dynamoDbLines } from "./dynamodb-lines.ts";
+import { withoutSecret } from "../cli/invite-file.ts";
+import { inviteLines, linkAt } from "./invite-lines.ts";
+import { COMMANDS_HELP, findCommand, runAndExit } from "../cli/command-line.ts";
 import { signalAddressOf } from "./http/listening.ts";
 import { isFolder } from "./server-options.ts";
-import { HELP, type Settings, settingsFrom } from "./cli/settings.ts";
+import { HELP, type Settings, settingsFrom } from "../cli/settings.ts";
 import { isDemo } from "./http/static-files.ts";
 import { type TabringServer, startServer } from "./store-server.ts";
 

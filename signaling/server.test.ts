@@ -8,7 +8,7 @@ import { WebSocket } from "ws";
 import type { NodeId } from "../src/core/protocol/identifiers.ts";
 import { encodeRelay, type ServerMessage } from "../src/wire/signaling.ts";
 import { PortTakenError } from "./http/listening.ts";
-import { type RunningServer, type ServerOptions, startServer } from "./server.ts";
+import { type RunningServer, type ServerOptions, startSignaling } from "./server.ts";
 import { Client } from "./testing/room-client.ts";
 
 const [ada, bob, eve, seed] = ["a", "b", "e", "5"].map((digit) => digit.repeat(32)) as [NodeId, NodeId, NodeId, NodeId];
@@ -21,7 +21,7 @@ afterEach(async () => {
 });
 
 async function start(options: Partial<ServerOptions> = {}): Promise<RunningServer> {
-  const server = await startServer({ port: 0, ...options });
+  const server = await startSignaling({ port: 0, ...options });
   running.push(server);
   return server;
 }
@@ -240,7 +240,7 @@ describe("bad input", () => {
 describe("the server itself", () => {
   test("a port in use is refused with a specific error", async () => {
     const server = await start();
-    const second = startServer({ port: server.port });
+    const second = startSignaling({ port: server.port });
     await expect(second).rejects.toThrow(PortTakenError);
     await expect(second).rejects.toThrow(`Port ${server.port} is in use`);
   });

@@ -266,7 +266,7 @@ function throttled(notice: ServerOptions["onNotice"]): (text: string) => void {
 const taken = new WeakSet<Server>();
 
 /** @throws ListenError */
-export async function startServer(options: ServerOptions): Promise<RunningServer> {
+export async function startSignaling(options: ServerOptions): Promise<RunningServer> {
   const limits = { ...defaultLimits, ...options.limits };
   const onFull = throttled(options.onNotice);
   const host =

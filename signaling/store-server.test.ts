@@ -10,8 +10,8 @@ import { parseInvite } from "../src/open/invite.ts";
 import { renewIdentity } from "./storage/data-folder.ts";
 import { FileStorage } from "./storage/file-storage.ts";
 import { refreshIceServers } from "./rooms/ice-refresh.ts";
-import { inviteLines } from "./cli/invite-lines.ts";
-import { startServer as startSignaling } from "./server.ts";
+import { inviteLines } from "./invite-lines.ts";
+import { startSignaling } from "./server.ts";
 import { type ServerOptions, type TabringServer, startServer } from "./store-server.ts";
 
 const PATIENT = { timeoutMs: 60_000 };

@@ -5,8 +5,8 @@ import { resolve, sep } from "node:path";
 import { unescape } from "node:querystring";
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 import { InvalidArgumentError, type Kinds, parseOptions } from "../src/driver/arguments.ts";
-import { dynamoDbLines } from "./cli/dynamodb-lines.ts";
-import { inviteLines } from "./cli/invite-lines.ts";
+import { dynamoDbLines } from "./dynamodb-lines.ts";
+import { inviteLines } from "./invite-lines.ts";
 import {
   DEFAULT_DATA_FOLDER,
   NOTHING_STARTED,

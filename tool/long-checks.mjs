@@ -69,7 +69,7 @@ async function otherBrowser(name, requireBrowser) {
 
 function archiveSeeds(first, count) {
   const numbers = Array.from({ length: count }, (_, i) => String(first + i));
-  return program(["src/node/archive/testing/run-archive-seeds.ts", ...numbers], HOURS);
+  return program(["signaling/table-history/testing/run-archive-seeds.ts", ...numbers], HOURS);
 }
 
 const STEPS = [

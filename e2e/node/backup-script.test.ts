@@ -6,7 +6,7 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { test } from "vitest";
-import { inviteOf } from "../../signaling/commands/link-source.ts";
+import { inviteOf } from "../../cli/link-source.ts";
 import { ChildServer } from "../../signaling/testing/child-server.ts";
 import { notes, world } from "../support/server-world.ts";
 

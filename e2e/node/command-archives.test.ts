@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 import { type TestContext, describe, test } from "vitest";
 import { WebSocket } from "ws";
 import type { ServerOptions } from "../../signaling/store-server.ts";
-import { CommandRun } from "../../signaling/testing/command-run.ts";
+import { CommandRun } from "../../cli/testing/command-run.ts";
 import type { Store } from "../../src/api.ts";
 import { linked, notes, until, world } from "../support/server-world.ts";
 

@@ -3,11 +3,11 @@
 import { cp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type TestContext, describe, test } from "vitest";
-import { findCommand } from "../../signaling/commands/command-line.ts";
+import { findCommand } from "../../cli/command-line.ts";
 import { recordedAddress } from "../../signaling/storage/address-file.ts";
 import type { ServerOptions } from "../../signaling/store-server.ts";
 import { ChildServer } from "../../signaling/testing/child-server.ts";
-import { CommandRun, type RunOptions } from "../../signaling/testing/command-run.ts";
+import { CommandRun, type RunOptions } from "../../cli/testing/command-run.ts";
 import { inviteLink, newCluster, newSealKey } from "../../src/index.ts";
 import { notes, until, world } from "../support/server-world.ts";
 

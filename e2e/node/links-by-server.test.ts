@@ -8,7 +8,7 @@ import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { Clock, TransportHandlers } from "../../src/driver/ports.ts";
 import { describeTransportContract } from "../../src/driver/testing/transport-contract.ts";
 import { SeedTransport } from "../../signaling/node/seed-transport.ts";
-import { type RunningServer, startServer } from "../../signaling/server.ts";
+import { type RunningServer, startSignaling } from "../../signaling/server.ts";
 
 const clock: Clock = {
   now: () => performance.now(),
@@ -58,7 +58,7 @@ function openWhenMet(transport: WebRtcTransport, nodes: readonly NodeId[]): WebR
 
 describe("the seed", () => {
   describeTransportContract("seed transport", async () => {
-    const server = await startServer({ port: 0 });
+    const server = await startSignaling({ port: 0 });
     const [aId, bId, strangerId] = [newId(), newId(), newId()];
     const room = server.attachSeed(cluster, aId);
     return {
@@ -76,7 +76,7 @@ describe("the seed", () => {
 
   // Paper: D35.
   test("gets a websocket link to every tab that joins, and the tab reports it", async () => {
-    const server = await startServer({ port: 0 });
+    const server = await startSignaling({ port: 0 });
     const [seedId, tabId] = [newId(), newId()];
     const seed = new SeedTransport({
       self: seedId,
@@ -101,7 +101,7 @@ describe("the seed", () => {
   });
 
   test("a tab that returns with the same id replaces its old link", async () => {
-    const server = await startServer({ port: 0 });
+    const server = await startSignaling({ port: 0 });
     const [seedId, tabId] = [newId(), newId()];
     const room = server.attachSeed(cluster, seedId, secret);
     const seed = new SeedTransport({ self: seedId, cluster, secret, room, clock, random });
@@ -129,7 +129,7 @@ describe("the seed", () => {
   });
 
   test("loses its links when the server stops, and gets new links after a restart", async () => {
-    const first = await startServer({ port: 0 });
+    const first = await startSignaling({ port: 0 });
     const [seedId, tabId] = [newId(), newId()];
     const attach = async (server: RunningServer) => {
       const room = server.attachSeed(cluster, seedId);
@@ -155,7 +155,7 @@ describe("the seed", () => {
     await first.close();
     await until(2);
     expect(transport.seedState).toBe("connecting");
-    const second = await startServer({ port: first.port });
+    const second = await startSignaling({ port: first.port });
     await attach(second);
     await until(3);
     expect(story).toEqual(["connected", "lost: the server is gone", "connected"]);
@@ -166,7 +166,7 @@ describe("the seed", () => {
 
 describe("two tabs that cannot reach each other", () => {
   describeTransportContract("relayed link", async () => {
-    const server = await startServer({ port: 0 });
+    const server = await startSignaling({ port: 0 });
     const [aId, bId, strangerId] = [newId(), newId(), newId()];
     const all = [aId, bId, strangerId];
     const others = (self: NodeId) => all.filter((id) => id !== self);

@@ -13,7 +13,7 @@ import {
   UpdateTimeToLiveCommand,
 } from "@aws-sdk/client-dynamodb";
 import { type TestContext, expect, test } from "vitest";
-import { CommandRun } from "../../signaling/testing/command-run.ts";
+import { CommandRun } from "../../cli/testing/command-run.ts";
 import { dynamodbConfig } from "../../src/dynamodb.ts";
 import { world } from "../support/server-world.ts";
 

@@ -1,8 +1,8 @@
 /** Records stores as `tabring/playwright` does, and opens the file as the lab does. */
 
 import { beforeAll, expect, test } from "vitest";
-import { recordStore } from "../../signaling/playwright/store-recorder.ts";
-import { TraceFile } from "../../signaling/playwright/trace-file.ts";
+import { recordStore } from "../../playwright/store-recorder.ts";
+import { TraceFile } from "../../playwright/trace-file.ts";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
 import { openTestTrace } from "../../src/lab/tabs/test-trace.ts";
 import { MemoryCluster, nodeId } from "../../src/memory-cluster.ts";

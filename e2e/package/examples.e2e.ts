@@ -3,7 +3,7 @@
 import { cpSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
-import type { Device } from "../../signaling/playwright.ts";
+import type { Device } from "../../playwright/index.ts";
 import { overPlainHttp } from "../support/plain-http.ts";
 import { expectOnline, test } from "./fixtures.ts";
 import { outside } from "./folders.ts";

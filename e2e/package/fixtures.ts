@@ -6,7 +6,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, mergeTests, test as base } from "@playwright/test";
-import { type Device, test as withTabring } from "../../signaling/playwright.ts";
+import { type Device, test as withTabring } from "../../playwright/index.ts";
 import { chromiumLaunch } from "../support/browser.ts";
 import { PLAIN_HTTP_FLAGS, overPlainHttp } from "../support/plain-http.ts";
 import { outside, USER_ENV } from "./folders.ts";

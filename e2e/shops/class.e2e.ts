@@ -7,7 +7,7 @@ import { type Page, expect as plainExpect, test } from "@playwright/test";
 import { fragmentOf, parseInvite } from "../../app/shared/invite.ts";
 import { answerTo } from "../../app/lab/assignments/assignment.ts";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
-import { pausePage } from "../../signaling/playwright/renderer.ts";
+import { pausePage } from "../../playwright/renderer.ts";
 import { REFUSED, REPAIRED } from "../../src/open/testing/invite-variants.ts";
 import { Classroom, PHONE, WALL, give, hasArrived, inspect, join, linkOfCode, weakWifi } from "./classroom.ts";
 import { FULL } from "../support/full.ts";

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { expect, test } from "../../signaling/playwright.ts";
+import { expect, test } from "../../playwright/index.ts";
 import type * as filesModule from "../../src/files.ts";
 import { briefLaunch } from "../support/browser.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";

@@ -1,6 +1,6 @@
 /** Tests `tabring/playwright` on a minified page that does not expose its store. */
 
-import { type Device, expect, test } from "../../signaling/playwright.ts";
+import { type Device, expect, test } from "../../playwright/index.ts";
 import "../support/notes-page/notes.spec.ts";
 import { addNote, expectNotes } from "../support/notes.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";

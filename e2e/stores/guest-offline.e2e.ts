@@ -3,7 +3,7 @@
  */
 
 import type { Page } from "@playwright/test";
-import { type Device, expect, test } from "../../signaling/playwright.ts";
+import { type Device, expect, test } from "../../playwright/index.ts";
 import { PLAIN_HTTP, overPlainHttp } from "../support/plain-http.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import type { Page } from "@playwright/test";
 import type axeCore from "axe-core";
 import { build } from "vite";
-import { expect, test } from "../../signaling/playwright.ts";
+import { expect, test } from "../../playwright/index.ts";
 
 const BUILT = fileURLToPath(new URL("../../test-results/inspector-page", import.meta.url));
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");

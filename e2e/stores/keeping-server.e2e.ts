@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Browser, type BrowserContext, chromium, expect, test } from "@playwright/test";
 import { build } from "vite";
-import { inviteLines } from "../../signaling/cli/invite-lines.ts";
+import { inviteLines } from "../../signaling/invite-lines.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../../signaling/store-server.ts";
 import { inviteLink } from "../../src/open/invite.ts";
 import { chromiumLaunch } from "../support/browser.ts";

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { type BrowserContext, chromium, expect, type Page } from "@playwright/test";
-import { crashPages } from "../../signaling/playwright/renderer.ts";
+import { crashPages } from "../../playwright/renderer.ts";
 import { ChildServer } from "../../signaling/testing/child-server.ts";
 import type { GetOptions, NodeInfo, PreferenceEntry, PutOptions, Store, StoreStatus } from "../../src/api.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { validateCertificate, keepCertificate, newCertificate, ownCertificate } from "./certificate.ts";
-import { inviteLines } from "../cli/invite-lines.ts";
-import { startServer as startSignaling } from "../server.ts";
+import { inviteLines } from "../invite-lines.ts";
+import { startSignaling } from "../server.ts";
 import { startServer } from "../store-server.ts";
 
 const DAY_MS = 86_400_000;

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { settingsFrom } from "../cli/settings.ts";
+import { settingsFrom } from "../../cli/settings.ts";
 import { type ServerOptions, startServer } from "../store-server.ts";
 
 const PAGE = "<h1>shop</h1>";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openStore } from "tabring";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
-import { settingsFrom } from "../cli/settings.ts";
+import { settingsFrom } from "../../cli/settings.ts";
 import { listen } from "../http/listening.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../store-server.ts";
 

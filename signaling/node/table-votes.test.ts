@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { parseInvite } from "../../src/open/invite.ts";
 import { ChildServer } from "../testing/child-server.ts";
-import { settingsFrom } from "../cli/settings.ts";
+import { settingsFrom } from "../../cli/settings.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../store-server.ts";
 
 const PATIENT = { timeoutMs: 60_000 };

@@ -8,7 +8,7 @@ import { guestId } from "../../src/core/access/person.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { ticketMessage } from "../../src/wire/join-ticket.ts";
 import { encodeRelay } from "../../src/wire/signaling.ts";
-import { type ServerLimits, startServer } from "../server.ts";
+import { type ServerLimits, startSignaling } from "../server.ts";
 import { Client } from "../testing/room-client.ts";
 
 const HOUR_MS = 3_600_000;
@@ -21,7 +21,7 @@ const standings = (...clients: Client[]) => Promise.all(clients.map((client) => 
 /** By default no wait ever ends, so a join that succeeds did so without waiting. */
 async function world(limits: Partial<ServerLimits> = {}, ownClusterOnly = false) {
   const notices: string[] = [];
-  const server = await startServer({
+  const server = await startSignaling({
     port: 0,
     limits: { claimWithinMs: HOUR_MS, proveWithinMs: HOUR_MS, joinWithinMs: HOUR_MS, pingMs: HOUR_MS, ...limits },
     ownClusterOnly,

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import { type RunningServer, type ServerLimits, startServer } from "../server.ts";
+import { type RunningServer, type ServerLimits, startSignaling } from "../server.ts";
 
 const BATCH = 100;
 const PAGE = "<h1>shop</h1>";
@@ -45,7 +45,7 @@ afterEach(async () => {
 });
 
 const start = async (limits: Partial<ServerLimits> = {}): Promise<RunningServer> =>
-  (server = await startServer({ port: 0, staticFolder: folder, limits }));
+  (server = await startSignaling({ port: 0, staticFolder: folder, limits }));
 
 /**
  * Sends `said` and then resets, closes or keeps the connection without reading. Resolves when the socket is closed

@@ -20,7 +20,7 @@ const dynamoDbCode = onDemand("DynamoDB's requests", () => import("../core/dynam
 
 const PAGE_ROWS = 4_096;
 
-/** A server's archive of tables; see `node/archive/`. */
+/** A server's archive of tables; see `signaling/table-history/`. */
 export interface ArchivePort extends ArchiveJobs {
   /** Called after each step, with the replica of group 0. */
   observe(replica: Replica): void;

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Store } from "../api.ts";
-import { OfflineCluster } from "../offline/offline-cluster.ts";
+import { OfflineCluster } from "../offline/testing/offline-cluster.ts";
 import { denied, guestRoom, notes } from "../store/buckets/testing/guest-room.ts";
 import { type KeyQuery, readKeys } from "./key-pages.ts";
 

@@ -6,7 +6,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { MemoryDevice } from "../driver/device-disk.ts";
-import { OfflineCluster, type Tab } from "./offline-cluster.ts";
+import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const KEYS = ["a", "b", "c"];
 const ACTS = ["add", "add", "add", "hurry", "cut", "heal", "reload", "back up", "wait"] as const;

@@ -7,7 +7,7 @@ import { IncompleteListError, NotReadyError, OperationReusedError } from "../bas
 import { OutboxFullError, QuorumError, StorageError, TooManySiblingsError } from "../base/errors.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { json } from "../store/json.ts";
-import { OfflineCluster, type Tab } from "./offline-cluster.ts";
+import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 import { OUTBOX_BYTES_MAX } from "./outbox.ts";
 import { CACHE_BYTES_MAX } from "./record-cache.ts";
 

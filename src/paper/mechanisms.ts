@@ -741,8 +741,8 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     source: [
       "src/store/backup/archive-export.ts",
       "src/store/backup/table-export.ts",
-      "src/node/archive/recorder.ts",
-      "src/node/archive/segment.ts",
+      "signaling/table-history/recorder.ts",
+      "signaling/table-history/segment.ts",
       "src/core/tables/point-in-time/staged-restore.ts",
       "src/store/backup/rewind.ts",
       "src/core/backup/partition-reader.ts",

@@ -6,7 +6,7 @@
 
 import { Prng } from "../base/prng.ts";
 import { InMemoryRoom } from "../browser/testing/in-memory-room.ts";
-import { VirtualRtc } from "../browser/virtual-rtc.ts";
+import { VirtualRtc } from "../browser/testing/virtual-rtc.ts";
 import { WebRtcTransport } from "../browser/webrtc-transport.ts";
 import { type ClusterParameters, parametersFrom } from "../core/protocol/config.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";

@@ -25,7 +25,9 @@ function badNames(files: Files): string[] {
     const words = path.split(/[/.-]/).map((word) => word.toLowerCase());
     const vague = words.find((word) => VAGUE_NAMES.has(word));
     if (vague !== undefined) return [`${path}: "${vague}" does not say what the file contains`];
-    return /^src\/.*\.ts$/.test(path) && /[^a-z0-9./-]/.test(path) ? [`${path}: not kebab-case`] : [];
+    return /^(src|signaling|cli|playwright)\/.*\.ts$/.test(path) && /[^a-z0-9./-]/.test(path)
+      ? [`${path}: not kebab-case`]
+      : [];
   });
 }
 

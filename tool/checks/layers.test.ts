@@ -23,12 +23,21 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ["src/", 5],
   ["app/", 6],
   ["signaling/", 6],
+  ["cli/", 6],
+  ["playwright/", 6],
   ["e2e/", 6],
   ["bench/", 6],
 ];
 
+interface ForbiddenImports {
+  readonly from: string;
+  readonly to: readonly string[];
+  /** The files in `from` to which the rule does not apply. */
+  readonly except?: RegExp;
+}
+
 /** Files in `from` must not import anything in `to`, even where the layers would allow it. */
-const FORBIDDEN_IMPORTS: readonly { readonly from: string; readonly to: readonly string[] }[] = [
+const FORBIDDEN_IMPORTS: readonly ForbiddenImports[] = [
   { from: "src/sim/", to: ["src/driver/", "src/paper/"] },
   { from: "src/paper/", to: ["src/driver/"] },
   { from: "src/driver/", to: ["src/sim/", "src/paper/"] },
@@ -36,9 +45,12 @@ const FORBIDDEN_IMPORTS: readonly { readonly from: string; readonly to: readonly
   { from: "src/reconcile/", to: ["src/core/"] },
   { from: "src/browser/", to: ["src/sim/", "src/paper/", "src/lab/"] },
   { from: "src/lab/", to: ["src/driver/", "src/browser/"] },
-  { from: "app/", to: ["signaling/", "e2e/", "src/node/"] },
+  { from: "app/", to: ["signaling/", "cli/", "playwright/", "e2e/", "src/node/"] },
   { from: "src/open/", to: ["src/node/"] },
-  { from: "signaling/", to: ["app/", "e2e/"] },
+  { from: "signaling/", to: ["app/", "playwright/", "e2e/"] },
+  { from: "signaling/", to: ["cli/"], except: /^signaling\/main\.ts$|\.test\.ts$/ },
+  { from: "cli/", to: ["app/", "playwright/", "e2e/"] },
+  { from: "playwright/", to: ["app/", "cli/", "e2e/"] },
 ];
 
 interface AllowedImports {
@@ -80,8 +92,25 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
     ],
     types: ["src/core/"],
   },
+  // The history of tables works on a store's internals, and its tests run whole clusters.
   {
-    from: "signaling/",
+    from: "signaling/table-history/",
+    modules: [
+      "src/base/",
+      "src/core/",
+      "src/driver/",
+      "src/store/",
+      "src/api.ts",
+      "src/dynamodb.ts",
+      "src/dynamodb/",
+      "src/memory-cluster.ts",
+      "src/testing/",
+      "src/sim/",
+    ],
+    types: [],
+  },
+  ...["signaling/", "cli/", "playwright/"].map((from) => ({
+    from,
     modules: [
       "src/wire/",
       "src/driver/",
@@ -100,7 +129,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/bindings/hint-news.ts",
     ],
     types: ["src/store/parts.ts"],
-  },
+  })),
 ];
 
 /** Code in a `testing/` folder supports tests. Apart from tests, only these files may import it. */
@@ -152,7 +181,8 @@ function upwardImports(files: Files): string[] {
 function forbiddenImports(files: Files): string[] {
   return eachImport(files, (from, to) => {
     const rule = FORBIDDEN_IMPORTS.find(
-      (each) => from.startsWith(each.from) && each.to.some((prefix) => to.startsWith(prefix)),
+      (each) =>
+        from.startsWith(each.from) && !each.except?.test(from) && each.to.some((prefix) => to.startsWith(prefix)),
     );
     return rule === undefined ? undefined : "FORBIDDEN_IMPORTS forbids this import";
   });
@@ -226,6 +256,8 @@ test("no file has a forbidden import", () => {
   expect(forbiddenImports(files({ "src/driver/b.ts": `import type { A } from "../sim/a.ts";` }))).toHaveLength(1);
   expect(forbiddenImports(files({ "src/sim/a.ts": `import "../wire/b.ts";` }))).toEqual([]);
   expect(forbiddenImports(files({ "src/reconcile/a.ts": `import "../core/ring.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(files({ "signaling/server.ts": `import "../cli/settings.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(files({ "signaling/main.ts": `import "../cli/settings.ts";` }))).toEqual([]);
   expect(forbiddenImports(tree)).toEqual([]);
 });
 
@@ -235,7 +267,8 @@ test("the demo and the server use only their allowed imports", () => {
   expect(
     unlistedImports(files({ "app/A.svelte": `<script lang="ts">import type { X } from "../src/core/x.ts";</script>` })),
   ).toEqual([]);
-  expect(unlistedImports(files({ "signaling/a.ts": `import "../src/browser/b.ts";` }))).toHaveLength(1);
+  for (const path of ["signaling/a.ts", "cli/a.ts", "playwright/a.ts"])
+    expect(unlistedImports(files({ [path]: `import "../src/browser/b.ts";` })), path).toHaveLength(1);
   expect(unlistedImports(tree)).toEqual([]);
 });
 

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { textOf } from "./page-snippets.ts";
 import { signalingErrorCodes } from "../../src/wire/signaling.ts";
 
-const files = ["src", "signaling"].flatMap((folder) =>
+const files = ["src", "signaling", "cli", "playwright"].flatMap((folder) =>
   readdirSync(new URL(`../../${folder}`, import.meta.url), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"))
     .map((name) => `${folder}/${name.replaceAll("\\", "/")}`),

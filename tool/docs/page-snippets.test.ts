@@ -140,7 +140,7 @@ describe.each(["CONTRIBUTING.md", ...pages()])("%s", (page) => {
   });
 
   test("every file that the page names exists", () => {
-    const named = [...text.matchAll(/`((?:src|app|e2e|signaling|bench|tool)\/[\w./-]+)`/g)].map(
+    const named = [...text.matchAll(/`((?:src|app|e2e|signaling|cli|playwright|bench|tool)\/[\w./-]+)`/g)].map(
       ([, path = ""]) => path,
     );
     // app/dist exists only after a build.

@@ -2,7 +2,8 @@
  * Builds the published package into `dist`, unless it is up to date. npm runs this script after `npm install`, before
  * it packs, and twice when it installs the package from git.
  *
- *   src/, signaling/   one module, source map and declaration file for each source file; see `compile.ts`
+ *   src/, signaling/, cli/, playwright/
+ *                      one module, source map and declaration file for each source file; see `compile.ts`
  *   tabring.min.js     the whole library in one file, for a script tag
  *   browser/           bundles for an import map, which load rarely used code on demand
  *   deep/              the targets of deep imports such as `tabring/src/index.ts`
@@ -27,7 +28,7 @@ function write(path, text) {
 }
 
 function digestOfSources() {
-  const scripts = ["src", "signaling", "tool/package", "tool/browsers"]
+  const scripts = ["src", "signaling", "cli", "playwright", "tool/package", "tool/browsers"]
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name)))
     .filter((path) => /\.(ts|mjs)$/.test(path));
   const settings = readdirSync(root).filter((name) => name.endsWith(".json"));

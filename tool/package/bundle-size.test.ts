@@ -92,7 +92,7 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   expect(linked.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofGuests.test(id))).toEqual([]);
   // Features with their own entry points must not even be lazy chunks of this page.
   const ofOtherEntries =
-    /\/dist\/(signaling\/|src\/((files|dynamodb|inspector|svelte|react|crdt)[./]|(node|bindings|reconcile)\/))/;
+    /\/dist\/(signaling|cli|playwright|src\/(files|dynamodb|inspector|svelte|react|crdt|node|bindings|reconcile))[./]/;
   const all = chunks.flatMap(({ moduleIds }) => moduleIds);
   expect(all.filter((id) => id.includes("/dist/src/")).length).toBeGreaterThan(0);
   const ofDynamoDb = /dynamodb\/(?!engine\.load)|big\.js/;

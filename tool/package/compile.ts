@@ -42,7 +42,7 @@ async function transpile(entries: readonly string[]): Promise<Map<string, Transp
     sources.set(path, { ...source, transpiled: traced(code, { ...map!, sources: [file] }, () => undefined) });
     for (const node of source.nodes) {
       const from = importOf(node, path) ?? "";
-      if (/^(src|signaling)\//.test(from)) paths.add(from);
+      if (/^(src|signaling|cli|playwright)\//.test(from)) paths.add(from);
     }
   }
   return sources;

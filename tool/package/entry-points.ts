@@ -14,7 +14,7 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "tabring/testing": "src/testing.ts",
   "tabring/server": "signaling/store-server.ts",
   "tabring/vite": "signaling/vite.ts",
-  "tabring/playwright": "signaling/playwright.ts",
+  "tabring/playwright": "playwright/index.ts",
 };
 
 /** The entry points as Node resolves them. The main one has the same exports, but another `openStore`. */

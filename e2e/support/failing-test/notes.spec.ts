@@ -1,6 +1,6 @@
 /** Fails on purpose, so that `test-trace.e2e.ts` gets a real attachment. */
 
-import { expect, test } from "../../../signaling/playwright.ts";
+import { expect, test } from "../../../playwright/index.ts";
 import { addNote } from "../notes.ts";
 
 test("an offline device sees <b>every</b> note", async ({ tabring }) => {

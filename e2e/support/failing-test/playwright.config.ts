@@ -1,7 +1,7 @@
 /** The configuration of an application whose pages come from its own server. `test-trace.e2e.ts` runs it. */
 
 import { defineConfig } from "@playwright/test";
-import type { TabringFixtures } from "../../../signaling/playwright.ts";
+import type { TabringFixtures } from "../../../playwright/index.ts";
 import { briefLaunch } from "../browser.ts";
 
 export default defineConfig<TabringFixtures>({

@@ -8,7 +8,7 @@ import { codeLoading } from "../../driver/on-demand.ts";
 import type { Clock } from "../../driver/ports.ts";
 import { issuer } from "../../wire/testing/guest-ends.ts";
 import type { Signaling } from "../signaling.ts";
-import { VirtualRtc } from "../virtual-rtc.ts";
+import { VirtualRtc } from "./virtual-rtc.ts";
 import { WebRtcTransport, type WebRtcTransportOptions } from "../webrtc-transport.ts";
 import { InMemoryRoom } from "./in-memory-room.ts";
 

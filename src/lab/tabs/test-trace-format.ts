@@ -1,5 +1,5 @@
 /**
- * Parses the trace that `tabring/playwright` attaches to a test; `signaling/playwright/trace-file.ts` writes it. This
+ * Parses the trace that `tabring/playwright` attaches to a test; `playwright/trace-file.ts` writes it. This
  * checks the file and the outline of each line. Messages and records are checked later, by their wire codecs.
  *
  * Limits: TRACE_BYTES_MAX.

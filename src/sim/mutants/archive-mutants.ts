@@ -1,4 +1,4 @@
-/** Deliberate bugs in point-in-time restore. Each names a seed of `node/archive/testing/` that catches it. */
+/** Deliberate bugs in point-in-time restore. Each names a seed of `archive-seed.ts` that catches it. */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
@@ -8,7 +8,7 @@ const RESERVED = "An interrupted restore keeps its name and its space.";
 const by = (archiveSeed: number) => ({ caughtBy: ["look-back"], archiveSeed }) as const;
 
 export const archiveMutants = mutantsIn<Mutant & { readonly archiveSeed: number }>({
-  "node/archive/segment.ts": {
+  "../signaling/table-history/segment.ts": {
     "restore-omits-its-moment": {
       trap: WRONG,
       bug: "The replay stops before the writes of the requested millisecond.",
@@ -24,7 +24,7 @@ export const archiveMutants = mutantsIn<Mutant & { readonly archiveSeed: number 
       replace: "this.#pending.splice(0)",
     },
   },
-  "node/archive/recorder.ts": {
+  "../signaling/table-history/recorder.ts": {
     "segment-skips-missed-entries": {
       trap: WRONG,
       bug: "A segment continues after its replica has installed a snapshot.",
@@ -33,14 +33,14 @@ export const archiveMutants = mutantsIn<Mutant & { readonly archiveSeed: number 
       replace: "if (entry === undefined) manifest.last = { ...manifest.last, index: manifest.last.index + 1 };",
       also: [
         {
-          file: "node/archive/recorder.ts",
+          file: "../signaling/table-history/recorder.ts",
           find: "rows === undefined || !continues(replica, segment)",
           replace: "false",
         },
       ],
     },
   },
-  "node/archive/archive-files.ts": {
+  "../signaling/table-history/archive-files.ts": {
     "corrupt-frame-ends-the-file": {
       trap: WRONG,
       bug: "A frame with a wrong checksum is taken for a torn append.",
@@ -49,7 +49,7 @@ export const archiveMutants = mutantsIn<Mutant & { readonly archiveSeed: number 
       replace: "head.getUint32(4)) return;",
     },
   },
-  "node/archive/restorer.ts": {
+  "../signaling/table-history/restorer.ts": {
     "interrupted-restore-stays": {
       trap: RESERVED,
       bug: "A server aborts no restore of an earlier run.",

@@ -8,7 +8,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
 import { archiveMutants } from "./archive-mutants.ts";
@@ -30,7 +30,8 @@ const SOURCE = join(PROJECT, "src");
 /** Everything that the simulator imports, directly or indirectly. */
 const FOLDERS = ["base", "core", "wire", "sim"];
 /** The seeds of the archive run whole stores, so they need all of the source. */
-const ARCHIVE_SCRIPT = "node/archive/testing/run-archive-seeds.ts";
+const ARCHIVE_FOLDERS = [".", "../signaling/table-history"];
+const ARCHIVE_SCRIPT = "../signaling/table-history/testing/run-archive-seeds.ts";
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
@@ -66,8 +67,8 @@ export function sourceOf(file: string): string {
 }
 
 /**
- * Copies the source and applies the mutant; undefined leaves the source unchanged. Returns the folder, which
- * `removeTree` deletes.
+ * Copies the source and applies the mutant; undefined leaves the source unchanged. Returns the copy of `src`, which
+ * `removeTree` deletes. The folders and the files of patches are relative to `src`, and may be its siblings.
  *
  * @throws Error if a patch no longer matches the source.
  */
@@ -78,7 +79,7 @@ export function makeTree(mutant: Mutant | undefined, folders = FOLDERS): string 
     for (const patch of patchesOf(mutant))
       texts.set(patch.file, patched(texts.get(patch.file) ?? sourceOf(patch.file), patch));
   mkdirSync(SCRATCH, { recursive: true });
-  const tree = mkdtempSync(join(SCRATCH, `${mutant?.name ?? "control"}-`));
+  const tree = join(mkdtempSync(join(SCRATCH, `${mutant?.name ?? "control"}-`)), "src");
   for (const folder of folders)
     cpSync(join(SOURCE, folder), join(tree, folder), { recursive: true, filter: (path) => !path.endsWith(".test.ts") });
   for (const [file, text] of texts) writeFileSync(join(tree, file), text);
@@ -86,7 +87,7 @@ export function makeTree(mutant: Mutant | undefined, folders = FOLDERS): string 
 }
 
 export function removeTree(tree: string): void {
-  rmSync(tree, { recursive: true, force: true });
+  rmSync(dirname(tree), { recursive: true, force: true });
 }
 
 /**
@@ -143,7 +144,7 @@ function startIn(
  */
 export async function runSeeds(mutant: Mutant | undefined, words: readonly string[]): Promise<SeedsReport> {
   const isArchive = words.includes("--archive");
-  const tree = makeTree(mutant, isArchive ? ["."] : FOLDERS);
+  const tree = makeTree(mutant, isArchive ? ARCHIVE_FOLDERS : FOLDERS);
   try {
     const script = bundleIn(tree, isArchive ? ARCHIVE_SCRIPT : "sim/mutants/run-to-failure.ts");
     const child = startIn(tree, mutant, [script, ...words.filter((word) => word !== "--archive")], "pipe");

@@ -7,7 +7,7 @@ import { MemoryDevice } from "../../driver/device-disk.ts";
 import { LeapingClock } from "../../driver/leaping-clock.ts";
 import { loadedWithin } from "../../driver/time-limit.ts";
 import { json } from "../json.ts";
-import { OfflineCluster } from "../../offline/offline-cluster.ts";
+import { OfflineCluster } from "../../offline/testing/offline-cluster.ts";
 
 type Call = (bucket: Bucket<number>, key: string, options: { timeoutMs: number }) => Promise<unknown>;
 

@@ -1,0 +1,97 @@
+/** `tabring get`: prints a key's value, or all its siblings. */
+
+import type { GetResult, Store } from "../src/api.ts";
+import { isSealed } from "../src/store/buckets/value-cipher.ts";
+import { assertOneOf, countOf, usageFailure } from "./arguments.ts";
+import { assertDataOnline, retrying } from "./cluster-waits.ts";
+import type { Call, Command } from "./command.ts";
+import { CommandFailure } from "./exit-codes.ts";
+import { harmless, shownName, shownTime } from "./printable.ts";
+import { type Version, cipherOf, isJson, recordOf, shownValue, textOf, unsealed, versionsOf } from "./values.ts";
+
+export const get: Command = {
+  summary: "print a key's value",
+  operands: ["BUCKET/KEY"],
+  details: `Prints a JSON value as one text with a final newline, and any other value as its exact bytes.
+Exits with 3 if the key has no value. After a conflict, prints each sibling on a line, newest first, and exits with 4.
+
+  tabring get notes/today
+  tabring get photos/logo --raw > logo.png`,
+  flags: {
+    text: ["", "print a JSON string without its quotes"],
+    raw: ["", "print the exact bytes, without a final newline"],
+    sibling: ["N", "print only this sibling of a conflict; 1 is the newest"],
+  },
+  async run(call) {
+    const { flags, terminal } = call;
+    assertOneOf(flags, "text", "raw", "json");
+    assertOneOf(flags, "sibling", "json");
+    const number = flags["sibling"] === undefined ? undefined : countOf("sibling", flags["sibling"]);
+    const store = await call.connect();
+    const { key, got } = await readKey(store, call);
+    const all = unsealed(cipherOf(store), key, versionsOf(got));
+    const versions = number === undefined ? all : all.slice(number - 1, number);
+    if (versions.every(({ bytes }) => bytes === null)) {
+      assertDataOnline(store);
+      throw notFound(all.length === 0 ? key : `Sibling ${number} of ${key}`);
+    }
+    if (call.isJson)
+      await terminal.json({ ...recordOf(key, versions), context: Buffer.from(got.context).toString("base64url") });
+    else if (versions.length === 1) await printValue(call, key, versions[0]!.bytes!);
+    // The bytes of several values could not be told apart.
+    else if (!("raw" in flags || "text" in flags))
+      await terminal.lines(versions.map((version) => shownValue(version, terminal.isInteractive)));
+    if (versions.length > 1)
+      throw conflict(key, versions, 'Choose one with --sibling N, or replace them all with "tabring put --force".');
+  },
+};
+
+/**
+ * Reads the key that the first operand names. As in a bucket with default options, "café" is one key however it was
+ * typed: an existing key keeps its Unicode form, and a new one is composed.
+ */
+export async function readKey(store: Store, call: Call): Promise<{ key: string; got: GetResult }> {
+  const typed = call.operands[0]!;
+  const name = typed.slice(typed.indexOf("/") + 1);
+  const inForm = (form: string) => typed.slice(0, typed.length - name.length) + name.normalize(form);
+  const reads = new Map<string, GetResult>();
+  for (const key of new Set([typed, inForm("NFC"), inForm("NFD")])) {
+    // The decomposed form may be too long for a key, or outside a guest's rights.
+    if (key !== typed && key !== inForm("NFC") && (Buffer.byteLength(key) > 1_024 || !store.can("read", key))) break;
+    const got = await retrying(call, (limits) => store.get(key, limits));
+    if (got.clock.length > 0) return { key, got };
+    reads.set(key, got);
+  }
+  return { key: inForm("NFC"), got: reads.get(inForm("NFC"))! };
+}
+
+export function notFound(key: string): CommandFailure {
+  const hint = key.includes("/") ? "" : ` Keys are written as BUCKET/KEY; "tabring list" shows the buckets.`;
+  return new CommandFailure("notFound", `${shownName(key)} has no value.${hint}`);
+}
+
+export function conflict(key: string, versions: readonly Version[], advice: string): CommandFailure {
+  const writes = versions.map(
+    ({ bytes, at = 0, author }, index) =>
+      `${index + 1} was ${bytes === null ? "a delete" : "written"} at ${shownTime(at)}${author ? ` by ${author}` : ""}`,
+  );
+  return new CommandFailure(
+    "conflict",
+    `${shownName(key)} has ${versions.length} siblings from concurrent writes: ${writes.join(", ")}. ${advice}`,
+  );
+}
+
+function printValue({ flags, terminal }: Call, key: string, bytes: Uint8Array): Promise<void> {
+  if (isSealed(bytes))
+    throw new CommandFailure(
+      "refused",
+      `${shownName(key)} is sealed, and the link has no key that opens it. Use a link with the right "seal=" field.`,
+    );
+  const stored = textOf(bytes);
+  const parsed: unknown = "text" in flags && isJson(stored) ? JSON.parse(stored) : undefined;
+  const text = typeof parsed === "string" ? parsed : stored;
+  if (!terminal.isInteractive) return terminal.write(isJson(stored) && !("raw" in flags) ? `${text}\n` : bytes);
+  if (text === undefined)
+    throw usageFailure(`${shownName(key)} is binary, and would garble the terminal`, "Redirect it, or use --json");
+  return terminal.lines([harmless(text.replaceAll("\r\n", "\n").replace(/\n$/, ""), "\n\t")]);
+}

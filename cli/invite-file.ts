@@ -1,0 +1,16 @@
+/** `--hide-secret`: keeps the invite links out of the server's output, which a service manager or a container logs. */
+
+import { resolve } from "node:path";
+import { causeOf, writePrivate } from "../signaling/storage/private-files.ts";
+
+/** Saves the lines that contain the secret in the data folder, and returns what to print instead of `lines`. */
+export async function withoutSecret(lines: readonly string[], secret: string, dataFolder: string): Promise<string[]> {
+  const path = resolve(dataFolder, "tabring.invite");
+  const links = lines.filter((line) => line.includes(secret));
+  // A server must also start on a full disk.
+  const where = await writePrivate(path, Buffer.from(`${links.join("\n")}\n`)).then(
+    () => `The invite links are in ${path}`,
+    (error: unknown) => `The invite links could not be saved in ${path}: ${causeOf(error)}.`,
+  );
+  return lines.flatMap((line) => (line === links[0] ? [where] : links.includes(line) ? [] : [line]));
+}

@@ -1,0 +1,107 @@
+/** The flags that configure the server's node: its disk, its metrics, and the options that all members must share. */
+
+import type { ServerOptions } from "../signaling/server-options.ts";
+
+/** For each flag, the placeholder of its value and its help text. */
+export const NODE_FLAGS = {
+  "data-limit": ["SIZE", "limit for bucket data, in memory and on disk, such as 2GiB (default: 512MiB)"],
+  salvage: ["", "if the log is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
+  history: ["LIST", "buckets that can be rewound and how far, as in the tabs, such as carts=24h,notes=7d"],
+  "reap-after": ["TIME", "remove tombstones after this time, as with reapAfterMs in the tabs, such as 1h"],
+  "remove-after": ["TIME", "remove closed tabs after this time, as with removeAfterMs in the tabs, such as 10m"],
+  "dormant-after": ["TIME", "mark a closed tab dormant after this time, such as 5m or never (default: 45s or less)"],
+  label: ["NAME", "the server's name in the list of members"],
+  quorum: ["LIST", "parameters of a new cluster, or those expected of an existing one, such as n=3,r=2,w=2"],
+  "table-votes": ["RULE", "who votes for tables: servers or shared (default for new tables with --keep: servers)"],
+  "writes-protocol": ["N", "disable the features of later protocol versions, so that you can still downgrade"],
+  metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
+  dynamodb: ["", "serve DynamoDB's API at /dynamodb for the AWS SDKs and CLI, and print the endpoint and its keys"],
+  "enforce-capacity": ["", "with --dynamodb, throttle requests beyond the provisioned throughput of their tables"],
+  leave: ["", "hand the data and the tables to another server with --keep, leave the cluster for good, and exit"],
+} as const;
+
+/** Flags whose values accumulate when the flag is repeated. */
+export const LIST_FLAGS: readonly string[] = ["history", "quorum"];
+
+type NodeFlag = keyof typeof NODE_FLAGS;
+export type NodeOptions = Pick<
+  ServerOptions,
+  | "dataBytesMax"
+  | "salvage"
+  | "history"
+  | "reapAfterMs"
+  | "removeAfterMs"
+  | "dormantAfterMs"
+  | "label"
+  | "quorum"
+  | "tableVotes"
+  | "writesProtocol"
+  | "metrics"
+  | "dynamodb"
+  | "enforceCapacity"
+  | "leave"
+>;
+
+interface Quantity {
+  /** The multiplier of each unit, by its lowercase name. */
+  readonly units: Readonly<Record<string, number>>;
+  readonly advice: string;
+}
+
+/** A duration requires a unit, because a bare number could mean either seconds or milliseconds. */
+const TIME: Quantity = {
+  units: { ms: 1, s: 1_000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 },
+  advice: "Use a duration with one of the units ms, s, m, h or d, such as 90s or 24h",
+};
+const SIZE: Quantity = {
+  units: { "": 1, b: 1, kb: 1e3, mb: 1e6, gb: 1e9, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
+  advice: "Use a size in bytes, or with one of the units kB, MB, GB, KiB, MiB or GiB, such as 2GiB",
+};
+const COUNT: Quantity = { units: { "": 1 }, advice: "Use a whole number" };
+
+/** Parses the flag values. `startServer` later validates their ranges and checks that they are consistent. */
+export function nodeOptionsOf(
+  given: Partial<Record<NodeFlag, string>>,
+  refusal: (fault: string, advice: string) => Error,
+): NodeOptions {
+  const amount = (flag: NodeFlag, text: string, { units, advice }: Quantity): number => {
+    const [, number, unit = ""] = /^(\d+(?:\.\d+(?= ?[a-z]))?) ?([a-z]*)$/.exec(text.trim().toLowerCase()) ?? [];
+    if (number === undefined || !Object.hasOwn(units, unit))
+      throw refusal(`--${flag} has the invalid value ${JSON.stringify(text)}`, advice);
+    return Math.round(Number(number) * units[unit]!);
+  };
+  const single = (flag: NodeFlag, quantity: Quantity) =>
+    given[flag] === undefined ? undefined : amount(flag, given[flag], quantity);
+  const list = (flag: NodeFlag, quantity: Quantity, example: string) => {
+    const amounts = new Map<string, number>();
+    for (const item of given[flag]?.split(",") ?? []) {
+      const [, name, value] = /^\s*([^/]+)=([^=]*)$/.exec(item) ?? [];
+      if (name === undefined || value === undefined)
+        throw refusal(`--${flag} has the invalid item ${JSON.stringify(item)}`, `Use the form ${example}`);
+      if (amounts.has(name)) throw refusal(`--${flag} names ${JSON.stringify(name)} twice`, "List it only once");
+      amounts.set(name, amount(flag, value, quantity));
+    }
+    return amounts.size === 0 ? undefined : [...amounts];
+  };
+  const history = list("history", TIME, "carts=24h,notes=7d");
+  const quorum = list("quorum", COUNT, "n=3,r=2,w=2");
+  const tableVotes = given["table-votes"];
+  if (tableVotes !== undefined && tableVotes !== "servers" && tableVotes !== "shared")
+    throw refusal(`--table-votes has the invalid value ${JSON.stringify(tableVotes)}`, "Use servers or shared");
+  return {
+    tableVotes,
+    dataBytesMax: single("data-limit", SIZE),
+    salvage: given.salvage === undefined ? undefined : true,
+    history: history && Object.fromEntries(history.map(([bucket, keepMs]) => [bucket, { keepMs }])),
+    reapAfterMs: single("reap-after", TIME),
+    removeAfterMs: single("remove-after", TIME),
+    dormantAfterMs: given["dormant-after"]?.trim().toLowerCase() === "never" ? Infinity : single("dormant-after", TIME),
+    label: given.label,
+    quorum: quorum && Object.fromEntries(quorum),
+    writesProtocol: single("writes-protocol", COUNT),
+    metrics: given.metrics === undefined ? undefined : true,
+    dynamodb: given.dynamodb === undefined ? undefined : true,
+    enforceCapacity: given["enforce-capacity"] === undefined ? undefined : true,
+    leave: given.leave === undefined ? undefined : true,
+  };
+}

@@ -1,0 +1,151 @@
+/**
+ * `tabring put` and `tabring delete`. Both replace what the key has now, but not the siblings of a conflict that the
+ * user has not seen.
+ */
+
+import { randomBytes } from "node:crypto";
+import type { PutOptions, Store } from "../src/api.ts";
+import { isSealed } from "../src/store/buckets/value-cipher.ts";
+import { decodeText } from "../signaling/user-files.ts";
+import { messageOf } from "../signaling/storage/private-files.ts";
+import { assertOneOf, durationOf, usageFailure } from "./arguments.ts";
+import { assertDataOnline, retrying } from "./cluster-waits.ts";
+import type { Call, Command, Flags } from "./command.ts";
+import { CommandFailure } from "./exit-codes.ts";
+import { conflict, notFound, readKey } from "./get.ts";
+import { shownName } from "./printable.ts";
+import { cipherOf, isJson, versionsOf } from "./values.ts";
+
+/** A value has at most 1 MiB, but its text may arrive as UTF-16. */
+const INPUT_BYTES_MAX = 2 * 1_048_576 + 2;
+const EXPIRES_MS_MAX = 36_500 * 86_400_000;
+
+const REPLACING: Flags = {
+  force: ["", "replace all siblings of a conflict"],
+  context: ["CONTEXT", 'replace only the versions that an earlier "tabring get --json" saw'],
+};
+
+export const put: Command = {
+  summary: "write a value",
+  operands: ["BUCKET/KEY", "[VALUE]"],
+  details: `Replaces the key's value. VALUE is JSON, as in a bucket with default options. Without VALUE, or with "-",
+it is read from standard input. Exits with 4 if the key has siblings, before or after the write.
+
+  tabring put cards/7 '{"title": "Buy milk"}'
+  tabring put notes/today --text 'buy milk'
+  tabring put photos/logo --raw < logo.png`,
+  flags: {
+    text: ["", "store VALUE as a JSON string"],
+    raw: ["", "store the exact bytes, for a bucket with its own codec"],
+    sealed: ["", "encrypt the value with the link's sealing key"],
+    expires: ["TIME", "delete the value after this time, such as 30m or 7d"],
+    ...REPLACING,
+  },
+  async run(call) {
+    const { flags, operands } = call;
+    assertOneOf(flags, "text", "raw");
+    assertOneOf(flags, "force", "context");
+    if (!/^[^/]+\/./s.test(operands[0]!))
+      throw usageFailure(`${JSON.stringify(operands[0])} lacks a bucket or a key`, "Use BUCKET/KEY, as in notes/today");
+    const { expires } = flags;
+    const expiry = expires === undefined ? {} : { expiresMs: durationOf("expires", expires, EXPIRES_MS_MAX) };
+    const plain = await valueOf(call);
+    const store = await call.connect();
+    const cipher = "sealed" in flags ? cipherOf(store) : undefined;
+    if ("sealed" in flags && cipher === undefined)
+      throw usageFailure("--sealed needs a sealing key, but the link has none", 'Use a link with a "seal=" field');
+    const { key, context, versions } = await prepare(store, call);
+    for (const { bytes } of versions) {
+      if (bytes === null || !isSealed(bytes)) continue;
+      if (cipher === undefined)
+        throw new CommandFailure(
+          "refused",
+          `${shownName(key)} is sealed. Nothing was changed. Use --sealed, or delete the key to store plaintext.`,
+        );
+      // Throws if the value has another key, whose users could not read the new value.
+      cipher.open(key, bytes);
+    }
+    await write(store, call, key, cipher?.seal(key, plain) ?? plain, { context, ...expiry });
+  },
+};
+
+export const remove: Command = {
+  summary: "delete a key",
+  operands: ["BUCKET/KEY"],
+  details: `Deletes the key's value. Exits with 3 if it has none, and with 4 if it has siblings,
+before or after the delete.
+
+  tabring delete notes/today`,
+  flags: REPLACING,
+  async run(call) {
+    assertOneOf(call.flags, "force", "context");
+    const store = await call.connect();
+    const { key, context, versions } = await prepare(store, call);
+    if (versions.length === 0) throw notFound(key);
+    await write(store, call, key, null, { context });
+  },
+};
+
+/** Reads the key, and returns the context of the versions to replace. */
+async function prepare(store: Store, call: Call) {
+  const { flags } = call;
+  const given = flags["context"] === undefined ? undefined : new Uint8Array(Buffer.from(flags["context"], "base64url"));
+  const { key, got } = await readKey(store, call);
+  const versions = versionsOf(got);
+  assertDataOnline(store);
+  if (versions.length > 1 && given === undefined && !("force" in flags))
+    throw conflict(key, versions, 'Nothing was changed. See them with "tabring get", and replace them with --force.');
+  return { key, context: given ?? got.context, versions };
+}
+
+async function write(store: Store, call: Call, key: string, value: Uint8Array | null, options: PutOptions) {
+  // With one id, the retries take effect once.
+  const all = { ...options, operation: randomBytes(16).toString("hex") };
+  const { siblings, report } = await retrying(call, (limits) =>
+    value === null ? store.delete(key, { ...all, ...limits }) : store.put(key, value, { ...all, ...limits }),
+  );
+  const versions = siblings > 1 ? versionsOf(await retrying(call, (limits) => store.get(key, limits))) : [];
+  const hasConflict = versions.length > (value === null ? 0 : 1);
+  if (call.isJson) await call.terminal.json({ key, copies: report.answered.length, conflict: hasConflict });
+  if (hasConflict)
+    throw new CommandFailure(
+      "conflict",
+      `The write was stored, but somebody else has written ${shownName(key)} too, and both are kept as siblings. ` +
+        'See them with "tabring get".',
+    );
+}
+
+async function valueOf(call: Call): Promise<Uint8Array> {
+  const { operands, flags } = call;
+  const [, given = "-"] = operands;
+  const bytes = given === "-" ? await readInput(call) : Buffer.from(given);
+  if ("raw" in flags) return bytes;
+  const text = given === "-" ? decodeInput(bytes) : given;
+  // `echo` and editors end their text with a line break that is not part of it.
+  if ("text" in flags) return Buffer.from(JSON.stringify(given === "-" ? text.replace(/\r?\n$/, "") : text));
+  if (isJson(text)) return Buffer.from(text.trim());
+  throw usageFailure(
+    `The value is ${bytes.length === 0 ? "empty" : "not JSON"}, so applications could not read it`,
+    "Use --text to store it as a string, or --raw to store its bytes",
+  );
+}
+
+async function readInput({ terminal: { input } }: Call): Promise<Uint8Array> {
+  if (input === undefined) throw usageFailure("VALUE is missing", "Pass it as an argument, or on standard input");
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of input) {
+    if ((length += chunk.length) > INPUT_BYTES_MAX)
+      throw usageFailure("The value is larger than the limit of 1 MiB", "Store large files with tabring/files");
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+function decodeInput(bytes: Uint8Array): string {
+  try {
+    return decodeText(bytes, "strict");
+  } catch (error) {
+    throw usageFailure(`The input is not text: ${messageOf(error)}`, "To store its bytes, use --raw");
+  }
+}

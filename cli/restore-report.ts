@@ -1,0 +1,69 @@
+/** What `tabring restore` prints about an archive and about its result. */
+
+import type { ArchiveManifestInfo, RestoreReport, TableRestoreReport } from "../src/api.ts";
+import type { Call } from "./command.ts";
+import { NOT_ARCHIVED, contentsOf } from "./export.ts";
+import { counted, jsonLine, shownName, shownTable, shownTime } from "./printable.ts";
+
+const NAMED_KEYS_MAX = 20;
+
+function summaryOf(archive: ArchiveManifestInfo) {
+  const { id, cluster, beganAt, prefix, records, bytes, parts, parameters, tables, lacksTables } = archive;
+  const unread = [...new Set(parts.slice(0, parameters.partitions).flatMap((part) => part.unread))];
+  const bucket = prefix.slice(0, -1) || undefined;
+  return { id, cluster, beganAt, bucket, records, bytes, unread, tables, lacksTables };
+}
+
+export async function describe({ isJson, terminal }: Call, archive: ArchiveManifestInfo): Promise<void> {
+  const { cluster, beganAt, tables } = archive;
+  if (isJson) await terminal.json(summaryOf(archive));
+  else if (!terminal.isQuiet)
+    await terminal.lines([
+      `The archive is intact: ${contentsOf(archive)} of the cluster ${shownName(cluster)}, from ${shownTime(beganAt)}.`,
+      ...tables.map((table) => `Table ${shownTable(table)}: ${counted(table.items, "item")}`),
+    ]);
+  noteLimits(terminal, archive);
+}
+
+export async function report({ isJson, terminal, flags }: Call, result: RestoreReport): Promise<void> {
+  const { written, broughtBack, unchanged, kept, skipped, tables, archive } = result;
+  if (isJson) await terminal.json({ ...result, archive: summaryOf(archive) });
+  else if (!terminal.isQuiet) {
+    const named = [
+      ...skipped.map(({ key, reason }) => `Skipped (${reason}): ${shownName(key)}`),
+      ...tables.flatMap((table) =>
+        table.skipped.map(({ key, reason }) => `Skipped (${reason}): ${shownTable(table)} ${jsonLine(key)}`),
+      ),
+    ].slice(0, NAMED_KEYS_MAX);
+    const unnamed = tables.reduce((sum, table) => sum + table.kept, kept) - named.length;
+    const ofBuckets =
+      `Restored ${counted(written, "key")}${broughtBack > 0 ? `, of which ${broughtBack} had been deleted` : ""}; ` +
+      `${unchanged} unchanged, ${kept} skipped.`;
+    await terminal.lines([
+      ...named,
+      ...(unnamed > 0 ? [`Skipped ${unnamed} more; --json names up to 10,000.`] : []),
+      ...("table" in flags ? [] : [ofBuckets]),
+      ...tables.map(lineOf),
+    ]);
+  }
+  if (tables.length < archive.tables.length && !("table" in flags))
+    terminal.note(`The archive also has ${counted(archive.tables.length, "table")}, which this command left out.`);
+  noteLimits(terminal, archive);
+}
+
+function lineOf(table: TableRestoreReport): string {
+  const { settings, written, unchanged, kept } = table;
+  return (
+    `Restored ${counted(written, "item")} to the ${settings === "created" ? "new " : ""}table ${shownTable(table)}; ` +
+    `${unchanged} unchanged, ${kept} skipped.` +
+    (settings === "kept" ? " The table keeps its settings, which differ from the archived ones." : "")
+  );
+}
+
+function noteLimits(terminal: Call["terminal"], archive: ArchiveManifestInfo): void {
+  const { length } = summaryOf(archive).unread;
+  if (length > 0)
+    terminal.note(`The export could not read ${counted(length, "member")}, and lacks what only they had.`);
+  if (archive.lacksTables) terminal.note("The export could not read the cluster's tables, so the archive lacks them.");
+  terminal.note(NOT_ARCHIVED);
+}

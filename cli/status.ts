@@ -1,0 +1,95 @@
+/** `tabring status`: the cluster as a client sees it. */
+
+import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
+import { NoMajorityError, TabringError } from "../src/base/errors.ts";
+import { DATA_AWAY, linksSettled } from "./cluster-waits.ts";
+import type { Call, Command } from "./command.ts";
+import { CommandFailure } from "./exit-codes.ts";
+import { harmless, shownName, shownTable, shownTime } from "./printable.ts";
+
+/** Long enough for the tables to elect a leader. */
+const TABLES_MS = 5_000;
+
+export const status: Command = {
+  summary: "show whether the cluster is reachable, its members and its tables",
+  operands: [],
+  details: "Shows the cluster's state, members and tables. Exits with 5 unless a node that holds data is reachable.",
+  flags: {},
+  async run(call) {
+    const store = await call.connect();
+    await linksSettled(store, call);
+    const { cluster, state, reason, members, reachable, dormant, parameters, guest } = store.status;
+    // The rest of an address may contain a proxy's credentials.
+    const servers = store.invite.seeds.map((seed) => new URL(seed)).map(({ origin, pathname }) => origin + pathname);
+    const nodes = store.nodes().map(summaryOf);
+    const role = guest?.role;
+    const tables = await tablesOf(store, call);
+    if (call.isJson) {
+      const counts = { members, reachable, dormant };
+      await call.terminal.json({ cluster, servers, role, state, reason, ...counts, parameters, nodes, tables });
+    } else {
+      const facts = [
+        ["Cluster:", cluster],
+        ["Server:", servers.join(", ")],
+        ["Access:", role === undefined ? "full" : `guest with the role ${shownName(role)}`],
+        ["State:", harmless(`${state}. ${reason}`)],
+        ["Quorum:", `n = ${parameters?.n}, r = ${parameters?.r}, w = ${parameters?.w}`],
+        ["Tables:", shownTables(tables)],
+      ];
+      const rows = nodes.map(({ node, kind, state, partitionsHeld, lastContact, label = "" }) => [
+        node.slice(0, 6),
+        kind,
+        state,
+        String(partitionsHeld),
+        lastContact === undefined ? "-" : shownTime(lastContact),
+        shownName(label),
+      ]);
+      const heads = ["NODE", "KIND", "STATE", "PARTITIONS", "LAST CONTACT", "LABEL"];
+      await call.terminal.lines([...columns(facts), "", ...columns([heads, ...rows])]);
+    }
+    if (reachable === 0 && members + dormant > 0) throw new CommandFailure("unreachable", DATA_AWAY);
+  },
+};
+
+interface TablesSummary {
+  /** "unknown" if the cluster could not be asked whether it has tables. */
+  readonly state: "none" | "available" | "unavailable" | "unknown";
+  readonly reason?: string;
+  readonly list?: readonly TableInfo[] | undefined;
+}
+
+async function tablesOf(store: Store, { timeoutMs, signal }: Call): Promise<TablesSummary> {
+  if (store.status.guest !== undefined) return { state: "unknown", reason: "A guest cannot list them." };
+  const limits = { timeoutMs: Math.min(timeoutMs, TABLES_MS), signal };
+  let list: readonly TableInfo[] | undefined;
+  try {
+    // Only an eventual read leaves a cluster that has never had tables without their Raft group.
+    list = await store.tables({ ...limits, reads: "eventual" });
+    if (list.length > 0) list = await store.tables(limits);
+    return { state: list.length === 0 ? "none" : "available", list };
+  } catch (error) {
+    if (!(error instanceof TabringError) || signal.aborted) throw error;
+    const isDown = list !== undefined && error instanceof NoMajorityError;
+    return { state: isDown ? "unavailable" : "unknown", reason: error.message, list };
+  }
+}
+
+function shownTables({ state, reason = "", list = [] }: TablesSummary): string {
+  const names = list.length === 0 ? "" : `: ${list.map(shownTable).join(", ")}`;
+  return `${state}${names}. ${harmless(reason)}`;
+}
+
+function summaryOf({ node, zone, state, capacity, partitionsHeld, lastContact, label }: NodeInfo) {
+  const kind = zone === "seed" || zone.startsWith("keeper:") ? "server" : "tab";
+  return { node, kind, state, capacity, partitionsHeld, lastContact, label };
+}
+
+function columns(rows: readonly (readonly string[])[]): string[] {
+  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
+  return rows.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column]!))
+      .join("  ")
+      .trimEnd(),
+  );
+}

@@ -1,0 +1,149 @@
+/** The public types of `tabring/playwright`. */
+
+import type { BrowserContext, BrowserContextOptions, JSHandle, Page } from "@playwright/test";
+import type { GrantOptions, Invite, Store } from "../src/api.ts";
+import type { ServerOptions } from "../signaling/server-options.ts";
+
+/**
+ * The option `tabringOptions`. It also takes the options of `startServer`, with the same defaults, except those that
+ * concern the server's address and data folder. `staticFolder` is relative to Playwright's configuration file.
+ */
+export interface TabringOptions extends Omit<
+  ServerOptions,
+  "port" | "host" | "http" | "https" | "address" | "dataFolder"
+> {
+  /**
+   * The page that devices open, relative to `staticFolder` or, without that option, to Playwright's `baseURL`. It may
+   * also be an absolute URL.
+   */
+  readonly path?: string;
+  /** The default time limit of all waits; 20,000 by default. */
+  readonly timeoutMs?: number;
+  /** When the trace of the nodes is attached to a test; "retain-on-failure" by default. "off" records nothing. */
+  readonly trace?: "on" | "off" | "retain-on-failure";
+}
+
+/** The options of {@link Tabring.device}. */
+export interface DeviceOptions {
+  /** The address to open instead of {@link Tabring.link}, such as a guest link. It may be relative to that link. */
+  readonly link?: string | URL;
+  /** Opens the invite link as a light client. It cannot be combined with `link`. */
+  readonly light?: boolean;
+  /** Options for the device's browser context, such as `devices["Pixel 7"]`. They override those of `test.use`. */
+  readonly context?: BrowserContextOptions;
+}
+
+/** The options of a wait. */
+export interface WaitOptions {
+  /** The time limit. It defaults to {@link TabringOptions.timeoutMs}. */
+  readonly timeoutMs?: number;
+}
+
+/** A device or the server. */
+export type Party = Device | TestServer;
+
+/** The fixture `tabring`: one test's server, devices and network. */
+export interface Tabring {
+  /** The test's own server. It has a free port, a temporary data folder and a new cluster. */
+  readonly server: TestServer;
+  /** The invite link, with the secret. It points to the application's page, or to the server if there is no page. */
+  readonly link: string;
+  /** The devices in the order of their creation, including closed ones. */
+  readonly devices: readonly Device[];
+  /**
+   * Creates a device with an empty disk, and opens its first tab. Resolves when the page has loaded, which may be
+   * before it has opened its store. The name must be unique: 1 to 32 letters, digits, "-" or "_", and not "server".
+   */
+  device(name: string, options?: DeviceOptions): Promise<Device>;
+  /** Returns a guest link that the server grants. `expiresMs` defaults to one hour. The role must exist. */
+  guestLink(options: Omit<GrantOptions, "expiresMs"> & { readonly expiresMs?: number }): Promise<string>;
+  /**
+   * Waits until every tab of these parties has a store that serves requests and reaches all members among them. The
+   * default is all devices with an open tab, and the server if it is running. Rejects with a `NotReadyError` that lists
+   * what is missing.
+   */
+  online(parties?: readonly Party[], options?: WaitOptions): Promise<void>;
+  /**
+   * Waits until these parties are online, their replicas are identical, and they have no requests in progress, no
+   * writes in their outboxes and no hints for each other. The default is the same as for `online`. Rejects with a
+   * `NotReadyError` that says who is behind.
+   */
+  converged(parties?: readonly Party[], options?: WaitOptions): Promise<void>;
+  /**
+   * Splits the network into these groups, and one more group of everything that is not listed, including the server and
+   * later devices. Nothing passes between groups, also after a reload or in a new tab. Replaces an earlier partition.
+   */
+  partition(...groups: readonly (readonly Party[])[]): Promise<void>;
+  /** Ends the partition, and brings offline devices back online. */
+  heal(): Promise<void>;
+}
+
+/** A browser context with its own storage. Its tabs share that storage, as the tabs of one browser do. */
+export interface Device {
+  /** The name that was passed to {@link Tabring.device}. */
+  readonly name: string;
+  /** The device's browser context. */
+  readonly context: BrowserContext;
+  /** The oldest open tab. Throws a `NotReadyError` if the device has none. */
+  readonly page: Page;
+  /** The open tabs, oldest first, including those that a page has opened. */
+  readonly tabs: readonly Page[];
+  /** The first 100 uncaught errors in the device's pages. They do not fail the test. */
+  readonly errors: readonly Error[];
+  /** Opens another tab, by default at the address with which the device was created. */
+  newTab(link?: string | URL): Promise<Page>;
+  /**
+   * Waits until a tab, by default `page`, has opened a store, and returns a handle to it. If the tab has several open
+   * stores, this is the oldest.
+   */
+  store(tab?: Page): Promise<JSHandle<Store>>;
+  /**
+   * Runs a function in `page`, with that page's store as its first argument. As in `page.evaluate`, the function cannot
+   * use the test's variables, and `argument` and the result must be serializable.
+   */
+  evaluate<Result, Argument = undefined>(
+    run: (store: Store, argument: Argument) => Result | Promise<Result>,
+    argument?: Argument,
+  ): Promise<Result>;
+  /**
+   * Disconnects the device from the server and from all other devices, including WebRTC, or reconnects it. Its tabs
+   * still reach each other over their existing links, and its pages still load.
+   */
+  setOffline(offline: boolean): Promise<void>;
+  /**
+   * Pauses all scripts in all tabs, as when a laptop's lid is closed. Connections stay open, but nothing answers.
+   * Playwright's calls on these pages wait until `thaw`. Needs Chromium.
+   */
+  freeze(): Promise<void>;
+  /** Ends a freeze. Does nothing if the device is not frozen. */
+  thaw(): Promise<void>;
+  /** Crashes all tabs, so that they cannot say goodbye or finish their writes. The disk is kept. Needs Chromium. */
+  crash(): Promise<void>;
+  /** Closes all tabs as a user would. The disk is kept. */
+  close(): Promise<void>;
+  /** Closes any open tabs, and opens one tab with the same disk. It becomes the new `page`. */
+  reopen(link?: string | URL): Promise<Page>;
+}
+
+/** The server of one test. It runs in the test's process. */
+export interface TestServer {
+  /** The server's name in messages and traces. */
+  readonly name: "server";
+  /** The server's address, such as `http://localhost:41234/`. A restart does not change it. */
+  readonly address: URL;
+  /** The invite for `openStore` and `inviteLink`. */
+  readonly invite: Invite;
+  /** The temporary data folder. It is removed after the test. */
+  readonly dataFolder: string;
+  /** The store of the server's node. Each start has a new one. Throws a `NotReadyError` while the server is stopped. */
+  readonly store: Store;
+  /**
+   * Stops the server and keeps its data folder. Pages from `staticFolder` cannot load until it starts again. Does
+   * nothing if the server is stopped.
+   */
+  stop(): Promise<void>;
+  /** Starts the server again, with the same port and data folder. Does nothing if the server is running. */
+  start(): Promise<void>;
+  /** Stops the server and starts it again. */
+  restart(): Promise<void>;
+}

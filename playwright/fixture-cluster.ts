@@ -1,0 +1,270 @@
+/** The fixture `tabring`. It owns one test's server, devices, network and trace. */
+
+import type { Browser } from "@playwright/test";
+import { InvalidArgumentError, OBJECT, kind, parseArgument } from "../src/driver/arguments.ts";
+import { inviteLink } from "../src/open/invite.ts";
+import { type Sample, obstaclesToOnline, replicaDifferences, unfinishedWork, unobservedMembers } from "./agreement.ts";
+import type { Device, DeviceOptions, Party, Tabring, TabringOptions, WaitOptions } from "./fixture-api.ts";
+import { type DeviceHost, FixtureDevice, NOTHING_CHANGED } from "./fixture-device.ts";
+import { DEVICE_NAME, LINK, NO_DEVICE, deviceOptionsOf, waitOptionsOf } from "./fixture-options.ts";
+import { FixtureServer } from "./fixture-server.ts";
+import { Network } from "./network.ts";
+import { type Outcome, TraceFile } from "./trace-file.ts";
+import { Waits } from "./waits.ts";
+
+/** Below Playwright's default of 30 s for a whole test, so that the wait's own error is reported. */
+const TIMEOUT_MS = 20_000;
+const GUEST_MS = 3_600_000;
+
+type OwnParty = FixtureDevice | FixtureServer;
+
+/** What the fixture needs from Playwright. */
+export interface Surroundings {
+  readonly browser: Browser;
+  readonly baseURL: string | undefined;
+  step<Result>(title: string, body: () => Promise<Result>): Promise<Result>;
+}
+
+export class FixtureCluster implements Tabring {
+  #server!: FixtureServer;
+  readonly #options: TabringOptions;
+  readonly #surroundings: Surroundings;
+  readonly #devices: FixtureDevice[] = [];
+  /** Also has the names of devices that are still being created. */
+  readonly #names = new Set<string>();
+  readonly #host: DeviceHost;
+
+  private constructor(options: TabringOptions, surroundings: Surroundings) {
+    this.#options = options;
+    this.#surroundings = surroundings;
+    this.#host = {
+      network: new Network(),
+      waits: new Waits(),
+      trace: options.trace === "off" ? undefined : new TraceFile(),
+      timeoutMs: options.timeoutMs ?? TIMEOUT_MS,
+      act: (label, action) => this.#act(label, action),
+      resolve: (link) => this.#resolve(link),
+      announceNetwork: () => this.#announceNetwork(),
+    };
+  }
+
+  static async open(options: TabringOptions, surroundings: Surroundings): Promise<FixtureCluster> {
+    const cluster = new FixtureCluster(options, surroundings);
+    const { path: _path, timeoutMs: _timeoutMs, trace: _trace, ...forServer } = options;
+    cluster.#server = await FixtureServer.open(forServer, cluster.#host);
+    return cluster;
+  }
+
+  get server(): FixtureServer {
+    return this.#server;
+  }
+
+  get devices(): readonly Device[] {
+    return [...this.#devices];
+  }
+
+  get link(): string {
+    return inviteLink(this.#server.invite, this.#page ?? this.#server.address).href;
+  }
+
+  async device(name: string, options?: DeviceOptions): Promise<Device> {
+    parseArgument("The name of a device", name, DEVICE_NAME, NO_DEVICE);
+    const { link, light = false, context } = deviceOptionsOf(options);
+    if (this.#names.has(name))
+      throw new InvalidArgumentError(
+        `This test already has a device named ${name}. ${NO_DEVICE} Call its \`newTab\` or \`reopen\` instead.`,
+      );
+    if (link !== undefined && light)
+      throw new InvalidArgumentError(
+        `The link decides whether a device is a light client. ${NO_DEVICE} Omit \`light\` or \`link\`.`,
+      );
+    const address =
+      link === undefined ? inviteLink({ ...this.#server.invite, light }, this.#knownPage()).href : this.#resolve(link);
+    this.#names.add(name);
+    const browserContext = await this.#surroundings.browser.newContext(context).catch((cause: unknown) => {
+      this.#names.delete(name);
+      if (context === undefined) throw cause;
+      throw new InvalidArgumentError(`Playwright rejected \`context\`. ${NO_DEVICE} ${String(cause)}`);
+    });
+    const device = await FixtureDevice.attach(name, browserContext, address, this.#host);
+    this.#devices.push(device);
+    this.#host.network.add(name);
+    await this.#announceNetwork();
+    await device.newTab();
+    return device;
+  }
+
+  async guestLink(options: Parameters<Tabring["guestLink"]>[0]): Promise<string> {
+    parseArgument("The argument of guestLink", options, OBJECT, "No link was created.");
+    const grant = await this.#server.store.grant({ ...options, expiresMs: options.expiresMs ?? GUEST_MS });
+    return inviteLink(grant, this.#page ?? this.#server.address).href;
+  }
+
+  online(parties?: readonly Party[], options?: WaitOptions): Promise<void> {
+    return this.#wait("online", parties, options, async () => []);
+  }
+
+  converged(parties?: readonly Party[], options?: WaitOptions): Promise<void> {
+    return this.#wait("converged", parties, options, async (samples) => [
+      ...unfinishedWork(samples),
+      ...(await replicaDifferences(samples).catch((error: unknown) => [`A disk could not be read: ${String(error)}`])),
+      ...(parties === undefined ? unobservedMembers(samples) : []),
+    ]);
+  }
+
+  async partition(...groups: readonly (readonly Party[])[]): Promise<void> {
+    const names = groups.map((group) => this.#partiesIn("A group of partition", group).map(({ name }) => name));
+    const listed = names.flat();
+    const twice = listed.find((name, i) => listed.indexOf(name) !== i);
+    if (twice !== undefined || names.length === 0)
+      throw new InvalidArgumentError(
+        `${twice === undefined ? "partition needs at least one group" : `partition lists ${twice} twice`}. ` +
+          `${NOTHING_CHANGED} Pass one array for each side, as in \`partition([ada], [bob, tabring.server])\`.`,
+      );
+    await this.#act(`Partition ${names.map((group) => group.join(", ")).join(" | ")}`, () => {
+      this.#host.network.partition(names);
+      return this.#announceNetwork();
+    });
+  }
+
+  heal(): Promise<void> {
+    return this.#act("Heal the network", () => {
+      this.#host.network.heal();
+      return this.#announceNetwork();
+    });
+  }
+
+  /** Ends the waits, and returns an error if one was still running. */
+  endWaits(): Error | undefined {
+    return this.#host.waits.end();
+  }
+
+  /** Returns undefined if nothing was recorded. */
+  async traceText(outcome: Outcome): Promise<string | undefined> {
+    const { trace } = this.#host;
+    if (trace === undefined) return undefined;
+    trace.addEnd();
+    await Promise.all(this.#devices.map((device) => device.flushTrace()));
+    this.#server.flushTrace();
+    return trace.text(outcome);
+  }
+
+  async dispose(): Promise<void> {
+    try {
+      await Promise.all(this.#devices.map((device) => device.dispose()));
+    } finally {
+      await this.#server.dispose();
+    }
+  }
+
+  /** The application's page, or undefined if the options name none. */
+  get #page(): URL | undefined {
+    const { staticFolder, path = "" } = this.#options;
+    const base = staticFolder === undefined ? this.#surroundings.baseURL : this.#server.address.href;
+    return URL.canParse(path, base) ? new URL(path, base) : undefined;
+  }
+
+  #knownPage(): URL {
+    const page = this.#page;
+    if (page !== undefined) return page;
+    throw new InvalidArgumentError(
+      "The fixture does not know where the application is. Nothing was opened. " +
+        "Set `tabringOptions.staticFolder` or Playwright's `baseURL`, or pass an absolute `link`.",
+    );
+  }
+
+  #resolve(given: unknown): string {
+    const link = String(parseArgument<string | URL>("The link", given, LINK, "Nothing was opened."));
+    if (URL.canParse(link)) return link;
+    const url = new URL(link, this.#knownPage());
+    // A relative link without an invite of its own is another page of the same application and cluster.
+    return /\b(secret|grant)=/.test(url.hash) ? url.href : inviteLink(this.#server.invite, url).href;
+  }
+
+  #partiesIn(what: string, given: unknown): OwnParty[] {
+    const known: readonly unknown[] = [this.#server, ...this.#devices];
+    const parties = kind(
+      "a non-empty array of this test's devices or `tabring.server`",
+      (list) => Array.isArray(list) && list.length > 0 && list.every((party) => known.includes(party)),
+    );
+    return [...parseArgument<OwnParty[]>(what, given, parties, NOTHING_CHANGED)];
+  }
+
+  async #wait(
+    call: "online" | "converged",
+    given: readonly Party[] | undefined,
+    options: WaitOptions | undefined,
+    further: (samples: readonly Sample[]) => Promise<string[]>,
+  ): Promise<void> {
+    const listed = given === undefined ? undefined : this.#partiesIn(`The first argument of ${call}`, given);
+    const { timeoutMs = this.#host.timeoutMs } = waitOptionsOf(call, options);
+    const running = (): OwnParty[] => [
+      ...this.#devices.filter(({ tabs }) => tabs.length > 0),
+      ...(this.#server.isRunning ? [this.#server] : []),
+    ];
+    const obstacles = async (): Promise<string[]> => {
+      const parties = listed === undefined ? running() : [...new Set(listed)];
+      const found = (await Promise.all(parties.map(async (party) => party.sample()))).flat();
+      const samples = this.#relevant(found.filter((each) => typeof each !== "string"));
+      return [
+        ...this.#separations(parties),
+        ...found.filter((each) => typeof each === "string"),
+        ...(await further(samples)),
+        ...obstaclesToOnline(samples),
+        ...(listed === undefined ? this.#strangers(samples) : []),
+      ];
+    };
+    const what = `${listed?.map(({ name }) => name).join(", ") ?? "all devices"} ${call === "online" ? "are" : "have"}`;
+    // The stores are not read at the same instant, so a write may be between two of them during a single pass.
+    const passes = call === "converged" ? 2 : 1;
+    await this.#surroundings.step(`Wait until ${call}`, () =>
+      this.#host.waits.until(`${what} ${call}`, timeoutMs, obstacles, passes),
+    );
+  }
+
+  /** Omits the server's store if no device is in its cluster, as when the application brings its own server. */
+  #relevant(samples: readonly Sample[]): readonly Sample[] {
+    const own = samples.filter(({ status }) => status.cluster === this.#server.invite.cluster);
+    return own.length === 1 && own[0]!.name === "the server" ? samples.filter((each) => each !== own[0]) : samples;
+  }
+
+  /** Devices that ignore the invite link each create a cluster of their own, and would seem to have converged. */
+  #strangers(samples: readonly Sample[]): string[] {
+    const names = (isAlone: boolean) =>
+      new Set(samples.filter(({ status }) => isAlone === (status.seed === "same-browser")).map(({ name }) => name));
+    const connected = names(false);
+    if (this.#devices.filter(({ tabs }) => tabs.length > 0).length < 2) return [];
+    return [...names(true)]
+      .filter((name) => !connected.has(name))
+      .map(
+        (name) => `${name} has opened its store without a server. Does the page use \`parseInvite(location.href)\`?`,
+      );
+  }
+
+  #separations(parties: readonly OwnParty[]): string[] {
+    const { network } = this.#host;
+    const offline = parties.filter(({ name }) => network.isOffline(name));
+    const [first, ...others] = parties.filter((party) => !offline.includes(party));
+    return [
+      ...offline.map(({ name }) => `${name} is offline.`),
+      ...others
+        .filter(({ name }) => network.sideOf(name) !== network.sideOf(first!.name))
+        .map(({ name }) => `The partition separates ${first!.name} from ${name}.`),
+    ];
+  }
+
+  async #announceNetwork(): Promise<void> {
+    await Promise.all(this.#devices.map((device) => device.announceNetwork()));
+  }
+
+  #act<Result>(label: string, action: () => Promise<Result>): Promise<Result> {
+    return this.#surroundings.step(label, async () => {
+      const result = await action();
+      this.#host.trace?.addAction(label, {
+        sides: this.#host.network.sides,
+        frozen: this.#devices.filter(({ isFrozen }) => isFrozen).map(({ name }) => name),
+      });
+      return result;
+    });
+  }
+}

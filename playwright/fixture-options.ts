@@ -1,0 +1,52 @@
+/** Validates the options and arguments that a test passes to the fixture. An unknown option is always rejected. */
+
+import { resolve } from "node:path";
+import { ANY, FLAG, type Kinds, MILLIS_MAX, OBJECT, TEXT, kind, oneOf, parseOptions } from "../src/driver/arguments.ts";
+import { NOTHING_STARTED, SERVER_OPTIONS } from "../signaling/server-options.ts";
+import type { DeviceOptions, TabringOptions, WaitOptions } from "./fixture-api.ts";
+import { SERVER } from "./network.ts";
+
+const SET_BY_FIXTURE = ["port", "host", "http", "https", "address", "dataFolder"];
+
+const TIMEOUT = kind(
+  `a number of milliseconds from 1 to ${MILLIS_MAX}`,
+  (given) => typeof given === "number" && given >= 1 && given <= MILLIS_MAX,
+);
+export const LINK = kind(
+  "an absolute or relative URL",
+  (given) => (typeof given === "string" && given !== "" && URL.canParse(given, "http://base/")) || given instanceof URL,
+);
+export const DEVICE_NAME = kind(
+  `1 to 32 letters, digits, "-" or "_", other than "${SERVER}"`,
+  (given) => typeof given === "string" && /^[\p{L}\p{N}_-]{1,32}$/u.test(given) && given !== SERVER,
+);
+export const NO_DEVICE = "No device was created.";
+
+/** `root` is the folder that `staticFolder` is relative to. `startServer` validates the server's options. */
+export function tabringOptionsOf(given: unknown, root: string): TabringOptions {
+  const forServer = Object.keys(SERVER_OPTIONS).filter((name) => !SET_BY_FIXTURE.includes(name));
+  const kinds = {
+    ...Object.fromEntries(forServer.map((name) => [name, ANY])),
+    staticFolder: TEXT,
+    path: TEXT,
+    timeoutMs: TIMEOUT,
+    trace: oneOf("on", "off", "retain-on-failure"),
+  } as Kinds<TabringOptions>;
+  const options = parseOptions("tabringOptions", given, kinds, NOTHING_STARTED, "refused");
+  const { staticFolder } = options;
+  return staticFolder === undefined ? options : { ...options, staticFolder: resolve(root, staticFolder) };
+}
+
+export function deviceOptionsOf(given: unknown): DeviceOptions {
+  return parseOptions<DeviceOptions>(
+    "device",
+    given,
+    { link: LINK, light: FLAG, context: OBJECT },
+    NO_DEVICE,
+    "refused",
+  );
+}
+
+export function waitOptionsOf(call: string, given: unknown): WaitOptions {
+  return parseOptions<WaitOptions>(call, given, { timeoutMs: TIMEOUT }, "Nothing was awaited.", "refused");
+}

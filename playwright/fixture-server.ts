@@ -1,0 +1,126 @@
+/** The server of one test. It runs in the test's process, on a free port and with a temporary data folder. */
+
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Invite, Store } from "../src/api.ts";
+import { NotReadyError } from "../src/base/errors.ts";
+import { type ServerOptions, type TabringServer, startServer } from "../signaling/store-server.ts";
+import type { Sample } from "./agreement.ts";
+import type { TestServer } from "./fixture-api.ts";
+import { SERVER } from "./network.ts";
+import { probeOf } from "./store-probe.ts";
+import { recordStore } from "./store-recorder.ts";
+import type { TraceFile } from "./trace-file.ts";
+
+export interface ServerHost {
+  readonly trace: TraceFile | undefined;
+  /** Runs an action of the test as a step in Playwright's report, and records it in the trace. */
+  act<Result>(label: string, action: () => Promise<Result>): Promise<Result>;
+}
+
+export class FixtureServer implements TestServer {
+  readonly name = SERVER;
+  readonly dataFolder: string;
+  readonly #options: ServerOptions;
+  readonly #host: ServerHost;
+  /** The latest start. It still knows the address and the invite after it has stopped. */
+  #latest: TabringServer;
+  #isRunning = true;
+  /** Starts and stops run one after another, because only one server can use the port and the folder. */
+  #turn: Promise<unknown> = Promise.resolve();
+  #flush: (() => void) | undefined;
+
+  private constructor(first: TabringServer, options: ServerOptions & { dataFolder: string }, host: ServerHost) {
+    this.dataFolder = options.dataFolder;
+    this.#options = { ...options, port: Number(first.address.port) };
+    this.#host = host;
+    this.#latest = first;
+    this.#record();
+  }
+
+  static async open(given: ServerOptions, host: ServerHost): Promise<FixtureServer> {
+    const options = { ...given, port: 0, dataFolder: await mkdtemp(join(tmpdir(), "tabring-test-")) };
+    try {
+      return new FixtureServer(await startServer(options), options, host);
+    } catch (error) {
+      await rm(options.dataFolder, { recursive: true, force: true });
+      throw error;
+    }
+  }
+
+  get address(): URL {
+    return new URL(this.#latest.address);
+  }
+
+  get invite(): Invite {
+    return this.#latest.invite;
+  }
+
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  get store(): Store {
+    if (this.#isRunning) return this.#latest.store;
+    throw new NotReadyError("The server is stopped, so it has no store. Call `tabring.server.start()` first.");
+  }
+
+  stop(): Promise<void> {
+    return this.#host.act("Stop the server", () => this.#stop());
+  }
+
+  start(): Promise<void> {
+    return this.#host.act("Start the server", () =>
+      this.#inTurn(async () => {
+        if (this.#isRunning) return;
+        this.#latest = await startServer(this.#options);
+        this.#isRunning = true;
+        this.#record();
+      }),
+    );
+  }
+
+  async restart(): Promise<void> {
+    await this.stop();
+    await this.start();
+  }
+
+  /** Returns the state of the server's store, or the reason why there is none. */
+  sample(): (Sample | string)[] {
+    if (!this.#isRunning) return ["The server is stopped."];
+    const probe = probeOf(this.#latest.store);
+    return [{ ...probe, ...probe.state(), name: "the server" }];
+  }
+
+  flushTrace(): void {
+    if (this.#isRunning) this.#flush?.();
+  }
+
+  async dispose(): Promise<void> {
+    try {
+      await this.#stop();
+    } finally {
+      await rm(this.dataFolder, { recursive: true, force: true, maxRetries: 5 });
+    }
+  }
+
+  #stop(): Promise<void> {
+    return this.#inTurn(() => {
+      this.flushTrace();
+      this.#isRunning = false;
+      return this.#latest.close();
+    });
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#turn.then(work);
+    this.#turn = done.catch(() => undefined);
+    return done;
+  }
+
+  #record(): void {
+    const { trace } = this.#host;
+    this.#flush = trace && recordStore(this.#latest.store, SERVER, (lines) => trace.add(lines));
+  }
+}

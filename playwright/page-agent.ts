@@ -1,0 +1,84 @@
+/**
+ * The script that runs first in every page of a device. It installs the network gate, and learns of the page's stores
+ * through `store-observers.ts`, so that an application does not have to expose them.
+ */
+
+import type { Store } from "../src/api.ts";
+import { type GateHost, type Reach, installGate } from "./page-gate.ts";
+import { type StoreProbe, probeOf } from "./store-probe.ts";
+import { recordStore } from "./store-recorder.ts";
+
+/** The name of the Playwright binding through which a page calls its {@link AgentHost}. */
+export const BINDING = "__tabringHost";
+
+export interface AgentHost extends GateHost {
+  trace(lines: string): Promise<void>;
+}
+
+export interface PageAgent {
+  update(reach: Reach): void;
+  /** The page's open stores, oldest first. */
+  stores(): readonly Store[];
+  /** Rejects if the page has no such store any more. */
+  probe(node: string): StoreProbe;
+  /** Sends the trace that is still buffered. */
+  flush(): Promise<unknown>;
+}
+
+/** The global object of a page that belongs to a device. */
+export type AgentGlobal = typeof globalThis & { __tabring?: PageAgent };
+
+export function agentScript(device: string, isTraced: boolean): string {
+  const parts = [installGate, probeOf, isTraced ? recordStore : undefined].map(String);
+  return `(${String(installAgent)})(${JSON.stringify(BINDING)}, ${JSON.stringify(device)}, ${parts.join(", ")})`;
+}
+
+/** Sent to the page as text, so it must not refer to anything outside its own body. */
+function installAgent(
+  binding: string,
+  device: string,
+  gate: typeof installGate,
+  probe: typeof probeOf,
+  record: typeof recordStore | undefined,
+): void {
+  const call = async (...given: unknown[]): Promise<never> =>
+    (Reflect.get(globalThis, binding) as (...given: unknown[]) => Promise<never>)(...given);
+  const update = gate({
+    reach: () => call("reach"),
+    claim: (fingerprint) => call("claim", fingerprint),
+    ownerOf: (fingerprint) => call("ownerOf", fingerprint),
+  });
+
+  /** The stores that were open at the last call of `stores`, each with the function that flushes its trace. */
+  const opened = new Map<Store, (() => void) | undefined>();
+  let sent: Promise<unknown> = Promise.resolve();
+  const flush = (): Promise<unknown> => {
+    for (const each of opened.values()) each?.();
+    return sent;
+  };
+  const stores = (): Store[] => {
+    for (const store of opened.keys()) if (store.status.state === "closed") opened.delete(store);
+    return [...opened.keys()];
+  };
+
+  const observers = Symbol.for("tabring.observers");
+  const page = globalThis as AgentGlobal & { [observers]?: ((store: Store) => void)[] };
+  (page[observers] ??= []).push((store) => {
+    stores();
+    // The call fails only while the page is closing.
+    const write = (lines: string): void => void (sent = call("trace", lines).catch(() => {}));
+    opened.set(store, record?.(store, device, write));
+  });
+  addEventListener("pagehide", () => void flush());
+  const agent: PageAgent = {
+    update,
+    stores,
+    flush,
+    probe(node) {
+      const store = stores().find(({ status }) => status.node === node);
+      if (store === undefined) throw new Error("The store has closed.");
+      return probe(store);
+    },
+  };
+  Object.defineProperty(page, "__tabring", { value: agent });
+}

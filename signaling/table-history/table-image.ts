@@ -1,0 +1,32 @@
+/** The contents of one table at one moment. */
+
+import { END, tablePrefix } from "../../src/core/tables/address.ts";
+import { capacityAddress } from "../../src/core/tables/capacity/capacity-setting.ts";
+import { sideAddresses } from "../../src/core/tables/drop.ts";
+import type { Row } from "../../src/core/tables/entry.ts";
+import { settingsAddress } from "../../src/core/tables/item.ts";
+import type { RowView } from "../../src/core/tables/row-view.ts";
+import type { Rows } from "../../src/core/tables/rows.ts";
+
+export interface TableImage {
+  /** Has only the table's settings rows. */
+  readonly settings: RowView;
+  readonly pages: AsyncIterable<readonly Row[]> | Iterable<readonly Row[]>;
+}
+
+/** The rows of the settings that a restored table inherits. */
+export const settingsAddresses = (table: string): string[] => [
+  settingsAddress(table),
+  ...sideAddresses(table),
+  capacityAddress(table),
+];
+
+/** Rows are immutable, so this snapshot costs only an array of references. */
+export const itemsOf = (rows: Rows, table: string): Row[] => [
+  ...rows.between(tablePrefix(table), tablePrefix(table) + END),
+];
+
+export const settingsView = (rows: readonly Row[]): RowView => ({
+  at: (address) => rows.find((row) => row[0] === address && row[1] !== null),
+  within: () => [],
+});

@@ -1,0 +1,227 @@
+/**
+ * One seeded run of two servers with archives and three tabs. Every fault strikes once while the table is recorded, and
+ * some again in the middle of a restore. The archive is asynchronous and lies above the simulator's layer, so this runs
+ * whole stores on the virtual clock. All wall clocks agree, and there is one fault at a time.
+ */
+
+import type { Store } from "../../../src/api.ts";
+import { NoTableError, TableRestoreError } from "../../../src/base/errors.ts";
+import { Prng } from "../../../src/base/prng.ts";
+import type { Millis } from "../../../src/core/protocol/identifiers.ts";
+import { MemoryCluster, nodeId } from "../../../src/memory-cluster.ts";
+import { FRAME_WEIGHT } from "../archive-files.ts";
+import { TableArchive } from "../table-archive.ts";
+import { MemoryFiles } from "./memory-files.ts";
+import { type Counter, type Outcome, RestoreChecker, check } from "./restore-checker.ts";
+
+const SERVERS = [1, 2];
+const TABS = [3, 4, 5];
+const KEYS = ["a", "b", "c", "x", "y", "z"];
+const PATIENT = { timeoutMs: 60_000 };
+const FILLER = "x".repeat(FRAME_WEIGHT);
+const INTERRUPTIONS = ["crash", "partition", "leader-change"] as const;
+const FAULTS = [...INTERRUPTIONS, "torn-writes", "snapshot-install"] as const;
+
+type Fault = (typeof FAULTS)[number];
+
+/** @throws InvariantViolation */
+export function runArchiveSeed(seed: number, trace: (line: string) => void): Promise<void> {
+  return new ArchiveRun(seed, trace).run();
+}
+
+class ArchiveRun {
+  readonly #cluster = new MemoryCluster("archive");
+  readonly #clock = this.#cluster.clock;
+  readonly #checker = new RestoreChecker();
+  readonly #files = new Map(SERVERS.map((n) => [n, new MemoryFiles()]));
+  readonly #archives = new Map<number, TableArchive>();
+  readonly #stores = new Map<number, Store>();
+  readonly #items = new Map<string, Counter>();
+  readonly #trace: (line: string) => void;
+  readonly #prng: Prng;
+  /** The node that is down or cut off. */
+  #victim: number | undefined;
+
+  constructor(seed: number, trace: (line: string) => void) {
+    this.#trace = trace;
+    this.#prng = Prng.fromNumber(seed);
+    this.#cluster.partsOf = (n) => {
+      const tableArchive = this.#archives.get(n);
+      return tableArchive ? { tableArchive, tableVotes: "shared", zone: `keeper:${nodeId(n)}` } : {};
+    };
+  }
+
+  async run(): Promise<void> {
+    try {
+      await this.#setUp();
+      for (const fault of this.#prng.shuffled(INTERRUPTIONS)) await this.#interruptRestore(fault);
+      for (const fault of this.#prng.shuffled(FAULTS)) {
+        await this.#write();
+        await this.#under(fault, this.#prng.pick(SERVERS)!, () => this.#write());
+      }
+      await this.#write();
+      const now = this.#clock.wall();
+      await this.#judge(now, await this.#clock.during(this.#restore(now)), ["restored"]);
+      await this.#restoreMany(["restored", "not-covered"]);
+      for (const files of this.#files.values()) this.#flipBit(files);
+      await this.#restoreMany(["restored", "not-covered", "corrupt"]);
+    } finally {
+      await this.#clock.during(this.#cluster.close());
+    }
+  }
+
+  async #setUp(): Promise<void> {
+    for (const n of [...SERVERS, ...TABS]) await this.#start(n);
+    const [clock, store] = [this.#clock, this.#client()];
+    for (const name of ["counters", "other"]) await clock.during(store.setTable(name, { partition: "id" }));
+    await clock.pass(10_000);
+    await this.#write();
+    // These items split the snapshot into frames, so that a restore can be interrupted between them.
+    for (const id of "mn") await this.#change(id, { id, n: 0, FILLER } as Counter);
+    await clock.during(store.setTable("counters", { partition: "id", history: { keepMs: 86_400_000 } }));
+    for (const id of "mn") await this.#change(id, undefined);
+  }
+
+  async #start(n: number): Promise<void> {
+    const files = this.#files.get(n);
+    const random = (length: number) => Uint8Array.from({ length }, () => this.#prng.below(256));
+    const notice = (text: string) => this.#note(`server ${n}: ${text}`);
+    if (files) this.#archives.set(n, await TableArchive.open({ files, clock: this.#clock, random, notice }));
+    const store = await this.#cluster.start(n);
+    this.#archives.get(n)?.attach(store);
+    this.#stores.set(n, store);
+    await this.#clock.pass(2_000);
+  }
+
+  async #write(): Promise<void> {
+    for (let left = this.#prng.between(3, 6); left > 0; left--) {
+      await this.#clock.pass(this.#prng.below(800));
+      const id = this.#prng.pick(KEYS)!;
+      await this.#change(id, this.#prng.chance(0.25) ? undefined : { id, n: this.#checker.states.length });
+    }
+  }
+
+  async #change(id: string, item: Counter | undefined): Promise<void> {
+    const [table, sentAt] = [this.#client().table<Counter>("counters"), this.#clock.wall()];
+    const write = item ? table.put(item, PATIENT) : table.delete({ id }, PATIENT);
+    const ackedAt = await this.#clock.during(write.then(this.#clock.wall));
+    if (item) this.#items.set(id, item);
+    else this.#items.delete(id);
+    this.#checker.onWritten(sentAt, ackedAt, this.#items.values());
+  }
+
+  async #under(fault: Fault, server: number, work: () => Promise<void>): Promise<void> {
+    const [{ hub, clock }, files] = [this.#cluster, this.#files.get(server)!];
+    const victim = fault === "leader-change" ? Number.parseInt(this.#client().status.tables!.leader!, 16) : server;
+    this.#note(`${fault} at node ${victim}`);
+    this.#victim = victim;
+    // A crashing server is cut off and its archive's writes fail, so that closing it neither hands over nor flushes.
+    files.isFull = fault === "crash" || fault === "torn-writes";
+    if (fault !== "torn-writes") for (const n of this.#stores.keys()) hub.cut(nodeId(victim), nodeId(n));
+    if (fault === "crash")
+      await clock.during(Promise.all([this.#archives.get(server)!.close(), this.#stores.get(server)!.close()]));
+    await work();
+    if (fault === "snapshot-install") await this.#outrunLog();
+    files.isFull = false;
+    hub.heal();
+    if (fault === "crash") await this.#start(server);
+    await clock.pass(20_000);
+    this.#victim = undefined;
+  }
+
+  async #outrunLog(): Promise<void> {
+    // The links must time out first, or they would deliver the queued entries later.
+    await this.#clock.pass(20_000);
+    const table = this.#client().table("other");
+    for (let n = 0; n < 36; n++) await this.#clock.during(table.put({ id: 0, n, FILLER }, PATIENT));
+  }
+
+  /** Holds a restore between two frames of the snapshot until the fault has struck. */
+  async #interruptRestore(fault: Fault): Promise<void> {
+    await this.#write();
+    const [clock, at, files] = [this.#clock, this.#clock.wall() - 1, [...this.#files]];
+    let held: { server: number; resume: (value?: unknown) => void } | undefined;
+    for (const [server, each] of files)
+      each.beforeRead = (_, offset) =>
+        held || offset < FRAME_WEIGHT ? undefined : new Promise((resume) => (held = { server, resume }));
+    // The first server takes every restore that it can, and usually leads. Without its disk, a follower does the work.
+    this.#files.get(1)!.isFull = this.#prng.chance(0.5);
+    const restore = this.#restore(at);
+    await clock.pass(1_000);
+    this.#files.get(1)!.isFull = false;
+    for (const [, each] of files) each.beforeRead = () => undefined;
+    // A server that has started a new segment has a snapshot of one frame, so its restore cannot be held.
+    if (held === undefined) return this.#judge(at, await clock.during(restore), ["restored"]);
+    const { server, resume } = held;
+    this.#checker.onSeen(at, await this.#scanCopy());
+    await this.#under(fault, server, async () => {
+      resume();
+      this.#checker.onSeen(at, await this.#scanCopy());
+      await clock.pass(this.#prng.pick([0, 5_000, 50_000])!);
+    });
+    await this.#judge(at, await clock.during(restore), ["restored", "interrupted"]);
+  }
+
+  /** Tries the first and the last millisecond of states. Only damage excuses the refusal of a listed moment. */
+  async #restoreMany(allowed: readonly Outcome[]): Promise<void> {
+    for (const { sentAt, ackedAt } of this.#prng.shuffled(this.#checker.states).slice(0, 12)) {
+      const at = this.#prng.pick([sentAt - 1, ackedAt])!;
+      const spans = await this.#clock.during(this.#client().tableHistory("counters"));
+      const isListed = spans.some(({ from, to }) => from <= at && at <= to);
+      const expected = allowed.filter((outcome) => isListed !== (outcome === "not-covered"));
+      await this.#judge(
+        at,
+        await this.#clock.during(this.#restore(at)),
+        isListed || spans[0] ? expected : ["no-history"],
+      );
+    }
+  }
+
+  #restore(at: Millis): Promise<Outcome> {
+    return this.#client()
+      .restoreTable("counters", "copy", { at })
+      .then(
+        () => "restored",
+        (error: unknown) => (error instanceof TableRestoreError ? error.reason : (String(error) as Outcome)),
+      );
+  }
+
+  async #judge(at: Millis, outcome: Outcome, allowed: readonly Outcome[]): Promise<void> {
+    this.#note(`restore to ${at}: ${outcome}`);
+    const [items, store] = [await this.#scanCopy(), this.#client()];
+    this.#checker.onSeen(at, items, outcome);
+    check(allowed.includes(outcome), `the restore to ${at} ended as "${outcome}" instead of ${allowed.join(" or ")}`);
+    if (items === undefined) {
+      await this.#clock
+        .during(store.setTable("copy", { partition: "id" }, PATIENT))
+        .catch((error: unknown) => check(false, `a failed restore keeps its name: ${String(error)}`));
+      check((await this.#scanCopy())?.length === 0, "a failed restore left items behind");
+    }
+    await this.#clock.during(store.dropTable("copy", PATIENT));
+  }
+
+  async #scanCopy(): Promise<readonly Counter[] | undefined> {
+    try {
+      return (await this.#clock.during(this.#client().table<Counter>("copy").scan(PATIENT))).items;
+    } catch (error) {
+      if (error instanceof NoTableError) return undefined;
+      throw error;
+    }
+  }
+
+  #flipBit(files: MemoryFiles): void {
+    const name = this.#prng.pick([...files.named(".log"), ...files.named(".snapshot")])!;
+    const bytes = files.contents.get(name)!;
+    const offset = this.#prng.below(Math.max(1, bytes.length));
+    bytes[offset]! ^= 1 << this.#prng.below(8);
+    this.#note(`flipped a bit of ${name} at byte ${offset}`);
+  }
+
+  #client(): Store {
+    return this.#stores.get(this.#prng.pick(TABS.filter((n) => n !== this.#victim))!)!;
+  }
+
+  #note(text: string): void {
+    this.#trace(`${this.#clock.time} ${text}`);
+  }
+}
