@@ -27,8 +27,8 @@ declare global {
   }
 }
 
-/** The limit on the page's gzipped size. The node and the simulator make up more than half of the page. */
-const PAGE_BYTES_MAX = 180_000;
+/** About 10% above the page's gzipped size. The node and the simulator make up more than half of the page. */
+const PAGE_BYTES_MAX = 197_000;
 
 let page: Page;
 test.beforeEach(async ({ openLab }) => {

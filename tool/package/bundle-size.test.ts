@@ -66,20 +66,22 @@ function loadedWith(chunks: readonly Chunk[], ...modules: readonly string[]): Ch
 }
 
 const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code }) => sum + gzipSync(code).length, 0);
+const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
-test("openStore stays within its limits, and starts without WebRTC, archives, tables and guests", async ({
-  annotate,
-}) => {
+/** The limits leave about 10% of slack, so that they catch a large module in the wrong chunk but not ordinary growth. */
+const BYTES_MAX = { start: 175_000, linked: 230_000, groups: 65_000 };
+
+test("openStore stays within its limits, and starts without WebRTC, archives, tables and guests", async () => {
   const chunks = await chunksOf("openStore");
   const start = loadedWith(chunks, "core/node.js");
   const linked = loadedWith(chunks, "core/node.js", "webrtc-transport.lazy.js", "simplepeer.min.js");
-  const bytes = {
-    start: bytesOf(start),
-    linked: bytesOf(linked),
-    all: bytesOf(chunks),
-  };
-  await annotate(JSON.stringify(bytes));
-  await annotate(chunks.map((chunk) => `${chunk.name} ${bytesOf([chunk])}`).join(", "));
+  const groups = chunks.filter(({ name }) => name === "table-start.lazy");
+  const bytes = { start: bytesOf(start), linked: bytesOf(linked), groups: bytesOf(groups) };
+  console.log(
+    `Gzipped kB: ${kilobytes(bytes.start)} at startup, ${kilobytes(bytes.linked)} with links, ` +
+      `${kilobytes(bytesOf(chunks))} in all.\n` +
+      `By chunk: ${chunks.map((chunk) => `${chunk.name} ${kilobytes(bytesOf([chunk]))}`).join(", ")}.`,
+  );
   const later =
     /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;
@@ -99,8 +101,10 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   const withTables = loadedWith(chunks, "core/node.js", "table-start.lazy.js", "table-calls.lazy.js");
   expect(withTables.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofDynamoDb.test(id))).toEqual([]);
   expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
-  expect(bytes.start).toBeLessThanOrEqual(158_000);
-  expect(bytes.linked).toBeLessThanOrEqual(213_200);
+  expect(groups).toHaveLength(1);
+  expect(bytes.start).toBeLessThanOrEqual(BYTES_MAX.start);
+  expect(bytes.linked).toBeLessThanOrEqual(BYTES_MAX.linked);
+  expect(bytes.groups).toBeLessThanOrEqual(BYTES_MAX.groups);
   // A lazy chunk that imports nothing from the entry cannot deadlock on the page's top-level await.
   const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
   expect(lazy.length).toBeGreaterThan(0);
@@ -108,9 +112,9 @@ test("openStore stays within its limits, and starts without WebRTC, archives, ta
   expect(lazy.flatMap(({ imports }) => imports).filter((name) => atStart.includes(name))).toEqual([]);
 });
 
-test("a page that imports only json loads less than 1 kB", async ({ annotate }) => {
+test("a page that imports only json loads less than 1 kB", async () => {
   const bytes = bytesOf(loadedWith(await chunksOf("json")));
-  await annotate(`${bytes}`);
+  console.log(`Gzipped kB: ${kilobytes(bytes)} for json alone.`);
   expect(bytes).toBeLessThan(1_000);
 });
 
@@ -167,7 +171,7 @@ test("a cluster of the built code takes the same steps as one of the source", as
   expect(transcript).toEqual(await secondRun(() => transcriptOf(MemoryCluster)));
 });
 
-/** The build shortens property names, and gives each lazy chunk its own copy of the modules that chunks share. */
+/** The build gives each lazy chunk its own copy of the modules that chunks share. */
 async function tableResultsOf(Cluster: typeof MemoryCluster, configOf: typeof dynamodbConfig): Promise<unknown[]> {
   const cluster = await Cluster.of(2, "built");
   const [{ clock }, store] = [cluster, cluster.stores[0]!];
