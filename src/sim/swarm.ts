@@ -43,7 +43,7 @@ import { SeedTrace } from "./seed-trace.ts";
 import { type Phase, SettledCluster } from "./settled-cluster.ts";
 import type { TableRun } from "./tables/table-run.ts";
 import { SimulationError } from "./world/host.ts";
-import type { Observer } from "./world/simulator-options.ts";
+import type { Observer, SimulatorOptions } from "./world/simulator-options.ts";
 import { Simulator } from "./world/simulator.ts";
 import { calmNetwork } from "./world/virtual-network.ts";
 import type { StorageCodec } from "./world/virtual-storage.ts";
@@ -70,6 +70,8 @@ export interface SeedOptions extends PlanOptions {
   readonly onLine?: (line: string) => void;
   /** Called after the checkers. It must not change any state. */
   readonly observer?: Observer;
+  /** Creates the nodes. If omitted, as in the lab, all nodes run the current build. */
+  readonly makeNode?: SimulatorOptions["makeNode"];
 }
 
 export interface SeedOutcome {
@@ -232,9 +234,9 @@ export class SeedRun {
   #makeSimulator(): Simulator {
     const { simulatorSeed, cluster, faults } = this.#plan;
     const { network, storage, timerLatenessMs, skewedClocks, driftingClocks } = faults;
-    const { observer } = this.#options;
+    const { observer, makeNode } = this.#options;
     return new Simulator(simulatorSeed, {
-      makeNode: (nodeOptions, light) => (light ? new DynamoClient(nodeOptions) : new DynamoNode(nodeOptions)),
+      makeNode: makeNode ?? ((own, light) => (light ? new DynamoClient(own) : new DynamoNode(own))),
       network,
       storage,
       codec: cluster.usesCodec ? { encode: encodeMessage, decode: decodeMessage } : undefined,

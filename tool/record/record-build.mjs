@@ -5,7 +5,7 @@
  *
  * From protocol version 3 on, the bundle also contains the whole store, including tables and `openStore`, so that it
  * can run in clusters of stores and in real tabs. Such a bundle imports the package's dependencies instead of including
- * them.
+ * them. It does include the code that a page loads lazily.
  */
 
 import { execFileSync } from "node:child_process";
@@ -45,6 +45,12 @@ export { MemoryTransport } from "./src/driver/memory-transport.ts";
 export { TabringStore } from "./src/store.ts";
 export { openStore, parseInvite } from "./src/index.ts";
 `;
+/** From protocol version 4 on, a store can be a guest and can serve the DynamoDB API. */
+const GUESTS = `
+export { Credentials } from "./src/store/access/credentials.ts";
+export { Guest } from "./src/store/access/guest.ts";
+export { dynamodbConfig } from "./src/dynamodb.ts";
+`;
 
 const head = `/**
  * A recorded build: the node as it stood at commit ${full.slice(0, 12)} (${git("show", "-s", "--format=%cs", full)}).
@@ -55,7 +61,8 @@ const head = `/**
 try {
   git("worktree", "add", "--detach", folder, full);
   const entry = existsSync(join(folder, "src/core/config.ts")) ? ONE_FOLDER : FOLDERS;
-  writeFileSync(join(folder, "recorded.ts"), SAME_AT_ALL_COMMITS + entry);
+  const guests = existsSync(join(folder, "src/store/access/guest.ts")) ? GUESTS : "";
+  writeFileSync(join(folder, "recorded.ts"), SAME_AT_ALL_COMMITS + entry + guests);
   const { outputFiles } = await build({
     absWorkingDir: folder,
     entryPoints: ["recorded.ts"],

@@ -43,6 +43,8 @@ describe("the plan", () => {
     const share = withOlder.flatMap((plan) => plan.older).filter(Boolean).length / (10 * withOlder.length);
     expect(share).toBeGreaterThan(0.4);
     expect(share).toBeLessThan(0.6);
+    const recorded = mixed.flatMap((plan) => plan.recorded);
+    expect(recorded.filter(Boolean).length / recorded.length).toBeCloseTo(0.5, 1);
     for (const plan of plans) if (!plan.isMixed) expect(plan).toEqual(ONE_VERSION);
   });
 

@@ -3,8 +3,8 @@
  * disk, or are prevented by an operator from writing new formats. In seeds with light clients the bootstrap node is
  * never older, because it is their only entry point.
  *
- * An older build is simulated by limiting the current build to protocol version 1 or 3. `../older-builds` runs real old
- * builds.
+ * An older build is simulated by limiting the current build to protocol version 1 or 3. Half of the other members start
+ * limited to version 4, for which `../older-builds/mixed-builds.ts` runs the recorded build of release 0.3.0.
  *
  * This file also checks the invariant "protocol": no node sends a peer a message that the peer cannot read, and no node
  * stores data that an older build might need but cannot read.
@@ -22,8 +22,10 @@ import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { Sometimes } from "../checkers/sometimes.ts";
 
-/** The protocol versions that a simulated older build can have: the oldest, and the latest released one. */
+/** The protocol versions that a simulated older build can have: the oldest, and the first with tables. */
 export type OlderVersion = 1 | 3;
+/** The protocol version of the latest release, whose recorded build runs in the seeds. */
+export const RECORDED_VERSION = 4;
 
 /** The share of seeds that mix in version 1. */
 const WITH_VERSION_1 = 0.25;
@@ -67,6 +69,8 @@ export interface VersionPlan {
   readonly olderVersion: OlderVersion;
   /** Whether each node starts with an older build, in the order in which nodes are added. */
   readonly older: readonly boolean[];
+  /** Whether each node starts with the latest release, unless it starts with an older build. */
+  readonly recorded: readonly boolean[];
   readonly changes: readonly Change[];
   /** Whether newer builds are restricted to writing the older version until all nodes are upgraded. */
   readonly heldBack: boolean;
@@ -77,6 +81,7 @@ export const ONE_VERSION: VersionPlan = {
   isMixed: false,
   olderVersion: 1,
   older: [],
+  recorded: [],
   changes: [],
   heldBack: false,
   endsUpgraded: false,
@@ -106,7 +111,10 @@ export function sampleVersions(
       closes: prng.chance(0.5),
       downMs: prng.pick([50, 500, 3_000, 8_000])!,
     });
-  return { isMixed: true, olderVersion, older, changes, heldBack: prng.chance(0.25), endsUpgraded: prng.chance(0.6) };
+  const [heldBack, endsUpgraded] = [prng.chance(0.25), prng.chance(0.6)];
+  const builds = prng.fork();
+  const recorded = older.map(() => builds.chance(0.5));
+  return { isMixed: true, olderVersion, older, recorded, changes, heldBack, endsUpgraded };
 }
 
 /** The config of the same node with an older build. */
@@ -157,7 +165,8 @@ export class MixedVersions {
   /** The config with which the `index`-th node starts. */
   configOf(index: number, config: Config): Config {
     if (this.#plan.older[index] === true) return olderConfig(config, this.#plan.olderVersion);
-    return this.#plan.heldBack ? { ...config, writesProtocol: this.#plan.olderVersion } : config;
+    const own = this.#plan.recorded[index] === true ? { ...config, protocolMax: RECORDED_VERSION } : config;
+    return this.#plan.heldBack ? { ...own, writesProtocol: this.#plan.olderVersion } : own;
   }
 
   schedule(): void {

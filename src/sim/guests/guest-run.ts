@@ -9,7 +9,6 @@
 
 import { Prng } from "../../base/prng.ts";
 import { isGuestId } from "../../core/access/person.ts";
-import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
@@ -26,6 +25,7 @@ import { Budget } from "../faults/durability-budget.ts";
 import { FaultInjector } from "../faults/fault-injector.ts";
 import { describeFault } from "../faults/fault-plan.ts";
 import { MixedVersions } from "../faults/mixed-versions.ts";
+import { makeMixedNode } from "../older-builds/mixed-builds.ts";
 import { SeedTrace } from "../seed-trace.ts";
 import { type SeedOptions, type SeedOutcome, asBytes, failureFrom } from "../swarm.ts";
 import { Simulator } from "../world/simulator.ts";
@@ -124,7 +124,7 @@ export class GuestRun {
       ...faults,
       ...(cluster.usesCodec && { codec: { encode: encodeMessage, decode: decodeMessage }, storageCodec: asBytes }),
       batchMs,
-      makeNode: (options, light) => (light ? new DynamoClient(options) : new DynamoNode(options)),
+      makeNode: makeMixedNode,
       observer: {
         batched: (events) => {
           this.#world.durability.onBatch(events);

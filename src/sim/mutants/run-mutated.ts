@@ -32,6 +32,11 @@ const FOLDERS = ["base", "core", "wire", "sim"];
 /** The seeds of the archive run whole stores, so they need all of the source. */
 const ARCHIVE_FOLDERS = [".", "../signaling/table-history"];
 const ARCHIVE_SCRIPT = "../signaling/table-history/testing/run-archive-seeds.ts";
+/** A recorded build cannot contain the mutant, so the nodes that would run release 0.3.0 run the copied source. */
+const WITHOUT_RECORDED_BUILD = [
+  "sim/older-builds/version-4.js",
+  'export * from "../../core/dynamo-node.ts";\n',
+] as const;
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
@@ -74,7 +79,7 @@ export function sourceOf(file: string): string {
  */
 export function makeTree(mutant: Mutant | undefined, folders = FOLDERS): string {
   // Apply the patches before copying anything, so that a patch that does not match leaves no folder behind.
-  const texts = new Map<string, string>();
+  const texts = new Map<string, string>([WITHOUT_RECORDED_BUILD]);
   if (mutant !== undefined)
     for (const patch of patchesOf(mutant))
       texts.set(patch.file, patched(texts.get(patch.file) ?? sourceOf(patch.file), patch));

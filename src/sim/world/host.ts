@@ -219,8 +219,9 @@ export class Host {
   /** Sets the config for the node's next start, for example to simulate another build. */
   reconfigure(config: Config): void {
     const { name, config: before } = this.#options;
-    if (config.protocolMax !== before.protocolMax)
-      this.#emit(`${name} gets a build that reads up to version ${Math.min(config.protocolMax, PROTOCOL_VERSION)}`);
+    const version = Math.min(config.protocolMax, PROTOCOL_VERSION);
+    if (version !== Math.min(before.protocolMax, PROTOCOL_VERSION))
+      this.#emit(`${name} gets a build that reads up to version ${version}`);
     this.#options = { ...this.#options, config };
   }
 
