@@ -47,6 +47,12 @@ describe("a search", () => {
     expect(explore(counters(3, 5), 23)).toMatchObject({ states: 23, complete: false, overflowed: true });
   });
 
+  test("ends as incomplete when it is told to stop", () => {
+    let expanded = 0;
+    const outcome = explore(counters(3, 5), 100, () => expanded++ === 1);
+    expect(outcome).toMatchObject({ states: 3, complete: false, overflowed: true });
+  });
+
   test("reports when a table of the world is full", () => {
     const world = counters(2, 2);
     const full: typeof world = {

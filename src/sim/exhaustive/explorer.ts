@@ -115,7 +115,12 @@ class StateTable {
   }
 }
 
-export function explore<State, Action>(world: Explorable<State, Action>, statesMax: number): SearchOutcome<Action> {
+/** `shouldStop` is asked before each state is expanded. If it returns true, the search ends as overflowed. */
+export function explore<State, Action>(
+  world: Explorable<State, Action>,
+  statesMax: number,
+  shouldStop = (): boolean => false,
+): SearchOutcome<Action> {
   const table = new StateTable(statesMax);
   const print = new Fingerprint();
   let transitions = 0;
@@ -159,6 +164,7 @@ export function explore<State, Action>(world: Explorable<State, Action>, statesM
   for (;;) {
     const next: State[] = [];
     for (let i = 0; i < layer.length; i++) {
+      if (shouldStop()) return outcome("overflowed");
       const state = layer[i]!;
       const number = first + i;
       if (world.atRest(state)) {
