@@ -4,33 +4,14 @@
  * 9000`, `--https` or `--help`.
  */
 
-import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { isDemoStale } from "./tool/demo-build.mjs";
 import { installPackages, requireNode, root, runTool } from "./tool/packages.mjs";
-
-/**
- * Returns the latest modification time of any file or folder under `path`, or 0 if `path` does not exist. Ignores tests
- * and build output.
- */
-function newestMs(path) {
-  const stat = statSync(path, { throwIfNoEntry: false });
-  if (stat === undefined || /\.test\.ts$/.test(path)) return 0;
-  if (!stat.isDirectory()) return stat.mtimeMs;
-  // Include the folder's own time, which changes when a file in it is deleted.
-  return readdirSync(path)
-    .filter((name) => name !== "dist" && name !== "node_modules")
-    .reduce(
-      (newest, name) => Math.max(newest, newestMs(join(path, name))),
-      path === join(root, "app") ? 0 : stat.mtimeMs,
-    );
-}
 
 requireNode();
 await installPackages();
 
-const builtMs = newestMs(join(root, "app", "dist", "index.html"));
-const sources = ["app", "src", "package-lock.json", "package.json"].map((name) => join(root, name));
-if (sources.some((source) => newestMs(source) > builtMs)) {
+if (isDemoStale()) {
   console.log("Building the demo …");
   const { code } = await runTool("vite/bin/vite.js", ["build", "app", "--logLevel", "warn"]);
   if (code !== 0) {

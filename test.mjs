@@ -1,13 +1,20 @@
 /**
- * `npm test`: the checks for every push. Installs missing packages and Chromium, runs the steps below, and ends with
- * the line `N passed, N failed`.
+ * The test commands. Each installs missing packages and Chromium, runs its steps, and ends with the line
+ * `N passed, N failed`.
  *
- * `npm test -- check unit` runs only the named parts: check, unit, sim or e2e. `npm run test:long` runs the checks that
- * take too long for every push (`tool/long-checks.mjs`).
+ * - `npm test` runs the suite "quick": the static checks, the tests of the library and the server, seeds of every
+ *   workload, and the smoke tests in real tabs.
+ * - `npm run test:rest` runs the suite "rest": the other checks for every push.
+ * - `npm run test:all` runs both suites.
+ * - `npm run test:long` runs the checks that take too long for every push (`tool/long-checks.mjs`).
+ *
+ * `npm test -- check unit` runs only the named parts: check, unit, sim or e2e. `tool/suites/unit-suites.ts` divides the
+ * unit tests between the suites, and the tag `@smoke` divides the tests in real tabs.
  */
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { isDemoStale } from "./tool/demo-build.mjs";
 import { fetchProxies, requireChromium } from "./tool/install-browsers.mjs";
 import { runLongChecks } from "./tool/long-checks.mjs";
 import { installPackages, requireNode, root } from "./tool/packages.mjs";
@@ -15,11 +22,12 @@ import {
   DAILY_SEED,
   TODAY,
   buildDemo,
+  exitWithError,
+  parseCommandLine,
   playwright,
   printSummary,
   program,
   runSteps,
-  selectParts,
   simulator,
   tool,
   vitest,
@@ -27,9 +35,23 @@ import {
 
 const BACKGROUND = { background: true };
 
-/** Slow tests that rarely break. The long checks run them, in the parts `unit` and `full`. */
-const WITHOUT_SLOW_UNIT_TESTS = { env: { TABRING_OMIT_SLOW: "1" } };
-const WITHOUT_SLOW_BROWSER_TESTS = "--grep-invert=@long";
+/** Two background steps run at a time, so that both cores of a small machine stay busy to the end. */
+const BACKGROUND_LANES = 2;
+
+/** The tests tagged `@long` run in the long checks, in the part `full`. */
+const BROWSER_FILTERS = {
+  quick: ["--grep=@smoke", "--grep-invert=@long"],
+  rest: ["--grep-invert=@smoke|@long"],
+  all: ["--grep-invert=@long"],
+};
+
+const REMARKS = {
+  quick: [
+    "This is the quick suite. `npm run test:rest` runs the remaining tests: the demo, lab, package, site and more.",
+  ],
+  rest: ["This suite leaves out the checks of `npm test`. `npm run test:all` runs both."],
+  all: [],
+};
 
 const check = (script, args, env = {}) => tool(script, args, { ...BACKGROUND, env });
 const seeds = (first, count, ...flags) =>
@@ -57,54 +79,79 @@ async function boardTests() {
   return program(["e2e/package/run-board.ts"]);
 }
 
-async function browserTests() {
-  await installPackage();
+async function unitTests(command) {
+  if (command !== "quick") await fetchProxies();
+  // With TABRING_OMIT_SLOW, some tests check only a sample of their seeds.
+  return vitest([], { env: { TABRING_SUITE: command, TABRING_OMIT_SLOW: "1" }, report: `unit-${command}` });
+}
+
+/** `npm run test:rest` usually follows `npm test`, which has built the demo. */
+function demo(command) {
+  return command === "rest" && !isDemoStale() ? { passed: 1, failed: 0, note: "already up to date" } : buildDemo();
+}
+
+async function browserTests(command) {
+  const needsPackage = command !== "quick";
+  if (needsPackage) await installPackage();
   const projects = ["shops", "lab", "stores", "package", "site"].map((name) => `--project=${name}`);
-  const result = await playwright([...projects, WITHOUT_SLOW_BROWSER_TESTS]);
-  await program(["e2e/package/run.ts", "--clean"]);
+  const result = await playwright([...projects, ...BROWSER_FILTERS[command]]);
+  if (needsPackage) await program(["e2e/package/run.ts", "--clean"]);
   return result;
 }
 
+/** Each row is a suite followed by a step. A step of "both" runs the share of the tests that its command selects. */
 const FOREGROUND_STEPS = [
-  ["unit", "unit, property and contract tests", () => vitest([], WITHOUT_SLOW_UNIT_TESTS)],
-  ["e2e", "build of the demo", buildDemo],
-  ["e2e", "build of the documentation site", () => program(["tool/site/build.ts"])],
-  ["e2e", "the board example's own tests, with the installed package", boardTests],
-  ["e2e", "tests in real tabs", browserTests],
+  ["both", "unit", "unit, property and contract tests", unitTests],
+  ["both", "e2e", "build of the demo", demo],
+  ["rest", "e2e", "build of the documentation site", () => program(["tool/site/build.ts"])],
+  ["rest", "e2e", "the board example's own tests, with the installed package", boardTests],
+  ["both", "e2e", "tests in real tabs", browserTests],
 ];
 
-/** Tests often wait for timers. These steps only compute, so they run at low priority and use the idle time. */
+/**
+ * Tests often wait for timers. These steps only compute, so they run at low priority and use the idle time. The longest
+ * steps come first.
+ */
 const BACKGROUND_STEPS = [
-  ["e2e", "the package installs and builds", installPackage],
-  ["check", "lint and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
-  ["check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],
-  ["check", "types of the Svelte components", checkComponentTypes],
-  ["check", "lint of the Svelte components", lintComponents],
-  ["check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
-  ["check", "format", () => check("oxfmt/bin/oxfmt", ["--check"])],
+  ["rest", "e2e", "the package installs and builds", installPackage],
+  ["quick", "sim", "simulator, 40 fixed seeds with splits", () => seeds(1, 40, "--splits")],
+  ["quick", "check", "lint of the Svelte components", lintComponents],
   // The range includes seed 100, which runs twice to check that the simulator is deterministic.
-  ["sim", "simulator, 16 fixed seeds", () => seeds(96, 16)],
-  ["sim", "simulator, 8 fixed seeds with tables", () => seeds(1, 8, "--tables")],
-  ["sim", "simulator, 6 fixed seeds with splits", () => seeds(1, 6, "--splits")],
+  ["quick", "sim", "simulator, 16 fixed seeds", () => seeds(96, 16)],
+  ["quick", "check", "lint and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
+  ["quick", "sim", "simulator, 12 fixed seeds with mixed workloads", () => seeds(1, 12, "--workload", "mixed")],
+  ["quick", "sim", "simulator, 8 fixed seeds with tables", () => seeds(1, 8, "--tables")],
+  ["quick", "sim", "simulator, 40 fixed seeds with guests", () => seeds(1, 40, "--guests")],
+  ["quick", "sim", "simulator, 4 fixed seeds with restores", () => seeds(1, 4, "--workload", "restores")],
+  ["quick", "check", "types of the Svelte components", checkComponentTypes],
+  ["quick", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
+  ["quick", "check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],
+  ["quick", "check", "format", () => check("oxfmt/bin/oxfmt", ["--check"])],
   // The long checks use the first 500 seeds of the day.
-  ["sim", `simulator, 4 fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED + 501, 4)],
+  ["rest", "sim", `simulator, 4 fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED + 501, 4)],
 ];
 
-async function runChecks(parts) {
-  const isSelected = selectParts([...BACKGROUND_STEPS, ...FOREGROUND_STEPS], parts);
+/** The steps that a command runs. `command` is "quick", "rest" or "all". */
+function stepsOf(rows, command) {
+  return rows
+    .filter(([suite]) => command === "all" || suite === "both" || suite === command)
+    .map(([, part, title, run]) => [part, title, () => run(command)]);
+}
+
+async function runChecks(command, args) {
+  const [foreground, background] = [stepsOf(FOREGROUND_STEPS, command), stepsOf(BACKGROUND_STEPS, command)];
+  const { names, isSelected } = parseCommandLine(args, [...foreground, ...background]);
   await installPackages();
-  if (parts.length === 0 || parts.some((part) => part !== "check"))
-    await requireChromium().catch((error) => {
-      console.error(error.message);
-      process.exit(1);
-    });
-  if (parts.length === 0 || parts.includes("unit")) await fetchProxies();
-  const queues = [FOREGROUND_STEPS, BACKGROUND_STEPS].map((steps) => runSteps(steps.filter(isSelected)));
-  printSummary((await Promise.all(queues)).flat());
+  if (names.length === 0 || names.some((part) => part !== "check"))
+    await requireChromium().catch((error) => exitWithError(error.message));
+  const queues = [runSteps(foreground.filter(isSelected)), runSteps(background.filter(isSelected), BACKGROUND_LANES)];
+  const isOnlyStatic = names.length > 0 && names.every((part) => part === "check");
+  printSummary((await Promise.all(queues)).flat(), isOnlyStatic ? [] : REMARKS[command]);
 }
 
 requireNode();
 // Turn signals into a normal exit, so that the exit handlers stop the child processes.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(1));
 const args = process.argv.slice(2);
-await (args[0] === "long" ? runLongChecks(args.slice(1)) : runChecks(args));
+const command = ["rest", "all", "long"].includes(args[0]) ? args.shift() : "quick";
+await (command === "long" ? runLongChecks(args) : runChecks(command, args));

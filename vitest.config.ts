@@ -9,6 +9,7 @@ import type { BrowserConfigOptions } from "vitest/node";
 import { chromiumLaunch } from "./e2e/support/browser.ts";
 import { ENTRY_POINTS, NODE_ENTRY_POINTS } from "./tool/package/entry-points.ts";
 import { pageSnippets } from "./tool/docs/page-snippets.ts";
+import { excludedFiles } from "./tool/suites/unit-suites.ts";
 
 // Without this list, Vite discovers these packages during the first run on a machine, and reloads the page mid-test.
 const optimizeDeps = {
@@ -51,20 +52,8 @@ const chromium = (): BrowserConfigOptions => ({
 const propertySeed = Number(process.env["PROPERTY_SEED"] ?? 2_007);
 if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be an integer.");
 
-/** `npm test` leaves these slow tests to the long checks. Vitest's `--exclude` flag has no effect on projects. */
-const SLOW = [
-  "e2e/node/{aws-cli,backup-script,move}.test.ts",
-  "app/lab/assignments/break-it.test.ts",
-  "src/lab/views/request-waterfall.test.ts",
-  "src/lab/worlds/{seed,simulated}-world.test.ts",
-  "src/paper/figures/**",
-  "src/sim/{run-pool,swarm,thousand-visitors}.test.ts",
-  "src/sim/tables/table-run.test.ts",
-  "src/store/buckets/list-costs.test.ts",
-  "src/store/large-ring.test.ts",
-  "src/wire/recent-writes-bytes.test.ts",
-];
-const omitted = process.env["TABRING_OMIT_SLOW"] === "1" ? SLOW : [];
+/** The test commands set TABRING_SUITE, because Vitest's `--exclude` flag has no effect on projects. */
+const exclude = ["**/node_modules/**", "**/dist/**", ...excludedFiles(process.env["TABRING_SUITE"])];
 
 /** The examples import the package by its name. */
 const aliasesOf = (entries: typeof ENTRY_POINTS) =>
@@ -106,7 +95,7 @@ export default defineConfig({
           // because the only module-level state is caches.
           isolate: false,
           include: ["{src,signaling,cli,playwright,app,e2e,bench,tool}/**/*.test.ts"],
-          exclude: ["**/*.browser.test.ts", "**/node_modules/**", "**/dist/**", ...omitted],
+          exclude: ["**/*.browser.test.ts", ...exclude],
         },
       },
       {
@@ -116,6 +105,7 @@ export default defineConfig({
         test: {
           name: "browser",
           include: ["{src,app}/**/*.browser.test.ts", "tool/docs/page-snippets-run.test.ts"],
+          exclude,
           browser: chromium(),
         },
       },
@@ -129,6 +119,7 @@ export default defineConfig({
         test: {
           name: "react-18",
           include: ["src/bindings/react.test.ts", "src/bindings/react.browser.test.ts"],
+          exclude,
           browser: chromium(),
         },
       },

@@ -3,19 +3,26 @@
  *
  * `npm run test:long -- seeds mutants` runs only the named parts. The steps run one after another, because most of them
  * use every core.
+ *
+ * `--minutes 30` runs `TIMED_STEPS` instead of `STEPS`, and shares that time among them. The mutants of files that have
+ * changed run first; `--since REF` names the commit to compare with.
  */
 
+import { randomInt } from "node:crypto";
 import { requireChromium, requireFirefox, requireWebKit } from "./install-browsers.mjs";
-import { installPackages } from "./packages.mjs";
+import { installPackages, root } from "./packages.mjs";
 import {
   DAILY_SEED,
   TODAY,
   buildDemo,
+  exitWithError,
+  parseCommandLine,
   playwright,
   printSummary,
   program,
+  programWithRows,
+  runStep,
   runSteps,
-  selectParts,
   simulator,
   vitest,
 } from "./test-steps.mjs";
@@ -23,12 +30,22 @@ import {
 const FRESH_SEEDS = 500;
 const GUEST_SEEDS = 2_000;
 const SPLIT_SEEDS = 500;
+const MIXED_SEEDS = 300;
 /** The limit for steps that may take hours on two cores. It exists only to end a step that hangs. */
 const HOURS = { minutes: 300 };
 /** Runs the tests that are tagged `@full` at their full size (`e2e/support/full.ts`). */
 const FULL_SIZE = { env: { TABRING_FULL: "1" } };
 
+/** More seeds than a timed step can run. */
+const TIMED_SEEDS = 200_000;
+/** The time that a chaos run needs to start its browsers and, after the faults, to check their data. */
+const CHAOS_OVERHEAD_SECONDS = 40;
+const BUDGET_MINUTES_MAX = 1_440;
+
 let demo;
+
+/** Returns a seed that differs in each run, and is above the fixed and the daily seeds. */
+const randomSeed = () => randomInt(1_000_000_000, 4_000_000_000);
 
 /** Runs Playwright tests. The demo is built once, for the first step that needs it. */
 async function browserTests(args, options) {
@@ -48,13 +65,15 @@ async function unitTests() {
   return vitest([], { env: { PROPERTY_SEED: String(DAILY_SEED) } });
 }
 
-async function chaos(mode) {
+async function chaos(mode, minutes, seed) {
   await requireChromium();
-  return program(["e2e/chaos/run.ts", "--minutes", "10", mode, "--seed", String(DAILY_SEED)], { minutes: 45 });
+  const args = ["e2e/chaos/run.ts", "--minutes", minutes.toFixed(2), mode, "--seed", String(seed)];
+  return { ...(await program(args, { minutes: minutes + 35 })), note: `seed ${seed}` };
 }
 
-function fuzz() {
-  return program(["--max-old-space-size=256", "tool/fuzz/run-fuzz.ts", "--seed", String(DAILY_SEED)], { minutes: 20 });
+async function fuzz(seconds, seed) {
+  const args = ["--max-old-space-size=256", "tool/fuzz/run-fuzz.ts", `--seconds=${seconds}`, `--seed=${seed}`];
+  return { ...(await program(args, { minutes: seconds / 60 + 10 })), note: `seed ${seed}` };
 }
 
 function classroom() {
@@ -72,6 +91,12 @@ function archiveSeeds(first, count) {
   return program(["signaling/table-history/testing/run-archive-seeds.ts", ...numbers], HOURS);
 }
 
+async function packageFromGit() {
+  const result = await program(["e2e/package/run.ts", "--build-from-git"]);
+  await program(["e2e/package/run.ts", "--clean"]);
+  return result;
+}
+
 const STEPS = [
   // A run of 50 seeds or more must reach every `sometimes` point. Seeds 70 to 119 are known to do so.
   ["seeds", "simulator, 50 fixed seeds", () => seeds(70, 50)],
@@ -82,22 +107,134 @@ const STEPS = [
   ["tables", "point-in-time restores under faults, 20 fresh seeds", () => archiveSeeds(DAILY_SEED, 20)],
   ["guests", `simulator, ${GUEST_SEEDS} fresh seeds with guests`, () => seeds(DAILY_SEED, GUEST_SEEDS, "--guests")],
   ["splits", `simulator, ${SPLIT_SEEDS} fresh seeds with splits`, () => seeds(DAILY_SEED, SPLIT_SEEDS, "--splits")],
-  ["fuzz", "ten minutes of fuzzing the parsers", fuzz],
+  ["mixed", `simulator, ${MIXED_SEEDS} fresh mixed seeds`, () => seeds(DAILY_SEED, MIXED_SEEDS, "--workload", "mixed")],
+  ["package", "the package, built again by an installation from git", packageFromGit],
+  ["fuzz", "ten minutes of fuzzing the parsers", () => fuzz(600, DAILY_SEED)],
   ["unit", `all unit tests, with property seed ${DAILY_SEED}`, unitTests],
   ["mutants", "all mutants of buckets, tables and guests", () => program(["src/sim/mutants/run-mutants.ts"], HOURS)],
   ["worlds", "all explored worlds", () => program(["src/sim/exhaustive/run-explore.ts"], HOURS)],
   ["world-mutants", "mutants of the worlds", () => program(["src/sim/exhaustive/run-explored-mutants.ts"], HOURS)],
   ["load", "tabs under load", () => browserTests(["--project=load"])],
-  ["chaos", "ten minutes of chaos with visitors", () => chaos("--visitors")],
-  ["chaos", "ten minutes of chaos with a splitting table", () => chaos("--bank")],
+  ["chaos", "ten minutes of chaos with visitors", () => chaos("--visitors", 10, DAILY_SEED)],
+  ["chaos", "ten minutes of chaos with a splitting table", () => chaos("--bank", 10, DAILY_SEED)],
   ["full", "slow browser tests, and those at full size", classroom],
   ["full", "server tests at full size", () => vitest(["e2e/node/servers"], FULL_SIZE)],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],
   ["webkit", "WebKit in a cluster with Chromium", () => otherBrowser("webkit", requireWebKit)],
 ];
 
-export async function runLongChecks(parts) {
-  const isSelected = selectParts(STEPS, parts);
+/** The limit that ends a timed step if it hangs. */
+const limitFor = (seconds) => ({ minutes: HOURS.minutes + seconds / 60 });
+
+const timedSeeds = (workload) => async (seconds) => {
+  await requireChromium();
+  const flags = ["--workload", workload, "--all", "--browser"];
+  return simulator(randomSeed(), TIMED_SEEDS, flags, { ...limitFor(seconds), seconds });
+};
+
+const timedMutants = (script, rows) => (seconds, base) => {
+  const order = base === undefined ? [] : ["--changed-since", base];
+  return programWithRows([script, "--budget", String(seconds), ...order], rows, limitFor(seconds));
+};
+
+const MUTANT_ROWS = { passed: /^caught /, failed: /^MISSED / };
+
+function timedWorlds(seconds) {
+  const rows = { passed: / complete$/, failed: / (VIOLATED|OVERFLOWED)$/ };
+  return programWithRows(["src/sim/exhaustive/run-explore.ts", "--budget", String(seconds)], rows, limitFor(seconds));
+}
+
+const timedChaos = (mode) => (seconds) => chaos(mode, (seconds - CHAOS_OVERHEAD_SECONDS) / 60, randomSeed());
+
+/**
+ * Each row is `[part, title, run, share, secondsMin]`; `suites/time-budget.ts` explains the two numbers. The steps that
+ * may overrun their time come first, and fuzzing, which stops on time, comes last.
+ */
+const TIMED_STEPS = [
+  ["mixed", "simulator, mixed workloads", timedSeeds("mixed"), 4, 10],
+  ["mutants", "mutants", timedMutants("src/sim/mutants/run-mutants.ts", MUTANT_ROWS), 6, 30],
+  ["seeds", "simulator, buckets", timedSeeds("buckets"), 3, 10],
+  ["tables", "simulator, tables", timedSeeds("tables"), 2, 10],
+  ["splits", "simulator, splits", timedSeeds("splits"), 2, 10],
+  ["guests", "simulator, guests", timedSeeds("guests"), 1, 10],
+  ["tables", "simulator, restores", timedSeeds("restores"), 1, 10],
+  ["worlds", "explored worlds", timedWorlds, 2, 10],
+  ["world-mutants", "world mutants", timedMutants("src/sim/exhaustive/run-explored-mutants.ts", MUTANT_ROWS), 1, 10],
+  ["chaos", "chaos with visitors", timedChaos("--visitors"), 2, CHAOS_OVERHEAD_SECONDS + 60],
+  ["chaos", "chaos with a splitting table", timedChaos("--bank"), 2, CHAOS_OVERHEAD_SECONDS + 60],
+  ["fuzz", "fuzzing the parsers", (seconds) => fuzz(seconds, randomSeed()), 1, 5],
+];
+
+const partsOf = (steps) => [...new Set(steps.map(([part]) => part))];
+const PARTS = partsOf(STEPS);
+const UNTIMED_PARTS = PARTS.filter((part) => !partsOf(TIMED_STEPS).includes(part));
+
+/** Loads a module lazily, because TypeScript needs packages that may not be installed when this file is loaded. */
+const importTypeScript = async (path) => (await import("tsx/esm/api")).tsImport(path, import.meta.url);
+
+/** Runs the steps until `minutes` after the start of this process. */
+async function runTimedSteps(steps, minutes, base) {
+  const { secondsForNext } = await importTypeScript("./suites/time-budget.ts");
+  const claims = steps.map(([, , , share, secondsMin]) => ({ share, secondsMin }));
+  const results = [];
+  for (const [at, [part, title, run, , secondsMin]] of steps.entries()) {
+    const seconds = secondsForNext(claims.slice(at), minutes * 60 - process.uptime());
+    const leftOut = { passed: 0, failed: 0, note: `its share of the time is below the ${secondsMin} s that it needs` };
+    const step = seconds === 0 ? [title, () => leftOut] : [`${title}, for ${seconds} s`, () => run(seconds, base)];
+    results.push(await runStep([part, ...step]));
+  }
+  return results;
+}
+
+/** Runs the steps in full, and records each part that has passed, unless the tree has uncommitted changes. */
+async function runFullSteps(steps, history) {
+  const commit = history.cleanCommit();
+  const results = [];
+  for (const part of partsOf(steps)) {
+    const ofPart = await runSteps(steps.filter(([name]) => name === part));
+    const isUnchanged = commit !== undefined && commit === history.cleanCommit();
+    if (isUnchanged && ofPart.every(({ failed }) => failed === 0)) history.recordPass(part, commit);
+    results.push(...ofPart);
+  }
+  return results;
+}
+
+function outOfDate(history) {
+  const [passed, commit] = [history.lastPassed(), history.cleanCommit()];
+  const parts = PARTS.filter((part) => commit === undefined || passed[part] !== commit);
+  const described = parts.map((part) => (part in passed ? `${part} (last at ${passed[part].slice(0, 8)})` : part));
+  return parts.length === 0 ? [] : [`Not yet passed in full on this code, in this clone: ${described.join(", ")}.`];
+}
+
+function requireValidOptions(names, { minutes, since }) {
+  if (minutes === undefined) {
+    if (since !== undefined) exitWithError("--since needs --minutes, because a run without a budget runs all mutants.");
+    return;
+  }
+  if (!/^\d+(\.\d+)?$/.test(minutes) || Number(minutes) <= 0 || Number(minutes) > BUDGET_MINUTES_MAX)
+    exitWithError(`--minutes must be a positive number of at most ${BUDGET_MINUTES_MAX}, but is "${minutes}".`);
+  const untimed = names.filter((name) => UNTIMED_PARTS.includes(name));
+  if (untimed.length > 0) exitWithError(`--minutes cannot limit ${untimed.join(", ")}. Run such parts without it.`);
+}
+
+export async function runLongChecks(args) {
+  const { names, values, isSelected } = parseCommandLine(args, STEPS, ["minutes", "since"]);
+  requireValidOptions(names, values);
   await installPackages();
-  printSummary(await runSteps(STEPS.filter(isSelected)));
+  const { CommitHistory } = await importTypeScript("./suites/commit-history.ts");
+  const history = new CommitHistory(root);
+  if (values.minutes === undefined) {
+    const results = await runFullSteps(STEPS.filter(isSelected), history);
+    return printSummary(results, outOfDate(history));
+  }
+  const base = values.since === undefined ? history.baseOfChanges() : history.commitOf(values.since);
+  if (values.since !== undefined && base === undefined) exitWithError(`--since names no commit: ${values.since}`);
+  const steps = TIMED_STEPS.filter(isSelected);
+  const results = await runTimedSteps(steps, Number(values.minutes), base);
+  const hasOrder = base !== undefined && steps.some(([part]) => part.endsWith("mutants"));
+  printSummary(results, [
+    ...(hasOrder ? [`The mutants of files that have changed since ${base.slice(0, 8)} came first.`] : []),
+    `A run with --minutes leaves out the fixed seeds, admission control, and the parts ${UNTIMED_PARTS.join(", ")}.`,
+    ...outOfDate(history),
+  ]);
 }

@@ -1,12 +1,15 @@
 /**
- * The building blocks of `npm test` and `npm run test:long`.
+ * The building blocks of the test commands (`test.mjs` and `long-checks.mjs`).
  *
  * A step is `[part, title, run]`. `part` is the name that selects the step on the command line, and `run` resolves with
- * `{ passed, failed }`. A failed step does not stop the others, and a step that ran no tests counts as failed.
+ * `{ passed, failed }`. The result may also have a `note` for the summary, and `files`, which lists the time of each
+ * test file. A failed step does not stop the others. A step that ran no tests counts as failed, unless it ran out of a
+ * time budget, in which case it counts as not run.
  */
 
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
+import { parseArgs } from "node:util";
 import { root, run, runTool } from "./packages.mjs";
 
 const REPORTS = join(root, "test-results");
@@ -14,6 +17,8 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 /** A seed that runs longer than this has failed. The remaining seeds still run. */
 const SEED_MINUTES = 10;
+const FEW_SEEDS = 10;
+const SLOWEST_FILES = 10;
 
 const now = new Date();
 export const TODAY = now.toISOString().slice(0, 10);
@@ -37,6 +42,17 @@ export const tool = async (script, args, options) => countExit(await runTool(scr
 /** Runs one of the repository's TypeScript programs, which passes or fails as a whole. */
 export const program = async (args, options) => countExit(await runTypeScript(args, options));
 
+/**
+ * Runs a program that prints one line for each thing that it has checked, and then a summary. The patterns `passed` and
+ * `failed` match those lines.
+ */
+export async function programWithRows(args, { passed, failed }, options) {
+  const { code, output } = await runTypeScript(args, { ...options, capture: true });
+  const lines = output.trim().split("\n");
+  const rows = (pattern) => lines.slice(0, -1).filter((line) => pattern.test(line)).length;
+  return { ...count(rows(passed), Math.max(rows(failed), code === 0 ? 0 : 1)), note: lines.at(-1) };
+}
+
 export const buildDemo = () => tool("vite/bin/vite.js", ["build", "app", "--logLevel", "warn"]);
 
 /** Runs a test runner that writes a JSON report to `path`. The report is undefined if the runner crashed first. */
@@ -53,14 +69,21 @@ function withExitCode({ passed, failed }, code) {
 }
 
 /** Runs Vitest. A skipped test counts as failed. */
-export async function vitest(args, options) {
-  const path = join(REPORTS, "unit.json");
+export async function vitest(args, { report: name = "unit", ...options } = {}) {
+  const path = join(REPORTS, `${name}.json`);
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${path}`];
   const { code, report } = await runWithReport(path, "vitest/vitest.mjs", ["run", ...reporters, ...args], options);
   if (report === undefined) return count(0, 1);
   const { testResults, numPassedTests, numTotalTests } = report;
   const unloaded = testResults.filter((file) => file.status === "failed" && file.assertionResults.length === 0);
-  return withExitCode(count(numPassedTests, numTotalTests - numPassedTests + unloaded.length), code);
+  const files = testResults.map((file) => ({ path: relative(root, file.name), ms: file.endTime - file.startTime }));
+  return { ...withExitCode(count(numPassedTests, numTotalTests - numPassedTests + unloaded.length), code), files };
+}
+
+/** The total duration of the tests in a suite of Playwright's report, including its nested suites. */
+function durationMs({ specs, suites = [] }) {
+  const own = specs.flatMap(({ tests }) => tests).flatMap(({ results }) => results.map(({ duration }) => duration));
+  return [...own, ...suites.map(durationMs)].reduce((sum, ms) => sum + ms, 0);
 }
 
 /** Runs Playwright. A skipped or flaky test counts as failed. */
@@ -72,62 +95,107 @@ export async function playwright(args, { minutes = 45, ...options } = {}) {
   const { code, report } = await runWithReport(path, "@playwright/test/cli.js", command, limit);
   if (report === undefined) return count(0, 1);
   const { expected, unexpected, flaky, skipped } = report.stats;
-  return withExitCode(count(expected, unexpected + flaky + skipped), code);
+  const files = report.suites.map((suite) => ({ path: `e2e/${suite.file}`, ms: durationMs(suite) }));
+  return { ...withExitCode(count(expected, unexpected + flaky + skipped), code), files };
 }
 
-/** Runs `seeds` seeds of the simulator, starting at `first`. Each seed counts as one test. */
-export async function simulator(first, seeds, flags, options) {
-  const args = ["--first", String(first), "--seeds", String(seeds), ...flags];
-  console.log(`To repeat these seeds: npm run sim -- ${args.join(" ")}`);
-  const command = ["src/sim/run.ts", ...args, "--minutes", String(SEED_MINUTES), "--json"];
+/**
+ * Runs `seeds` seeds of the simulator, starting at `first`. Each seed counts as one test. With the option `seconds`, no
+ * seed starts after that time.
+ */
+export async function simulator(first, seeds, flags, { seconds, ...options }) {
+  const argsFor = (length) => ["--first", String(first), "--seeds", String(length), ...flags];
+  const repeat = (length) => console.log(`To repeat these seeds: npm run sim -- ${argsFor(length).join(" ")}`);
+  const budget = seconds === undefined ? [] : ["--budget", String(seconds)];
+  if (seconds === undefined) repeat(seeds);
+  else console.log(`Starting at seed ${first}`);
+  const command = ["src/sim/run.ts", ...argsFor(seeds), ...budget, "--minutes", String(SEED_MINUTES), "--json"];
   const { code, output } = await runTypeScript(command, { ...options, capture: true });
   const line = output.split("\n").findLast((text) => text.startsWith("{"));
   if (line === undefined) return count(0, 1);
   const { seeds: ran, failed, acknowledged, lost, tables } = JSON.parse(line);
   // Seeds in which no write was ever acknowledged have shown nothing.
-  const isSound = acknowledged > 0 && lost === 0 && tables?.written !== 0;
-  return withExitCode(count(ran - failed, isSound ? failed : Math.max(1, failed)), code);
+  const hasWrites = acknowledged > 0 && tables?.written !== 0;
+  const result = withExitCode(count(ran - failed, hasWrites && lost === 0 ? failed : Math.max(1, failed)), code);
+  if (seconds === undefined) return result;
+  if (ran > 0) repeat(ran);
+  // A short budget may reach only a seed or two, and some seeds acknowledge nothing.
+  if (code === 0 && lost === 0 && !hasWrites && ran <= FEW_SEEDS)
+    return { ...count(0, 0), note: "time ran out before any seed acknowledged a write" };
+  return { ...result, note: `seeds ${first} to ${first + ran - 1}` };
 }
 
-/** Returns a filter for the steps of the named parts, or of all parts if none is named. Exits on an unknown name. */
-export function selectParts(steps, names) {
+export function exitWithError(message) {
+  console.error(message);
+  process.exit(1);
+}
+
+/**
+ * Parses a command line of part names and of the options in `optionNames`, each of which takes a value. `isSelected` is
+ * a filter for the steps of the named parts, or of all parts if none is named. Exits on an unknown argument.
+ */
+export function parseCommandLine(args, steps, optionNames = []) {
+  const options = Object.fromEntries(optionNames.map((name) => [name, { type: "string" }]));
+  const { values, positionals: names, tokens } = parseArgs({ args, options, strict: false, tokens: true });
+  for (const { name, rawName, value } of tokens.filter(({ kind }) => kind === "option")) {
+    const known = optionNames.map((each) => `--${each}`).join(" and ") || "no options";
+    if (!optionNames.includes(name)) exitWithError(`Unknown option: ${rawName}. This command takes ${known}.`);
+    if (value === undefined) exitWithError(`${rawName} needs a value.`);
+  }
   const parts = [...new Set(steps.map(([part]) => part))];
   const unknown = names.filter((name) => !parts.includes(name));
-  if (unknown.length > 0) {
-    console.error(`Unknown part: ${unknown.join(", ")}. Choose from ${parts.join(", ")}, or name none to run all.`);
-    process.exit(1);
-  }
-  return ([part]) => names.length === 0 || names.includes(part);
+  if (unknown.length > 0)
+    exitWithError(`Unknown part: ${unknown.join(", ")}. Choose from ${parts.join(", ")}, or name none to run all.`);
+  return { names, values, isSelected: ([part]) => names.length === 0 || names.includes(part) };
 }
 
-/** Runs steps one after another, and returns their results. */
-export async function runSteps(steps) {
-  const results = [];
-  for (const [part, title, runStep] of steps) {
-    console.log(`── ${part}: ${title}`);
-    const startedMs = performance.now();
-    let [result, reason] = [count(0, 1), ""];
-    try {
-      result = await runStep();
-    } catch (error) {
-      console.error(error);
-      reason = `: ${error.message}`;
-    }
-    const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
-    const { passed, failed } = result;
-    const verdict = failed === 0 ? "ok    " : "FAILED";
-    const line = `${verdict} ${part}: ${title} (${passed} passed, ${failed} failed, ${seconds} s)${reason}`;
-    results.push({ passed, failed, line });
-    console.log(line);
+/** Runs one step. Returns its result, with its part and its line for the summary. */
+export async function runStep([part, title, go]) {
+  console.log(`── ${part}: ${title}`);
+  const startedMs = performance.now();
+  let result;
+  try {
+    result = await go();
+  } catch (error) {
+    console.error(error);
+    result = { ...count(0, 1), note: error.message };
   }
+  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+  const { passed, failed, note } = result;
+  const verdict = (failed > 0 ? "FAILED" : passed > 0 ? "ok" : "NOT RUN").padEnd(7);
+  const counts = `${passed} passed, ${failed} failed, ${seconds} s`;
+  const line = `${verdict} ${part}: ${title} (${counts})${note ? `: ${note}` : ""}`;
+  console.log(line);
+  return { ...result, part, line };
+}
+
+/** Starts the steps in order, `lanes` at a time, and returns their results. */
+export async function runSteps(steps, lanes = 1) {
+  const results = [];
+  const queue = steps.entries();
+  const work = async () => {
+    for (const [at, step] of queue) results[at] = await runStep(step);
+  };
+  await Promise.all(Array.from({ length: lanes }, work));
   return results;
 }
 
-/** Prints one line per step, then `N passed, N failed`, and sets the exit code. */
-export function printSummary(results) {
-  console.log(`\n${results.map(({ line }) => line).join("\n")}`);
+/**
+ * Prints one line per step, the slowest test files, the `remarks`, the total time and `N passed, N failed`. Sets the
+ * exit code, which is 1 if a test failed or none passed.
+ */
+export function printSummary(results, remarks) {
+  console.log(`\n${results.map(({ line }) => line).join("\n")}\n`);
+  const slowest = results.flatMap(({ files = [] }) => files).sort((a, b) => b.ms - a.ms);
+  if (slowest.length > 0) console.log("The slowest test files:");
+  for (const { path, ms } of slowest.slice(0, SLOWEST_FILES))
+    console.log(`${(ms / 1000).toFixed(1).padStart(7)} s  ${path}`);
+  for (const remark of remarks) console.log(remark);
+  const seconds = Math.round(process.uptime());
+  console.log(`Total time: ${Math.floor(seconds / 60)} min ${seconds % 60} s`);
   const passed = results.reduce((sum, result) => sum + result.passed, 0);
   const failed = results.reduce((sum, result) => sum + result.failed, 0);
-  process.exitCode = failed === 0 ? 0 : 1;
+  if (passed + failed === 0) console.log("Nothing was checked, so this run does not count as passed.");
+  process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
   console.log(`${passed} passed, ${failed} failed`);
 }

@@ -1,4 +1,4 @@
-# Runs the parts of `npm test` as parallel jobs. Each job installs the packages that it needs.
+# Runs `npm test` and `npm run test:rest` as parallel jobs. Each job installs the packages that it needs.
 name: ci
 on:
   push:
@@ -7,24 +7,19 @@ permissions:
   contents: read
 jobs:
   test:
-    name: ${{ matrix.part }} (Node ${{ matrix.node }})
+    name: ${{ matrix.script }} (Node ${{ matrix.node }})
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ matrix.minutes }}
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { part: check, node: 22, minutes: 15 }
-          - { part: unit, node: 22, minutes: 25 }
-          - { part: sim, node: 22, minutes: 20 }
-          - { part: e2e, node: 22, minutes: 40 }
-          # Node 20 is the oldest supported version. These two parts run the server and the installed package.
-          - { part: unit, node: 20, minutes: 25 }
-          - { part: e2e, node: 20, minutes: 40 }
+        script: ["test", "test:rest"]
+        # The package's minimum version, and the versions that the Node project supports.
+        node: [20, 22, 24, 26]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: npm test -- ${{ matrix.part }}
+      - run: npm run ${{ matrix.script }}

@@ -1,7 +1,7 @@
 /**
- * Runs the tour and all lessons the way a beginner would. `npm test` uses a phone viewport with reduced motion, in
- * which lessons jump from event to event. The full run plays them at normal speed, at both widths, and prints the
- * durations.
+ * Runs the tour and all lessons the way a beginner would. `npm run test:rest` uses a phone viewport with reduced
+ * motion, in which lessons jump from event to event. The full run plays them at normal speed, at both widths, and
+ * prints the durations.
  */
 
 import { type Page, expect } from "@playwright/test";

@@ -1,6 +1,6 @@
 /**
  * Runs the nginx and Caddy snippets as docs/deployment.md shows them, on loopback. Only the addresses are replaced. A
- * proxy that is not installed has no test; `npm test` fetches both where it can.
+ * proxy that is not installed has no test; `npm run test:rest` fetches both where it can.
  */
 
 import { spawn } from "node:child_process";

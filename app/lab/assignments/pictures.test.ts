@@ -12,7 +12,7 @@ import { nodeLabel } from "../node-label.ts";
 import { type Choosing, type Posed, answerTo, isRight, played } from "./assignment.ts";
 import { assignmentNamed, assignments } from "./index.ts";
 
-/** `npm test` checks a sample, and the long checks all seeds. */
+/** `npm run test:rest` checks a sample, and the long checks all seeds. */
 const SMALL_SEEDS = process.env["TABRING_OMIT_SLOW"] === "1" ? 3 : 15;
 const SEEDS = [...Array.from({ length: SMALL_SEEDS }, (_, i) => i + 1), 2 ** 32 - 1];
 

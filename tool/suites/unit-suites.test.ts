@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { LONG, REST, excludedFiles, unitTestFiles } from "./unit-suites.ts";
+
+const files = unitTestFiles();
+
+function filesRunBy(command: string | undefined): string[] {
+  const excluded = new Set(excludedFiles(command));
+  return files.filter((path) => !excluded.has(path));
+}
+
+test("each file of the command `all` runs in exactly one of `quick` and `rest`", () => {
+  expect([...filesRunBy("quick"), ...filesRunBy("rest")].sort()).toEqual(filesRunBy("all").sort());
+  expect(filesRunBy("quick")).toContain("src/core/node.test.ts");
+  expect(filesRunBy("rest")).toContain("e2e/node/servers.test.ts");
+});
+
+test("a long file runs only when no command is given", () => {
+  expect(filesRunBy("all")).not.toContain("e2e/node/move.test.ts");
+  expect(filesRunBy(undefined)).toContain("e2e/node/move.test.ts");
+});
+
+test("every prefix in the lists matches a test file, so a moved file cannot change its suite unnoticed", () => {
+  expect([...REST, ...LONG].filter((prefix) => !files.some((path) => path.startsWith(prefix)))).toEqual([]);
+});
+
+test("an unknown command is an error", () => {
+  expect(() => excludedFiles("fast")).toThrow('TABRING_SUITE must be quick, rest or all, but is "fast".');
+});

@@ -1,0 +1,79 @@
+/**
+ * Assigns each unit test file to a suite: "quick" runs in `npm test`, "rest" in `npm run test:rest`, and "long" only in
+ * `npm run test:long`. A file that neither list names is quick, so no file can fall between the commands.
+ */
+
+import { readdirSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+
+export type Suite = "quick" | "rest" | "long";
+
+/** Prefixes of the paths that `npm test` leaves to `npm run test:rest`. */
+export const REST = [
+  // The demo, the lab and the paper's experiments.
+  "app/",
+  "src/lab/",
+  "src/paper/",
+  // Tests that start the server and the command line as processes.
+  "cli/main.test.ts",
+  "e2e/",
+  // Tools, and tests that build the library or run the manual.
+  "bench/",
+  "tool/docs/page-snippets-run.test.ts",
+  "tool/docs/reference/",
+  "tool/fuzz/",
+  "tool/package/",
+  "tool/site/",
+  // React runs in two versions, each in a browser of its own.
+  "src/bindings/react",
+  // Slow tests of the library and the server.
+  "src/sim/older-builds/",
+];
+
+/** Prefixes of the paths of slow tests that rarely break. This list takes precedence over `REST`. */
+export const LONG = [
+  "app/lab/assignments/break-it.test.ts",
+  "e2e/node/aws-cli.test.ts",
+  "e2e/node/backup-script.test.ts",
+  "e2e/node/move.test.ts",
+  "src/lab/views/request-waterfall.test.ts",
+  "src/lab/worlds/seed-world.test.ts",
+  "src/lab/worlds/simulated-world.test.ts",
+  "src/paper/figures/",
+  "src/sim/run-pool.test.ts",
+  "src/sim/swarm.test.ts",
+  "src/sim/tables/table-run.test.ts",
+  "src/sim/thousand-visitors.test.ts",
+  "src/store/buckets/list-costs.test.ts",
+  "src/store/large-ring.test.ts",
+  "src/wire/recent-writes-bytes.test.ts",
+];
+
+function suiteOf(path: string): Suite {
+  const isIn = (prefixes: readonly string[]): boolean => prefixes.some((prefix) => path.startsWith(prefix));
+  return isIn(LONG) ? "long" : isIn(REST) ? "rest" : "quick";
+}
+
+/** The paths of all unit test files, relative to the repository root. */
+export function unitTestFiles(folder = ""): string[] {
+  const root = fileURLToPath(new URL("../..", import.meta.url));
+  return readdirSync(root + folder, { withFileTypes: true }).flatMap((entry) => {
+    if (/^(\..*|node_modules|dist|test-results)$/.test(entry.name)) return [];
+    if (entry.isDirectory()) return unitTestFiles(`${folder}${entry.name}/`);
+    return entry.name.endsWith(".test.ts") ? [folder + entry.name] : [];
+  });
+}
+
+const SUITES_OF_COMMAND = new Map<string, readonly Suite[]>([
+  ["quick", ["quick"]],
+  ["rest", ["rest"]],
+  ["all", ["quick", "rest"]],
+]);
+
+/** The files that a test command must not run. Without a command, as in `npx vitest`, every file may run. */
+export function excludedFiles(command: string | undefined): string[] {
+  if (command === undefined) return [];
+  const suites = SUITES_OF_COMMAND.get(command);
+  if (suites === undefined) throw new Error(`TABRING_SUITE must be quick, rest or all, but is "${command}".`);
+  return unitTestFiles().filter((path) => !suites.includes(suiteOf(path)));
+}
