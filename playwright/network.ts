@@ -6,6 +6,7 @@
  * being negotiated, and never afterwards.
  */
 
+import { BoundedMap } from "../src/base/bounded-map.ts";
 import type { Reach } from "./page-gate.ts";
 
 /** The server's name among the parties. No device can have it. */
@@ -17,7 +18,7 @@ const CONNECTIONS_MAX = 10_000;
 export class Network {
   readonly #devices = new Set<string>();
   readonly #offline = new Set<string>();
-  readonly #owners = new Map<string, string>();
+  readonly #owners = new BoundedMap<string, string>(CONNECTIONS_MAX);
   #groups: readonly (readonly string[])[] = [];
   #version = 0;
 
@@ -69,7 +70,6 @@ export class Network {
 
   claim(fingerprint: string, device: string): void {
     this.#owners.set(fingerprint, device);
-    if (this.#owners.size > CONNECTIONS_MAX) this.#owners.delete(this.#owners.keys().next().value!);
   }
 
   ownerOf(fingerprint: string): string | null {

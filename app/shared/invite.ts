@@ -13,6 +13,7 @@
  * projected. Their addresses, `#/class/<cluster>` and `#/class/<cluster>/shop`, leave the secret in the browser.
  */
 
+import { toBase64Url } from "../../src/base/base64.ts";
 import { CUT_OFF, type LinkFault, findLink } from "../../src/open/invite-text.ts";
 
 export interface Invite {
@@ -129,9 +130,5 @@ export function generateLetters(count: number): string {
 export function newInvite(): Invite {
   const cluster = `shop-${generateLetters(8)}`;
   const bytes = crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
-  const secret = btoa(String.fromCharCode(...bytes))
-    .replaceAll("+", "-")
-    .replaceAll("/", "_")
-    .replaceAll("=", "");
-  return { cluster, secret };
+  return { cluster, secret: toBase64Url(bytes) };
 }

@@ -6,6 +6,7 @@
  * Limit: WAITING_MAX requests without a reply. A request that never gets one is not counted.
  */
 
+import { BoundedMap } from "../../src/base/bounded-map.ts";
 import { TabringError } from "../../src/base/errors.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { Message } from "../../src/core/protocol/message.ts";
@@ -51,14 +52,13 @@ export class RequestMeter {
     ["replica-put", new Series("put", "replica", ["refused"])],
   ]);
   /** By peer and request id, oldest first. */
-  readonly #waiting = new Map<string, { readonly series: Series; readonly sinceMs: number }>();
+  readonly #waiting = new BoundedMap<string, { readonly series: Series; readonly sinceMs: number }>(WAITING_MAX);
 
   onReceived(peer: NodeId, bytes: Uint8Array): void {
     const series = this.#series.get(kindOfMessage(bytes) ?? "");
     const message = series && decoded(bytes);
     if (series === undefined || message === undefined || !("request" in message)) return;
     this.#waiting.set(`${peer} ${message.request}`, { series, sinceMs: performance.now() });
-    if (this.#waiting.size > WAITING_MAX) this.#waiting.delete(this.#waiting.keys().next().value!);
   }
 
   onSent(peer: NodeId, bytes: Uint8Array): void {

@@ -11,6 +11,7 @@
  */
 
 import { createHash, timingSafeEqual } from "node:crypto";
+import { LatestMap } from "../../src/base/bounded-map.ts";
 import { isGuestId } from "../../src/core/access/person.ts";
 import type { Millis, NodeId } from "../../src/core/protocol/identifiers.ts";
 import { type JoinTicket, memberToken } from "../../src/wire/join-ticket.ts";
@@ -68,7 +69,7 @@ export class Admission {
   readonly #options: AdmissionOptions;
   readonly #own = new Map<string, OwnCluster>();
   /** A guest's id is not the hash of its key, so the server remembers the key with which a guest was admitted. */
-  readonly #guestKeys = new Map<NodeId, string>();
+  readonly #guestKeys = new LatestMap<NodeId, string>(GUEST_KEYS_MAX);
 
   constructor(rooms: Rooms, options: AdmissionOptions) {
     this.#rooms = rooms;
@@ -128,11 +129,7 @@ export class Admission {
     const space = this.#provedSpaceFor(place);
     if (space === "none") return this.#rooms.evict(place, "room-full", this.#reportRoomFull(cluster));
     place.rank = isGuestId(node) ? "guest" : "member";
-    if (place.rank === "guest" && ticket !== undefined) {
-      this.#guestKeys.delete(node);
-      this.#guestKeys.set(node, ticket.key);
-      if (this.#guestKeys.size > GUEST_KEYS_MAX) this.#guestKeys.delete(this.#guestKeys.keys().next().value!);
-    }
+    if (place.rank === "guest" && ticket !== undefined) this.#guestKeys.set(node, ticket.key);
     const sends = space === "free" ? [] : this.#rooms.evict(space, "room-full", this.#reportRoomFull(cluster));
     return [...sends, ...this.#rooms.list(place)];
   }

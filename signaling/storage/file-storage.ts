@@ -17,6 +17,7 @@ import { join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
 import { InvalidArgumentError } from "../../src/driver/arguments.ts";
 import type { KeyRange } from "../../src/core/ring/key-range.ts";
+import { keysInRange } from "../../src/driver/keys-in-range.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageWrite, StoreName } from "../../src/driver/ports.ts";
 import { DataLimit } from "./data-limit.ts";
 import { lockFolder } from "./folder-lock.ts";
@@ -177,7 +178,7 @@ export class FileStorage implements Storage {
 
   async listKeys(range: KeyRange): Promise<readonly string[]> {
     if (this.#state !== "open") throw this.#refusal;
-    return this.#disk.recordKeys.list(range);
+    return keysInRange(this.#disk.recordKeys, range);
   }
 
   refusals(commits: readonly (readonly StorageWrite[])[]): readonly (StorageError | undefined)[] {

@@ -5,6 +5,7 @@
  */
 
 import type { TableRestored } from "../../src/api.ts";
+import { BoundedMap } from "../../src/base/bounded-map.ts";
 import { TableRestoreError } from "../../src/base/errors.ts";
 import type { Millis } from "../../src/core/protocol/identifiers.ts";
 import { TYPED } from "../../src/core/tables/address.ts";
@@ -31,7 +32,7 @@ export class TableArchive implements ArchivePort {
   readonly #backups: BackupOperations;
   readonly #running = new Set<string>();
   /** Oldest first. */
-  readonly #results = new Map<string, string>();
+  readonly #results = new BoundedMap<string, string>(JOBS_MAX);
   #restorer: Restorer | undefined;
   #replica: Replica | undefined;
   /** The log position of the last search for interrupted restores, and whether to search at the next commit. */
@@ -105,7 +106,6 @@ export class TableArchive implements ArchivePort {
     this.#searched.isDue = true;
     this.#running.delete(id);
     this.#results.set(id, textOf(result));
-    if (this.#results.size > JOBS_MAX) this.#results.delete(this.#results.keys().next().value!);
   }
 
   async #evaluate(text: string): Promise<unknown> {

@@ -8,6 +8,7 @@
  * while in one.
  */
 
+import { LatestMap } from "../base/bounded-map.ts";
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
 
@@ -28,7 +29,7 @@ export class PeerSearch {
   /** Wanted peers that the node has requested again since they were last signalled. */
   readonly #due = new Set<NodeId>();
   /** Number of signals sent to each peer since its last link. A previously linked peer starts at -1 for priority. */
-  readonly #signals = new Map<NodeId, number>();
+  readonly #signals = new LatestMap<NodeId, number>(MEMBERS_MAX);
   #allowed = BURST;
   #allowedAtMs: number;
   #stopTimer: (() => void) | undefined;
@@ -53,7 +54,7 @@ export class PeerSearch {
 
   onLinked(peer: NodeId): void {
     this.take(peer);
-    this.#count(peer, -1);
+    this.#signals.set(peer, -1);
     this.resume();
   }
 
@@ -72,18 +73,12 @@ export class PeerSearch {
       }
       this.#allowed--;
       this.#due.delete(peer);
-      this.#count(peer, signals(peer) + 1);
+      this.#signals.set(peer, signals(peer) + 1);
     }
   }
 
   stop(): void {
     this.#stopTimer?.();
     this.#stopTimer = undefined;
-  }
-
-  #count(peer: NodeId, signals: number): void {
-    this.#signals.delete(peer);
-    this.#signals.set(peer, signals);
-    if (this.#signals.size > MEMBERS_MAX) this.#signals.delete(this.#signals.keys().next().value!);
   }
 }

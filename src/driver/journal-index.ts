@@ -7,11 +7,12 @@
  * Limits: the journal's limits.
  */
 
+import { SortedList } from "../base/sorted-list.ts";
 import { keyOfRecord } from "../core/ring/address.ts";
 import { type KeyRange, keysIn } from "../core/ring/key-range.ts";
 import { type Entry, REMOVED } from "./journal-row.ts";
+import { keysInRange } from "./keys-in-range.ts";
 import type { RowStorage, ScanPage, ScanRange, StorageRead, StoreName } from "./ports.ts";
-import { SortedKeys } from "./sorted-keys.ts";
 
 /** The overhead of one indexed write, in bytes, in addition to its value. */
 export const ENTRY_WEIGHT = 64;
@@ -22,7 +23,7 @@ export class JournalIndex {
   weight = 0;
   readonly #storage: RowStorage;
   readonly #stores: Partial<Record<StoreName, Map<string, Map<string, Entry>>>> = {};
-  readonly #recordKeys = new SortedKeys();
+  readonly #recordKeys = new SortedList<string>();
 
   constructor(behind: RowStorage) {
     this.#storage = behind;
@@ -41,7 +42,7 @@ export class JournalIndex {
     entry.isNew = (replaced ?? entry).isNew;
     this.weight += entry.length + (replaced === undefined ? ENTRY_WEIGHT : -replaced.length);
     group.set(entry.key, entry);
-    if (replaced === undefined && entry.store === "records") this.#recordKeys.add(keyOfRecord(entry.key));
+    if (replaced === undefined && entry.store === "records") this.#recordKeys.set(keyOfRecord(entry.key));
     // A key that was created and deleted within the journal leaves nothing to checkpoint.
     if (entry.isNew && entry.length === REMOVED) this.drop(entry);
   }
@@ -56,7 +57,7 @@ export class JournalIndex {
 
   async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
     // Query the journal first, so that a key moved by a concurrent checkpoint is found at least once.
-    const here = this.#recordKeys.list(range);
+    const here = keysInRange(this.#recordKeys, range);
     const behind = await this.#storage.listKeys?.(range);
     return behind && keysIn(range, [...here, ...behind]);
   }

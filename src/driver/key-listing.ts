@@ -3,17 +3,18 @@
  * is still being built, the records are scanned once and their keys are kept in memory from then on.
  */
 
+import { SortedList } from "../base/sorted-list.ts";
 import { keyOfRecord } from "../core/ring/address.ts";
 import type { KeyRange } from "../core/ring/key-range.ts";
+import { keysInRange } from "./keys-in-range.ts";
 import type { Storage, StorageWrite } from "./ports.ts";
-import { SortedKeys } from "./sorted-keys.ts";
 
 const SCAN_PAGE = { before: "g", countMax: 1_024, bytesMax: 4 * 1_048_576 };
 
 export class KeyListing {
   readonly #storage: Pick<Storage, "scan" | "listKeys">;
   readonly #committed: () => Promise<void>;
-  #fallback: { readonly keys: SortedKeys; readonly scanned: Promise<void> } | undefined;
+  #fallback: { readonly keys: SortedList<string>; readonly scanned: Promise<void> } | undefined;
 
   /** `committed` resolves when all commits submitted so far have completed. */
   constructor(storage: Pick<Storage, "scan" | "listKeys">, committed: () => Promise<void>) {
@@ -26,7 +27,7 @@ export class KeyListing {
     if (this.#fallback === undefined) return;
     for (const { store, key, value } of writes) {
       if (store !== "records") continue;
-      if (value !== null) this.#fallback.keys.add(keyOfRecord(key));
+      if (value !== null) this.#fallback.keys.set(keyOfRecord(key));
       else if (hasSucceeded) this.#fallback.keys.delete(keyOfRecord(key));
     }
   }
@@ -41,7 +42,7 @@ export class KeyListing {
       return indexed;
     }
     if (this.#fallback === undefined) {
-      const keys = new SortedKeys();
+      const keys = new SortedList<string>();
       this.#fallback = { keys, scanned: this.#scanInto(keys) };
     }
     const fallback = this.#fallback;
@@ -51,13 +52,13 @@ export class KeyListing {
       if (this.#fallback === fallback) this.#fallback = undefined;
       throw error;
     }
-    return fallback.keys.list(range);
+    return keysInRange(fallback.keys, range);
   }
 
-  async #scanInto(keys: SortedKeys): Promise<void> {
+  async #scanInto(keys: SortedList<string>): Promise<void> {
     for (let after = ""; ;) {
       const { entries, done } = await this.#storage.scan("records", { after, ...SCAN_PAGE });
-      for (const [address] of entries) keys.add(keyOfRecord(address));
+      for (const [address] of entries) keys.set(keyOfRecord(address));
       if (done) return;
       after = entries.at(-1)![0];
     }

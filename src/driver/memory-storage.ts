@@ -10,10 +10,11 @@
  */
 
 import { StorageError } from "../base/errors.ts";
+import { SortedList } from "../base/sorted-list.ts";
 import { keyOfRecord } from "../core/ring/address.ts";
 import type { KeyRange } from "../core/ring/key-range.ts";
+import { keysInRange } from "./keys-in-range.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
-import { SortedKeys } from "./sorted-keys.ts";
 
 export type { ScanPage, ScanRange };
 
@@ -25,7 +26,7 @@ const PENDING_COMMITS_MAX = 65_536;
 /** A map from string to bytes that can be scanned in the order of UTF-16 code units. */
 export class SortedBytes {
   readonly #values = new Map<string, Uint8Array>();
-  readonly #keys = new SortedKeys();
+  readonly #keys = new SortedList<string>();
 
   get size(): number {
     return this.#values.size;
@@ -37,7 +38,7 @@ export class SortedBytes {
 
   set(key: string, value: Uint8Array): void {
     const { size } = this.#values;
-    if (this.#values.set(key, value).size > size) this.#keys.add(key);
+    if (this.#values.set(key, value).size > size) this.#keys.set(key);
   }
 
   delete(key: string): void {
@@ -55,8 +56,8 @@ export class SortedBytes {
   scan(range: ScanRange): ScanPage {
     const entries: (readonly [string, Uint8Array])[] = [];
     let bytes = 0;
-    for (const key of this.#keys.after(range.after)) {
-      if (key >= range.before) break;
+    for (const key of this.#keys.between(range.after, range.before)) {
+      if (key === range.after || key === range.before) continue;
       const value = this.#values.get(key)!;
       bytes += value.length;
       const isFull = entries.length >= range.countMax || bytes > range.bytesMax;
@@ -82,7 +83,7 @@ export class MemoryDisk {
     history: new SortedBytes(),
   };
   /** The index of `records` by key. */
-  readonly recordKeys = new SortedKeys();
+  readonly recordKeys = new SortedList<string>();
   bytes = 0;
 
   apply(writes: readonly StorageWrite[]): void {
@@ -94,7 +95,7 @@ export class MemoryDisk {
       else map.set(key, value);
       if (store !== "records") continue;
       if (value === null) this.recordKeys.delete(keyOfRecord(key));
-      else if (before === undefined) this.recordKeys.add(keyOfRecord(key));
+      else if (before === undefined) this.recordKeys.set(keyOfRecord(key));
     }
   }
 
@@ -163,7 +164,7 @@ export class MemoryStorage implements Storage {
 
   async listKeys(range: KeyRange): Promise<readonly string[]> {
     if (this.#state !== "open") throw closedError();
-    return this.disk.recordKeys.list(range);
+    return keysInRange(this.disk.recordKeys, range);
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,6 @@
 /** Generates and decodes a cluster's secret and keys. */
 
+import { fromBase64Url, toBase64Url } from "../base/base64.ts";
 import { toHex } from "../base/bytes.ts";
 
 /** Random bytes are fetched in batches: each put needs 16, and fetching 16 costs as much as fetching thousands. */
@@ -22,8 +23,7 @@ export function random(bytes: number): Uint8Array<ArrayBuffer> {
  */
 export function parseSecret(text: string): Uint8Array | undefined {
   if (typeof text !== "string" || !/^[A-Za-z0-9_-]{43}$/.test(text)) return undefined;
-  const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
-  return Uint8Array.from(binary, (character) => character.charCodeAt(0));
+  return fromBase64Url(text);
 }
 
 /**
@@ -34,10 +34,7 @@ export function parseSecret(text: string): Uint8Array | undefined {
  * ```
  */
 export function newCluster(): { cluster: string; secret: string } {
-  const secret = btoa(String.fromCharCode(...random(32)))
-    .replaceAll("+", "-")
-    .replaceAll("/", "_")
-    .replace(/=+$/, "");
+  const secret = toBase64Url(random(32));
   return { cluster: toHex(random(8)), secret };
 }
 

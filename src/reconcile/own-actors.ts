@@ -7,6 +7,8 @@
  * Limit: ACTORS_MAX actors, with least-recently-used eviction. A new actor replaces an evicted one when needed.
  */
 
+import { LatestMap } from "../base/bounded-map.ts";
+
 const ACTORS_MAX = 10_000;
 
 /** The id of one change. */
@@ -14,7 +16,7 @@ export type Step = readonly [actor: string, step: number];
 
 export class OwnActors {
   readonly #generateId: () => string;
-  readonly #latest = new Map<string, number>();
+  readonly #latest = new LatestMap<string, number>(ACTORS_MAX);
 
   /** `generateId` must generate a globally unique actor name. */
   constructor(generateId: () => string) {
@@ -24,9 +26,7 @@ export class OwnActors {
   /** Returns a new, unique id for a change to a value that includes the changes in `seen`. */
   next(seen: readonly Step[]): Step {
     const [actor, step] = seen.find(([actor, step]) => this.#latest.get(actor) === step) ?? [this.#generateId(), 0];
-    this.#latest.delete(actor);
     this.#latest.set(actor, step + 1);
-    if (this.#latest.size > ACTORS_MAX) this.#latest.delete(this.#latest.keys().next().value!);
     return [actor, step + 1];
   }
 }

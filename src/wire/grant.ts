@@ -16,6 +16,7 @@ import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { concatBytes } from "@noble/hashes/utils.js";
 import { assert } from "../base/assert.ts";
+import { fromBase64Url, toBase64Url } from "../base/base64.ts";
 import { toHex, utf8Encode, utf8Length } from "../base/bytes.ts";
 import { MalformedMessageError } from "../base/errors.ts";
 import type { GrantId, GuestPass } from "../core/access/guest-protocol.ts";
@@ -23,10 +24,6 @@ import type { Person } from "../core/access/person.ts";
 import { ROLE_NAME } from "../core/access/role.ts";
 import { hex, list, optional, struct, text } from "./fields.ts";
 import { finishEncoding, startDecoding, startEncoding } from "./primitives.ts";
-
-/** Declared here because every runtime has these functions, and they have no side effects. */
-declare const atob: (base64: string) => string;
-declare const btoa: (bytes: string) => string;
 
 /** No grant has more characters than this. */
 export const GRANT_LENGTH_MAX = 1_536;
@@ -114,8 +111,7 @@ export function issueGrant(issuer: GrantIssuer, terms: GrantTerms): string {
 /** Parses a grant without verifying it. Returns undefined if the string is not a whole grant. */
 export function readGrant(grant: string): GrantContents | undefined {
   if (grant.length > GRANT_LENGTH_MAX || grant.length % 4 === 1 || !/^[\w-]+$/.test(grant)) return undefined;
-  const base64 = grant.slice(HEADER_LENGTH).replaceAll("-", "+").replaceAll("_", "/");
-  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+  const bytes = fromBase64Url(grant.slice(HEADER_LENGTH));
   // This checks the header, and rejects other spellings of the same bytes.
   if (textOf(bytes) !== grant) return undefined;
   try {
@@ -161,7 +157,6 @@ function isValid({ role, scopes }: GrantTerms): boolean {
 }
 
 function textOf(bytes: Uint8Array): string {
-  const base64 = btoa(String.fromCharCode(...bytes));
-  const body = base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  const body = toBase64Url(bytes);
   return `${FORMAT}${(HEADER_LENGTH + body.length).toString(16).padStart(3, "0")}${body}`;
 }

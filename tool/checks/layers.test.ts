@@ -85,6 +85,8 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/lab/",
       "src/core/protocol/identifiers.ts",
       "src/base/assert.ts",
+      "src/base/base64.ts",
+      "src/base/bounded-map.ts",
       "src/base/crc32.ts",
       "src/base/errors.ts",
       "src/base/limits.ts",

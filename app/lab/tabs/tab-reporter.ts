@@ -7,10 +7,10 @@
  */
 
 import type { Store } from "../../../src/api.ts";
+import { LatestMap } from "../../../src/base/bounded-map.ts";
 import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
 import { TabringError } from "../../../src/base/errors.ts";
 import { CATCHABLE_KINDS, type CatchableKind, type PutContext } from "../../../src/lab/worlds/actions.ts";
-import { LatestMap } from "../../../src/lab/trace/bounded-map.ts";
 import {
   HappeningWriter,
   NO_FAULTS,

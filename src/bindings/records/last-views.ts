@@ -4,6 +4,7 @@
  * Limit: RECORDS_MAX records, with least-recently-used eviction. A `put` of a forgotten record sets all its fields.
  */
 
+import { LatestMap } from "../../base/bounded-map.ts";
 import type { FieldRecord, Seen } from "../../reconcile/field-record.ts";
 import type { View } from "./record-values.ts";
 
@@ -11,13 +12,11 @@ const RECORDS_MAX = 20_000;
 
 /** Addresses have the form `bucket/key`. Their Unicode forms count as one, as they do in a bucket by default. */
 export class LastViews {
-  readonly #byAddress = new Map<string, { readonly view: View; readonly seen: Seen }>();
+  readonly #byAddress = new LatestMap<string, { readonly view: View; readonly seen: Seen }>(RECORDS_MAX);
 
   add(address: string, { seen }: FieldRecord, view: View): void {
     const name = address.normalize();
-    this.#byAddress.delete(name);
     this.#byAddress.set(name, { view, seen });
-    if (this.#byAddress.size > RECORDS_MAX) this.#byAddress.delete(this.#byAddress.keys().next().value!);
   }
 
   /** Undefined also if the record shares no history with the view, because it was deleted and created again. */

@@ -4,7 +4,7 @@
  */
 
 import { type Awareness, encodeAwarenessUpdate } from "y-protocols/awareness";
-import { fromBase64 } from "./base64.ts";
+import { fromBase64 } from "../../base/base64.ts";
 
 export interface AwarenessEntry {
   readonly client: number;

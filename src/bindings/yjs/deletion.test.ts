@@ -3,11 +3,11 @@
 import { expect, test, vi } from "vitest";
 import * as Y from "yjs";
 import type { Store } from "../../api.ts";
+import { toBase64 } from "../../base/base64.ts";
 import { IncompleteListError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { classroom, refusedAs } from "../../store/access/testing/classroom.ts";
 import { DocumentDeletedError, type OrphanedUpdates, type TabringProvider, deleteDocument } from "../../yjs.ts";
-import { toBase64 } from "./base64.ts";
 import { PIECES } from "./pieces.ts";
 import {
   captureWarnings,

@@ -12,12 +12,12 @@ import {
   removeAwarenessStates,
 } from "y-protocols/awareness";
 import type { Person, Store } from "../../api.ts";
+import { toBase64 } from "../../base/base64.ts";
 import { isPlain } from "../../driver/arguments.ts";
 import { callAside } from "../../driver/request-errors.ts";
 import { type Present, presence } from "../../presence.ts";
 import { isShallow } from "../guest-traffic.ts";
 import { type AwarenessEntry, decodeEntry, encodeEntry } from "./awareness-entry.ts";
-import { toBase64 } from "./base64.ts";
 
 /** Yjs generates 32-bit client ids. */
 const FIRST_SUBSTITUTE = 2 ** 32;

@@ -7,13 +7,13 @@
  */
 
 import type { Channel, Store } from "../../api.ts";
+import { fromBase64, toBase64 } from "../../base/base64.ts";
 import type { AccessError } from "../../base/errors.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
 import { warnAside } from "../../store/live.ts";
 import { intervalMs, trySend } from "../guest-traffic.ts";
 import { throttle } from "../throttle.ts";
-import { fromBase64, toBase64 } from "./base64.ts";
 import { assertValidUpdate, mergeAll } from "./updates.ts";
 
 const SEND_MS: Millis = 25;

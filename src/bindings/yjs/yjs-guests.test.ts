@@ -3,11 +3,11 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
 import type { Role, Store } from "../../api.ts";
+import { toBase64 } from "../../base/base64.ts";
 import { presence } from "../../presence.ts";
 import { classroom, refusedAs } from "../../store/access/testing/classroom.ts";
 import { TabringProvider } from "../../yjs.ts";
 import { encodeEntry } from "./awareness-entry.ts";
-import { toBase64 } from "./base64.ts";
 
 const READER: Role = { documents: { read: ["notes"] } };
 const WRITER: Role = { documents: { write: ["notes"] } };

@@ -4,11 +4,11 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import type { Store } from "../../api.ts";
+import { toBase64 } from "../../base/base64.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
 import { TabringProvider } from "../../yjs.ts";
-import { toBase64 } from "./base64.ts";
 
 let cluster: MemoryCluster;
 let [a, b, phone] = [] as unknown as [Store, Store, Store];

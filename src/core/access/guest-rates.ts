@@ -5,6 +5,7 @@
  * Limits: BUCKETS_MAX buckets, evicting the least recently used.
  */
 
+import { LatestMap } from "../../base/bounded-map.ts";
 import { TokenBucket } from "../../base/token-bucket.ts";
 import type { Millis } from "../protocol/identifiers.ts";
 import type { GuestPass } from "./guest-protocol.ts";
@@ -21,7 +22,7 @@ const BUCKETS_MAX = 16_384;
 export type GuestWork = "requests" | "messages" | "upkeep";
 
 export class GuestRates {
-  readonly #buckets = new Map<string, TokenBucket>();
+  readonly #buckets = new LatestMap<string, TokenBucket>(BUCKETS_MAX);
 
   get memory(): unknown {
     return [...this.#buckets].map(([name, bucket]) => [name, bucket.memory]);
@@ -46,9 +47,7 @@ export class GuestRates {
     // The name includes the limits, so that a changed role takes effect immediately.
     const name = `${owner} ${perSecond} ${burst}`;
     const bucket = this.#buckets.get(name) ?? new TokenBucket(perSecond, burst, now);
-    this.#buckets.delete(name);
     this.#buckets.set(name, bucket);
-    if (this.#buckets.size > BUCKETS_MAX) this.#buckets.delete(this.#buckets.keys().next().value!);
     return bucket;
   }
 }

@@ -9,6 +9,7 @@
  * Limits: STREAMS_MAX authors are tracked. Each may send PER_SECOND messages per second across all its channels.
  */
 
+import { LatestMap } from "../../base/bounded-map.ts";
 import { TokenBucket } from "../../base/token-bucket.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -26,7 +27,7 @@ export class ChannelRouter {
   readonly #peers: Peers;
   readonly #passesOn: boolean;
   /** Keyed by author and stream, least recently active first. */
-  readonly #streams = new Map<string, { readonly sequence: number; readonly allowed: TokenBucket }>();
+  readonly #streams = new LatestMap<string, { readonly sequence: number; readonly allowed: TokenBucket }>(STREAMS_MAX);
   #stream: number | undefined;
   #sequence = 0;
 
@@ -62,9 +63,7 @@ export class ChannelRouter {
     const known = this.#streams.get(name);
     if (known !== undefined && sequence <= known.sequence) return false;
     const allowed = known?.allowed ?? new TokenBucket(PER_SECOND, BURST, now);
-    this.#streams.delete(name);
     this.#streams.set(name, { sequence, allowed });
-    if (this.#streams.size > STREAMS_MAX) this.#streams.delete(this.#streams.keys().next().value!);
     return allowed.tryTake(1, now);
   }
 

@@ -3,9 +3,9 @@
  * log entries, needs no backfill and never lags.
  */
 
+import { SortedList } from "../../base/sorted-list.ts";
 import { END } from "./address.ts";
 import { type Row, rowWeight } from "./entry.ts";
-import { SortedList } from "./sorted-list.ts";
 
 export interface IndexDefinition {
   /** The prefix of the table's addresses. */

@@ -1,10 +1,10 @@
 /** The state machine: all items as of the last committed entry, and the outcomes of the most recent operations. */
 
+import { SortedList } from "../../base/sorted-list.ts";
 import type { Millis } from "../protocol/identifiers.ts";
 import { encodePart } from "./address.ts";
 import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, batchesOf } from "./entry.ts";
 import { type IndexDefinition, RowIndex } from "./row-index.ts";
-import { SortedList } from "./sorted-list.ts";
 
 export const OUTCOME_WEIGHT = 64;
 /** Keeps a page below 64 KiB, the size at which Chromium moves a value into a file of its own. */

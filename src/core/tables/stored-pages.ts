@@ -9,9 +9,9 @@
  * Limits: one record per page.
  */
 
+import { SortedList, lowerBound } from "../../base/sorted-list.ts";
 import { type Entry, type Page, type Row, batchesOf, rowWeight } from "./entry.ts";
 import { OUTCOME_WEIGHT, PAGE_WEIGHT, type Rows } from "./rows.ts";
-import { SortedList, lowerBound } from "./sorted-list.ts";
 import type { TableDisk } from "./table-disk.ts";
 
 const pageOf = (rows: readonly Row[]): Page => ({ rows, outcomes: [], entries: [] });

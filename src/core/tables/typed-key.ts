@@ -4,12 +4,12 @@
  * in the step in which it enters an era, and may not have loaded that code.
  */
 
+import { toBase64 } from "../../base/base64.ts";
 import { fromHex, utf8Decode } from "../../base/bytes.ts";
 import { list, object, oneOf } from "../protocol/shapes.ts";
 import { parsed } from "./group-message.ts";
 import type { KeyPart } from "./table-request.ts";
 
-const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const [EXPONENT_MIN, EXPONENT_MAX] = [-130, 125];
 
 const attributes = list(1, object({ type: oneOf("S", "N", "B") }));
@@ -22,7 +22,7 @@ export function typedKeyOf(key: readonly KeyPart[], settings: string | null | un
   const values = key.map((part, place) => {
     if (types[place] === "N") return numberIn(String(part));
     const bytes = fromHex(String(part));
-    return bytes && (types[place] === "S" ? utf8Decode(bytes) : base64Of(bytes));
+    return bytes && (types[place] === "S" ? utf8Decode(bytes) : toBase64(bytes));
   });
   return types.length === key.length && values.every((value) => value !== undefined) ? values : undefined;
 }
@@ -37,10 +37,4 @@ function numberIn(part: string): string | undefined {
   const whole = point > 0 ? digits.slice(0, point).padEnd(point, "0") : "0";
   const fraction = point > 0 ? digits.slice(point) : "0".repeat(-point) + digits;
   return (isNegative ? "-" : "") + whole + (fraction && `.${fraction}`);
-}
-
-function base64Of(bytes: Uint8Array): string {
-  const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, "0")).join("");
-  const text = bits.replace(/.{1,6}/g, (sextet) => BASE64[Number.parseInt(sextet.padEnd(6, "0"), 2)]!);
-  return text.padEnd(4 * Math.ceil(text.length / 4), "=");
 }

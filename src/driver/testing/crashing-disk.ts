@@ -8,6 +8,7 @@
 import { StorageError } from "../../base/errors.ts";
 import type { Prng } from "../../base/prng.ts";
 import { DiskFullError } from "../journal.ts";
+import { keysInRange } from "../keys-in-range.ts";
 import { MemoryDisk } from "../memory-storage.ts";
 import type { Durability, NumberedRow, RowStorage, StorageWrite } from "../ports.ts";
 
@@ -67,7 +68,7 @@ export class CrashingDisk {
       close: async () => void (isOpen = false),
       read: (reads) => call("read", "stores", () => reads.map(({ store, key }) => stores[store].get(key)?.slice())),
       scan: (store, range) => call("scan", "stores", () => structuredClone(stores[store].scan(range))),
-      listKeys: (range) => call("scan", "stores", () => this.behind.recordKeys.list(range)),
+      listKeys: (range) => call("scan", "stores", () => keysInRange(this.behind.recordKeys, range)),
       commit: (writes, durability) => call("commit", "stores", () => this.#write(writes), durability),
       append: (writes, durability, row) => call("append", "rows", () => this.#write(writes, row), durability),
       readRows: (first, last) => call("readRows", "rows", () => this.#rowsBetween(first, last)),

@@ -12,6 +12,7 @@
  * each.
  */
 
+import { LatestMap } from "../../base/bounded-map.ts";
 import { keyOfRecord, parseHintAddress } from "../../core/ring/address.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
@@ -19,7 +20,6 @@ import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identif
 import { isGone } from "../../core/membership/membership.ts";
 import type { ClientResult, Message } from "../../core/protocol/message.ts";
 import { type LabAction, validateAction, describeAct, isRequest } from "../worlds/actions.ts";
-import { LatestMap } from "../trace/bounded-map.ts";
 import { type Moment, forgetBefore, momentAt } from "../time/value-history.ts";
 import { type KeyState, type KnownTab, RecordedWorld, type Recording } from "../worlds/recorded-world.ts";
 import { listIn } from "../worlds/rings.ts";

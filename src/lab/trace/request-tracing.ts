@@ -10,12 +10,12 @@
  * Limits: the latest THREADS_MAX requests and EXCHANGES_MAX messages are kept.
  */
 
+import { LatestMap } from "../../base/bounded-map.ts";
 import { type Dot, type DvvSet, covers } from "../../core/replica/dvvset.ts";
 import type { Effect, Note } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
 import type { Message } from "../../core/protocol/message.ts";
-import { LatestMap } from "./bounded-map.ts";
 
 export const THREADS_MAX = 1_000;
 export const EXCHANGES_MAX = 20_000;

@@ -12,9 +12,9 @@
  * Limits: TRACE_RECORDS_MAX records; FLIGHTS_ENDED_MAX ended flights, unless the world sets another limit.
  */
 
+import { LatestMap } from "../../base/bounded-map.ts";
 import { hash52 } from "../../base/hash52.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { LatestMap } from "./bounded-map.ts";
 import { type CausalClock, tick } from "./causal-clock.ts";
 import {
   FLIGHTS_ENDED_MAX,

@@ -13,6 +13,7 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
+import { LatestMap } from "../../base/bounded-map.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { Prng } from "../../base/prng.ts";
 import { positionOf, recordAddress } from "../../core/ring/address.ts";
@@ -29,7 +30,6 @@ import { type NetworkProfile, calmNetwork } from "../../sim/world/virtual-networ
 import { calmStorage } from "../../sim/world/virtual-storage.ts";
 import { ACTION_KINDS, type LabAction, type PutContext, validateAction, describeAct, isRequest } from "./actions.ts";
 import type { Calls } from "../tables/calls.ts";
-import { LatestMap } from "../trace/bounded-map.ts";
 import { LoadGenerator, type LoadEnvironment, type Answer } from "./load-generator.ts";
 import { type LabOptions, type StartingNode, validateOptions } from "./options.ts";
 import { SimulationObserver } from "./simulation-observer.ts";

@@ -7,13 +7,13 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { LatestMap } from "../../base/bounded-map.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
 import type { ClientResult } from "../../core/protocol/message.ts";
 import type { Observer } from "../../sim/world/simulator-options.ts";
 import type { Simulator } from "../../sim/world/simulator.ts";
-import { LatestMap } from "../trace/bounded-map.ts";
 import { listIn } from "./rings.ts";
 import { isTraced, type Asked, Tracer, type UnderWay, askedIn } from "../trace/tracer.ts";
 import { TraceRecorder } from "../trace/trace-recorder.ts";

@@ -10,6 +10,7 @@
  */
 
 import type { BucketPutResult } from "../../api.ts";
+import { BoundedMap } from "../../base/bounded-map.ts";
 import { crc32 } from "../../base/crc32.ts";
 import { OperationReusedError, QuorumError } from "../../base/errors.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
@@ -97,8 +98,8 @@ function isRetry(first: Use, second: Use, toleranceMs: Millis): boolean {
 export class OperationUses {
   readonly #host: OperationHost;
   /** By id and key. */
-  readonly #uses = new Map<string, Use>();
-  readonly #updates = new Map<string, UpdateAttempt>();
+  readonly #uses = new BoundedMap<string, Use>(USES_MAX);
+  readonly #updates = new BoundedMap<string, UpdateAttempt>(UPDATES_MAX);
   /** For each key with a put that is waiting for its read: settles when the key's last queued put has been sent. */
   readonly #unsent = new Map<Key, Promise<unknown>>();
 
@@ -117,10 +118,10 @@ export class OperationUses {
   async record<Result>(key: Key, operation: string, use: Use, writing: Promise<Result>): Promise<Result> {
     try {
       const result = await writing;
-      if (result !== undefined) remember(this.#uses, USES_MAX, operation + key, use);
+      if (result !== undefined) this.#uses.set(operation + key, use);
       return result;
     } catch (error) {
-      if (error instanceof QuorumError && error.mayTakeEffect) remember(this.#uses, USES_MAX, operation + key, use);
+      if (error instanceof QuorumError && error.mayTakeEffect) this.#uses.set(operation + key, use);
       throw error;
     }
   }
@@ -135,7 +136,7 @@ export class OperationUses {
   }
 
   onUpdate(key: Key, operation: string, attempt: UpdateAttempt): void {
-    remember(this.#updates, UPDATES_MAX, operation + key, attempt);
+    this.#updates.set(operation + key, attempt);
   }
 
   /** Sends a put or a delete, after the checks if its id `mayBeReused`. Puts of one key keep their order. */
@@ -180,8 +181,4 @@ export class OperationUses {
     const owner = this.#host.firstOwner(key);
     return timeoutMs >= DETOUR_MS || got.report.answered.includes(owner) ? { ...put, prefer: owner } : put;
   }
-}
-
-function remember<Value>(map: Map<string, Value>, sizeMax: number, name: string, value: Value): void {
-  if (map.set(name, value).size > sizeMax) map.delete(map.keys().next().value!);
 }

@@ -8,6 +8,7 @@
  * Limits: KEYS_MAX keys, evicted oldest first.
  */
 
+import { BoundedMap } from "../../base/bounded-map.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/protocol/message.ts";
 import { type Clock, type Dot, counterOf, joinClocks } from "../../core/replica/dvvset.ts";
@@ -16,7 +17,7 @@ const KEYS_MAX = 4_096;
 
 export class RejectedDots {
   /** All dots of the actor above the counter `after`, up to `last`, were rejected. */
-  readonly #runs = new Map<Key, { readonly after: number; readonly last: Dot }>();
+  readonly #runs = new BoundedMap<Key, { readonly after: number; readonly last: Dot }>(KEYS_MAX);
 
   /** The write must never be sent again. */
   add(key: Key, { actor, context }: ClientWrite): void {
@@ -24,7 +25,6 @@ export class RejectedDots {
     const run = this.#runs.get(key);
     const after = run !== undefined && run.last.actor === actor && run.last.counter === before ? run.after : before;
     this.#runs.set(key, { after, last: { actor: actor!, counter: before + 1 } });
-    if (this.#runs.size > KEYS_MAX) this.#runs.delete(this.#runs.keys().next().value!);
   }
 
   /** Extends the context over the rejected dots, unless it would then also cover a write that it has not seen. */

@@ -5,6 +5,7 @@
  * Limits: KEYS_MAX keys. An evicted key is read again before its next write.
  */
 
+import { BoundedMap } from "../../base/bounded-map.ts";
 import { SIBLINGS_MAX } from "../../base/limits.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Clock, type Sibling, covers, joinClocks } from "../../core/replica/dvvset.ts";
@@ -18,7 +19,7 @@ interface Seen {
 }
 
 export class SeenVersions {
-  readonly #keys = new Map<Key, Seen>();
+  readonly #keys = new BoundedMap<Key, Seen>(KEYS_MAX);
 
   of(key: Key): Seen | undefined {
     return this.#keys.get(key);
@@ -32,7 +33,6 @@ export class SeenVersions {
       clock: joinClocks(before.clock, clock),
       unplaced: [...before.unplaced, ...unplaced].slice(-SIBLINGS_MAX),
     });
-    if (this.#keys.size > KEYS_MAX) this.#keys.delete(this.#keys.keys().next().value!);
   }
 
   /** Marks the `unplaced` writes among these siblings as seen, so that the next write replaces them and no others. */

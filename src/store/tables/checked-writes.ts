@@ -12,6 +12,7 @@
  * Limits: ATTEMPTS_MAX attempts per call, and REMEMBERED_MAX attempts per store.
  */
 
+import { BoundedMap } from "../../base/bounded-map.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { OperationReusedError, OutcomeUnknownError, TimedOutError } from "../../base/errors.ts";
 import { md5Of } from "../../base/md5.ts";
@@ -56,7 +57,7 @@ interface Attempt {
 export const isChecked = ({ table, write }: Step): boolean => table.validator !== undefined && write.kind === "update";
 
 export class CheckedWrites {
-  readonly #attempts = new Map<string, Attempt>();
+  readonly #attempts = new BoundedMap<string, Attempt>(REMEMBERED_MAX);
 
   /** `given` is the option `operation`. Throws a `SchemaError` if an update would make its item invalid. */
   async write(steps: readonly Step[], given: unknown, requests: WriteRequests): Promise<WriteOutcome> {
@@ -67,7 +68,7 @@ export class CheckedWrites {
       const versions = earlier?.digest === digest ? earlier.versions : await validatedVersions(steps, requests);
       // A generated id contains the latest known log index, which the read has just brought up to date.
       const id: string = (operation ??= requests.newOperation());
-      this.#remember(id, { digest, versions });
+      this.#attempts.set(id, { digest, versions });
       const writes = steps.map(({ write }, at) =>
         requests.isBatch
           ? { ...write, readVersion: versions[at] }
@@ -77,7 +78,7 @@ export class CheckedWrites {
         if (!(error instanceof OperationReusedError) || earlier?.digest === digest) throw error;
         // The id belongs to another attempt, which a retry must still find here.
         if (earlier === undefined) this.#attempts.delete(id);
-        else this.#remember(id, earlier);
+        else this.#attempts.set(id, earlier);
         throw earlier === undefined ? unknownOutcome(id) : error;
       });
       const { failed, refused, items } = outcome;
@@ -89,11 +90,6 @@ export class CheckedWrites {
         throw new TimedOutError("other devices to stop writing the item");
       operation = successorOf(id, toHex(md5Of(utf8Encode(id))));
     }
-  }
-
-  #remember(operation: string, attempt: Attempt): void {
-    this.#attempts.set(operation, attempt);
-    if (this.#attempts.size > REMEMBERED_MAX) this.#attempts.delete(this.#attempts.keys().next().value!);
   }
 }
 

@@ -31,3 +31,11 @@ test("a sorted list behaves like a sorted map", () => {
   };
   fc.assert(fc.property(fc.array(run), fc.array(fc.tuple(number, number)), check), { numRuns: 40 });
 });
+
+test("a string is its own key", () => {
+  const list = new SortedList<string>();
+  for (const key of ["ba", "", "ab", "aa", "ab", "b"]) list.set(key);
+  expect([list.delete("a"), list.delete("b")]).toEqual([undefined, "b"]);
+  expect(list.all()).toEqual(["", "aa", "ab", "ba"]);
+  expect([...list.between("ab", "ba", true)]).toEqual(["ba", "ab"]);
+});
