@@ -242,8 +242,25 @@ test("imports are found in every syntactic form, but not in comments or strings"
   expect(importsOf("app/index.html", `<script type="module" src="/main.ts"></script>`)).toEqual([
     { to: "app/main.ts", typeOnly: false },
   ]);
-  const component = `<script lang="ts">import A from "./A.svelte";</script><p>import "./b.ts"</p>`;
+  const component = `<script lang="ts" generics="A<B>">import A from "./A.svelte";</script><p>import "./b.ts"</p>`;
   expect(importsOf("app/B.svelte", component)).toEqual([{ to: "app/A.svelte", typeOnly: false }]);
+});
+
+test.each([
+  [`import { a } from "./a.ts"; export { a };`, false],
+  [`import { type A, a } from "./a.ts";`, false],
+  [`export { type A, a } from "./a.ts";`, false],
+  [`export type * from "./a.ts";`, true],
+  [`export {} from "./a.ts";`, false],
+  ["void import(`./a.ts`);", false],
+  [`type A = import("./a.ts").A;`, true],
+  [`new URL("./a.ts", import.meta.url);`, false],
+])("a file that contains only %s has one import", (text, typeOnly) => {
+  expect(importsOf("b.ts", text)).toEqual([{ to: "a.ts", typeOnly }]);
+});
+
+test("a syntax error fails the check instead of hiding the file's imports", () => {
+  expect(() => importsOf("b.ts", `import "./a.ts"; const = ;`)).toThrow("b.ts: ");
 });
 
 test("no file imports from a higher layer", () => {

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import ts from "typescript";
 import { expect, test } from "vitest";
-import { everyNode, parse } from "./source-tree.ts";
+import { everyNode, parse } from "./syntax-tree.ts";
 
 const readCore = (path: string): string => readFileSync(new URL(`../../src/core/${path}`, import.meta.url), "utf8");
 

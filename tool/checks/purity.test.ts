@@ -6,7 +6,8 @@
 
 import ts from "typescript";
 import { expect, test } from "vitest";
-import { type Files, everyNode, files, isTest, parse, readTree } from "./source-tree.ts";
+import { type Files, files, isTest, readTree } from "./source-tree.ts";
+import { everyNode, parse } from "./syntax-tree.ts";
 
 const PURE = /^src\/(base|core|reconcile|wire|sim|paper|lab)\/.*\.ts$/;
 /** Command-line programs start processes and wait for them. */

@@ -1,8 +1,7 @@
-/** Reads and parses the repository's text files for the checks in this folder. */
+/** Reads the repository's text files for the checks in this folder. */
 
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import ts from "typescript";
 
 /** File contents by path, relative to the repository root. */
 export type Files = ReadonlyMap<string, string>;
@@ -42,22 +41,13 @@ export function readTree(): Files {
 }
 
 /** Returns the code in a file. For an HTML page or a Svelte component, this is the content of its `<script>` tags. */
-function scriptOf(path: string, text: string): string {
+export function scriptOf(path: string, text: string): string {
   if (!/\.(svelte|html)$/.test(path)) return text;
-  const scripts = [...text.matchAll(/<script\b([^>]*)>([\s\S]*?)<\/script>/g)];
+  const scripts = [...text.matchAll(/<script\b((?:"[^"]*"|[^>"])*)>([\s\S]*?)<\/script>/g)];
   return scripts
     .map(([, attributes = "", body = ""]) => {
       const source = /\bsrc="([^"]+)"/.exec(attributes)?.[1];
       return source === undefined ? body : `import ${JSON.stringify(source.replace(/^\/(?!\/)/, "./"))};`;
     })
     .join("\n");
-}
-
-export function parse(path: string, text: string): ts.SourceFile {
-  return ts.createSourceFile(path, scriptOf(path, text), ts.ScriptTarget.ES2022, true, ts.ScriptKind.TS);
-}
-
-export function everyNode(node: ts.Node, visit: (node: ts.Node) => void): void {
-  visit(node);
-  ts.forEachChild(node, (child) => everyNode(child, visit));
 }
