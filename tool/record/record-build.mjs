@@ -49,6 +49,7 @@ export { openStore, parseInvite } from "./src/index.ts";
 const GUESTS = `
 export { Credentials } from "./src/store/access/credentials.ts";
 export { Guest } from "./src/store/access/guest.ts";
+export { engine } from "./src/core/dynamodb/engine.ts";
 export { dynamodbConfig } from "./src/dynamodb.ts";
 `;
 

@@ -34,7 +34,7 @@ const ARCHIVE_FOLDERS = [".", "../signaling/table-history"];
 const ARCHIVE_SCRIPT = "../signaling/table-history/testing/run-archive-seeds.ts";
 /** A recorded build cannot contain the mutant, so the nodes that would run release 0.3.0 run the copied source. */
 const WITHOUT_RECORDED_BUILD = [
-  "sim/older-builds/version-4.js",
+  "sim/older-builds/release-node.ts",
   'export * from "../../core/dynamo-node.ts";\n',
 ] as const;
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */

@@ -1,14 +1,17 @@
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { runAnySeed } from "../any-seed.ts";
 import * as recorded from "./version-4.js";
 
-test.each([
-  { first: 33, options: {} },
-  { first: 4, options: { guests: true } },
-])("some seeds with the options $options run the recorded build of 0.3.0, and pass", ({ first, options }) => {
+test("some seeds with guests run the recorded build of 0.3.0, and pass", () => {
   const started = vi.spyOn(recorded.DynamoNode.prototype as { addTables(): void }, "addTables");
-  onTestFinished(() => started.mockRestore());
-  for (let seed = first; seed < first + 20 && started.mock.calls.length === 0; seed++)
-    expect(runAnySeed(seed, options).failure).toBeUndefined();
+  for (let seed = 4; seed < 24 && started.mock.calls.length === 0; seed++)
+    expect(runAnySeed(seed, { guests: true }).failure).toBeUndefined();
   expect(started).toHaveBeenCalled();
+});
+
+test("in some seeds with tables, the recorded build evaluates DynamoDB's requests with its own engine", () => {
+  const evaluated = vi.spyOn(recorded.engine, "write");
+  for (let seed = 5; seed < 25 && evaluated.mock.calls.length === 0; seed++)
+    expect(runAnySeed(seed, { tables: "sound-clocks" }).failure).toBeUndefined();
+  expect(evaluated).toHaveBeenCalled();
 });

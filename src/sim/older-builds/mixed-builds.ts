@@ -7,7 +7,7 @@ import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import type { NodeOptions } from "../../core/node.ts";
 import { RECORDED_VERSION } from "../faults/mixed-versions.ts";
 import type { SimulatedNode } from "../world/simulator-options.ts";
-import * as recorded from "./version-4.js";
+import * as release from "./release-node.ts";
 
 /**
  * A member that is limited to RECORDED_VERSION runs the recorded build at three starts of four, and otherwise the
@@ -16,5 +16,5 @@ import * as recorded from "./version-4.js";
 export function makeMixedNode(options: NodeOptions, light: boolean): SimulatedNode {
   if (light) return new DynamoClient(options);
   if (options.config.protocolMax !== RECORDED_VERSION || options.seed[0] % 4 === 0) return new DynamoNode(options);
-  return new recorded.DynamoNode(options);
+  return new release.DynamoNode(options);
 }
