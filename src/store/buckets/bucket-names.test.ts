@@ -123,6 +123,14 @@ describe("a guest", () => {
     expect(await namesOf(ada)).toEqual(["answers", "class", "one"]);
   });
 
+  test("whose role has no wildcard left to resolve gets a complete list, and no warning", async () => {
+    const { ada, member, warn } = await guestRoom({ read: ["class/", "answers/{self}", "answers/*/open", "*"] });
+    for (const key of ["class/1", `answers/${ada.status.person}`]) await member.put(key, ONE);
+    const listing = await ada.listBuckets();
+    expect([listing, listing.complete]).toEqual([[{ name: "answers" }, { name: "class" }], true]);
+    expect(warn).not.toHaveBeenCalled();
+  });
+
   test("that may read everything finds the buckets without being throttled, and is told of the limit", async () => {
     const { ada, member, cluster, warn } = await guestRoom({ read: ["/"] });
     const found = [" ", "*", "Z", "a", "ab", "~", "édité", "über"];

@@ -168,6 +168,33 @@ test.each(["stock", "accounts"])("a recovery of its home in %s makes a transacti
   expect((await cluster.run(send()))[0].item).toMatchObject({ cents: 1 });
 });
 
+test("a retried transaction returns no items, rather than some, if a participant has compacted its log", async () => {
+  const cluster = await TableCluster.bare(1);
+  const store = cluster.at(1);
+  for (const name of ["orders", "fees"])
+    await cluster.run(store.setTable(name, { partition: "id", partitions: "auto" }));
+  const [orders, fees] = [store.table("orders"), store.table("fees")];
+  const add = { update: { id: 1 }, change: { add: { cents: 5 } } };
+  const pay = () =>
+    store.transact(
+      [
+        { table: orders, ...add },
+        { table: fees, ...add },
+      ],
+      { operation: "c".repeat(32) },
+    );
+  const paid = { item: { id: 1, cents: 5 } };
+  expect(await cluster.run(pay())).toMatchObject([paid, paid]);
+  // A log keeps 4 MiB of entries. The group of "fees" is the transaction's home, and keeps its entry.
+  for (let i = 0; i < 20; i++) await cluster.run(orders.put({ id: 2, text: "x".repeat(250_000) }));
+  const applied = { written: true, item: undefined };
+  expect(await cluster.run(pay())).toMatchObject([applied, applied]);
+  expect(await cluster.run(store.together([orders, fees].map((table) => ({ table, get: { id: 1 } }))))).toMatchObject([
+    paid,
+    paid,
+  ]);
+});
+
 test("thresholds can change, but a table cannot become partitioned later", async () => {
   const { cluster, store, partitions, fill } = await bank(1);
   await cluster.run(store.setTable("accounts", { ...SETTINGS, partitions: { splitAtBytes: 1_000, max: 3 } }));

@@ -136,6 +136,13 @@ describe("tables", () => {
 });
 
 describe("UpdateTable", () => {
+  test("a request that names no change is rejected", () => {
+    const { call } = books();
+    const onlyDefinitions = { AttributeDefinitions: attributeDefinitions({ id: "S" }) };
+    for (const request of [{}, { GlobalSecondaryIndexUpdates: [] }, onlyDefinitions])
+      expect(() => call("UpdateTable", request)).toThrow(/ValidationException.*At least one of ProvisionedThroughput/);
+  });
+
   test("a new index holds the items whose key is usable, and later writes must have a usable key", () => {
     const { call, put, ids } = books();
     for (const [id, by] of Object.entries({ a: { S: "me" }, b: { N: "1" }, c: { S: "" }, d: undefined }))
