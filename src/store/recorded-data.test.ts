@@ -1,4 +1,4 @@
-/** The current build on data written by the builds of protocol versions 1 to 3 (`tool/record/record-data.mjs`). */
+/** The current build on data written by the builds of protocol versions 1 to 4 (`tool/record/record-data.mjs`). */
 
 import { readFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
@@ -6,7 +6,7 @@ import type { Store } from "../api.ts";
 import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
 import type { StoreName } from "../driver/ports.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
-import { expectRecordedTables } from "../testing/recorded-contents.ts";
+import { expectRecordedTableKinds, expectRecordedTables, recordedPartitions } from "../testing/recorded-contents.ts";
 
 let cluster: MemoryCluster;
 afterEach(() => cluster.close());
@@ -41,7 +41,7 @@ async function diskOf(version: number, n: number): Promise<MemoryDisk> {
   return disk;
 }
 
-test.each([1, 2, 3])(
+test.each([1, 2, 3, 4])(
   "the disks of version %i open with their members, settings, records and hints",
   async (version) => {
     cluster = new MemoryCluster("recorded");
@@ -61,22 +61,42 @@ test.each([1, 2, 3])(
 );
 
 // Node 1 has created the tables and has only a log. The others were sent a snapshot.
-test.each([{ nodes: [1, 2] }, { nodes: [2, 3] }, { nodes: [1, 2, 3, 4] }])(
-  "the tables of version 3 open intact on the disks of nodes $nodes",
-  async ({ nodes }) => {
-    cluster = new MemoryCluster("recorded");
-    for (const n of nodes) {
-      cluster.disks.set(n, await diskOf(3, n));
-      await cluster.open(n);
-    }
-    const cursor = rowsOf(3).find(({ store }) => (store as string) === "cursor")!.key;
-    await cluster.clock.during(expectRecordedTables(cluster.stores.at(-1)!, cursor));
-  },
-);
+test.each([
+  { version: 3, nodes: [1, 2] },
+  { version: 3, nodes: [2, 3] },
+  { version: 3, nodes: [1, 2, 3, 4] },
+  { version: 4, nodes: [1, 2, 3] },
+  { version: 4, nodes: [1, 2, 3, 4] },
+])("the tables of version $version open intact on the disks of nodes $nodes", async ({ version, nodes }) => {
+  cluster = new MemoryCluster("recorded");
+  for (const n of nodes) {
+    cluster.disks.set(n, await diskOf(version, n));
+    await cluster.open(n);
+  }
+  const cursor = rowsOf(version).find(({ store }) => (store as string) === "cursor")!.key;
+  const store = cluster.stores.at(-1)!;
+  await cluster.clock.during(expectRecordedTables(store, cursor));
+  if (version < 4) return;
+  await cluster.clock.during(expectRecordedTableKinds(store));
+  expect(await cluster.clock.during(recordedPartitions(store))).toBe(2);
+});
 
-test.each([2, 3])("an archive of version %i is restored", async (version) => {
+test.each([2, 3, 4])("an archive of version %i is restored", async (version) => {
   cluster = new MemoryCluster("new");
   const store = await cluster.open(1);
   await cluster.clock.during(store.restore(rowsOf(version).at(-1)!.value));
   expect(await notesAt(store)).toMatchObject(NOTES);
+});
+
+test("an archive of version 4 restores its plain, indexed, DynamoDB and partitioned tables", async () => {
+  cluster = new MemoryCluster("new");
+  const store = await cluster.open(1);
+  const { tables } = await cluster.clock.during(store.restore(rowsOf(4).at(-1)!.value));
+  const written = Object.fromEntries(tables.map((table) => [table.name, table.written]));
+  expect(written).toEqual({ accounts: 12, books: 3, loans: 1, seats: 3, stock: 3 });
+  const { item } = await cluster.clock.during(store.table("stock").get({ isbn: "emma" }));
+  expect(item).toEqual({ isbn: "emma", left: 2, size: { pages: 474 } });
+  await cluster.clock.during(expectRecordedTableKinds(store));
+  // An archive has the table's settings but not its partitions, and the items are now too small for a split.
+  expect(await cluster.clock.during(recordedPartitions(store))).toBe(1);
 });

@@ -1,7 +1,17 @@
 /** For tests: checks that a store has everything that `tool/record/recorded-contents.mjs` wrote with an older build. */
 
-import { expect } from "vitest";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
+import { expect, onTestFinished, vi } from "vitest";
 import type { Store } from "../api.ts";
+import { dynamodbConfig } from "../dynamodb.ts";
+
+/** Until the test ends, the wall clock runs from a minute after the recording, whose grants and history would expire. */
+export function resumeWallClockAfter(closedAt: number): void {
+  const { now } = Date;
+  const shiftMs = closedAt + 60_000 - now();
+  const spy = vi.spyOn(Date, "now").mockImplementation(() => now() + shiftMs);
+  onTestFinished(() => spy.mockRestore());
+}
 
 export async function expectRecordedBuckets(store: Store): Promise<void> {
   const notes = store.bucket<string>("notes");
@@ -41,4 +51,55 @@ export async function expectRecordedTables(store: Store, cursor: string): Promis
   expect(next).toMatchObject({ written: true, item: { left: 1 } });
   expect(await store.leftBehind()).toEqual([]);
   expect(store.status.tables).toMatchObject({ available: true, doubtful: false });
+}
+
+const LOAN = {
+  id: { N: "12345678901234567890123456789012345678" },
+  reader: { S: "ada" },
+  fee: { N: "0.1" },
+  stamp: { B: Uint8Array.of(0, 255) },
+  tags: { SS: ["rare"] },
+  notes: { L: [{ NULL: true }, { M: { late: { BOOL: false } } }] },
+};
+
+/** Reads and then changes the indexed, the DynamoDB and the partitioned table, which exist from version 4 on. */
+export async function expectRecordedTableKinds(store: Store): Promise<void> {
+  const books = store.table("books");
+  const byAusten = async () => (await books.query("Austen", { index: "byAuthor" })).items.map(({ title }) => title);
+  expect((await books.scan()).items).toHaveLength(3);
+  expect(await byAusten()).toEqual(["Emma", "Persuasion"]);
+  await books.put({ title: "Mansfield Park", author: "Austen", year: 1814 });
+  expect(await byAusten()).toEqual(["Mansfield Park", "Emma", "Persuasion"]);
+  await expect(books.put({ title: 1984 })).rejects.toMatchObject({ code: "invalid-table-request" });
+
+  const db = new DynamoDB(dynamodbConfig(store));
+  const { Items } = await db.query({
+    TableName: "loans",
+    IndexName: "byReader",
+    KeyConditionExpression: "reader = :reader",
+    ExpressionAttributeValues: { ":reader": LOAN.reader },
+  });
+  expect(Items).toEqual([LOAN]);
+  const { Attributes } = await db.updateItem({
+    TableName: "loans",
+    Key: { id: LOAN.id },
+    UpdateExpression: "ADD fee :more",
+    ExpressionAttributeValues: { ":more": { N: "0.2" } },
+    ReturnValues: "ALL_NEW",
+  });
+  expect(Attributes).toEqual({ ...LOAN, fee: { N: "0.3" } });
+
+  const table = store.table<{ id: number; cents: number }>("accounts");
+  const ids = Array.from({ length: 12 }, (_, id) => id);
+  const accounts = async () => (await table.scan()).items.toSorted((a, b) => a.id - b.id);
+  expect(await accounts()).toEqual(ids.map((id) => ({ id, cents: 100 })));
+  await store.transact(ids.map((id) => ({ table, update: { id }, change: { add: { cents: id } } })));
+  expect(await accounts()).toEqual(ids.map((id) => ({ id, cents: 100 + id })));
+}
+
+/** The number of partitions that serve the items of the partitioned table. */
+export async function recordedPartitions(store: Store): Promise<number> {
+  const reads = await Promise.all(Array.from({ length: 12 }, (_, id) => store.table("accounts").get({ id })));
+  expect(reads.map(({ report }) => report.group)).not.toContain(undefined);
+  return new Set(reads.map(({ report }) => report.group)).size;
 }

@@ -1,19 +1,15 @@
 /**
  * `node --import tsx tool/record/record-data.mjs TREE FILE`: records the data of an older build. TREE is a checkout of
  * that build with its packages installed. The build writes siblings, a tombstone and hints in a cluster of four nodes,
- * and table items if it has tables. FILE receives the contents of the disks, and an archive if the build can export
- * one. `src/store/recorded-data.test.ts` opens the result.
+ * and tables of every kind. FILE receives the contents of the disks, and an archive.
+ * `src/store/recorded-data.test.ts` opens the result.
  */
 
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { defaultParameters } from "../../src/core/protocol/config.ts";
-import { LeapingClock } from "../../src/driver/leaping-clock.ts";
-import { MemoryDisk, MemoryStorage, STORE_NAMES } from "../../src/driver/memory-storage.ts";
-import { nodeId } from "../../src/memory-cluster.ts";
-import { writeTables } from "./recorded-contents.mjs";
+import { writeTableKinds, writeTables } from "./recorded-contents.mjs";
 
 const [tree, file] = process.argv.slice(2);
 if (tree === undefined || file === undefined) {
@@ -23,6 +19,11 @@ if (tree === undefined || file === undefined) {
 const older = (path) => import(pathToFileURL(resolve(tree, "src", path)).href);
 const { TabringStore } = await older("store.ts");
 const { MemoryHub, MemoryTransport } = await older("driver/memory-transport.ts");
+const { MemoryDisk, MemoryStorage, STORE_NAMES } = await older("driver/memory-storage.ts");
+const { LeapingClock } = await older("driver/leaping-clock.ts");
+const { defaultParameters } = await older("core/protocol/config.ts");
+const { nodeId } = await older("memory-cluster.ts");
+const { dynamodbConfig } = await older("dynamodb.ts");
 
 const [clock, hub, stores] = [new LeapingClock(), new MemoryHub(), []];
 const disks = [1, 2, 3, 4].map(() => new MemoryDisk());
@@ -45,14 +46,15 @@ await put("cafe\u0301", "open");
 await put("both", "tea");
 await put("both", "coffee");
 await clock.during(store.delete("notes/gone", { context: (await put("gone", "soon")).context }));
-const cursor = store.setTable === undefined ? undefined : await clock.during(writeTables(store));
+const cursor = await clock.during(writeTables(store));
+await clock.during(writeTableKinds(store, dynamodbConfig));
 await clock.pass(30_000);
 await stores[3].close();
 for (const key of ["hinted/1", "hinted/2"]) await put(key, "late");
 
 const pieces = [];
 const exportAll = async () => {
-  for await (const bytes of store.export?.() ?? []) pieces.push(bytes);
+  for await (const bytes of store.export()) pieces.push(bytes);
 };
 await clock.during(exportAll());
 await Promise.all(stores.map((each) => each.close()));
@@ -62,11 +64,12 @@ for (const [i, disk] of disks.entries()) {
   const storage = new MemoryStorage({ disk });
   await storage.open();
   for (const name of STORE_NAMES) {
-    const { entries } = await storage.scan(name, { after: "", before: "\uffff", countMax: 1_000, bytesMax: 1e6 });
+    const { entries, done } = await storage.scan(name, { after: "", before: "\uffff", countMax: 1_000, bytesMax: 1e6 });
+    if (!done) throw new Error(`The store ${name} of node ${i + 1} is too large to record.`);
     for (const [key, bytes] of entries)
       rows.push(`${i + 1}\t${name}\t${key}\t${Buffer.from(bytes).toString("base64")}\n`);
   }
 }
-if (cursor !== undefined) rows.push(`0\tcursor\t${cursor}\t\n`);
-if (pieces.length > 0) rows.push(`0\tarchive\t\t${Buffer.concat(pieces).toString("base64")}\n`);
+rows.push(`0\tcursor\t${cursor}\t\n`);
+rows.push(`0\tarchive\t\t${Buffer.concat(pieces).toString("base64")}\n`);
 writeFileSync(file, rows.join(""));

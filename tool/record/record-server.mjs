@@ -1,36 +1,47 @@
 /**
  * `node --import tsx tool/record/record-server.mjs TREE FOLDER`: records a data folder as the server in the checkout
  * TREE writes it with `--keep`. The log has a compacted part and later entries, for both buckets and tables.
- * FOLDER.json receives the server's node id and invite. `e2e/node/recorded-folder.test.ts` opens the result.
+ * The folder also has roles, revocations and table history. FOLDER.json receives the server's node id and invite, the
+ * grants, and the times that a test needs. `e2e/node/recorded-folder.test.ts` opens the result.
  */
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { writeBuckets, writeTables } from "./recorded-contents.mjs";
+import { writeAccess, writeBuckets, writeHistory, writeTableKinds, writeTables } from "./recorded-contents.mjs";
 
 const [tree, dataFolder] = process.argv.slice(2);
 if (tree === undefined || dataFolder === undefined || existsSync(dataFolder)) {
   console.error("usage: node --import tsx tool/record/record-server.mjs TREE FOLDER, where FOLDER does not exist yet");
   process.exit(2);
 }
-const { startServer } = await import(pathToFileURL(resolve(tree, "signaling/store-server.ts")).href);
+const older = (path) => import(pathToFileURL(resolve(tree, path)).href);
+const { startServer } = await older("signaling/store-server.ts");
+const { dynamodbConfig } = await older("src/dynamodb.ts");
 
-let isCompacted = false;
-const onNotice = (text) => (isCompacted ||= /compact/i.test(text));
-const server = await startServer({ port: 0, host: "127.0.0.1", capacity: 1, dataFolder, onNotice });
+async function start() {
+  const started = await startServer({ port: 0, host: "127.0.0.1", capacity: 1, dataFolder });
+  await started.store.ready();
+  return started;
+}
+
+const first = await start();
+await writeBuckets(first.store);
+await first.store.bucket("filler").put("replaced", "soon");
+await first.store.bucket("filler").delete("replaced");
+await first.close();
+
+// The log now has replaced values, so the server compacts it when it starts again.
+const server = await start();
 const { store } = server;
-await store.ready();
-await writeBuckets(store);
-const filler = store.bucket("filler");
-while (!isCompacted) await filler.put("replaced", "x".repeat(4_000));
-await filler.delete("replaced");
 const cursor = await writeTables(store);
+await writeTableKinds(store, dynamodbConfig);
+const grants = await writeAccess(store);
+const moments = await writeHistory(store);
+const { node } = store.status;
 const { cluster, secret } = server.invite;
-writeFileSync(
-  `${dataFolder}.json`,
-  `${JSON.stringify({ node: store.status.node, cluster, secret, cursor }, null, 2)}\n`,
-);
 await server.close();
+const facts = { node, cluster, secret, cursor, grants, moments, closedAt: Date.now() };
+writeFileSync(`${dataFolder}.json`, `${JSON.stringify(facts, null, 2)}\n`);
 // The server hides its data folder from git, but this folder will be committed.
 rmSync(join(dataFolder, ".gitignore"));

@@ -3,6 +3,9 @@
  * verifies it.
  */
 
+import { setTimeout as pause } from "node:timers/promises";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
+
 /** Writes siblings, a tombstone, a key that is not Unicode-normalized, and a bucket with settings. */
 export async function writeBuckets(store) {
   const notes = store.bucket("notes");
@@ -21,13 +24,12 @@ export async function writeBuckets(store) {
  */
 export async function writeTables(store) {
   await store.setTable("stock", { partition: "isbn" });
-  await store.setTable("seats", { partition: "show", sort: "seat", expires: "until" });
+  await store.setTable("seats", { partition: "show", sort: "seat", sortType: "mixed", expires: "until" });
   const [stock, seats] = [store.table("stock"), store.table("seats")];
   await stock.put({ isbn: "emma", left: 3, size: { pages: 474 } });
   await stock.put({ isbn: "deleted" });
   await stock.put({ isbn: "dotted", "hold.by": "literal", hold: { by: "nested" } });
-  await stock.put({ isbn: "inexact", left: 100 });
-  await stock.update({ isbn: "inexact" }, { add: { left: -88.3 } });
+  await stock.put({ isbn: "inexact", left: 100 - 88.3 });
   await stock.update({ isbn: "emma" }, { add: { left: -1 } }, { operation: "1".repeat(32) });
   await stock.put({ isbn: "emma" }, { if: "absent", operation: "2".repeat(32) });
   await seats.put({ show: "mixed", seat: 12, by: "number" });
@@ -38,4 +40,84 @@ export async function writeTables(store) {
     { table: seats, put: { show: "hamlet", seat: "A1", by: "ada", until: Date.UTC(2200, 0) } },
   ]);
   return cursor;
+}
+
+/**
+ * Writes a table with an index, a table of the DynamoDB API, and a partitioned table that splits and then takes a
+ * transaction across its partitions. `dynamodbConfig` is that of the older build.
+ */
+export async function writeTableKinds(store, dynamodbConfig) {
+  const indexes = { byAuthor: { partition: "author", sort: "year" } };
+  await store.setTable("books", { partition: "title", partitionType: "string", indexes });
+  await store.table("books").put({ title: "Persuasion", author: "Austen", year: 1817 });
+  await store.table("books").put({ title: "Emma", author: "Austen", year: 1815 });
+  await store.table("books").put({ title: "Beowulf" });
+
+  const db = new DynamoDB(dynamodbConfig(store));
+  const keyOf = (AttributeName) => [{ AttributeName, KeyType: "HASH" }];
+  await db.createTable({
+    TableName: "loans",
+    BillingMode: "PAY_PER_REQUEST",
+    AttributeDefinitions: [
+      { AttributeName: "id", AttributeType: "N" },
+      { AttributeName: "reader", AttributeType: "S" },
+    ],
+    KeySchema: keyOf("id"),
+    GlobalSecondaryIndexes: [
+      { IndexName: "byReader", KeySchema: keyOf("reader"), Projection: { ProjectionType: "ALL" } },
+    ],
+  });
+  const Item = {
+    id: { N: "12345678901234567890123456789012345678" },
+    reader: { S: "ada" },
+    fee: { N: "0.1" },
+    stamp: { B: Uint8Array.of(0, 255) },
+    tags: { SS: ["rare"] },
+    notes: { L: [{ NULL: true }, { M: { late: { BOOL: false } } }] },
+  };
+  await db.putItem({ TableName: "loans", Item });
+
+  const partitions = { splitAtBytes: 4_096, max: 2 };
+  await store.setTable("accounts", { partition: "id", partitionType: "number", partitions });
+  const table = store.table("accounts");
+  const ids = Array.from({ length: 12 }, (_, id) => id);
+  await store.batch(ids.map((id) => ({ table, put: { id, cents: 99, note: "x".repeat(300) } })));
+  while (store.status.tables.partitions.length < 2) await pause(100);
+  const credits = ids.map((id) => ({ table, update: { id }, change: { add: { cents: 1 }, remove: ["note"] } }));
+  await store.transact(credits);
+}
+
+/** Defines a role and returns four of its grants: a valid one, and one for each kind of revocation. */
+export async function writeAccess(store) {
+  await store.setRole("reader", { read: ["notes/"], write: ["answers/{self}"], tables: { read: ["books"] } });
+  const issue = (more) => store.grant({ role: "reader", expiresMs: 86_400_000, ...more });
+  const [valid, link, user, closed] = [
+    await issue({ user: "ada" }),
+    await issue(),
+    await issue({ user: "eve" }),
+    await issue(),
+  ];
+  await store.revoke({ grant: link.id });
+  await store.revoke({ user: "eve" });
+  await store.revoke({ grant: closed.id, keepGuests: true });
+  return { valid: valid.grant, revokedLink: link.grant, revokedUser: user.grant, closedLink: closed.grant };
+}
+
+/** Writes three states of a table with history, and drops it. Returns a moment in each state. Needs a server. */
+export async function writeHistory(store) {
+  await store.setTable("grades", { partition: "pupil", history: { keepMs: 7 * 86_400_000 } });
+  const grades = store.table("grades");
+  const moments = [];
+  for (const write of [
+    () => grades.put({ pupil: "ada", grade: 2 }),
+    () => store.batch(["ada", "bob"].map((pupil) => ({ table: grades, put: { pupil, grade: 1 } }))),
+    () => grades.delete({ pupil: "ada" }),
+  ]) {
+    await write();
+    // The server appends to the history once a second.
+    await pause(1_500);
+    moments.push(Date.now() - 500);
+  }
+  await store.dropTable("grades");
+  return moments;
 }

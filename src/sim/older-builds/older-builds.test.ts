@@ -2,11 +2,13 @@
  * Runs recorded older builds together with current nodes. They exchange bytes: each side uses its own codec, and any
  * message that does not parse fails the test. `version-1.js` is the node from before protocol version 2
  * (core/protocol/protocol-versions.ts), and reads and writes only version 1. `version-2.js` is the last build before
- * version 3, and `version-3.js` the last before version 4. `src/store/recorded-store.test.ts` covers its tables.
+ * version 3, `version-3.js` is release 0.2.0, and `version-4.js` is release 0.3.0. `src/store/recorded-store.test.ts` and
+ * `recorded-release.test.ts` cover their tables.
  */
 
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { utf8Decode, utf8Encode } from "../../base/bytes.ts";
+import { toHex, utf8Decode, utf8Encode } from "../../base/bytes.ts";
 import { Prng } from "../../base/prng.ts";
 import { type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Answer } from "../../core/protocol/answer.ts";
@@ -19,13 +21,15 @@ import { LightClient } from "../../core/light-client.ts";
 import { memberOf } from "../../core/membership/membership.ts";
 import type { ClientResult, Message } from "../../core/protocol/message.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
-import { PROTOCOL, PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
+import { PROTOCOL, PROTOCOL_VERSION, reads } from "../../core/protocol/protocol-versions.ts";
 import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
 import { Handshake, type HandshakeOptions } from "../../wire/handshake.ts";
 import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../wire/record.ts";
+import { messageOfKind, storedRecord } from "../../wire/testing/message-arbitraries.ts";
 import * as recorded from "./version-1.js";
 import * as second from "./version-2.js";
 import * as third from "./version-3.js";
+import * as fourth from "./version-4.js";
 import type { SimulatedNode } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
@@ -35,10 +39,11 @@ const quick: Partial<Config> = { antiEntropyMs: 2_000, scrubMs: 500, rebalanceAf
 const older: Partial<Config> = { ...quick, protocolMax: 1 };
 const released: Partial<Config> = { ...quick, protocolMax: 2 };
 const withTables: Partial<Config> = { ...quick, protocolMax: 3 };
+const withGuests: Partial<Config> = { ...quick, protocolMax: 4 };
 
 /** The recorded build that runs a node with this configuration; undefined for the current build. */
 function recordedFor({ protocolMax }: Partial<Config>): typeof second | undefined {
-  return [recorded, second, third][(protocolMax ?? Infinity) - 1];
+  return [recorded, second, third, fourth][(protocolMax ?? Infinity) - 1];
 }
 
 /**
@@ -69,9 +74,10 @@ class World {
     this.simulator = new Simulator(3, {
       makeNode: (options, light) => {
         const build = recordedFor(options.config);
-        if (build === third) {
-          const Node = light ? third.DynamoClient : third.DynamoNode;
-          return new Node({ ...options, config: { ...third.defaultConfig, ...quick, zone: options.config.zone } });
+        const whole = [third, fourth].find((each) => each === build);
+        if (whole !== undefined) {
+          const Node = light ? whole.DynamoClient : whole.DynamoNode;
+          return new Node({ ...options, config: { ...whole.defaultConfig, ...quick, zone: options.config.zone } });
         }
         if (light) return new LightClient(options);
         if (build === undefined) return new DynamoNode(options);
@@ -287,6 +293,7 @@ describe("a recorded build of version 1 in a ring of current nodes", () => {
 describe.each([
   { version: 2, config: released, codec: second },
   { version: 3, config: withTables, codec: third },
+  { version: 4, config: withGuests, codec: fourth },
 ])("the recorded build of version $version among current nodes", ({ version, config, codec }) => {
   test("joins, serves requests, and leaves with all of its data handed over", () => {
     const world = new World();
@@ -465,6 +472,30 @@ test("a failure report names nodes whose disk rejected the write, and older buil
     });
 });
 
+describe("version 4 is frozen", () => {
+  const kinds = (Object.keys(messageOfKind) as Message["kind"][]).filter((kind) => reads(4, kind));
+
+  test.each(kinds)("a %s for a peer of version 4 has the bytes that release 0.3.0 writes and reads", (kind) => {
+    fc.assert(
+      fc.property<[Message]>(messageOfKind[kind], (message) => {
+        const bytes = fourth.encodeMessage(message, 7, 4);
+        expect(toHex(encodeMessage(message, 7, 4))).toBe(toHex(bytes));
+        expect(toHex(encodeMessage(decodeMessage(bytes).message, 7, 4))).toBe(toHex(bytes));
+      }),
+      { numRuns: 20 },
+    );
+  });
+
+  test("a stored record has the bytes that release 0.3.0 writes", () => {
+    fc.assert(
+      fc.property(storedRecord, (record) => {
+        expect(toHex(encodeRecord(record))).toBe(toHex(fourth.encodeRecord(record)));
+      }),
+      { numRuns: 20 },
+    );
+  });
+});
+
 describe("the handshake", () => {
   const secret = new Uint8Array(32).fill(5);
   const filled = (byte: number): Uint8Array => new Uint8Array(32).fill(byte);
@@ -482,7 +513,7 @@ describe("the handshake", () => {
   });
   const theirs = { self: "b".repeat(32) as NodeId, role: "responder", nonce: filled(2) } as const;
 
-  test.each([1, 2, 3])("with the build of version %i succeeds and reports that build's protocol range", (max) => {
+  test.each([1, 2, 3, 4])("with the build of version %i succeeds and reports that build's protocol range", (max) => {
     const build = recordedFor({ protocolMax: max })!;
     const mine = new Handshake(options({}));
     const old = new build.Handshake(options({ ...theirs, protocol: { min: 1, max } }));
