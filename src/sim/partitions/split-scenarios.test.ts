@@ -1,11 +1,9 @@
 import { expect, test } from "vitest";
 import type { TableResult } from "../../core/tables/table-request.ts";
-import { faultClasses } from "../faults/fault-plan.ts";
 import { outcomeOf } from "../tables/table-transcript.ts";
 import { CalmTables } from "./calm-tables.ts";
 import { unrestIn } from "./groups-at-rest.ts";
 import { LOADS, groupsUnder } from "./split-gains.ts";
-import { SplitRun } from "./split-run.ts";
 
 const cursorIn = (reply: TableResult) => ("cursor" in reply ? reply.cursor : undefined);
 const drop = (cluster: CalmTables, table: string) => cluster.ask({ kind: "drop", table, ...cluster.newOperation() });
@@ -17,18 +15,6 @@ test("random keys split a busy table, but one hot item and ascending keys do not
     "ascending numbers": 1,
     "ascending strings": 1,
   });
-});
-
-test.each([
-  ["crash", "group founded", "split abandoned"],
-  ["power-cut", "transaction decided", "leader inherited locks"],
-] as const)("the bank stays correct through a %s at the step: %s", (kind, moment, point) => {
-  const ambushes = [{ moment, kind, skipped: 1, afterMs: 0, durationMs: 1_000 }];
-  const bank = { tables: ["accounts"], partitions: { splitAtBytes: 700, max: 2 }, callers: 2, thinkMsMax: 900 };
-  const without = [...faultClasses, "recoveries", "drops", "older-versions", "large-items"];
-  const { failure, sometimes } = new SplitRun(1, { without }, { ...bank, servers: 0, tabs: 3, ambushes }).run();
-  expect(failure).toBeUndefined();
-  expect(sometimes).toHaveProperty(point);
 });
 
 test.each([

@@ -5,7 +5,7 @@ import type { Row } from "../../core/tables/entry.ts";
 import { viewOf } from "../../core/tables/row-view.ts";
 import { Rows } from "../../core/tables/rows.ts";
 import { completeSettings } from "../../core/tables/table-list.ts";
-import type { Item, TableAsk } from "../../core/tables/table-request.ts";
+import type { Item, TableAsk, TableReport } from "../../core/tables/table-request.ts";
 import type { Reply } from "../tables/table-requests.ts";
 import { formatItem } from "../tables/table-transcript.ts";
 
@@ -31,9 +31,21 @@ export class ScenarioBackups {
     do {
       const page = caller.send({ kind: "export", id: this.#id, from: this.#next });
       if (page?.outcome !== "rows") return;
+      if (page.snapshots !== undefined) return this.#readSnapshots(caller, page.snapshots);
       this.#rows.push(...page.rows);
       this.#next = page.next;
     } while (word === "rest" && this.#next !== undefined);
+  }
+
+  /** With partitioned tables, the first reply has no rows, and names a snapshot in each group instead. */
+  #readSnapshots(caller: BackupCaller, { id, reports }: { id: string; reports: readonly TableReport[] }): void {
+    for (const { group = 0 } of reports)
+      for (let from: number | undefined = 0; from !== undefined;) {
+        const page = caller.send({ kind: "export", id, group, from });
+        if (page?.outcome !== "rows") return;
+        this.#rows.push(...page.rows);
+        from = page.next;
+      }
   }
 
   #restore(caller: BackupCaller, name: string, replaces: boolean): void {

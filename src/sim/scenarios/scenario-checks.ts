@@ -1,4 +1,4 @@
-/** Implements the scenario commands that print or check state: `owners`, `disk` and `check`. */
+/** Implements the scenario commands that print, check or wait for state: `owners`, `disk`, `check` and `until`. */
 
 import { bucketNamed } from "../../core/membership/buckets.ts";
 import { dormantMembers } from "../../core/membership/dormant-entries.ts";
@@ -8,6 +8,7 @@ import type { DvvSet } from "../../core/replica/dvvset.ts";
 import { hintAddress, parseHintAddress, partitionOf, positionOf, recordAddress } from "../../core/ring/address.ts";
 import { tokenCounts, ringOf } from "../../core/ring/ring.ts";
 import { setsOnDisk } from "../checkers/put-copies.ts";
+import { unrestIn } from "../partitions/groups-at-rest.ts";
 import { formatBucket, formatPlainValue, formatSet } from "../transcript.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type ScenarioClients, WAIT_MS_MAX } from "./scenario-clients.ts";
@@ -15,6 +16,8 @@ import type { ScenarioCluster } from "./scenario-cluster.ts";
 import type { ScenarioTables } from "./scenario-tables.ts";
 import type { ScenarioTranscript } from "./scenario-transcript.ts";
 import { ScenarioError, duration } from "./scenario-words.ts";
+
+const UNTIL_MS_MAX: Millis = 10_000;
 
 export class ScenarioChecks {
   /** The metrics of the last `load` command. */
@@ -55,6 +58,19 @@ export class ScenarioChecks {
 
   check(words: readonly string[]): void {
     if (words.join(" ") === "lost nothing") return this.#cluster.convergence.checkNothingLost();
+    const mismatch = this.#mismatch(words);
+    if (mismatch !== undefined) throw new Error(mismatch);
+  }
+
+  /** Stops at the first step after which the check holds, so that the next command strikes at exactly that moment. */
+  runUntil(words: readonly string[]): void {
+    const deadline = this.#world.now + UNTIL_MS_MAX;
+    for (let mismatch = this.#mismatch(words); mismatch !== undefined; mismatch = this.#mismatch(words))
+      if (this.#world.now > deadline || !this.#world.step()) throw new Error(`after ${UNTIL_MS_MAX} ms, ${mismatch}`);
+  }
+
+  /** Returns undefined if the comparison holds. */
+  #mismatch(words: readonly string[]): string | undefined {
     const at = words.findIndex((word) => word === "=" || word === ">=" || word === "<=");
     if (at < 0) throw new ScenarioError('check needs a comparison with =, >= or <=, or the words "lost nothing"');
     const subject = words.slice(0, at);
@@ -68,7 +84,7 @@ export class ScenarioChecks {
           : typeof actual === "object"
             ? sameValues(actual, expected.split(","))
             : String(actual) === expected;
-    if (!so) throw new Error(`the actual value is ${typeof actual === "object" ? actual.join(", ") : actual}`);
+    return so ? undefined : `the actual value is ${typeof actual === "object" ? actual.join(", ") : actual}`;
   }
 
   /** Evaluates the subject of a check to a word, a number, or the values of siblings. */
@@ -77,6 +93,7 @@ export class ScenarioChecks {
       return this.#list(rest[0] as Key)[subject];
     if (subject === "verdicts") return this.#cluster.notes.get("dormant") ?? 0;
     if (subject === "handed-on") return this.#cluster.notes.get(subject) ?? 0;
+    if (subject === "unfinished") return unrestIn(this.#world) ?? "nothing";
     if (subject === "load") return this.load[rest[0] ?? ""] ?? "nothing";
     if (subject === "copies") return this.#copies(rest[0] as Key, rest[1] ?? "");
     const node = this.#cluster.node(subject);

@@ -65,6 +65,8 @@ export class ScenarioCluster {
   afterStep: Observer["stepped"];
   /** How long a node takes to load the DynamoDB engine, if that is not immediate. */
   readonly loadingMs = new Map<NodeId, Millis>();
+  /** `GroupChecker` models a single group, so it stops when the script defines a partitioned table. */
+  hasPartitions = false;
   readonly #shortcuts: ShortcutChecker;
   readonly #dormancy: DormancyChecker;
   readonly #links: LinkChecker;
@@ -287,7 +289,7 @@ export class ScenarioCluster {
     this.#hedging.onStep(node, event, effects, this.#config.slowReplyMs, this.simulator.nameOf(node));
     this.transcript.onStep(node, event, effects);
     this.#dormancy.onStep(node, event, effects);
-    this.#tables.onStep(node, event, effects);
+    if (!this.hasPartitions) this.#tables.onStep(node, event, effects);
     this.#loader.onStep(node);
     this.afterStep?.(node, event, effects);
     for (const effect of effects)

@@ -27,11 +27,12 @@ import { ScenarioBackups } from "./scenario-backups.ts";
 import type { ScenarioClients } from "./scenario-clients.ts";
 import type { ScenarioCluster } from "./scenario-cluster.ts";
 import { indexesIn, requestFor } from "./scenario-indexes.ts";
+import { ScenarioFeeds, lookAtPartitions, partitionSettings } from "./scenario-partitions.ts";
 import { ScenarioError, duration, numbersOf } from "./scenario-words.ts";
 
 const TIMEOUT_MS = 10_000;
 const LARGE_CHARACTERS = 200_000;
-const OPTION = /^(op=.*|times=.*|later|eventual)$/;
+const OPTION = /^(op=.*|times=.*|timeout=.*|later|eventual)$/;
 
 export class ScenarioTables {
   readonly #cluster: ScenarioCluster;
@@ -43,9 +44,10 @@ export class ScenarioTables {
   /** The last answer of each node. */
   readonly #results = new Map<NodeId, Reply | undefined>();
   readonly #backups = new ScenarioBackups();
+  readonly #feeds = new ScenarioFeeds();
   readonly #prng = Prng.fromNumber(2);
   #plan: RecoveryPlan | undefined;
-  /** The log index reported by the last reply. */
+  /** The last log index of group 0 that a reply has named. */
   #committed = 0;
   /** The cursor of the last page. */
   #next: string | undefined;
@@ -119,6 +121,8 @@ export class ScenarioTables {
       }
       case "exported":
         return this.#backups.exported(word);
+      case "changes":
+        return this.#feeds.read(word, (ask) => this.#sendRequest(node, ask));
       case "served-by":
         return last !== undefined && "report" in last ? nameOf(last.report.by) : "nobody";
       case "tables": {
@@ -144,16 +148,8 @@ export class ScenarioTables {
         return items.map(({ item }) => (item === null ? "deleted" : formatItem(item))).join(", ") || "nothing";
       }
       default:
-        return undefined;
+        return lookAtPartitions(simulator, node, what, word);
     }
-  }
-
-  awaitRole(node: NodeId, role: string): void {
-    const { simulator } = this.#cluster;
-    const until = simulator.now + TIMEOUT_MS;
-    while (this.look(node, ["role"]) !== role)
-      if (simulator.now > until || !simulator.step())
-        throw new Error(`the node did not become ${role} within ${TIMEOUT_MS} ms`);
   }
 
   keepPicture(node: NodeId): void {
@@ -199,6 +195,7 @@ export class ScenarioTables {
       partition = "id",
       expires,
       type,
+      partitions,
       units,
       burst = "1",
     } = Object.fromEntries(words.map((word) => word.split("=") as [string, string]));
@@ -211,14 +208,18 @@ export class ScenarioTables {
       ...(capacity && { capacity }),
       partitionType: type as KeyType | undefined,
       ...(hasIndexes && { indexes }),
+      ...(partitions !== undefined && { partitions: partitionSettings(partitions) }),
     };
+    this.#cluster.hasPartitions ||= partitions !== undefined;
     this.#settings.set(table, settings);
     this.#sendRequest(node, { kind: "define", table, settings, operation: this.#prng.hex(16) }, words);
   }
 
   #keyOf(path: string): { readonly table: string; readonly key: Item } {
     const [table = "", id = ""] = path.split("/");
-    return { table, key: { [this.#settings.get(table)!.partition]: id.startsWith("n:") ? Number(id.slice(2)) : id } };
+    const settings = this.#settings.get(table);
+    if (settings === undefined) throw new ScenarioError(`there is no table ${table}`);
+    return { table, key: { [settings.partition]: id.startsWith("n:") ? Number(id.slice(2)) : id } };
   }
 
   #get(node: NodeId, path: string, words: readonly string[]): Reply | undefined {
@@ -256,11 +257,10 @@ export class ScenarioTables {
       const [attribute = "", value = ""] = word.split("=");
       return value === "nobody" ? { attribute, exists: false } : { attribute, is: this.#valueOf(value) };
     });
-    const [table, ids = ""] = path.split("/");
-    const writes = ids.split(",").map((id): ItemWrite => {
-      const { key } = this.#keyOf(`${table}/${id}`);
+    const writes = path.split(",").map((id): ItemWrite => {
+      const { table, key } = this.#keyOf(id.includes("/") ? id : `${path.split("/")[0]}/${id}`);
       const what = verb === "put" ? { item: { ...key, ...set } } : { item: key, change: { set, add } };
-      return { table: table!, kind: verb === "batch" ? "update" : verb, ...what, condition: tests };
+      return { table, kind: verb === "batch" ? "update" : verb, ...what, condition: tests };
     });
     this.#sendRequest(node, { kind: verb === "batch" ? verb : "write", writes, ...this.#operationFor(all) }, all);
   }
@@ -285,13 +285,17 @@ export class ScenarioTables {
   /** Sends a request and returns its result; undefined if there is no reply or the request has the option `later`. */
   #sendRequest(node: NodeId, ask: Request, words: readonly string[] = [], showsItems = true): Reply | undefined {
     const { simulator } = this.#cluster;
+    const timeout = words.find((word) => word.startsWith("timeout="))?.slice("timeout=".length);
+    const timeoutMs = timeout === undefined ? TIMEOUT_MS : duration(timeout);
     this.#results.delete(node);
     this.#clients.awaitAnswer(node, words.includes("later"), (answer) =>
-      simulator.table(node, askOf(ask, this.#committed), TIMEOUT_MS, (given) => {
+      simulator.table(node, askOf(ask, this.#committed), timeoutMs, (given) => {
         const result = given && replyOf(ask, given);
         if (result?.outcome === "read") this.#next = result.next;
         this.#results.set(node, result);
-        if (result !== undefined && "report" in result) this.#committed = result.report.index;
+        if (result !== undefined && "report" in result && result.report.group === undefined)
+          this.#committed = result.report.index;
+        if (result?.outcome === "failed" && result.failure.code === "forgotten") this.#committed = result.failure.index;
         const shown = !showsItems && result !== undefined && "items" in result ? { ...result, items: [] } : result;
         answer(
           outcomeOf(result),

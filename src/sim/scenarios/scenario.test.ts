@@ -44,6 +44,12 @@ describe("the language", () => {
     expect(() => runScenario("cluster a b\ncheck a weather = fine")).toThrow(/unknown property in a check of a/);
     expect(() => runScenario("cluster a b\ndrop a b smalltalk")).toThrow(/unknown message kind/);
     expect(() => runScenario("cluster a b\na put x y seen")).toThrow(/no context/);
+    expect(() => runScenario("cluster a\na table x partitions=two")).toThrow(/expected a number of partitions/);
+    expect(() => runScenario("cluster a\na table x\na put x/ada,y/bob")).toThrow(/there is no table y/);
+  });
+
+  test("`until` ends the scenario if its check never holds", () => {
+    expect(() => runScenario("cluster a\nuntil a intents = 1")).toThrow(/after 10000 ms, the actual value is 0/);
   });
 
   test("a seed is replayed with its options", () => {

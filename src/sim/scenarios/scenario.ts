@@ -137,7 +137,7 @@ class Scenario {
       clock: () => clients.setClock(rest),
       build: () => cluster.build(rest),
       wait: () => world.runUntil(world.now + duration(rest[0])),
-      until: () => tables.awaitRole(cluster.node(rest[0]), rest[1] ?? ""),
+      until: () => checks.runUntil(rest.length === 2 ? [rest[0]!, "role", "=", rest[1]!] : rest),
       settle: () => cluster.settle(),
       owners: () => checks.showOwners(rest[0] as Key),
       disk: () =>
