@@ -185,8 +185,8 @@ test("a retried transaction returns no items, rather than some, if a participant
     );
   const paid = { item: { id: 1, cents: 5 } };
   expect(await cluster.run(pay())).toMatchObject([paid, paid]);
-  // A log keeps 4 MiB of entries. The group of "fees" is the transaction's home, and keeps its entry.
-  for (let i = 0; i < 20; i++) await cluster.run(orders.put({ id: 2, text: "x".repeat(250_000) }));
+  // A log keeps 4 MiB of entries. The group of "orders" is the transaction's home, and keeps its entry.
+  for (let i = 0; i < 20; i++) await cluster.run(fees.put({ id: 2, text: "x".repeat(250_000) }));
   const applied = { written: true, item: undefined };
   expect(await cluster.run(pay())).toMatchObject([applied, applied]);
   expect(await cluster.run(store.together([orders, fees].map((table) => ({ table, get: { id: 1 } }))))).toMatchObject([
