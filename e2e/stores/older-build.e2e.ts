@@ -1,7 +1,7 @@
 /**
- * Tests pages of the recorded build for protocol version 3 together with pages of the current build, on one origin and
- * with the current server. A tab is upgraded as it would be for a user: it loads the new page, which opens the database
- * that the old page left.
+ * Tests pages of the recorded builds of 0.2.0 ("old") and 0.3.0 ("released") together with pages of the current build,
+ * on one origin and with the current server. A tab is upgraded as it would be for a user: it loads the new page, which
+ * opens the database that the old page left.
  */
 
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -15,7 +15,11 @@ import { PROTOCOL_VERSION } from "../../src/core/protocol/protocol-versions.ts";
 import { inviteLink } from "../../src/open/invite.ts";
 import { Tab } from "../support/cluster.ts";
 
-const BUILDS = { old: "../../src/sim/older-builds/version-3.js", new: "../../src/index.ts" };
+const BUILDS = {
+  old: "../../src/sim/older-builds/version-3.js",
+  released: "../../src/sim/older-builds/version-4.js",
+  new: "../../src/index.ts",
+};
 type Build = keyof typeof BUILDS;
 const PATIENT = { timeout: 90_000, intervals: [100] };
 const PAGE = `
@@ -85,9 +89,9 @@ const buy = ({ page }: Tab, seat: string, by: string) =>
     { seat, by },
   );
 
-async function expectBothWays(old: Tab, current: Tab): Promise<void> {
+async function expectBothWays(old: Tab, current: Tab, version = 3): Promise<void> {
   await expect.poll(async () => old.linkTo(await current.node()), PATIENT).toBe("webrtc");
-  expect([await protocolAt(old), await protocolAt(current)]).toEqual([3, PROTOCOL_VERSION]);
+  expect([await protocolAt(old), await protocolAt(current)]).toEqual([version, PROTOCOL_VERSION]);
   await write(old, "from old");
   await write(current, "from new");
   for (const tab of [old, current]) await expect.poll(() => notesAt(tab), PATIENT).toEqual(["from new", "from old"]);
@@ -111,6 +115,15 @@ test("an old and a new tab share buckets and tables with today's server, and the
   expect(await upgraded.node()).toBe(node);
   await expect.poll(() => server.store.status, PATIENT).toMatchObject({ protocol: PROTOCOL_VERSION, members: 3 });
   expect(await buy(upgraded, "A2", "late")).toBe("new");
+});
+
+test("a tab of 0.3.0 shares its data with a new tab, and is upgraded as the same node", async ({ context }) => {
+  const [released, current] = [await open(context, invited("released")), await open(context, invited("new"))];
+  await expectBothWays(released, current, 4);
+  const node = await released.node();
+  const upgraded = await load(released, invited("new"));
+  expect(await upgraded.node()).toBe(node);
+  expect([await notesAt(upgraded), await buy(upgraded, "A2", "late")]).toEqual([["from new", "from old"], "new"]);
 });
 
 for (const founder of ["old", "new"] as const)
