@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { IDENTITY_FILE } from "../signaling/storage/private-files.ts";
 import { CommandRun } from "./testing/command-run.ts";
 
-test("a data folder that is unreadable for another reason than permissions is a usage error with its cause", async () => {
+test("a data folder that is unreadable despite its permissions is a usage error that names the cause", async () => {
   const folder = await mkdtemp(join(tmpdir(), "tabring-link-source-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   await mkdir(join(folder, IDENTITY_FILE));

@@ -5,7 +5,7 @@ import { expect, onTestFinished, vi } from "vitest";
 import type { Store } from "../api.ts";
 import { dynamodbConfig } from "../dynamodb.ts";
 
-/** Until the test ends, the wall clock runs from a minute after the recording, whose grants and history would expire. */
+/** Sets the test's wall clock to a minute after the recording, whose grants and history would otherwise expire. */
 export function resumeWallClockAfter(closedAt: number): void {
   const { now } = Date;
   const shiftMs = closedAt + 60_000 - now();

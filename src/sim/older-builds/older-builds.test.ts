@@ -2,8 +2,8 @@
  * Runs recorded older builds together with current nodes. They exchange bytes: each side uses its own codec, and any
  * message that does not parse fails the test. `version-1.js` is the node from before protocol version 2
  * (core/protocol/protocol-versions.ts), and reads and writes only version 1. `version-2.js` is the last build before
- * version 3, `version-3.js` is release 0.2.0, and `version-4.js` is release 0.3.0. `src/store/recorded-store.test.ts` and
- * `recorded-release.test.ts` cover their tables.
+ * version 3, `version-3.js` is release 0.2.0, and `version-4.js` is release 0.3.0. Their tables are covered by
+ * `src/store/recorded-store.test.ts` and `recorded-release.test.ts`.
  */
 
 import fc from "fast-check";
