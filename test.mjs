@@ -55,7 +55,7 @@ const REMARKS = {
 
 const check = (script, args, env = {}) => tool(script, args, { ...BACKGROUND, env });
 const seeds = (first, count, ...flags) =>
-  simulator(first, count, [...flags, "--browser", "--jobs", "1"], { ...BACKGROUND, minutes: 45 });
+  simulator(first, count, [...flags, "--jobs", "1"], { ...BACKGROUND, minutes: 45 });
 
 function checkComponentTypes() {
   // The cache would still contain components that have been deleted.
@@ -119,10 +119,16 @@ const BACKGROUND_STEPS = [
   // The range includes seed 100, which runs twice to check that the simulator is deterministic.
   ["quick", "sim", "simulator, 16 fixed seeds", () => seeds(96, 16)],
   ["quick", "check", "lint and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
-  ["quick", "sim", "simulator, 12 fixed seeds with mixed workloads", () => seeds(1, 12, "--workload", "mixed")],
+  ["quick", "sim", "simulator, 12 fixed seeds with mixed workloads", () => seeds(95, 12, "--workload", "mixed")],
   ["quick", "sim", "simulator, 8 fixed seeds with tables", () => seeds(1, 8, "--tables")],
   ["quick", "sim", "simulator, 40 fixed seeds with guests", () => seeds(1, 40, "--guests")],
-  ["quick", "sim", "simulator, 4 fixed seeds with restores", () => seeds(1, 4, "--workload", "restores")],
+  ["quick", "sim", "simulator, 2 fixed seeds with restores", () => seeds(1, 2, "--workload=restores")],
+  [
+    "quick",
+    "sim",
+    "simulator, 2 fixed seeds with restores and splits",
+    () => seeds(3, 2, "--workload=restores,splits"),
+  ],
   ["quick", "check", "types of the Svelte components", checkComponentTypes],
   ["quick", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
   ["quick", "check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],

@@ -56,7 +56,7 @@ async function browserTests(args, options) {
 
 async function seeds(first, count, ...flags) {
   await requireChromium();
-  return simulator(first, count, [...flags, "--all", "--browser"], HOURS);
+  return simulator(first, count, [...flags, "--all"], HOURS);
 }
 
 async function unitTests() {
@@ -86,11 +86,6 @@ async function otherBrowser(name, requireBrowser) {
   return browserTests(["--project=full", `${name}.full.e2e.ts`], FULL_SIZE);
 }
 
-function archiveSeeds(first, count) {
-  const numbers = Array.from({ length: count }, (_, i) => String(first + i));
-  return program(["signaling/table-history/testing/run-archive-seeds.ts", ...numbers], HOURS);
-}
-
 async function packageFromGit() {
   const result = await program(["e2e/package/run.ts", "--build-from-git"]);
   await program(["e2e/package/run.ts", "--clean"]);
@@ -104,7 +99,8 @@ const STEPS = [
   ["tables", "simulator, 24 fixed seeds with tables", () => seeds(1, 24, "--tables")],
   ["tables", `simulator, ${FRESH_SEEDS} fresh seeds with tables`, () => seeds(DAILY_SEED, FRESH_SEEDS, "--tables")],
   ["tables", "admission control under skewed loads", () => program(["src/sim/capacity/run-capacity.ts"], HOURS)],
-  ["tables", "point-in-time restores under faults, 20 fresh seeds", () => archiveSeeds(DAILY_SEED, 20)],
+  ["tables", "simulator, 10 fresh seeds with restores", () => seeds(DAILY_SEED, 10, "--workload=restores")],
+  ["tables", "the same with splits", () => seeds(DAILY_SEED + 10, 10, "--workload=restores,splits")],
   ["guests", `simulator, ${GUEST_SEEDS} fresh seeds with guests`, () => seeds(DAILY_SEED, GUEST_SEEDS, "--guests")],
   ["splits", `simulator, ${SPLIT_SEEDS} fresh seeds with splits`, () => seeds(DAILY_SEED, SPLIT_SEEDS, "--splits")],
   ["mixed", `simulator, ${MIXED_SEEDS} fresh mixed seeds`, () => seeds(DAILY_SEED, MIXED_SEEDS, "--workload", "mixed")],
@@ -128,7 +124,7 @@ const limitFor = (seconds) => ({ minutes: HOURS.minutes + seconds / 60 });
 
 const timedSeeds = (workload) => async (seconds) => {
   await requireChromium();
-  const flags = ["--workload", workload, "--all", "--browser"];
+  const flags = ["--workload", workload, "--all"];
   return simulator(randomSeed(), TIMED_SEEDS, flags, { ...limitFor(seconds), seconds });
 };
 
@@ -154,10 +150,10 @@ const TIMED_STEPS = [
   ["mixed", "simulator, mixed workloads", timedSeeds("mixed"), 4, 10],
   ["mutants", "mutants", timedMutants("src/sim/mutants/run-mutants.ts", MUTANT_ROWS), 6, 30],
   ["seeds", "simulator, buckets", timedSeeds("buckets"), 3, 10],
-  ["tables", "simulator, tables", timedSeeds("tables"), 2, 10],
+  ["tables", "simulator, buckets and tables", timedSeeds("buckets,tables"), 2, 10],
   ["splits", "simulator, splits", timedSeeds("splits"), 2, 10],
   ["guests", "simulator, guests", timedSeeds("guests"), 1, 10],
-  ["tables", "simulator, restores", timedSeeds("restores"), 1, 10],
+  ["tables", "simulator, restores and splits", timedSeeds("restores,splits"), 1, 10],
   ["worlds", "explored worlds", timedWorlds, 2, 10],
   ["world-mutants", "world mutants", timedMutants("src/sim/exhaustive/run-explored-mutants.ts", MUTANT_ROWS), 1, 10],
   ["chaos", "chaos with visitors", timedChaos("--visitors"), 2, CHAOS_OVERHEAD_SECONDS + 60],

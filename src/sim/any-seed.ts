@@ -1,21 +1,90 @@
 /**
- * Runs a seed of any kind. The lab imports `swarm.ts` directly, and so loads neither the guests' code, the tables'
- * checkers, the DynamoDB engine nor a recorded build.
+ * Runs a seed with any combination of the simulator's workloads. The lab imports `swarm.ts` directly, and so loads
+ * neither the guests' code, the tables' checkers, the DynamoDB engine nor a recorded build.
  */
 
-import { GuestRun } from "./guests/guest-run.ts";
+import { assert } from "../base/assert.ts";
+import type { Prng } from "../base/prng.ts";
+import { DynamoClient, DynamoNode } from "../core/dynamo-node.ts";
+import { BucketWorkload } from "./bucket-workload.ts";
+import { TABLES as GUEST_TABLES } from "./guests/classroom.ts";
+import { sampleGuestSeed } from "./guests/guest-plan.ts";
+import { type GuestPlan, GuestWorkload } from "./guests/guest-workload.ts";
 import { makeMixedNode } from "./older-builds/mixed-builds.ts";
-import { SplitRun } from "./partitions/split-run.ts";
+import * as version3 from "./older-builds/version-3.js";
+import { BANK_TABLES } from "./partitions/bank.ts";
+import { type SplitPlan, sampleSplitSeed } from "./partitions/split-plan.ts";
+import { SplitWorkload } from "./partitions/split-workload.ts";
+import { type BucketPlan, REST_MS, type SeedPlan, sampleBucketSeed, sampleRequests, withTables } from "./seed-plan.ts";
 import { type SeedOptions, type SeedOutcome, SeedRun } from "./swarm.ts";
-import { TableRun } from "./tables/table-run.ts";
+import { type TablePlan, sampleTablePlan } from "./tables/table-plan.ts";
+import { TableWorkload } from "./tables/table-workload.ts";
+import type { Setup } from "./workload.ts";
+import { type WorkloadChoice, type WorkloadName, workloadsOf } from "./workloads.ts";
 
 export interface AnySeedOptions extends SeedOptions {
-  readonly guests?: boolean;
-  readonly splits?: boolean;
+  /** The buckets alone if omitted. */
+  readonly workloads?: WorkloadChoice;
+  /** With tables: the clocks around a partitioned leader run faster than its lease tolerates. */
+  readonly hasFastClocks?: boolean;
 }
 
+/** The shared plan, and the plans of the workloads that run. */
+interface Plans {
+  readonly plan: SeedPlan;
+  readonly buckets?: BucketPlan | undefined;
+  readonly tables?: TablePlan | undefined;
+  readonly guests?: GuestPlan | undefined;
+  readonly splits?: SplitPlan | undefined;
+}
+
+/** The guests' tables hold three small items, so they split as soon as they hold two. */
+const GUEST_PARTITIONS = { splitAtBytes: 300, max: 2 };
+
 export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutcome {
-  if (options.splits === true) return new SplitRun(seed, options).run();
-  const mixed = { makeNode: makeMixedNode, ...options };
-  return (options.guests === true ? new GuestRun(seed, options) : new SeedRun(seed, mixed, TableRun)).run();
+  const names = workloadsOf(seed, options.workloads);
+  assert(!names.includes("restores"), "seeds with restores run whole stores, which the simulator cannot host");
+  const setup: Setup = (_, prng) => {
+    const { plan, buckets, tables, guests, splits } = samplePlans(seed, prng, names, options);
+    const otherTables = [...(guests ? GUEST_TABLES : []), ...(splits ? BANK_TABLES : [])];
+    return {
+      plan,
+      // The guests close their tabs before the buckets must be idle, and the tables end by stopping their leader.
+      workloads: (testbed) => [
+        ...(guests ? [new GuestWorkload(testbed, guests)] : []),
+        ...(buckets ? [new BucketWorkload(testbed, buckets)] : []),
+        ...(splits ? [new SplitWorkload(testbed, splits)] : []),
+        ...(tables ? [new TableWorkload(testbed, tables, otherTables)] : []),
+      ],
+    };
+  };
+  // The bank judges only replies, so it can include the real build of 0.2.0. Other checkers look inside the nodes.
+  const makeNode = names.join() === "splits" ? makeWithVersion3 : makeMixedNode;
+  return new SeedRun(seed, { makeNode, ...options }, setup).run();
+}
+
+const makeWithVersion3: typeof makeMixedNode = (options, light) =>
+  new (light ? DynamoClient : options.config.protocolMax < 4 ? version3.DynamoNode : DynamoNode)(options);
+
+/** The workload with the most particular needs chooses the cluster and its faults, and the others run in it. */
+function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], options: AnySeedOptions): Plans {
+  const { without = [], hasFastClocks = false } = options;
+  const has = (name: WorkloadName): boolean => names.includes(name);
+  // The bank has no model of two groups that were each bootstrapped as the first.
+  const spared = has("splits") ? [...without, "late-founders"] : without;
+  const tables = has("tables") ? sampleTablePlan(seed, hasFastClocks, spared) : undefined;
+  let own: Plans;
+  if (has("splits")) {
+    own = sampleSplitSeed(seed, prng, options, names, tables);
+    if (has("guests")) own = { ...own, guests: { hasTables: true, partitions: GUEST_PARTITIONS } };
+  } else if (has("guests")) {
+    const { plan, hasTables } = sampleGuestSeed(prng, options, has("tables"));
+    own = { plan: withTables(plan, tables), guests: { hasTables } };
+  } else {
+    const { plan, buckets } = sampleBucketSeed(seed, prng, options, tables);
+    return { plan, buckets: has("buckets") ? buckets : undefined, tables };
+  }
+  if (!has("buckets")) return { ...own, tables };
+  const requests = sampleRequests(prng.fork(), own.plan.cluster, options, true);
+  return { ...own, plan: { ...own.plan, restMs: REST_MS }, buckets: { requests }, tables };
 }

@@ -1,7 +1,8 @@
 /** A worker process of the pool (`run-pool.ts`). It runs the seeds that it receives, one at a time. */
 
-import { type SeedOrder, runOrder } from "./seed-order.ts";
+import { runAnyOrder } from "./run-order.ts";
+import type { SeedOrder } from "./seed-order.ts";
 
-process.on("message", (order: SeedOrder) => process.send?.(runOrder(order)));
+process.on("message", (order: SeedOrder) => void runAnyOrder(order).then((report) => process.send?.(report)));
 // Exit when the parent process is gone.
 process.on("disconnect", () => process.exit());

@@ -1,7 +1,7 @@
 /**
- * `npm run sim -- --seeds 200 [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] [--shrink]`
- * `[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small]`
- * `[--browser] [--tables] [--fast-clocks] [--guests] [--splits]`
+ * `npm run sim -- [--workload NAME,...] [--seeds 200] [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all]`
+ * `[--shrink] [--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--budget SECONDS]`
+ * `[--hashes] [--small] [--browser] [--fast-clocks] [--tables] [--guests] [--splits]`
  *
  * Runs seeds, `jobs` at a time, and stops at the first failure. It then prints the faults that the failure needs, the
  * events that led to it and a command to replay it, and exits with code 1. Every hundredth seed runs twice and must
@@ -11,10 +11,11 @@
  * - `--hashes` adds the hash of each transcript, which must not change when code is only moved or renamed.
  * - `--small` skips large clusters, which are a quarter of the seeds and take most of the time.
  * - `--browser` runs the seeds in Chromium, which is faster than Node 20.
- * - `--tables` adds clients, faults and checkers for tables (`table-run.ts`). With `--fast-clocks`, the clocks around a
- *   partitioned leader run at twice the speed that its lease tolerates, so some seeds must fail with a stale read.
- * - `--guests` runs short seeds with honest guests, a rogue guest and changing access (`guest-run.ts`).
- * - `--splits` runs short seeds of bank transfers on partitioned tables (`split-run.ts`).
+ * - `--workload` chooses the workloads that run together (`workloads.ts`). `--guests` and `--splits` add the workload
+ *   of that name, and `--tables` adds "buckets" and "tables".
+ * - With `--fast-clocks`, the clocks around a partitioned leader run at twice the speed that its lease tolerates, so
+ *   some seeds must fail with a stale read.
+ * - `--minutes` limits each seed. `--budget` limits the run: no seed starts after that time.
  */
 
 import { execFileSync } from "node:child_process";
@@ -23,27 +24,26 @@ import { availableParallelism } from "node:os";
 import { runMutated } from "./mutants/run-mutated.ts";
 import { CommandLine } from "./run-arguments.ts";
 import { SEED_MS_MAX, type Unanswered, runInPool } from "./run-pool.ts";
-import type { SeedReport } from "./seed-order.ts";
+import type { SeedOrder, SeedReport } from "./seed-order.ts";
 import { describeOptions, shrink } from "./shrink.ts";
-import { sometimesPoints, tablePoints, versionsReadPoints } from "./checkers/sometimes.ts";
+import { versionsReadPoints } from "./checkers/sometimes.ts";
 import { clusterOfSeed } from "./faults/focused-faults.ts";
-import { STANDARD_GUEST_SEEDS, guestPoints } from "./guests/guest-points.ts";
-import { STANDARD_SPLIT_SEEDS, splitPoints } from "./partitions/split-points.ts";
+import { requiredPoints } from "./required-points.ts";
+import { hasRestores, runAnyOrder } from "./run-order.ts";
 import { linkOfSeed } from "./seed-link.ts";
 import { type AnySeedOptions, runAnySeed } from "./any-seed.ts";
 import { HARNESS, type SeedOutcome } from "./swarm.ts";
+import { WORKLOAD_FLAGS, type WorkloadChoice, parseWorkloads } from "./workloads.ts";
 
-/** A run with at least this many seeds must reach every `sometimes` point. */
-const STANDARD_SEEDS = 50;
 const SHRINK_SECONDS = 60;
 const LINE_CHARACTERS = 220;
 const MINUTES_MAX = 1_440;
 const OTHER_TRANSCRIPT = "the second run wrote a different transcript";
 
 const USAGE =
-  "npm run sim -- [--seeds 200] [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] [--shrink] " +
-  "[--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] [--hashes] [--small] " +
-  "[--browser] [--tables] [--fast-clocks] [--guests] [--splits]";
+  "npm run sim -- [--workload NAME,...] [--seeds 200] [--first 1] [--seed N] [--jobs N] [--json] [--trace] [--all] " +
+  "[--shrink] [--without FAULT,...] [--drop ACTION,...] [--callers N] [--mutant NAME] [--minutes N] " +
+  "[--budget SECONDS] [--hashes] [--small] [--browser] [--fast-clocks] [--tables] [--guests] [--splits]";
 
 /** Returns the current commit, with a note if there are uncommitted changes. */
 function commit(): string {
@@ -91,8 +91,8 @@ function explainFailure(seed: number, options: AnySeedOptions, write: (text: str
   write(`failed: ${failure?.message ?? OTHER_TRANSCRIPT}\n`);
   write(`replay: ${replayOf(seed, shrunk.options, "--trace")}\n`);
   const { without = [], dropActions = [], callersMax } = shrunk.options;
-  // The lab supports no mutants, tables or guests, so a link would replay a different run.
-  if ((process.env["TABRING_MUTANT"] ?? "") === "" && options.tables === undefined && !hasGuests && !hasSplits)
+  // The lab supports no mutants and only the buckets' workload, so a link would replay a different run.
+  if ((process.env["TABRING_MUTANT"] ?? "") === "" && String(options.workloads) === "buckets")
     write(
       `in the lab: ${linkOfSeed({ seed, variant: { without, dropActions, callersMax }, at: replay.simulatedMs })}\n`,
     );
@@ -110,14 +110,36 @@ if (mutantAt >= 0)
   );
 const line = new CommandLine(USAGE, given, {
   flags: ["json", "trace", "all", "shrink", "hashes", "small", "browser", "tables", "fast-clocks", "guests", "splits"],
-  values: ["seeds", "first", "seed", "jobs", "minutes", "without", "drop", "callers"],
+  values: ["seeds", "first", "seed", "jobs", "minutes", "budget", "without", "drop", "callers", "workload"],
 });
-const hasGuests = line.has("guests");
-if (hasGuests && (["tables", "fast-clocks", "small"].some((flag) => line.has(flag)) || line.list("callers").length > 0))
-  line.fail("--guests cannot be combined with --tables, --fast-clocks, --small or --callers");
-const hasSplits = line.has("splits");
-if (hasSplits && ["tables", "fast-clocks", "small", "guests"].some((flag) => line.has(flag)))
-  line.fail("--splits cannot be combined with --tables, --fast-clocks, --small or --guests");
+
+function chooseWorkloads(): WorkloadChoice {
+  const flags = Object.keys(WORKLOAD_FLAGS).filter((flag) => line.has(flag));
+  const names = [...line.list("workload"), ...flags.flatMap((flag) => WORKLOAD_FLAGS[flag]!)];
+  if (names.length === 0 && line.has("fast-clocks")) return WORKLOAD_FLAGS["tables"]!;
+  try {
+    return parseWorkloads(names);
+  } catch (error) {
+    return line.fail((error as Error).message);
+  }
+}
+
+const workloads = chooseWorkloads();
+const isRestores = hasRestores({ workloads });
+/** The other workloads choose their own clusters, which are all small. */
+const hasBucketClusters = workloads !== "mixed" && workloads.every((name) => name === "buckets" || name === "tables");
+const isGiven = (option: string): boolean => line.has(option) || line.list(option).length > 0;
+for (const [option, applies] of Object.entries({
+  small: hasBucketClusters,
+  "fast-clocks": hasBucketClusters && workloads.includes("tables"),
+  callers: !isRestores && String(workloads) !== "guests",
+  without: !isRestores,
+  drop: !isRestores,
+  shrink: !isRestores,
+  browser: !isRestores,
+}))
+  if (isGiven(option) && !applies) line.fail(`--${option} does not apply to the workload ${String(workloads)}`);
+const budgetMs = 1_000 * (line.number("budget", 1) ?? Infinity);
 const onlySeed = line.number("seed");
 const settings = {
   first: onlySeed ?? line.number("first") ?? 1,
@@ -131,9 +153,8 @@ const settings = {
     without: line.list("without"),
     dropActions: line.list("drop").map((text) => line.wholeNumber("drop", text)),
     callersMax: line.number("callers"),
-    tables: line.has("fast-clocks") ? "fast-clocks" : line.has("tables") ? "sound-clocks" : undefined,
-    guests: hasGuests,
-    splits: hasSplits,
+    workloads,
+    hasFastClocks: line.has("fast-clocks"),
   } satisfies AnySeedOptions,
 };
 const out = (text: string): boolean => process.stdout.write(text);
@@ -185,30 +206,31 @@ function onFailure(seed: number, message: string, shape: string, isListed: boole
   totals.failed++;
   const replay = replayOf(seed, settings.options);
   failures.push({ seed, message, replay });
-  if (settings.all || isListed) err(`seed ${seed}: ${message}${shape}\n  replay: ${replay}\n`);
+  // Seeds with restores have a fixed list of faults, so nothing is left to shrink and explain later.
+  if (settings.all || isListed || isRestores) err(`seed ${seed}: ${message}${shape}\n  replay: ${replay}\n`);
   return settings.all || isListed;
 }
 
-const orders = Array.from({ length: settings.seeds }, (_, i) => settings.first + i)
-  .filter((seed) => !settings.small || !clusterOfSeed(seed).large)
-  .map((seed) => ({
-    seed,
-    options: settings.hashes ? { ...settings.options, trace: true } : settings.options,
-    twice: seed % 100 === 0,
-  }));
-if (line.has("trace"))
-  orders.every(({ seed, options }) => {
-    const onLine = (text: string): void => void out(`${text}\n`);
-    return onReport({ outcome: runAnySeed(seed, { ...options, trace: true, onLine }), same: true });
-  });
-else {
+function* ordersInTime(): Generator<SeedOrder> {
+  const options = settings.hashes ? { ...settings.options, trace: true } : settings.options;
+  for (let seed = settings.first; seed < settings.first + settings.seeds; seed++) {
+    if (performance.now() - startedAt > budgetMs) return;
+    if (!settings.small || !clusterOfSeed(seed).large) yield { seed, options, twice: seed % 100 === 0 };
+  }
+}
+
+if (line.has("trace")) {
+  const onLine = (text: string): void => void out(`${text}\n`);
+  for (const { seed, options } of ordersInTime())
+    if (!onReport(await runAnyOrder({ seed, options: { ...options, trace: true, onLine }, twice: false }))) break;
+} else {
   const processes = Math.min(settings.jobs, settings.seeds);
   const minutes = line.number("minutes");
   const seedMsMax = minutes === undefined ? SEED_MS_MAX : Math.min(MINUTES_MAX, minutes) * 60_000;
-  await runInPool(orders, { processes, seedMsMax, inBrowser: line.has("browser") }, onReport);
+  await runInPool(ordersInTime(), { processes, seedMsMax, inBrowser: line.has("browser") }, onReport);
 }
 
-const failed = settings.all ? undefined : verdicts.get(Math.min(...verdicts.keys()));
+const failed = settings.all || isRestores ? undefined : verdicts.get(Math.min(...verdicts.keys()));
 if (failed !== undefined) {
   const { seed } = failed;
   const needed = explainFailure(seed, settings.options, err);
@@ -222,31 +244,29 @@ if (failed !== undefined) {
 const seconds = (performance.now() - startedAt) / 1_000;
 const countOf = (what: string): number => sometimes[what] ?? 0;
 const ofBothKinds = (what: string): number => countOf(`table ${what}`) + countOf(`table typed ${what}`);
-const [points, standardSeeds] = hasSplits
-  ? [splitPoints, STANDARD_SPLIT_SEEDS]
-  : hasGuests
-    ? [guestPoints, STANDARD_GUEST_SEEDS]
-    : [settings.options.tables === undefined ? sometimesPoints : tablePoints, STANDARD_SEEDS];
-const neverReached =
-  totals.seeds >= standardSeeds && !settings.small ? points.filter((point) => countOf(point) === 0) : [];
-const tables = settings.options.tables && {
-  written: countOf("table answer written"),
-  conditionsFailed: countOf("table answer refused"),
-  transactions: countOf("table transaction"),
-  readsByLease: countOf("table read by lease"),
-  readsByRound: countOf("table read by round"),
-  eventualReads: countOf("table read by copy"),
-  indexPages: ofBothKinds("index page checked"),
-  scanPages: ofBothKinds("scan page checked"),
-  drops: ofBothKinds("drop checked"),
-  dropsAcrossLeaders: countOf("table leader changed during a drop"),
-  noMajority: countOf("table answer no-majority"),
-  elections: countOf("table elected"),
-  seatChanges: countOf("table seats"),
-  recoveries: countOf("table recovered"),
-  staleReads: failures.filter(({ message }) => message.includes("a stale read")).length,
-  servedMsMax: tablesServedMsMax,
-};
+const isStandard = !settings.small && budgetMs === Infinity;
+const neverReached = isStandard ? requiredPoints(workloads, totals.seeds).filter((point) => countOf(point) === 0) : [];
+const hasTables = workloads === "mixed" ? countOf("table elected") > 0 : workloads.includes("tables");
+const tables = !hasTables
+  ? undefined
+  : {
+      written: countOf("table answer written"),
+      conditionsFailed: countOf("table answer refused"),
+      transactions: countOf("table transaction"),
+      readsByLease: countOf("table read by lease"),
+      readsByRound: countOf("table read by round"),
+      eventualReads: countOf("table read by copy"),
+      indexPages: ofBothKinds("index page checked"),
+      scanPages: ofBothKinds("scan page checked"),
+      drops: ofBothKinds("drop checked"),
+      dropsAcrossLeaders: countOf("table leader changed during a drop"),
+      noMajority: countOf("table answer no-majority"),
+      elections: countOf("table elected"),
+      seatChanges: countOf("table seats"),
+      recoveries: countOf("table recovered"),
+      staleReads: failures.filter(({ message }) => message.includes("a stale read")).length,
+      servedMsMax: tablesServedMsMax,
+    };
 const versionsRead = versionsReadPoints.map((point) => sometimes[point] ?? 0);
 const reads = Math.max(
   1,
@@ -275,11 +295,12 @@ const summary = {
 };
 if (settings.json) out(`${JSON.stringify(summary)}\n`);
 else {
+  const settled = `settled within ${summary.settledMsMax} ms (seed ${summary.settledMsMaxSeed})`;
+  const speed = `, ${summary.eventsPerSecond} events a second; ${settled}`;
   out(
     `${summary.seeds} seeds, ${summary.failed} failed; ${summary.acknowledged} puts acknowledged, ` +
       `${summary.lost} lost; ` +
-      `${summary.simulatedHours} simulated hours in ${seconds.toFixed(1)} s, ${summary.eventsPerSecond} events a ` +
-      `second; settled within ${summary.settledMsMax} ms (seed ${summary.settledMsMaxSeed})\n`,
+      `${summary.simulatedHours} simulated hours in ${seconds.toFixed(1)} s${isRestores ? "" : speed}\n`,
   );
   if (tables !== undefined)
     out(

@@ -1,47 +1,38 @@
 /**
- * All checkers of a seed. They observe every step of a node and every change to a disk, and `check` periodically
- * inspects the whole cluster. The first broken invariant throws an `InvariantViolation`.
+ * The checkers of the buckets' workload. They observe every step of a node and every change to a disk, and `check`
+ * periodically inspects the whole cluster. The first broken invariant throws an `InvariantViolation`.
  */
 
 import { Prng } from "../base/prng.ts";
+import { isGuestId } from "../core/access/person.ts";
 import type { Config } from "../core/protocol/config.ts";
-import type { DvvSet } from "../core/replica/dvvset.ts";
-import type { Effect, Note, RecordStore, StoredRecord } from "../core/protocol/effect.ts";
-import type { NodeEvent } from "../core/protocol/event.ts";
-import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { Note, RecordStore, StoredRecord } from "../core/protocol/effect.ts";
+import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import { AnswerChecker } from "./checkers/answer-checker.ts";
 import { BackupChecker } from "./checkers/backup-checker.ts";
 import { CatchUpChecker } from "./checkers/catch-up-checker.ts";
-import { ConvergenceChecker } from "./checkers/convergence-checker.ts";
 import { CopyChecker } from "./checkers/copy-checker.ts";
 import { DormancyChecker } from "./checkers/dormancy-checker.ts";
-import { DurabilityChecker } from "./checkers/durability-checker.ts";
-import { effectsEndToEnd, eventEndToEnd } from "./checkers/end-to-end.ts";
+import type { Step } from "./checkers/end-to-end.ts";
 import { FollowChecker } from "./checkers/follow-checker.ts";
 import { HedgingChecker } from "./checkers/hedging-checker.ts";
 import { IdleChecker } from "./checkers/idle-checker.ts";
 import { LinkChecker } from "./checkers/link-checker.ts";
 import { PlacementChecker } from "./checkers/placement-checker.ts";
-import { RecordChecker } from "./checkers/record-checker.ts";
 import { RemovalChecker } from "./checkers/removal-checker.ts";
 import { RoutingChecker } from "./checkers/routing-checker.ts";
 import { ShortcutChecker } from "./checkers/shortcut-checker.ts";
 import type { Sometimes } from "./checkers/sometimes.ts";
 import { StatisticsChecker } from "./checkers/statistics-checker.ts";
 import { ThrottlingChecker } from "./checkers/throttling-checker.ts";
-import type { History } from "./clients/client-history.ts";
-import { Budget } from "./faults/durability-budget.ts";
 import type { Simulator } from "./world/simulator.ts";
+import type { WriteLedger } from "./write-ledger.ts";
 
 const ARCHIVES = 0x0a_2c_417e;
 const FOLLOWERS = 0xf0_110e;
 
 export class SeedCheckers {
-  readonly records: RecordChecker;
-  readonly durability: DurabilityChecker;
-  readonly budget: Budget;
   readonly copies: CopyChecker;
-  readonly convergence: ConvergenceChecker;
   readonly placement: PlacementChecker;
   readonly routing: RoutingChecker;
   readonly links: LinkChecker;
@@ -59,15 +50,12 @@ export class SeedCheckers {
   readonly #simulator: Simulator;
   readonly #slowReplyMs: Millis;
 
-  constructor(simulator: Simulator, history: History, seed: number, config: Config, sometimes: Sometimes) {
+  constructor(simulator: Simulator, ledger: WriteLedger, seed: number, config: Config, sometimes: Sometimes) {
+    const { history, records, budget } = ledger;
     this.#simulator = simulator;
     this.#slowReplyMs = config.slowReplyMs;
-    this.records = new RecordChecker(simulator, history);
-    this.durability = new DurabilityChecker(simulator, history);
-    this.budget = new Budget(simulator, history, this.durability);
     this.copies = new CopyChecker(simulator, history);
-    this.convergence = new ConvergenceChecker(simulator, history);
-    this.placement = new PlacementChecker(simulator, this.budget);
+    this.placement = new PlacementChecker(simulator, budget);
     this.routing = new RoutingChecker(simulator);
     this.links = new LinkChecker(simulator);
     this.throttling = new ThrottlingChecker(simulator);
@@ -75,9 +63,9 @@ export class SeedCheckers {
     // Use a separate random generator, so that exports do not affect the rest of the seed.
     const archives = Prng.fromNumber(seed ^ ARCHIVES);
     const keepsPast = Object.keys(config.history).length > 0;
-    this.backups = new BackupChecker(simulator, history, this.records, archives, sometimes, keepsPast);
+    this.backups = new BackupChecker(simulator, history, records, archives, sometimes, keepsPast);
     const followers = Prng.fromNumber(seed ^ FOLLOWERS);
-    this.followers = new FollowChecker(simulator, history, this.records, followers, sometimes);
+    this.followers = new FollowChecker(simulator, history, records, followers, sometimes);
     this.#answers = new AnswerChecker(simulator);
     this.#shortcuts = new ShortcutChecker(simulator);
     this.#removals = new RemovalChecker(simulator);
@@ -85,15 +73,13 @@ export class SeedCheckers {
     this.#catchUp = new CatchUpChecker(simulator);
   }
 
-  onStep(node: NodeId, received: NodeEvent, made: readonly Effect[]): void {
+  onStep({ node, received, made, event, effects }: Step): void {
     this.links.onStep(node, received, made);
-    const event = eventEndToEnd(node, received);
-    const effects = effectsEndToEnd(made);
-    for (const effect of effects) if (effect.kind === "note") this.#onNote(node, effect.note);
+    for (const effect of effects) if (effect.kind === "note") this.#onNote(effect.note);
     this.idle.onStep(node, event, effects);
-    this.#answers.onStep(node, received, effects);
-    this.records.onStep(node, effects);
-    this.durability.onStep(node, event, effects);
+    // A rogue guest forges requests, whose replies match no request of its node.
+    const toOthers = effects.filter((effect) => effect.kind !== "send" || !isGuestId(effect.to));
+    this.#answers.onStep(node, received, toOthers);
     this.#shortcuts.onStep(node, event, effects);
     this.copies.onStep(node, effects, event);
     this.#hedging.onStep(node, event, effects, this.#slowReplyMs, this.#simulator.nameOf(node));
@@ -107,9 +93,8 @@ export class SeedCheckers {
     this.backups.onStep(node, effects);
   }
 
-  #onNote(node: NodeId, note: Note): void {
-    if (note.what === "buffer-lost" && note.key !== undefined) this.durability.onBufferLost(node, note.key);
-    else if (
+  #onNote(note: Note): void {
+    if (
       note.what === "membership-changed" ||
       note.what === "tokens-swapped" ||
       note.what === "dormant" ||
@@ -127,14 +112,8 @@ export class SeedCheckers {
     before: StoredRecord | null,
     after: StoredRecord | null,
   ): void {
-    this.durability.onApplied(node, store, address, before, after);
     this.#catchUp.onApplied(node, store, address, after);
     if (before !== null && after === null) this.copies.onRemoved(node, store, address, before);
-  }
-
-  /** Called when a node stops. `buffered` are the acknowledged writes that it held only in memory. */
-  onEnded(node: NodeId, buffered: readonly (readonly [Key, DvvSet])[]): void {
-    this.durability.onEnded(node, buffered);
   }
 
   /** Call this about once a second. */

@@ -1,32 +1,33 @@
 /**
- * Samples everything that a seed determines before its run begins: the cluster, faults, light clients, builds and
- * requests.
+ * What a seed determines before its run begins: the cluster, faults, light clients and builds. This file samples the
+ * plan of the seeds of buckets and tables. Guests and splits need short runs of small clusters, and have their own
+ * samplers.
  *
  * Optional features have their own random generators, so that adding one does not change the rest of each seed.
  * Likewise, `without` and the other options remove parts of a plan and leave the rest unchanged.
  */
 
 import { Prng } from "../base/prng.ts";
+import { defaultConfig } from "../core/protocol/config.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
-import { type LightPlan, sampleLights } from "./clients/light-clients.ts";
-import { type Workload, sampleWorkload } from "./clients/workload.ts";
+import { type LightPlan, NO_LIGHTS, sampleLights } from "./clients/light-clients.ts";
+import { type RequestMix, sampleRequestMix } from "./clients/bucket-callers.ts";
 import { type ClusterPlan, sampleCluster } from "./faults/cluster-plan.ts";
 import { type FaultPlan, sampleFaultPlan } from "./faults/fault-plan.ts";
 import { type Ambush, type Distance, type Focus, sampleFocus } from "./faults/focused-faults.ts";
 import { ONE_VERSION, type VersionPlan, sampleVersions } from "./faults/mixed-versions.ts";
 import { type VisitorPlan, sampleVisitors } from "./faults/visitors.ts";
-import {
-  BUCKET_CALLERS_MAX,
-  type TableMode,
-  type TablePlan,
-  sampleTablePlan,
-  smallCluster,
-} from "./tables/table-plan.ts";
+import { BUCKET_CALLERS_MAX, type TablePlan, smallCluster } from "./tables/table-plan.ts";
 
 /** The minimum share of deletes when reaping is enabled, so that there are tombstones to reap. */
 const DELETES_WITH_REAPING = 0.4;
 const BATCHES = 0xba_7c4e;
 const CLOCKS = 0xc1_0c75;
+const FOUNDINGS = 0x0f_00_4d14;
+/** The share of seeds in which joining nodes may bootstrap a second cluster. */
+const FOUNDED_AGAIN = 1 / 6;
+/** Nodes still transfer tokens some seconds after a view change. */
+export const REST_MS: Millis = 10_000;
 const GRACE = 0x6a_ace1;
 const KEEPERS = 0x4e_e9e5;
 const LINKS = 0x11_a4c5;
@@ -37,36 +38,52 @@ export interface PlanOptions {
   /**
    * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "batches", "chained-puts", "core",
    * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions", "reaping", "dormancy",
-   * "visitors" and "link-limit"; with tables also "capacity", "large-items", "recoveries" and "scores".
+   * "visitors" and "link-limit"; with tables also "capacity", "large-items", "recoveries" and "scores"; with guests
+   * "rogue"; with splits "capacity", "drops", "large-items", "recoveries", "restored-disks" and "small-memory".
    */
   readonly without?: readonly string[];
   /** Indexes of the actions in the fault plan to leave out. */
   readonly dropActions?: readonly number[];
   /** The maximum number of clients; undefined keeps the sampled number. */
   readonly callersMax?: number | undefined;
-  /** Adds clients, faults and checkers for tables. */
-  readonly tables?: TableMode | undefined;
 }
 
+/** The part of a seed that all of its workloads share. */
 export interface SeedPlan {
   readonly cluster: ClusterPlan;
+  readonly founderZone: string;
+  /** In the order of their arrival, whether joining nodes bootstrap their own cluster. Undefined if none may. */
+  readonly foundsAgain?: readonly boolean[] | undefined;
   readonly faults: FaultPlan;
+  /** Whether the network and the disks work without faults until the workloads begin. */
+  readonly startsCalm?: boolean;
+  /** Whether restoring a disk also rolls back its tables. */
+  readonly restoresTables?: boolean;
+  /** If set, each computer has one of these rates, for both of its clocks. */
+  readonly clockRates?: readonly number[] | undefined;
   readonly lights: LightPlan;
   readonly versions: VersionPlan;
-  readonly workload: Workload;
-  /** Undefined in a seed without dormancy. */
-  readonly visitors: VisitorPlan | undefined;
-  readonly ambush: Ambush | undefined;
-  readonly founderAway: Distance | undefined;
+  readonly visitors?: VisitorPlan | undefined;
   /** Set in one seed of four, in which nodes process several events in one step. */
   readonly batchMs: Millis | undefined;
+  /** How long the cluster must stay settled after the faults. */
+  readonly restMs: Millis;
   readonly simulatorSeed: number;
-  readonly tables: TablePlan | undefined;
 }
 
-export function sampleSeedPlan(seed: number, prng: Prng, options: PlanOptions): SeedPlan {
+export interface BucketPlan {
+  readonly requests: RequestMix;
+  readonly ambush?: Ambush | undefined;
+  readonly founderAway?: Distance | undefined;
+}
+
+export function sampleBucketSeed(
+  seed: number,
+  prng: Prng,
+  options: PlanOptions,
+  tables?: TablePlan,
+): { readonly plan: SeedPlan; readonly buckets: BucketPlan } {
   const { without = [], dropActions = [] } = options;
-  const tables = options.tables && sampleTablePlan(seed, options.tables, without);
   const drawn = sampleCluster(prng.fork());
   const usual = tables === undefined ? drawn : smallCluster(seed, drawn);
   const focus = sampleFocus(seed, usual);
@@ -94,31 +111,66 @@ export function sampleSeedPlan(seed: number, prng: Prng, options: PlanOptions): 
     // Low limits, so that clocks are shortened in many seeds.
     spareClockEntriesMax: Prng.fromNumber(seed ^ CLOCKS).pick([0, 2, 16])!,
     loadFromPerSecond: sampleLoad(seed, plan, without),
-    ...(tables?.hasLease === false && { tableLeaseMs: 0 }),
-    ...(tables?.tableVotes !== undefined && { tableVotes: tables.tableVotes }),
-    ...(tables?.operationsMax !== undefined && { tableOperationsMax: tables.operationsMax }),
   };
   const drawnLights = sampleLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
-  const lights = without.includes("lights") ? { ...drawnLights, opens: [], faults: [], share: 0 } : drawnLights;
+  const lights = without.includes("lights") ? NO_LIGHTS : drawnLights;
   const nodes = 1 + plan.joins.length;
   const mixed = sampleVersions(Prng.fromNumber(seed ^ VERSIONS), nodes, 1_000, faultsUntil, lights.opens.length > 0);
   // Older builds need a link to every member.
   const versions = without.includes("older-versions") || isLimited ? ONE_VERSION : mixed;
   const cluster = { ...plan, config, usesCodec: plan.usesCodec || versions.isMixed };
   const batches = Prng.fromNumber(seed ^ BATCHES);
-  return {
+  const foundings = Prng.fromNumber(seed ^ FOUNDINGS);
+  const mayFoundAgain = foundings.chance(FOUNDED_AGAIN) && !without.includes("foundings");
+  // Tables and dormancy recognize a server by the zone "seed".
+  const isServer = (tables ?? visitors) !== undefined && cluster.founderCapacity === 0;
+  const shared: SeedPlan = {
     cluster,
+    founderZone: isServer ? "seed" : "zone-0",
+    foundsAgain: mayFoundAgain ? plan.joins.map(() => foundings.chance(0.5)) : undefined,
     faults: { ...faults, actions: faults.actions.filter((_, i) => !dropActions.includes(i)) },
     lights,
     versions,
     visitors: visitors && (without.includes("visitors") ? { ...visitors, visits: [] } : visitors),
-    ambush: without.includes("ambush") ? undefined : focus?.ambush,
-    founderAway: without.includes("ambush") ? undefined : focus?.founderAway,
     batchMs: batches.chance(1 / 4) && !without.includes("batches") ? batches.pick([1, 4, 16]) : undefined,
+    restMs: REST_MS,
     simulatorSeed: prng.uint32(),
-    workload: sampleRequests(prng.fork(), cluster, focus, options),
-    tables,
   };
+  const requests = sampleRequests(prng.fork(), cluster, options, tables !== undefined, focus);
+  const { ambush, founderAway } = (without.includes("ambush") ? undefined : focus) ?? {};
+  return { plan: withTables(shared, tables), buckets: { requests, ambush, founderAway } };
+}
+
+/** Applies the settings of the tables' workload that concern all nodes. */
+export function withTables(plan: SeedPlan, tables: TablePlan | undefined): SeedPlan {
+  if (tables === undefined) return plan;
+  const { hasLease, tableVotes, operationsMax, clockRates, classes } = tables;
+  const config = {
+    ...plan.cluster.config,
+    ...(!hasLease && { tableLeaseMs: 0 }),
+    ...(tableVotes !== undefined && { tableVotes }),
+    ...(operationsMax !== undefined && { tableOperationsMax: operationsMax }),
+  };
+  const restoresTables = plan.restoresTables === true || classes.has("restored-table-disks");
+  return { ...plan, cluster: { ...plan.cluster, config }, clockRates, restoresTables };
+}
+
+/** Words that describe the cluster. */
+export function describePlan({ cluster, lights, versions, batchMs }: SeedPlan): string[] {
+  const { n, r, w, partitions, placement, tokensPerNode } = cluster.parameters;
+  const { linksMax, dormantAfterMs } = cluster.config;
+  const features = Object.entries({
+    [`n=${n} r=${r} w=${w} partitions=${partitions}`]: true,
+    [`placement=${placement} tokens=${tokensPerNode}`]: placement !== 3,
+    "capacity-0 founder": cluster.founderCapacity === 0,
+    [`${linksMax} links`]: linksMax < defaultConfig.linksMax,
+    bytes: cluster.usesCodec,
+    [`${lights.opens.length} light clients`]: lights.opens.length > 0,
+    batches: batchMs !== undefined,
+    [`dormancy=${dormantAfterMs}`]: dormantAfterMs !== undefined,
+    "mixed versions": versions.isMixed,
+  });
+  return features.flatMap(([words, isOn]) => (isOn ? words : []));
 }
 
 /** In one seed of five, one or two of the nodes that join are servers that keep every key. */
@@ -140,18 +192,20 @@ function sampleLinkLimit(
   return isLimited ? prng.between(8, Math.min(12, joins.length + 1)) : config.linksMax;
 }
 
-function sampleRequests(
+/** With `isShared`, other workloads run too, and get most of the run time. */
+export function sampleRequests(
   prng: Prng,
   { large, config }: ClusterPlan,
-  focus: Focus | undefined,
-  { without = [], callersMax = Infinity, tables }: PlanOptions,
-): Workload {
-  const usual = sampleWorkload(prng, large);
+  { without = [], callersMax = Infinity }: PlanOptions,
+  isShared: boolean,
+  focus?: Focus,
+): RequestMix {
+  const usual = sampleRequestMix(prng, large);
   const drawn = focus?.narrow(usual) ?? usual;
   const reaps = config.reapAfterMs < Number.POSITIVE_INFINITY;
   return {
     ...drawn,
-    callers: Math.min(drawn.callers, callersMax, tables === undefined ? Infinity : BUCKET_CALLERS_MAX),
+    callers: Math.min(drawn.callers, callersMax, isShared ? BUCKET_CALLERS_MAX : Infinity),
     chainProbability: without.includes("chained-puts") ? 0 : drawn.chainProbability,
     deleteProbability: reaps ? Math.max(drawn.deleteProbability, DELETES_WITH_REAPING) : drawn.deleteProbability,
   };

@@ -1,12 +1,13 @@
 /**
  * Checks a cluster that has settled after all faults, mostly by using it as clients do. It checks, in order, that:
- * - no acknowledged write is lost, and the idle cluster does almost no work
+ * - the idle cluster does almost no work
  * - a get of any key at any node returns the owners' record, including a put that was just acknowledged
  * - exports and point-in-time reads return the data of all nodes, and puts use the properties of their buckets
  * - read repair fixes a replica that no other repair mechanism would notice
  */
 
 import type { Prng } from "../base/prng.ts";
+import { isGuestId } from "../core/access/person.ts";
 import { LEASE_MS } from "../core/follow/followed.ts";
 import { bucketNameOf } from "../core/membership/buckets.ts";
 import { stays } from "../core/membership/membership.ts";
@@ -20,12 +21,13 @@ import { ringOf } from "../core/ring/ring.ts";
 import { InvariantViolation } from "./checkers/invariant.ts";
 import type { Sometimes } from "./checkers/sometimes.ts";
 import type { BucketChanges } from "./clients/bucket-changes.ts";
-import type { History } from "./clients/client-history.ts";
-import { type Callers, isSessionKey } from "./clients/workload.ts";
+import { type Callers, isSessionKey } from "./clients/bucket-callers.ts";
 import type { ClusterPlan } from "./faults/cluster-plan.ts";
 import type { FaultInjector } from "./faults/fault-injector.ts";
+import type { Phase } from "./phase.ts";
 import type { SeedCheckers } from "./seed-checkers.ts";
 import type { Simulator } from "./world/simulator.ts";
+import type { WriteLedger } from "./write-ledger.ts";
 
 /** All other nodes must see a restarted node as up within this time. */
 const RETURN_MS: Millis = 20_000;
@@ -44,12 +46,9 @@ const ARCHIVE_MS_MAX: Millis = 300_000;
 /** The number of point-in-time reads of the settled cluster. */
 const LOOKS_BACK = 3;
 
-/** Yields the time until which the simulation runs before the phase continues. */
-export type Phase<Result = void> = Generator<Millis, Result>;
-
 export interface SettledEnvironment {
   readonly simulator: Simulator;
-  readonly history: History;
+  readonly ledger: WriteLedger;
   readonly checkers: SeedCheckers;
   readonly faultInjector: FaultInjector;
   readonly callers: Callers;
@@ -72,7 +71,6 @@ export class SettledCluster {
 
   *check(): Phase {
     const { simulator, checkers, faultInjector, prng, exports } = this.#env;
-    checkers.convergence.checkNothingLost();
     checkers.routing.checkFreshness();
     yield* this.#endArchives();
     yield* this.#checkFollowers();
@@ -101,8 +99,9 @@ export class SettledCluster {
     const until = simulator.now + FOLLOWED_MS_MAX;
     while (checkers.followers.missing() !== undefined && simulator.now < until) yield simulator.now + 500;
     checkers.followers.assertNothingMissing(checkers.followers.missing());
-    // A member keeps following for a light client until the lease expires, and may have to catch up once more.
-    if (checkers.followers.end()) yield simulator.now + LEASE_MS + QUIET_MS;
+    // A member keeps following for a light client or a guest until the lease expires, and may have to catch up once
+    // more.
+    if (checkers.followers.end() || simulator.hosts.some(isGuestId)) yield simulator.now + LEASE_MS + QUIET_MS;
   }
 
   *#checkQuiet(): Phase {
@@ -114,11 +113,11 @@ export class SettledCluster {
 
   /** Gets every key once, and puts and gets the first READ_BACK_KEYS of them. Then the cluster must settle again. */
   *#checkReads(ring: Ring): Phase {
-    const { simulator, history, callers, checkers, prng } = this.#env;
+    const { simulator, ledger, callers, prng } = this.#env;
     const { view } = ring;
     const takers = view.members.filter((member) => member.capacity > 0 && stays(member)).length;
     let readBack = 0;
-    for (const key of history.keys.keys()) {
+    for (const key of ledger.history.keys.keys()) {
       const { owners, counted } = ring.listOf(key);
       if (owners.length !== Math.min(view.parameters.n, Math.max(1, takers)) || counted.length < owners.length)
         throw new InvariantViolation(
@@ -137,7 +136,7 @@ export class SettledCluster {
     let missing: string | undefined;
     do {
       yield simulator.now + 5_000;
-      missing = callers.unfinished > 0 ? "requests are unfinished" : checkers.convergence.unsettled();
+      missing = callers.unfinished > 0 ? "requests are unfinished" : ledger.convergence.unsettled();
     } while (missing !== undefined && simulator.now < until);
     if (missing !== undefined) throw new InvariantViolation("convergence", `after the cluster had settled, ${missing}`);
   }
@@ -152,7 +151,7 @@ export class SettledCluster {
 
   /** The nodes at which requests must succeed. Light clients are excluded if members have low per-peer rate limits. */
   #servingNodes(): readonly NodeId[] {
-    const { running, lights } = this.#env.simulator;
+    const { running, trustedLights: lights } = this.#env.simulator;
     return this.#env.plan.config.peerRequestsPerSecond < defaultConfig.peerRequestsPerSecond
       ? running
       : [...running, ...lights];
@@ -195,11 +194,11 @@ export class SettledCluster {
 
   /** All nodes must know the buckets, and puts at any node must use their properties. */
   *#checkBuckets(): Phase {
-    const { simulator, history, buckets, callers, prng } = this.#env;
+    const { simulator, ledger, buckets, callers, prng } = this.#env;
     if (buckets === undefined || simulator.nodes.some((node) => simulator.stateOf(node) === "wiped")) return;
     buckets.check();
     const tried = new Set<string>();
-    for (const key of history.keys.keys()) {
+    for (const key of ledger.history.keys.keys()) {
       const name = bucketNameOf(key) ?? "";
       const entry = buckets.entryOf(name);
       if (entry === undefined || tried.has(name)) continue;
@@ -215,7 +214,7 @@ export class SettledCluster {
    */
   *#checkReadRepair(ring: Ring): Phase {
     const { simulator } = this.#env;
-    const key = this.#env.prng.pick([...this.#env.history.keys.keys()]);
+    const key = this.#env.prng.pick([...this.#env.ledger.history.keys.keys()]);
     if (key === undefined) return;
     const { owners } = ring.listOf(key);
     const [victim, other] = this.#env.prng.shuffled(owners);
@@ -223,7 +222,7 @@ export class SettledCluster {
     if (victim === undefined || other === undefined || owners.some((owner) => simulator.stateOf(owner) === "wiped"))
       return;
     const kept = simulator.diskOf(other).get("records", address);
-    if (kept === undefined || !this.#env.checkers.budget.loseRecord(victim, address)) return;
+    if (kept === undefined || !this.#env.ledger.budget.loseRecord(victim, address)) return;
     simulator.crash(victim);
     simulator.diskOf(victim).lose("records", address);
     simulator.restart(victim);

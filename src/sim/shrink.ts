@@ -8,6 +8,7 @@
 
 import { type AnySeedOptions, runAnySeed } from "./any-seed.ts";
 import type { SeedOutcome } from "./swarm.ts";
+import { WORKLOAD_FLAGS, parseWorkloads } from "./workloads.ts";
 
 export interface Shrunk {
   readonly options: AnySeedOptions;
@@ -39,8 +40,7 @@ export function shrink(seed: number, options: AnySeedOptions, mayGoOn: () => boo
     for (const name of ["core", "ambush", "chained-puts", "older-versions", ...best.outcome.faultClasses])
       if (!without().includes(name)) fails({ without: [...without(), name] });
   } while (without().length > before);
-  if (options.guests === true) fails({ without: [...without(), "rogue"] });
-  else for (const callersMax of [1, 2, 3]) if (fails({ callersMax })) break;
+  for (const callersMax of [1, 2, 3]) if (fails({ callersMax })) break;
   dropActions(() => best, fails);
   return best;
 }
@@ -62,14 +62,12 @@ export function describeOptions({
   without = [],
   dropActions: dropped = [],
   callersMax,
-  tables,
-  guests,
-  splits,
+  workloads = ["buckets"],
+  hasFastClocks,
 }: AnySeedOptions): string {
   return [
-    ...(guests === true ? ["guests"] : []),
-    ...(splits === true ? ["splits"] : []),
-    ...(tables === undefined ? [] : [tables === "fast-clocks" ? "tables fast-clocks" : "tables"]),
+    ...(String(workloads) === "buckets" ? [] : [`workload=${String(workloads)}`]),
+    ...(hasFastClocks === true ? ["fast-clocks"] : []),
     ...(without.length > 0 ? [`without=${without.join(",")}`] : []),
     ...(dropped.length > 0 ? [`drop=${dropped.join(",")}`] : []),
     ...(callersMax === undefined ? [] : [`callers=${callersMax}`]),
@@ -79,18 +77,18 @@ export function describeOptions({
 /** The reverse of `describeOptions`; undefined if a word is not an option. */
 export function parseOptions(words: readonly string[]): AnySeedOptions | undefined {
   let options: AnySeedOptions = {};
+  const workloads: string[] = [];
   for (const word of words) {
-    const [name, text = ""] = word.split("=");
+    const [name = "", text = ""] = word.split("=");
     const items = text.split(",").filter((item) => item !== "");
     const numbers = items.map(Number);
     if (name === "without") options = { ...options, without: items };
     else if (name === "drop" && numbers.every(Number.isInteger)) options = { ...options, dropActions: numbers };
     else if (name === "callers" && Number.isInteger(numbers[0])) options = { ...options, callersMax: numbers[0] };
-    else if (word === "tables") options = { tables: "sound-clocks", ...options };
-    else if (word === "guests") options = { ...options, guests: true };
-    else if (word === "splits") options = { ...options, splits: true };
-    else if (word === "fast-clocks") options = { ...options, tables: "fast-clocks" };
+    else if (name === "workload") workloads.push(...items);
+    else if (Object.hasOwn(WORKLOAD_FLAGS, word)) workloads.push(...WORKLOAD_FLAGS[word]!);
+    else if (word === "fast-clocks") options = { ...options, hasFastClocks: true };
     else return undefined;
   }
-  return options;
+  return workloads.length === 0 ? options : { ...options, workloads: parseWorkloads(workloads) };
 }

@@ -42,7 +42,7 @@ export const LONG = [
   "src/paper/figures/",
   "src/sim/run-pool.test.ts",
   "src/sim/swarm.test.ts",
-  "src/sim/tables/table-run.test.ts",
+  "src/sim/tables/table-workload.test.ts",
   "src/sim/thousand-visitors.test.ts",
   "src/store/buckets/list-costs.test.ts",
   "src/store/large-ring.test.ts",

@@ -245,7 +245,14 @@ export type Note =
   | { readonly what: "clock-shortened"; readonly key: Key; readonly spare: Clock }
   /** A reaping round failed because of this member. */
   | { readonly what: "reap-blocked"; readonly by: NodeId; readonly why: ReapObstacle }
-  | { readonly what: "table"; readonly change: GroupChange; readonly era: string; readonly term: number }
+  /** `group` is that of a partition, and is absent for the group that all other tables share. */
+  | {
+      readonly what: "table";
+      readonly change: GroupChange;
+      readonly era: string;
+      readonly term: number;
+      readonly group?: number;
+    }
   | { readonly what: "storage-failed"; readonly reason: string }
   | { readonly what: "damaged"; readonly key: Key }
   /** An attempt to read a whole partition from the cluster begins. */

@@ -92,5 +92,5 @@ export interface GroupHost {
   /** Starts one transaction, in which null deletes a key. The outcome is passed to `Group.onStored`. */
   store(writes: readonly (readonly [key: string, text: string | null])[], isStrict: boolean): Ticket;
   answer(request: RequestId, result: TableResult): void;
-  note(change: GroupChange, era: string, term: number): void;
+  note(change: GroupChange, era: string, term: number, group: number): void;
 }

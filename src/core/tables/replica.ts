@@ -190,7 +190,7 @@ export class Replica {
   }
 
   note(change: GroupChange): void {
-    this.host.note(change, this.era, this.term);
+    this.host.note(change, this.era, this.term, this.group);
   }
 
   /** Sends the message once everything that this node has promised so far is flushed (Raft thesis, 3.8). */

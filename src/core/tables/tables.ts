@@ -229,7 +229,7 @@ export class Tables {
         return ticket;
       },
       answer: (request, result) => env.emit({ kind: "answer", request, what: { kind: "table-result", result } }),
-      note: (change, era, term) => env.note({ what: "table", change, era, term }),
+      note: (change, era, term, group) => env.note({ what: "table", change, era, term, ...(group !== 0 && { group }) }),
     };
   }
 }

@@ -86,7 +86,7 @@ export class FollowChecker {
   }
 
   #begin(): void {
-    const { running, lights } = this.#simulator;
+    const { running, trustedLights: lights } = this.#simulator;
     const node = this.#prng.pick([...running, ...lights].filter((each) => !isOlder(this.#simulator.configOf(each))));
     if (node === undefined) return void this.#simulator.after(1_000, () => this.#begin());
     const following: Following = {

@@ -84,7 +84,7 @@ export type Invariant =
   | "changes"
   // A page of a query or scan, with or without an index, is the filtered and sorted table (history-judge.ts).
   | "pages"
-  // Nothing of a dropped table remains, and every drop is finished (unfinished-drops.ts, table-run.ts).
+  // Nothing of a dropped table remains, and every drop is finished (unfinished-drops.ts, table-workload.ts).
   | "dropped"
   // The replicated logs of the tables agree, and committed entries stay committed (log-tree.ts).
   | "same-log"

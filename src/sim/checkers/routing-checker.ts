@@ -8,8 +8,11 @@
  *   are based on a different view, and never forgets members unless LOST_ANSWERS consecutive replies had the same older
  *   view.
  * - No member has a light client in its view, sends it records, or gossips with it after it has identified itself.
+ *
+ * Guests may send and receive other messages, which `guests/delivery-checker.ts` checks.
  */
 
+import { isGuestId } from "../../core/access/person.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import { HOPS_MAX } from "../../core/requests/forwarded-request.ts";
@@ -61,6 +64,7 @@ const LIGHT_HEARS: ReadonlySet<Message["kind"]> = new Set([
   "follow-page",
   "follow-renewed",
   "follow-news",
+  "channel-message",
   "table-message",
 ]);
 /** The messages that a light client may receive before it has identified itself as one. */
@@ -99,6 +103,7 @@ export class RoutingChecker {
   }
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
+    if (isGuestId(node)) return;
     if (event.kind === "client-put" && event.prefer !== undefined)
       this.#checkCoordinator(node, event.request, event.key, event.prefer, effects);
     if (this.#simulator.isLight(node)) this.#onLight(node, event, effects);
@@ -117,7 +122,7 @@ export class RoutingChecker {
 
   /** Checks that each light client has refreshed its view recently. Call this once the cluster has settled. */
   checkFreshness(): void {
-    for (const light of this.#simulator.lights) {
+    for (const light of this.#simulator.trustedLights) {
       const { viewRefreshMs } = this.#simulator.configOf(light);
       const ageMs = this.#simulator.inspect(light)?.light?.viewAgeMs;
       // Allow for a clock drift of 10%, late timers and one retry.
@@ -189,7 +194,7 @@ export class RoutingChecker {
     if (event.kind === "peer-connected" || event.kind === "peer-lost") introduced.delete(event.peer);
     for (const effect of effects) {
       if (effect.kind === "disconnect") introduced.delete(effect.peer);
-      if (effect.kind !== "send" || !this.#simulator.isLight(effect.to)) continue;
+      if (effect.kind !== "send" || !this.#simulator.isLight(effect.to) || isGuestId(effect.to)) continue;
       const { kind } = effect.message;
       if (!(introduced.has(effect.to) ? LIGHT_HEARS : STRANGER_HEARS).has(kind))
         this.#complain(node, `sent a ${kind} to ${this.#name(effect.to)}, a light client`);
@@ -197,7 +202,8 @@ export class RoutingChecker {
     if (event.kind !== "message-received") return;
     const { from, message } = event;
     if (message.kind === "light-hello" && noted(effects, "light-client")) introduced.add(from);
-    if (message.kind !== "coordinate-put" && message.kind !== "coordinate-get") return;
+    // A member ignores the hop count that a guest claims.
+    if ((message.kind !== "coordinate-put" && message.kind !== "coordinate-get") || isGuestId(from)) return;
     if (noted(effects, "handed-on")) {
       // In the same step, other requests for this key may be forwarded because their timeout has passed.
       const asked = effects.flatMap((effect) =>

@@ -7,6 +7,7 @@
  * accept none beyond it.
  */
 
+import { isGuestId } from "../../core/access/person.ts";
 import { Histogram, VALUE_MAX } from "../../base/histogram.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
@@ -106,6 +107,8 @@ export class StatisticsChecker {
     { from, message }: NodeEvent & { kind: "message-received" },
     effects: readonly Effect[],
   ): void {
+    // A guest has the limits of its role instead, which cover every kind of message.
+    if (isGuestId(from)) return;
     const refused = noted(effects, "peer-limited");
     const account = accountOf(message);
     if (account === undefined) {

@@ -9,7 +9,7 @@
 
 import type { Prng } from "../../base/prng.ts";
 import type { Config } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";
 
 export const LIGHTS_MAX = 3;
@@ -31,8 +31,10 @@ export interface LightPlan {
   readonly share: number;
 }
 
+export const NO_LIGHTS: LightPlan = { opens: [], config: {}, faults: [], share: 0 };
+
 export function sampleLights(prng: Prng, until: Millis): LightPlan {
-  if (!prng.chance(WITH_LIGHTS)) return { opens: [], config: {}, faults: [], share: 0 };
+  if (!prng.chance(WITH_LIGHTS)) return NO_LIGHTS;
   const opens = Array.from({ length: prng.between(1, LIGHTS_MAX) }, () => prng.below(prng.chance(0.5) ? 3_000 : until));
   const config = { linksMax: prng.pick([1, 2, 64])!, viewRefreshMs: prng.pick([2_000, 10_000, 60_000])! };
   const faults: LightFault[] = [];
@@ -47,9 +49,8 @@ export function sampleLights(prng: Prng, until: Millis): LightPlan {
 }
 
 export interface LightOptions {
-  /** The config and the seeds of the members. */
+  /** The config of the members. */
   readonly config: Config;
-  readonly seeds: readonly NodeId[];
   /** Called for each fault that happened. */
   count(what: string): void;
   /** When the computer, with all its tabs, wakes up; a time in the past if it is awake. */
@@ -93,12 +94,12 @@ export class LightClients {
 
   #open(): void {
     const name = `light${++this.#opened}`;
-    const { config, seeds } = this.#options;
+    const [{ config }, seeds] = [this.#options, [this.#simulator.founder]];
     this.#simulator.add({ name, config: { ...config, ...this.#plan.config }, seeds, light: true });
   }
 
   #perform(fault: LightFault): void {
-    const { lights } = this.#simulator;
+    const lights = this.#simulator.trustedLights;
     const light = lights[fault.pick % Math.max(1, lights.length)];
     if (light === undefined || this.#ended) return;
     this.#options.count(`fault light ${fault.kind}`);

@@ -20,16 +20,16 @@ test("while the computer sleeps, light clients are frozen, and none is opened or
     storage: calmStorage,
   });
   const plan = sampleCluster(Prng.fromNumber(1));
-  const founder = simulator.add({ name: "a", config: defaultConfig, found: plan.parameters, seeds: [] });
+  simulator.add({ name: "a", config: defaultConfig, found: plan.parameters, seeds: [] });
   const history = new History();
   const budget = new Budget(simulator, history, new DurabilityChecker(simulator, history));
-  const faultInjector = new FaultInjector({ simulator, budget, plan, founder, count: () => undefined });
+  const faultInjector = new FaultInjector({ simulator, budget, plan, count: () => undefined });
   const opens = [0, 20_000];
   const faults = [{ at: 30_000, pick: 0, kind: "close" } as const];
   const lights = new LightClients(
     simulator,
     { opens, config: {}, faults, share: 0 },
-    { config: defaultConfig, seeds: [founder], count: () => undefined, asleepUntil: () => faultInjector.asleepUntil },
+    { config: defaultConfig, count: () => undefined, asleepUntil: () => faultInjector.asleepUntil },
   );
   lights.schedule();
   faultInjector.schedule([{ at: 10_000, pick: 0, kind: "suspend", durationMs: 3_600_000 }]);

@@ -35,10 +35,10 @@ export interface FaultInjectorWorld {
   readonly simulator: Simulator;
   readonly budget: Budget;
   readonly plan: ClusterPlan;
-  /** The node that bootstrapped the cluster. It is the seed node of all others. */
-  readonly founder: NodeId;
   /** Called when an action was carried out. */
   count(what: string): void;
+  /** If this is set, restoring a disk also restores its old table data. */
+  readonly tableBackups?: { onTaken(): void; onRestored(node: NodeId): void } | undefined;
 }
 
 export class FaultInjector {
@@ -48,8 +48,6 @@ export class FaultInjector {
   readonly #departing = new Set<NodeId>();
   /** Nodes whose departure was accepted, and the node that accepted it. */
   readonly #accepted = new Map<NodeId, NodeId>();
-  /** If this callback is set, restoring a disk also restores its old table data, and the callback is then called. */
-  onTablesRestored: ((node: NodeId) => void) | undefined;
   #newcomers = 0;
   /** No node starts or stops while the computer sleeps. */
   #asleepUntil = 0;
@@ -96,7 +94,8 @@ export class FaultInjector {
 
   /** Adds latency between the bootstrap node and all other nodes, from `from` to `until`. */
   moveFounderAway({ from, until, byMs }: Distance): void {
-    const { simulator, founder } = this.#world;
+    const { simulator } = this.#world;
+    const { founder } = simulator;
     this.#later(from, () => simulator.network.moveAway(founder, byMs));
     this.#later(until, () => simulator.network.moveAway(founder, 0));
   }
@@ -106,7 +105,8 @@ export class FaultInjector {
    * slowed down, or the cluster splits into two halves.
    */
   ambush(node: NodeId, { how, afterMs, downMs }: Ambush, prng: Prng): void {
-    const { simulator, founder } = this.#world;
+    const { simulator } = this.#world;
+    const { founder } = simulator;
     this.#later(afterMs, () => {
       if (how === "founder-slow") {
         simulator.network.slow(founder, SLOW_FACTOR);
@@ -134,24 +134,30 @@ export class FaultInjector {
   /** Adds a node, whose zone `pick` chooses. Returns undefined if NEWCOMERS_MAX nodes were already added. */
   addNewcomer(pick: number, via: NodeId): NodeId | undefined {
     if (this.#newcomers >= NEWCOMERS_MAX) return undefined;
-    const { simulator, plan, founder } = this.#world;
+    const { simulator, plan } = this.#world;
     const zone = plan.joins[pick % Math.max(1, plan.joins.length)]?.zone ?? "zone-0";
     const config: Config = { ...plan.config, capacity: 1, zone };
-    return simulator.add({ name: `m${++this.#newcomers}`, config, seeds: [...new Set([via, founder])] });
+    return simulator.add({ name: `m${++this.#newcomers}`, config, seeds: [...new Set([via, simulator.founder])] });
+  }
+
+  /** Returns a snapshot of the node's disk, for `restore`. */
+  backUp(node: NodeId): DiskPicture {
+    this.#world.tableBackups?.onTaken();
+    return this.#world.simulator.diskOf(node).picture();
   }
 
   /** Crashes the node, restores its disk from this snapshot if the budget allows, and restarts it. */
   restore(node: NodeId, picture: DiskPicture, downMs: Millis): void {
-    const { simulator, budget } = this.#world;
+    const { simulator, budget, tableBackups } = this.#world;
     if (this.#ended || simulator.stateOf(node) === "wiped" || picture.meta === undefined) return;
     simulator.crash(node);
     // An era with a restored disk is checked by weaker rules, so most seeds leave the table data unchanged.
     const disk = simulator.diskOf(node);
-    const tables = this.onTablesRestored ? (picture.tables ?? []) : [...disk.tables];
+    const tables = tableBackups ? (picture.tables ?? []) : [...disk.tables];
     if (budget.turnBack(node, { ...picture, tables })) this.#turnedBack(node);
     // The budget applies only to buckets. If it forbids restoring the records, restore only the table data.
-    else if (this.onTablesRestored) disk.goBackTo({ ...disk.picture(), tables });
-    this.onTablesRestored?.(node);
+    else if (tableBackups) disk.goBackTo({ ...disk.picture(), tables });
+    tableBackups?.onRestored(node);
     if (!this.#absent.has(node)) this.#later(downMs, () => simulator.restart(node));
   }
 
@@ -230,7 +236,7 @@ export class FaultInjector {
         this.#later(action.durationMs, () => simulator.network.makeGray(node, 0));
         return true;
       case "newcomer":
-        return this.addNewcomer(action.pick, this.#world.founder) !== undefined;
+        return this.addNewcomer(action.pick, simulator.founder) !== undefined;
       case "leave": {
         const leaver = nodeAt(this.#dispensable(running), action.pick);
         if (leaver === undefined) return false;
@@ -241,7 +247,7 @@ export class FaultInjector {
       case "remove":
         return this.#remove(action);
       case "seed-down":
-        return this.#down(this.#world.founder, action.downMs);
+        return this.#down(simulator.founder, action.downMs);
       case "full-disk":
       case "closed-disk": {
         const disk = simulator.diskOf(node);
@@ -257,7 +263,7 @@ export class FaultInjector {
         return true;
       }
       case "wipe": {
-        const others = running.filter((other) => other !== this.#world.founder);
+        const others = running.filter((other) => other !== simulator.founder);
         const victim = nodeAt(others, action.pick);
         const forgiven = victim !== undefined && this.#mayWipe() ? budget.loseDisk(victim) : undefined;
         if (victim === undefined || forgiven === undefined) return false;
@@ -290,7 +296,7 @@ export class FaultInjector {
     simulator.after(Math.max(0, action.at - action.ageMs), () => {
       const node = nodeAt(simulator.running, action.pick);
       if (node === undefined || this.#ended) return;
-      const picture = simulator.diskOf(node).picture();
+      const picture = this.backUp(node);
       simulator.after(action.ageMs, () => this.restore(node, picture, action.downMs));
     });
   }
@@ -307,11 +313,13 @@ export class FaultInjector {
    */
   removeLost(): boolean {
     const { simulator, plan } = this.#world;
-    // With r = 1, a new holder serves reads only after it has compared its copy with all n others.
-    if (this.#departing.size === 0 && plan.parameters.r > 1) return false;
+    // The cluster needs no help with a disk that `#mayWipe` has allowed to be lost, unless r is 1: a new holder then
+    // serves reads only after it has compared its copy with all n others.
+    if (this.#wiped && this.#departing.size === 0 && plan.parameters.r > 1) return false;
+    const wiped = simulator.nodes.filter((node) => simulator.stateOf(node) === "wiped");
+    if (wiped.length === 0) return false;
     const [operator] = simulator.running.filter((node) => simulator.inspect(node)?.phase === "member");
     const members = operator === undefined ? [] : (simulator.viewOf(operator)?.members ?? []);
-    const wiped = simulator.nodes.filter((node) => simulator.stateOf(node) === "wiped");
     const lost = members.filter((member) => !hasDeparted(member) && wiped.includes(member.node));
     for (const { node } of lost)
       simulator.changeMembership(operator!, { kind: "remove", node, force: true, planned: undefined }, () => undefined);
@@ -369,7 +377,7 @@ export class FaultInjector {
 
   /** The members with data that may depart without leaving fewer than N. */
   #dispensable(nodes: readonly NodeId[]): NodeId[] {
-    const { simulator, plan, founder } = this.#world;
+    const { simulator, plan } = this.#world;
     const takers = simulator.nodes.filter(
       (node) =>
         simulator.stateOf(node) !== "wiped" &&
@@ -378,7 +386,7 @@ export class FaultInjector {
         this.#isMember(node),
     );
     if (takers.length <= plan.parameters.n) return [];
-    return nodes.filter((node) => node !== founder && takers.includes(node));
+    return nodes.filter((node) => node !== simulator.founder && takers.includes(node));
   }
 
   /** Whether the node is a member in the view of `by` or, without `by`, of any running node. */

@@ -3,7 +3,7 @@ import { Prng } from "../../base/prng.ts";
 import { sampleCluster } from "./cluster-plan.ts";
 import { faultClasses, sampleFaultPlan } from "./fault-plan.ts";
 import { alwaysOf, sampleFocus, seedsOfTheme, themes } from "./focused-faults.ts";
-import { sampleWorkload } from "../clients/workload.ts";
+import { sampleRequestMix } from "../clients/bucket-callers.ts";
 
 function focusOf(seed: number) {
   return sampleFocus(seed, sampleCluster(Prng.fromNumber(seed)));
@@ -29,7 +29,7 @@ test("a focused seed has only fault classes of its theme, overlapping quorums, a
     const { n, r, w, partitions } = plan.parameters;
     expect(r + w).toBeGreaterThan(n);
     expect(partitions).toBeGreaterThan(plan.joins.length + 1);
-    const workload = focus.narrow(sampleWorkload(Prng.fromNumber(n)));
+    const workload = focus.narrow(sampleRequestMix(Prng.fromNumber(n)));
     expect(workload.hotKeys.length + workload.coldKeys.length + workload.sessionKeys.length).toBeLessThanOrEqual(
       theme.keys?.[1] ?? 12,
     );

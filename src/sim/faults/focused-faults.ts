@@ -13,7 +13,7 @@ import type { Note } from "../../core/protocol/effect.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { type ClusterPlan, sampleCluster } from "./cluster-plan.ts";
 import type { FaultClass } from "./fault-plan.ts";
-import type { Workload } from "../clients/workload.ts";
+import type { RequestMix } from "../clients/bucket-callers.ts";
 
 /** One seed in this many is focused. */
 const FOCUSED = 5;
@@ -160,7 +160,7 @@ export interface Focus {
   /** If set, these replace the usual values. */
   readonly reapAfterMs: Millis | undefined;
   readonly removeAfterMs: Millis | undefined;
-  narrow(workload: Workload): Workload;
+  narrow(workload: RequestMix): RequestMix;
 }
 
 export function alwaysOf({ always }: Theme): readonly FaultClass[] {

@@ -21,7 +21,7 @@ import type { ClusterPlan } from "./cluster-plan.ts";
 import type { History } from "../clients/client-history.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type Span, calmNetwork } from "../world/virtual-network.ts";
-import type { Callers } from "../clients/workload.ts";
+import type { Callers } from "../clients/bucket-callers.ts";
 
 const WAKE_MS: Millis = 15_000;
 const GRACE_MS: Millis = 40_000;

@@ -34,9 +34,13 @@ export interface VisitorPlan {
  * Returns undefined for a seed without dormancy, where members stay in the ring however long they are away, as in the
  * paper.
  */
-export function sampleVisitors(seed: number, { workloadFrom, faultsUntil }: ClusterPlan): VisitorPlan | undefined {
+export function sampleVisitors(
+  seed: number,
+  { workloadFrom, faultsUntil }: ClusterPlan,
+  share = WITH_DORMANCY,
+): VisitorPlan | undefined {
   const prng = Prng.fromNumber(seed ^ VISITORS).fork();
-  if (!prng.chance(WITH_DORMANCY)) return undefined;
+  if (!prng.chance(share)) return undefined;
   const config = {
     dormantAfterMs: prng.chance(0.5) ? ("auto" as const) : prng.between(1_000, 10_000),
     dormantMax: prng.pick([1, 3, 256])!,

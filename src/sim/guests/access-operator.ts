@@ -3,6 +3,7 @@
 import type { Prng } from "../../base/prng.ts";
 import type { AccessChange } from "../../core/access/guest-protocol.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { PartitionSettings } from "../../core/tables/partitions/partition-request.ts";
 import { ROLES, ROLE_NAMES, TABLES, narrowed } from "./classroom.ts";
 import type { GuestWorld } from "./honest-callers.ts";
 
@@ -11,14 +12,17 @@ export class AccessOperator {
   readonly #prng: Prng;
   /** The roles whose widest definition is requested, but not acknowledged yet. */
   readonly #widening = new Set<string>();
+  readonly #defining = new Set<string>();
 
   constructor(world: GuestWorld, prng: Prng) {
     this.#world = world;
     this.#prng = prng;
   }
 
-  get isWidening(): boolean {
-    return this.#widening.size > 0;
+  /** Describes a change that is not acknowledged yet; undefined if there is none. */
+  get outstanding(): string | undefined {
+    if (this.#widening.size > 0) return "a role could not be changed";
+    return this.#defining.size > 0 ? "a table could not be defined" : undefined;
   }
 
   /** Sets the widest definition of each role. It wins only if this member knows all earlier definitions. */
@@ -31,14 +35,21 @@ export class AccessOperator {
     }
   }
 
-  /** Retries until the table exists. */
-  defineTables(member: NodeId, tables = TABLES): void {
+  /** Retries until the tables exist. */
+  defineTables(member: NodeId, partitions: PartitionSettings | undefined, tables = TABLES): void {
     const { simulator } = this.#world;
     for (const table of tables) {
-      const ask = { kind: "define", table, settings: { partition: "id" }, operation: this.#prng.hex(16) } as const;
-      simulator.table(member, ask, undefined, (result) => {
-        if (result?.outcome !== "written") simulator.after(1_000, () => this.defineTables(member, [table]));
-      });
+      const settings = { partition: "id", ...(partitions && { partitions }) };
+      this.#defining.add(table);
+      simulator.table(
+        member,
+        { kind: "define", table, settings, operation: this.#prng.hex(16) },
+        undefined,
+        (result) => {
+          if (result?.outcome === "written") this.#defining.delete(table);
+          else simulator.after(1_000, () => this.defineTables(member, partitions, [table]));
+        },
+      );
     }
   }
 

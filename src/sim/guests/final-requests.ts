@@ -12,6 +12,7 @@ import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
 import type { TableAsk } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
+import type { Phase } from "../phase.ts";
 import { CHANNELS, mayEver, mayEverFollow } from "./classroom.ts";
 import type { GuestWorld, HonestCallers } from "./honest-callers.ts";
 import { getOf, transactionOf } from "./table-traffic.ts";
@@ -40,8 +41,8 @@ export class FinalRequests {
   }
 
   /** `guests` are the tabs that members must admit. */
-  check(guests: readonly NodeId[]): void {
-    const { simulator, classroom, tabs, plan } = this.#world;
+  *check(guests: readonly NodeId[]): Phase {
+    const { simulator, classroom, tabs, hasTables } = this.#world;
     for (const row of this.#callers.outbox) {
       const tab = guests.find((each) => tabs.attendeeAt(each) === row.who);
       if (tab === undefined || row.operation.acknowledged || !mayEver(row.who, "write", row.operation.key)) continue;
@@ -49,20 +50,20 @@ export class FinalRequests {
         this.#callers.send(tab, row, (result) => done(result?.outcome === "put")),
       );
     }
-    this.#finish();
+    yield* this.#finish();
     for (const key of classroom.keys) {
       const writers = guests.filter((tab) => mayEver(tabs.attendeeAt(tab)!, "write", key));
       this.#replace(this.#prng.pick([...writers, simulator.nodes[0]!])!, key);
     }
-    this.#finish();
+    yield* this.#finish();
     for (const tab of guests) {
       this.#world.count("guest served at the end");
       this.#require(tab, "learn that it is admitted", (done) => done(simulator.standingOf(tab)?.type === "admitted"));
       this.#checkFollows(tab);
       this.#checkChannels(tab);
-      if (plan.hasTables) this.#checkTables(tab);
+      if (hasTables) this.#checkTables(tab);
     }
-    this.#finish();
+    yield* this.#finish();
   }
 
   /** The put must leave a single version, so a gate that lowers honest contexts without need fails here. */
@@ -129,10 +130,10 @@ export class FinalRequests {
     });
   }
 
-  #finish(): void {
+  *#finish(): Phase {
     const { simulator } = this.#world;
     const deadline = simulator.now + SERVED_MS_MAX;
-    while (this.#pending.size > 0 && simulator.now < deadline) simulator.step();
+    while (this.#pending.size > 0 && simulator.now < deadline) yield simulator.nextTime ?? deadline;
     const [failure] = this.#pending;
     if (failure !== undefined) throw new InvariantViolation("guest-served", `${failure} within ${SERVED_MS_MAX} ms`);
   }

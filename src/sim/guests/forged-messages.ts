@@ -185,6 +185,11 @@ export function tableMessage(body: Body, era: string, prng: Prng): TableMessage 
 
 /** Checks that no forgery has changed a member's view of the cluster or of the tables' voters. */
 export function checkNoForgeryTookEffect(world: Simulator): void {
+  // The rogue asks for the rule "servers", which shows only in a cluster whose servers would not choose it themselves.
+  const mayVoteServers = world.nodes.some((node) => {
+    const { tableVotes, zone } = world.configOf(node);
+    return tableVotes === "servers" || zone.startsWith("keeper:");
+  });
   for (const node of world.running) {
     const name = world.nameOf(node);
     if (world.viewOf(node)?.members.some((member) => member.zone === FORGED_ZONE || world.isLight(member.node)))
@@ -192,7 +197,7 @@ export function checkNoForgeryTookEffect(world: Simulator): void {
     const tables = world.inspect(node)?.tables;
     if (tables === undefined) continue;
     const hasGuestVoter = [...tables.reached, ...tables.missing].some((seat) => world.isLight(seat.node));
-    if (hasGuestVoter || tables.term >= FORGED_VERSION || tables.tableVotes === "servers")
+    if (hasGuestVoter || tables.term >= FORGED_VERSION || (tables.tableVotes === "servers" && !mayVoteServers))
       throw new InvariantViolation(
         "members-only",
         `a guest has changed the term or the voters of the tables at ${name}`,

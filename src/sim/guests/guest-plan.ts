@@ -6,36 +6,37 @@
 import type { Prng } from "../../base/prng.ts";
 import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
+import { NO_LIGHTS } from "../clients/light-clients.ts";
 import type { ClusterPlan } from "../faults/cluster-plan.ts";
-import { type FaultClass, type FaultPlan, faultClasses, sampleFaultPlan } from "../faults/fault-plan.ts";
-import { ONE_VERSION, type VersionPlan, sampleVersions } from "../faults/mixed-versions.ts";
-import type { PlanOptions } from "../seed-plan.ts";
+import { type FaultClass, faultClasses, sampleFaultPlan } from "../faults/fault-plan.ts";
+import { ONE_VERSION, sampleVersions } from "../faults/mixed-versions.ts";
+import type { PlanOptions, SeedPlan } from "../seed-plan.ts";
 
 const WORKLOAD_FROM: Millis = 3_000;
 /** A run must wait for its last late frame, so frames are less late than in other seeds. */
-export const LATE_MS_MAX: Millis = 4_000;
-/** After these faults, the tables may need an operator's recovery, which only seeds with `--tables` simulate. */
+const LATE_MS_MAX: Millis = 4_000;
+/** Nodes still transfer tokens a second after a view change. */
+const REST_MS: Millis = 2_000;
+/** After these faults, the tables may need an operator's recovery, which only the tables' workload simulates. */
 const NEED_RECOVERY: readonly FaultClass[] = ["wiped-disks", "old-disks", "removals", "leaves"];
 
-export interface GuestPlan {
-  readonly cluster: ClusterPlan;
-  readonly faults: FaultPlan;
-  readonly versions: VersionPlan;
-  readonly hasTables: boolean;
-  readonly batchMs: Millis | undefined;
-}
-
-export function sampleGuestPlan(prng: Prng, { without = [], dropActions = [] }: PlanOptions): GuestPlan {
+/** With `hasTableWorkload`, an operator recovers the tables when necessary, and every seed has tables. */
+export function sampleGuestSeed(
+  outer: Prng,
+  { without = [], dropActions = [] }: PlanOptions,
+  hasTableWorkload: boolean,
+): { readonly plan: SeedPlan; readonly hasTables: boolean } {
+  const prng = outer.fork();
   // Such a ring exceeds its link limit, so access lists and guests' requests are routed.
   const isSparse = prng.chance(1 / 40);
   const members = isSparse ? 9 : prng.pick([1, 2, 3, 3, 3, 4, 4, 5])!;
   const faultsUntil = WORKLOAD_FROM + prng.between(8_000, 16_000);
   const mixed = sampleVersions(prng.fork(), members, 1_000, faultsUntil, true);
   const isMixed = prng.chance(0.6) && mixed.isMixed && !isSparse && !without.includes("older-versions");
-  const hasTables = prng.chance(0.4) && !(isMixed && mixed.olderVersion === 1);
+  const hasTables = (prng.chance(0.4) || hasTableWorkload) && !(isMixed && mixed.olderVersion === 1);
   const share = prng.pick([0.1, 0.25, 0.5])!;
   const classes = new Set(faultClasses.filter(() => prng.chance(share)));
-  const spared = [...without, ...(hasTables ? NEED_RECOVERY : [])];
+  const spared = [...without, ...(hasTables && !hasTableWorkload ? NEED_RECOVERY : [])];
   const faults = sampleFaultPlan(prng.fork(), WORKLOAD_FROM, faultsUntil, spared, { classes, hurry: 0.7 });
   // Reaping relies on disks that never go back in time, and is off in sparse rings; see `seed-plan.ts`.
   const reaps = prng.chance(0.3) && !classes.has("old-disks") && !classes.has("removals") && !isSparse;
@@ -62,8 +63,10 @@ export function sampleGuestPlan(prng: Prng, { without = [], dropActions = [] }: 
     usesCodec: prng.chance(0.25) || isMixed,
     large: false,
   };
-  return {
+  const plan: SeedPlan = {
     cluster,
+    founderZone: cluster.founderCapacity === 0 ? "seed" : "zone-0",
+    lights: NO_LIGHTS,
     faults: {
       ...faults,
       network: { ...faults.network, lateMsMax: LATE_MS_MAX },
@@ -73,21 +76,9 @@ export function sampleGuestPlan(prng: Prng, { without = [], dropActions = [] }: 
     versions: isMixed
       ? { ...mixed, endsUpgraded: mixed.endsUpgraded || hasTables || mixed.olderVersion === 1 }
       : ONE_VERSION,
-    hasTables,
     batchMs: prng.chance(0.25) && !without.includes("batches") ? 4 : undefined,
+    restMs: REST_MS,
+    simulatorSeed: outer.uint32(),
   };
-}
-
-export function describePlan({ cluster, faults, versions, hasTables, batchMs }: GuestPlan): string {
-  const { n, r, w } = cluster.parameters;
-  const features = Object.entries({
-    server: cluster.founderCapacity === 0,
-    bytes: cluster.usesCodec,
-    batches: batchMs !== undefined,
-    reaping: cluster.config.reapAfterMs < Infinity,
-    dormancy: cluster.config.dormantAfterMs !== undefined,
-    tables: hasTables,
-    [`version-${versions.olderVersion}`]: versions.isMixed,
-  }).map(([name, isOn]) => (isOn ? ` ${name}` : ""));
-  return `n=${n} r=${r} w=${w}${features.join("")}; faults: ${[...faults.classes].join(" ")}`;
+  return { plan, hasTables };
 }

@@ -4,9 +4,6 @@ import { GUEST_REFUSALS } from "../../core/access/guest-protocol.ts";
 import { messageKinds } from "../transcript.ts";
 import { CLAIM_NAMES } from "./false-claims.ts";
 
-/** Seeds with guests are short, so a run needs this many to reach every point. */
-export const STANDARD_GUEST_SEEDS = 200;
-
 export const guestPoints: readonly string[] = [
   ...["admitted", ...GUEST_REFUSALS].map((verdict) => `guest ${verdict}`),
   ...["admitted", "revoked", "expired"].map((verdict) => `guest ${verdict} while linked`),

@@ -18,9 +18,9 @@ import { InvariantViolation } from "../checkers/invariant.ts";
 import type { RecordChecker } from "../checkers/record-checker.ts";
 import { type History, type Operation, describePut, promisedOf } from "../clients/client-history.ts";
 import { isOlder } from "../faults/mixed-versions.ts";
+import type { SeedPlan } from "../seed-plan.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type Attendee, CHANNELS, type Classroom, mayEver, mayEverFollow } from "./classroom.ts";
-import type { GuestPlan } from "./guest-plan.ts";
 import type { GuestTabs } from "./guest-tabs.ts";
 import type { Action } from "./rights-model.ts";
 import { readOf, transactionOf } from "./table-traffic.ts";
@@ -30,7 +30,8 @@ const FOLLOWS_MAX = 3;
 /** What the actors of a seed with guests share. */
 export interface GuestWorld {
   readonly simulator: Simulator;
-  readonly plan: GuestPlan;
+  readonly plan: SeedPlan;
+  readonly hasTables: boolean;
   readonly classroom: Classroom;
   readonly tabs: GuestTabs;
   readonly history: History;
@@ -66,7 +67,7 @@ export class HonestCallers {
 
   /** Makes one random call at this member or tab. */
   call(node: NodeId): void {
-    const { simulator, classroom, plan, tabs } = this.#world;
+    const { simulator, classroom, hasTables, tabs } = this.#world;
     const prng = this.#prng;
     const who = tabs.attendeeAt(node);
     const kind = prng.pick(["get", "put", "put", "put", "repeat", "follow", "post", "table", "table"] as const);
@@ -75,7 +76,7 @@ export class HonestCallers {
     else if (kind === "repeat" && who !== undefined) this.#repeat(node, who);
     else if (kind === "follow" && who !== undefined) this.follow(node, who);
     else if (kind === "table") {
-      if (plan.hasTables && !hasOnlyKeys) this.#useTable(node, who);
+      if (hasTables && !hasOnlyKeys) this.#useTable(node, who);
     } else if (kind === "post" && !hasOnlyKeys)
       simulator.post(node, { channel: this.#choose(who, "send", CHANNELS), text: `m${++this.#values}`, to: undefined });
     else this.#change(node, who);
@@ -187,7 +188,7 @@ export class HonestCallers {
     });
   }
 
-  /** Records the promised copies by the same rules as `clients/workload.ts`. */
+  /** Records the promised copies by the same rules as `clients/bucket-callers.ts`. */
   #onAcknowledged(operation: Operation, report: RequestReport): void {
     const { simulator, durability, plan } = this.#world;
     const { n, w } = plan.cluster.parameters;

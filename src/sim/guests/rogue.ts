@@ -135,10 +135,10 @@ export class Rogue {
   }
 
   #forge(kind: Message["kind"], self: NodeId, to: NodeId): void {
-    const { simulator, classroom, plan, count } = this.#world;
+    const { simulator, classroom, hasTables, count } = this.#world;
     const prng = this.#prng;
     const view = simulator.viewOf(to);
-    if (view === undefined || (kind === "table-message" && !plan.hasTables && prng.chance(0.8))) return;
+    if (view === undefined || (kind === "table-message" && !hasTables && prng.chance(0.8))) return;
     const put = this.#put(self, prng.pick(classroom.keys)!);
     const sources = this.#sourcesOf(put.key);
     const relayed = this.#relayed.get(to);

@@ -64,9 +64,9 @@ export function allowsAsk(terms: Terms, ask: TableAsk): boolean {
   const nameOf = (table: string, key: Item): string => `${table}/${key["id"] as string}`;
   if (ask.kind === "get") return ask.keys.every(({ table, key }) => allows(terms, "read-table", nameOf(table, key)));
   if (ask.kind === "query") return allows(terms, "read-table", `${ask.table}/${ask.partition}`);
-  if (ask.kind === "changes") return allows(terms, "read-table", ask.table);
+  if (ask.kind === "changes" || ask.kind === "scan") return allows(terms, "read-table", ask.table);
   return (
-    ask.kind === "write" &&
+    (ask.kind === "write" || ask.kind === "batch") &&
     ask.writes.every(({ table, kind, item }) =>
       allows(terms, kind === "check" ? "read-table" : "write-table", nameOf(table, item)),
     )

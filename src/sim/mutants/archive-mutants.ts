@@ -1,4 +1,4 @@
-/** Deliberate bugs in point-in-time restore. Each names a seed of `archive-seed.ts` that catches it. */
+/** Deliberate bugs in point-in-time restore. Each names a seed of the workload "restores" that catches it. */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 

@@ -38,8 +38,6 @@ export interface Mutant extends Patch {
   readonly tableSeed?: number;
   /** It needs seeds with guests. This one catches it, and is tried first. */
   readonly guestSeed?: number;
-  /** It needs seeds with splits. This one catches it, and is tried first. */
-  readonly splitSeed?: number;
   /** Further patches, if the mistake affects several places. */
   readonly also?: readonly Patch[];
 }

@@ -4,7 +4,7 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import { sampleSeedPlan } from "../seed-plan.ts";
+import { sampleBucketSeed } from "../seed-plan.ts";
 
 /** Sorting all seeds by cost would begin with many clusters of two nodes, in which little can go wrong. */
 const WINDOW = 50;
@@ -30,7 +30,8 @@ export function quickFirst(first: number, count: number, step = 1): number[] {
  * Estimates a seed's cost: throughout the fault phase, all pairs of nodes exchange messages and clients send requests.
  */
 function costOf(seed: number): number {
-  const { cluster, workload } = sampleSeedPlan(seed, Prng.fromNumber(seed).fork(), {});
-  const requestsPerSecond = (1_000 * workload.callers) / (workload.thinkMsMax / 2 + REQUEST_MS);
+  const { plan, buckets } = sampleBucketSeed(seed, Prng.fromNumber(seed).fork(), {});
+  const [{ cluster }, { requests }] = [plan, buckets];
+  const requestsPerSecond = (1_000 * requests.callers) / (requests.thinkMsMax / 2 + REQUEST_MS);
   return ((1 + cluster.joins.length) ** 2 + REQUEST_COST * requestsPerSecond) * cluster.faultsUntil;
 }

@@ -1,12 +1,16 @@
 /**
  * `npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10]`
- * `[--tables] [--guests] [--splits] [--archive]`
+ * `[--tables] [--guests] [--splits] [--archive] [--budget SECONDS] [--changed-since REF]`
  *
  * Tests the checkers: runs each mutant until a seed fails, `jobs` mutants at a time (by default one for each
  * core), each in its own copy of the source. The exit code is 1 if a mutant is not caught. Most mutants run
  * with all seeds from `first`, some only with the seeds of their theme (`focused-faults.ts`) or with one
  * scenario. `seeds-max` limits the number of seeds for each; quick ones come first (`quick-first.ts`).
  * `--tables`, `--guests`, `--splits` and `--archive` run only that topic's mutants. Each names its scenario or seed.
+ *
+ * `--budget` stops after that time, and gives no mutant more than a tenth of it or a minute, whichever is longer. A
+ * mutant whose time runs out is reported as unsettled, which is not a failure. `--changed-since` runs the mutants of
+ * changed files first.
  *
  * The unchanged source runs first, with `control` seeds, and later with every seed that caught a mutant. If
  * such a seed fails anyway, it proves nothing: the search continues after it, and the exit code is 1.
@@ -24,7 +28,8 @@ import { itemMutants } from "./item-mutants.ts";
 import type { Mutant } from "./mutants.ts";
 import { quickFirst } from "./quick-first.ts";
 import { CommandLine } from "../run-arguments.ts";
-import { mutantNamed, mutants, runSeeds } from "./run-mutated.ts";
+import { changedFirst } from "./run-changed-first.ts";
+import { OverdueError, mutantNamed, mutants, runSeeds } from "./run-mutated.ts";
 import type { FailedSeed, SeedsReport } from "./run-to-failure.ts";
 import { splitMutants } from "./split-mutants.ts";
 import { tableMutants } from "./table-mutants.ts";
@@ -34,6 +39,8 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
   readonly theme: ThemeName | undefined;
   readonly scenario: string | undefined;
   readonly caught: boolean;
+  /** The budget ended the search. */
+  readonly isUnsettled?: boolean;
   /** The first seed that failed. */
   readonly seed: number | undefined;
   /** The number of seeds that ran. */
@@ -45,11 +52,11 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
 
 const line = new CommandLine(
   "npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10] " +
-    "[--tables] [--guests] [--splits] [--archive]",
+    "[--tables] [--guests] [--splits] [--archive] [--budget SECONDS] [--changed-since REF]",
   process.argv.slice(2),
   {
     flags: ["json", "tables", "guests", "splits", "archive"],
-    values: ["first", "seeds-max", "jobs", "control", "only"],
+    values: ["first", "seeds-max", "jobs", "control", "only", "budget", "changed-since"],
   },
 );
 const isJson = line.has("json");
@@ -57,6 +64,8 @@ const firstSeed = line.number("first", 1) ?? 1;
 const seedsMax = line.number("seeds-max", 1) ?? 2_000;
 const jobs = line.number("jobs", 1) ?? availableParallelism();
 const controlSeeds = line.number("control", 1) ?? 10;
+const budgetMs = 1_000 * (line.number("budget", 1) ?? Infinity);
+const changedSince = line.list("changed-since").at(-1);
 const chosen = line.list("only").map((name) => {
   try {
     return mutantNamed(name);
@@ -83,9 +92,10 @@ function passesAnyway(seed: number, flags: readonly string[]): Promise<boolean> 
   return passes;
 }
 
-async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed, splitSeed }: Mutant): Promise<Finding> {
+async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed }: Mutant): Promise<Finding> {
   const { first, step } = theme === undefined ? { first: firstSeed, step: 1 } : seedsOfTheme(theme, firstSeed);
   const startedAt = performance.now();
+  const until = Math.min(budgetMs, startedAt + Math.max(budgetMs / 10, 60_000));
   const finding = (seeds: number, failed: FailedSeed | undefined, message: string | undefined): Finding => ({
     name,
     trap,
@@ -104,23 +114,27 @@ async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed, splitSe
       const control = scenarioControls.get(scenario) ?? runSeeds(undefined, ["--scenario", scenario]);
       scenarioControls.set(scenario, control);
       const [unfit] = (await control).failed;
-      const [failed] = (await runSeeds(mutantNamed(name), ["--scenario", scenario])).failed;
+      const [failed] = (await runSeeds(mutantNamed(name), ["--scenario", scenario], until - performance.now())).failed;
       if (unfit !== undefined)
         return finding(0, undefined, `the unchanged source fails it too: ${firstLine(unfit.message)}`);
       return finding(0, failed, failed && firstLine(failed.message));
     }
     const archiveSeed = archiveMutants.find((mutant) => mutant.name === name)?.archiveSeed;
-    const kinds = { "--tables": tableSeed, "--guests": guestSeed, "--splits": splitSeed, "--archive": archiveSeed };
-    const flags = Object.entries(kinds).flatMap(([flag, seed]) => (seed === undefined ? [] : flag));
-    const known = tableSeed ?? guestSeed ?? splitSeed ?? archiveSeed;
-    // All seeds with guests, splits or an archive are quick.
+    const kinds = { "buckets,tables": tableSeed, guests: guestSeed, restores: archiveSeed };
+    const flags = Object.entries(kinds).flatMap(([names, seed]) => (seed === undefined ? [] : `--workload=${names}`));
+    const known = tableSeed ?? guestSeed ?? archiveSeed;
+    // All seeds with guests or restores are quick.
     const usual =
-      (guestSeed ?? splitSeed ?? archiveSeed) === undefined
+      (guestSeed ?? archiveSeed) === undefined
         ? quickFirst(first, seedsMax, step)
         : Array.from({ length: seedsMax }, (_, i) => first + i);
     const order = known === undefined ? usual : [known, ...usual].slice(0, seedsMax);
     while (seeds < seedsMax) {
-      const report = await runSeeds(mutantNamed(name), [...order.slice(seeds).map(String), ...flags]);
+      const report = await runSeeds(
+        mutantNamed(name),
+        [...order.slice(seeds).map(String), ...flags],
+        until - performance.now(),
+      );
       seeds += report.seeds;
       const [failed] = report.failed;
       if (failed !== undefined && (await passesAnyway(failed.seed, flags)))
@@ -128,7 +142,8 @@ async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed, splitSe
     }
     return finding(seeds, undefined, undefined);
   } catch (error) {
-    return finding(seeds, undefined, error instanceof Error ? error.message : String(error));
+    const isUnsettled = error instanceof OverdueError && budgetMs < Infinity;
+    return { ...finding(seeds, undefined, error instanceof Error ? error.message : String(error)), isUnsettled };
   }
 }
 
@@ -140,7 +155,7 @@ function firstLine(text: string): string {
   return text.split("\n")[0] ?? "";
 }
 
-function row({ name, scenario, caught, seeds, seed, invariant, message, seconds }: Finding): string {
+function row({ name, scenario, caught, isUnsettled, seeds, seed, invariant, message, seconds }: Finding): string {
   const what = caught
     ? `${scenario === undefined ? `seed ${seed}` : `scenario ${scenario}`}: ${message}`
     : (message ?? "no invariant failed");
@@ -149,7 +164,7 @@ function row({ name, scenario, caught, seeds, seed, invariant, message, seconds 
       ? ""
       : " (unexpected)";
   return (
-    `${caught ? "caught" : "MISSED"}  ${name.padEnd(40)} ${String(seeds).padStart(5)} seeds ` +
+    `${caught ? "caught" : isUnsettled ? "open  " : "MISSED"}  ${name.padEnd(40)} ${String(seeds).padStart(5)} seeds ` +
     `${String(seconds).padStart(6)} s  ${what.slice(0, 150)}${unexpected}\n`
   );
 }
@@ -162,16 +177,19 @@ const ofTopics = [
   ...(line.has("splits") ? splitMutants : []),
   ...(line.has("archive") ? archiveMutants : []),
 ];
-const control = ofTopics.length > 0 ? [] : quickFirst(firstSeed, controlSeeds);
+// Each seed that catches a mutant is run on the unchanged source anyway, so a short run saves the time of these.
+const control = ofTopics.length > 0 || budgetMs < Infinity ? [] : quickFirst(firstSeed, controlSeeds);
 const unfit = (await runSeeds(undefined, ["--each", ...control.map(String)])).failed;
 for (const { seed, message } of unfit) noteUnfit(seed, message);
 if (unfit.length > 0) process.exit(1);
-const hunted = chosen.length > 0 ? chosen : ofTopics.length > 0 ? ofTopics : mutants;
+const selected = chosen.length > 0 ? chosen : ofTopics.length > 0 ? ofTopics : mutants;
+const hunted = changedSince === undefined ? selected : changedFirst(selected, changedSince, line);
 const findings: Finding[] = [];
 // All workers take the next mutant from one queue.
 const queue = hunted.entries();
 const work = async (): Promise<void> => {
   for (const [i, mutant] of queue) {
+    if (performance.now() > budgetMs) return;
     const finding = await hunt(mutant);
     findings[i] = finding;
     if (!isJson) process.stdout.write(row(finding));
@@ -181,14 +199,17 @@ await Promise.all(Array.from({ length: Math.min(jobs, hunted.length) }, work));
 const sound = (await Promise.all(controls.values())).every((passed) => passed);
 const found = findings.filter((finding) => finding.caught);
 const caught = found.length;
-const missed = findings.length - caught;
+const unsettled = findings.filter((finding) => finding.isUnsettled === true).length;
+const missed = findings.length - caught - unsettled;
+const unreached = hunted.length - findings.length;
 const counts = found.flatMap(({ scenario, seeds }) => (scenario === undefined ? [seeds] : [])).sort((a, b) => a - b);
 const medianSeeds = counts[(counts.length - 1) >> 1] ?? 0;
 const maxSeeds = counts.at(-1) ?? 0;
 process.stdout.write(
   isJson
-    ? `${JSON.stringify({ mutants: findings, caught, missed, medianSeeds, maxSeeds })}\n`
+    ? `${JSON.stringify({ mutants: findings, caught, missed, unsettled, unreached, medianSeeds, maxSeeds })}\n`
     : `${caught} of ${findings.length} mutants caught, ${caught - counts.length} by their scenario, ` +
-        `the others within ${medianSeeds} seeds (median), ${maxSeeds} at most\n`,
+        `the others within ${medianSeeds} seeds (median), ${maxSeeds} at most` +
+        `${budgetMs < Infinity ? `; out of time for ${unsettled} that had begun and ${unreached} others` : ""}\n`,
 );
 process.exitCode = missed > 0 || !sound ? 1 : 0;

@@ -29,14 +29,14 @@ const PROJECT = fileURLToPath(new URL("../../..", import.meta.url));
 const SOURCE = join(PROJECT, "src");
 /** Everything that the simulator imports, directly or indirectly. */
 const FOLDERS = ["base", "core", "wire", "sim"];
-/** The seeds of the archive run whole stores, so they need all of the source. */
-const ARCHIVE_FOLDERS = [".", "../signaling/table-history"];
-const ARCHIVE_SCRIPT = "../signaling/table-history/testing/run-archive-seeds.ts";
 /** A recorded build cannot contain the mutant, so the nodes that would run release 0.3.0 run the copied source. */
 const WITHOUT_RECORDED_BUILD = [
   "sim/older-builds/release-node.ts",
   'export * from "../../core/dynamo-node.ts";\n',
 ] as const;
+/** Seeds with restores run whole stores, so they need all of the source and the server's archive of tables. */
+const RESTORE_FOLDERS = [".", "../signaling/table-history"];
+const hasRestores = (words: readonly string[]): boolean => words.some((word) => /\brestores\b/.test(word));
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
@@ -141,19 +141,27 @@ function startIn(
   return child;
 }
 
+/** The process was stopped at its time limit. */
+export class OverdueError extends Error {}
+
 /**
- * Runs seeds in a new copy of the source; `words` are the arguments of `run-to-failure.ts`, or seeds and
- * `--archive`.
+ * Runs seeds in a new copy of the source; `words` are the arguments of `run-to-failure.ts`.
  *
- * @throws Error if the mutant does not match, or the process printed no report.
+ * @throws Error if the mutant does not match, or the process printed no report. OverdueError after `msMax`.
  */
-export async function runSeeds(mutant: Mutant | undefined, words: readonly string[]): Promise<SeedsReport> {
-  const isArchive = words.includes("--archive");
-  const tree = makeTree(mutant, isArchive ? ARCHIVE_FOLDERS : FOLDERS);
+export async function runSeeds(
+  mutant: Mutant | undefined,
+  words: readonly string[],
+  msMax = Infinity,
+): Promise<SeedsReport> {
+  const limitMs = Math.max(1, Math.min(msMax, MINUTES_MAX * 60_000));
+  const tree = makeTree(mutant, hasRestores(words) ? RESTORE_FOLDERS : FOLDERS);
   try {
-    const script = bundleIn(tree, isArchive ? ARCHIVE_SCRIPT : "sim/mutants/run-to-failure.ts");
-    const child = startIn(tree, mutant, [script, ...words.filter((word) => word !== "--archive")], "pipe");
-    const overdue = setTimeout(() => child.kill("SIGKILL"), MINUTES_MAX * 60_000);
+    const script = "sim/mutants/run-to-failure.ts";
+    // A bundle lacks the module that `run-order.ts` loads by name.
+    const program = hasRestores(words) ? ["--import", "tsx", join(tree, script)] : [bundleIn(tree, script)];
+    const child = startIn(tree, mutant, [...program, ...words], "pipe");
+    const overdue = setTimeout(() => child.kill("SIGKILL"), limitMs);
     let output = "";
     child.stdout?.setEncoding("utf8").on("data", (text: string) => (output += text));
     const signal = await new Promise<string | null>((resolve, reject) => {
@@ -163,9 +171,8 @@ export async function runSeeds(mutant: Mutant | undefined, words: readonly strin
     clearTimeout(overdue);
     const line = output.trim().split("\n").at(-1) ?? "";
     if (line.startsWith("{")) return JSON.parse(line) as SeedsReport;
-    throw new Error(
-      signal === "SIGKILL" ? `the process did not end within ${MINUTES_MAX} minutes` : "the process printed no report",
-    );
+    if (signal === "SIGKILL") throw new OverdueError(`the process did not end within ${Math.round(limitMs / 1_000)} s`);
+    throw new Error("the process printed no report");
   } finally {
     removeTree(tree);
   }
@@ -179,7 +186,7 @@ export async function runMutated(name: string, words: readonly string[]): Promis
   let tree: string | undefined;
   try {
     const mutant = mutantNamed(name);
-    tree = makeTree(mutant);
+    tree = makeTree(mutant, hasRestores(words) ? RESTORE_FOLDERS : FOLDERS);
     const child = startIn(tree, mutant, ["--import", "tsx", join(tree, "sim/run.ts"), ...words], "inherit");
     return await new Promise((resolve, reject) => {
       child.once("error", reject);

@@ -1,6 +1,6 @@
 /**
  * `tsx run-to-failure.ts SEED...`, `--each SEED...` or `--scenario NAME`; `run-mutants.ts` starts it
- * in mutated trees. `--tables`, `--guests` or `--splits` after the seeds selects that kind of seed.
+ * in mutated trees. `--workload=NAME,...` after the seeds selects their workloads.
  *
  * Runs seeds until one fails or, with `--each`, all of the given ones. Prints one line of JSON: the number of
  * seeds that ran, and those that failed. A scenario counts as seed 0 and fails if one of its checks or an
@@ -8,9 +8,11 @@
  */
 
 import { readFileSync } from "node:fs";
-import { type AnySeedOptions, runAnySeed } from "../any-seed.ts";
+import type { AnySeedOptions } from "../any-seed.ts";
+import { runAnyOrder } from "../run-order.ts";
 import { runScenario } from "../scenarios/scenario.ts";
 import { HARNESS } from "../swarm.ts";
+import { parseWorkloads } from "../workloads.ts";
 
 export interface FailedSeed {
   readonly seed: number;
@@ -24,9 +26,9 @@ export interface SeedsReport {
 }
 
 /** An exception of the harness also counts as a failure: its assertions check the contract between node and host. */
-function failureOf(seed: number, options: AnySeedOptions): FailedSeed | undefined {
+async function failureOf(seed: number, options: AnySeedOptions): Promise<FailedSeed | undefined> {
   try {
-    const { failure } = runAnySeed(seed, options);
+    const { failure } = (await runAnyOrder({ seed, options, twice: false })).outcome;
     return failure === undefined ? undefined : { seed, ...failure };
   } catch (error) {
     return {
@@ -46,12 +48,9 @@ function failureOfScenario(name: string): FailedSeed | undefined {
   }
 }
 
-const mode: AnySeedOptions = {
-  tables: process.argv.includes("--tables") ? "sound-clocks" : undefined,
-  guests: process.argv.includes("--guests"),
-  splits: process.argv.includes("--splits"),
-};
-const words = process.argv.slice(2).filter((word) => !["--tables", "--guests", "--splits"].includes(word));
+const named = process.argv.find((word) => word.startsWith("--workload="));
+const mode: AnySeedOptions = { workloads: parseWorkloads(named?.split("=")[1]!.split(",") ?? []) };
+const words = process.argv.slice(2).filter((word) => word !== named);
 const [scenario] = words[0] === "--scenario" ? words.slice(1) : [];
 const each = words[0] === "--each";
 const seeds = scenario !== undefined ? [0] : words.slice(each ? 1 : 0).map(Number);
@@ -59,7 +58,7 @@ const failed: FailedSeed[] = [];
 let run = 0;
 for (const seed of seeds) {
   run++;
-  const failure = scenario === undefined ? failureOf(seed, mode) : failureOfScenario(scenario);
+  const failure = scenario === undefined ? await failureOf(seed, mode) : failureOfScenario(scenario);
   if (failure === undefined) continue;
   failed.push(failure);
   if (!each) break;

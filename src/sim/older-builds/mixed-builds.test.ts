@@ -5,13 +5,13 @@ import * as recorded from "./version-4.js";
 test("some seeds with guests run the recorded build of 0.3.0, and pass", () => {
   const started = vi.spyOn(recorded.DynamoNode.prototype as { addTables(): void }, "addTables");
   for (let seed = 4; seed < 24 && started.mock.calls.length === 0; seed++)
-    expect(runAnySeed(seed, { guests: true }).failure).toBeUndefined();
+    expect(runAnySeed(seed, { workloads: ["guests"] }).failure).toBeUndefined();
   expect(started).toHaveBeenCalled();
 });
 
 test("in some seeds with tables, the recorded build evaluates DynamoDB's requests with its own engine", () => {
   const evaluated = vi.spyOn(recorded.engine, "write");
   for (let seed = 5; seed < 25 && evaluated.mock.calls.length === 0; seed++)
-    expect(runAnySeed(seed, { tables: "sound-clocks" }).failure).toBeUndefined();
+    expect(runAnySeed(seed, { workloads: ["buckets", "tables"] }).failure).toBeUndefined();
   expect(evaluated).toHaveBeenCalled();
 });

@@ -1,10 +1,11 @@
-/** The loss of a majority, the operator who recovers from it, and what must hold even then. */
+/** The loss of a majority, the operator who recovers from it, and what must hold even after a loss of writes. */
 
 import { addressOf } from "../../core/tables/address.ts";
 import { foundIn } from "../../core/tables/entry.ts";
 import { covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import { TRIALS, stateOf, tableOf } from "./bank-history.ts";
+import { type Account, TRIALS, stateOf, tableOf } from "./bank-history.ts";
+import { judgeBank } from "./bank-judge.ts";
 import { type Bank, type Caller, keyOf } from "./bank.ts";
 import { leadersIn } from "./groups-at-rest.ts";
 
@@ -13,7 +14,6 @@ export function loseHalf(bank: Bank): void {
   const { simulator, plan, prng } = bank;
   const lost = simulator.nodes.slice(1);
   while (lost.length > Math.ceil(simulator.nodes.length / 2)) lost.splice(prng.below(lost.length), 1);
-  bank.isJudged = false;
   if (plan.recovery?.kind === "cut-off") simulator.partition([lost]);
   else for (const node of lost) simulator.wipe(node, `${simulator.nameOf(node)}b`);
 }
@@ -29,16 +29,67 @@ export function* recoverIfNeeded(bank: Bank): Caller<boolean> {
   return false;
 }
 
-/** A group that is still in the era of the first replies must have every write that was acknowledged in it. */
-export function checkUnrecoveredGroups({ simulator, history, firstEra }: Bank): void {
-  const leaders = leadersIn(simulator);
-  const partitions = [...leaders.values()].filter(({ group }) => group !== 0);
-  for (const { name, legs, applied } of history.transfers.values())
-    for (const [i, { account, cents }] of legs.entries()) {
-      if (applied?.[i] !== true || cents === undefined || tableOf(account) === TRIALS) continue;
+/** A transfer that an account is known to have. */
+type Entry = readonly [account: Account, transfer: string];
+
+/** Follows the events that may lose a bank's writes, and checks that the other writes stay. */
+export class BankLosses {
+  readonly #bank: Bank;
+  /**
+   * What callers had read before the first backup. An acknowledgement is not enough, because a backup can catch a
+   * participant before it has learned a decision that the home then forgets.
+   */
+  #readBeforeBackup: readonly Entry[] | undefined;
+  #hasRestore = false;
+  #hasRecovery = false;
+
+  constructor(bank: Bank) {
+    this.#bank = bank;
+  }
+
+  /** Judges the history so far. */
+  stopJudging(): void {
+    if (this.#bank.isJudged) judgeBank(this.#bank.history, false);
+    this.#bank.isJudged = false;
+  }
+
+  onBackup(): void {
+    this.#readBeforeBackup ??= this.#bank.history.readings.flatMap(({ states }) =>
+      states.flatMap(({ account, transfers }) => transfers.slice(-1).map((name): Entry => [account, name])),
+    );
+  }
+
+  onRestore(): void {
+    this.#hasRestore = true;
+    this.stopJudging();
+  }
+
+  onRecovery(): void {
+    this.#hasRecovery = true;
+    this.stopJudging();
+  }
+
+  /** A group that no operator has recovered must have every write, or every write from before a restored backup. */
+  check(): void {
+    const { simulator, firstEra, count } = this.#bank;
+    const leaders = leadersIn(simulator);
+    const partitions = [...leaders.values()].filter(({ group }) => group !== 0);
+    const due = this.#hasRestore ? this.#readBeforeBackup! : this.#acknowledged();
+    for (const [account, name] of due.filter(([each]) => tableOf(each) !== TRIALS)) {
       const address = addressOf(tableOf(account), Object.values(keyOf(account)));
       const { era, log } = partitions.find((each) => covers(partitionIn(each.log.rows)!, address)) ?? leaders.get(0)!;
-      if (era === firstEra && !stateOf(account, foundIn(log.rows.get(address))).transfers.includes(name))
+      if (this.#hasRecovery && era !== firstEra) continue;
+      if (this.#hasRestore) count("write from before a backup checked");
+      if (!stateOf(account, foundIn(log.rows.get(address))).transfers.includes(name))
         throw new InvariantViolation("recovery", `${account} has lost ${name}, although its group was not recovered`);
     }
+  }
+
+  #acknowledged(): Entry[] {
+    return [...this.#bank.history.transfers.values()].flatMap(({ name, legs, applied }) =>
+      legs.flatMap(({ account, cents }, i): Entry[] =>
+        applied?.[i] === true && cents !== undefined ? [[account, name]] : [],
+      ),
+    );
+  }
 }

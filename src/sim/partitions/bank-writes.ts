@@ -26,10 +26,10 @@ export function* transfer(bank: Bank): Caller<boolean> {
 }
 
 /** Writes every account at once, so it succeeds only if all groups serve and nothing is locked. */
-export function touchAll(bank: Bank): Caller<boolean> {
+export function touchAll(bank: Bank, operation = bank.prng.hex(16)): Caller<boolean> {
   const accounts = bank.plan.paddingBytes > 0 ? bank.someAccounts(8) : bank.accounts;
   const legs = accounts.map((account) => ({ account, cents: 0 }));
-  return send(bank, legs, true, []);
+  return send(bank, legs, true, [], operation);
 }
 
 /** Moves money into a new item, and then deletes that item. Only the sums of exports check these items. */
@@ -72,14 +72,20 @@ function writeOf({ plan }: Bank, name: string, { account, cents, atLeast }: Leg)
 }
 
 /** Sends one operation, often several times and through different nodes. Returns whether all of it was applied. */
-function* send(bank: Bank, legs: readonly Leg[], isBatch: boolean, more: readonly ItemWrite[]): Caller<boolean> {
+function* send(
+  bank: Bank,
+  legs: readonly Leg[],
+  isBatch: boolean,
+  more: readonly ItemWrite[],
+  operation = bank.newOperation(),
+): Caller<boolean> {
   const { history, prng } = bank;
   const name = `T${history.transfers.size}`;
   const sent: Transfer = { name, legs, isBatch, startedAt: history.tick(), endedAt: Infinity, applied: undefined };
   history.transfers.set(name, sent);
   const writes = [...legs.map((leg) => writeOf(bank, name, leg)), ...more];
-  const ask: TableAsk = { kind: isBatch ? "batch" : "write", writes, operation: prng.hex(16), since: bank.since };
-  let [open, isInDoubt] = [0, false];
+  const ask: TableAsk = { kind: isBatch ? "batch" : "write", writes, operation, since: bank.since };
+  let [open, isInDoubt, isApplied] = [0, false, false];
   function* attempts(delayMsMax: number): Caller {
     open++;
     for (let left = prng.between(1, ATTEMPTS_MAX); left > 0; left--) {
@@ -89,6 +95,7 @@ function* send(bank: Bank, legs: readonly Leg[], isBatch: boolean, more: readonl
         if (sent.applied !== undefined) bank.count("retry after a reply");
         else if (isInDoubt) bank.count("retry resolved a doubt");
         if (bank.isJudged) onWritten(bank, sent, result);
+        else isApplied = result.failed === undefined && (result.refused?.length ?? 0) === 0;
         break;
       }
       isInDoubt ||= result?.outcome !== "failed" || ("mayTakeEffect" in result.failure && result.failure.mayTakeEffect);
@@ -98,7 +105,7 @@ function* send(bank: Bank, legs: readonly Leg[], isBatch: boolean, more: readonl
   // This retry races with the first attempt, or follows so much later that the groups have split or forgotten it.
   if (prng.chance(0.25) && bank.hasFaults) bank.start(attempts(prng.pick([20, 1_000, 4_000])!));
   yield* attempts(20);
-  return sent.applied?.every(Boolean) === true;
+  return sent.applied?.every(Boolean) ?? isApplied;
 }
 
 function onWritten({ history }: Bank, sent: Transfer, result: Extract<TableResult, { outcome: "written" }>): void {

@@ -5,14 +5,20 @@ import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { Item, TableAsk, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { formatAsk, formatTableResult, outcomeOf } from "../tables/table-transcript.ts";
+import type { Testbed } from "../workload.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type Account, BankHistory, TRIALS, tableOf } from "./bank-history.ts";
 import type { SplitPlan } from "./split-plan.ts";
+import type { Teller } from "./teller.ts";
 
 /** The ordinary table. */
 export const CASH = "cash";
+export const BANK_TABLES = ["accounts", "vaults", CASH, TRIALS];
 export const INDEX = "by-branch";
 const PATIENT_MS = 5_000;
+/** The share of transfers and reads that a guest sends, if there is one. */
+const TELLER_SHARE = 0.3;
+const GUEST_READS: readonly TableAsk["kind"][] = ["get", "query", "scan", "changes"];
 
 /** A sequential caller. It yields a function that arranges for it to be resumed. */
 export type Caller<Result = void> = Generator<(resume: () => void) => void, Result, void>;
@@ -42,11 +48,19 @@ export class Bank {
   callers = 0;
   /** The last request that failed, for failure messages. */
   lastFailure = "";
-  /** False from the moment at which a recovery may lose writes. */
+  /** False from the moment at which a recovery or a restored disk may lose writes. */
   isJudged = true;
   hasFaults = true;
+  readonly #teller: Teller | undefined;
 
-  constructor(simulator: Simulator, plan: SplitPlan, prng: Prng, count: (what: string) => void, prefix: string) {
+  constructor(
+    { simulator, prng: shared, count }: Testbed,
+    plan: SplitPlan,
+    prefix: string,
+    teller: Teller | undefined,
+  ) {
+    const prng = shared.fork();
+    this.#teller = teller;
     this.simulator = simulator;
     this.plan = plan;
     this.prng = prng;
@@ -67,7 +81,7 @@ export class Bank {
     return [...new Set(Array.from({ length: count }, () => this.prng.pick(among)!))];
   }
 
-  start(caller: Caller): void {
+  start(caller: Caller<unknown>): void {
     const resume = (): void => {
       const next = caller.next();
       if (next.done === true) this.callers--;
@@ -81,8 +95,26 @@ export class Bank {
     yield (resume) => this.simulator.after(this.prng.between(1, msMax), resume);
   }
 
-  /** Asks a random node. The result is undefined if that node stops first. */
+  /** Returns an id for a transfer. The id decides whether the teller or a member sends the transfer. */
+  newOperation(): string {
+    return this.#teller && this.prng.chance(TELLER_SHARE) ? this.#teller.newOperation() : this.prng.hex(16);
+  }
+
+  /**
+   * Asks a random node. The result is undefined if that node stops first. A throttled caller waits as long as it is
+   * told to, and then repeats a read, because a long scan would otherwise never end.
+   */
   *ask(ask: TableAsk): Caller<TableResult | undefined> {
+    for (;;) {
+      const result = yield* this.#askOnce(ask);
+      if (result?.outcome !== "failed" || result.failure.code !== "throttled") return result;
+      const { retryAfterMs } = result.failure;
+      yield (resume) => this.simulator.after(retryAfterMs + this.prng.below(100), resume);
+      if ("writes" in ask) return result;
+    }
+  }
+
+  *#askOnce(ask: TableAsk): Caller<TableResult | undefined> {
     const { simulator, prng } = this;
     const timeoutMs =
       this.hasFaults && !ask.kind.includes("recover") ? prng.pick([150, 1_000, 3_000, 5_000]) : PATIENT_MS;
@@ -105,7 +137,8 @@ export class Bank {
     } else if (result !== undefined && "report" in result) {
       if (result.report.group === undefined) this.since = result.report.index;
       this.firstEra ??= result.report.era;
-      if (simulator.isLight(node)) this.count("light client served");
+      if (this.#teller?.tabs.includes(node) === true) this.count(`teller ${ask.kind} served`);
+      else if (simulator.isLight(node)) this.count("light client served");
       if (this.isOlder(node)) this.count("older build served");
     }
     return result;
@@ -115,7 +148,7 @@ export class Bank {
     const indexes = { [INDEX]: { partition: "branch", sort: "owner" } };
     const partitions = table === TRIALS && this.prng.chance(0.3) ? undefined : this.plan.partitions;
     const own = table === CASH ? {} : { indexes, partitions };
-    const settings: TableSettings = { partition: "owner", sort: "number", ...own };
+    const settings: TableSettings = { partition: "owner", sort: "number", capacity: this.plan.capacity, ...own };
     return (yield* this.ask({ kind: "define", table, settings, operation: this.prng.hex(16) }))?.outcome === "written";
   }
 
@@ -128,8 +161,11 @@ export class Bank {
     return this.simulator.configOf(node).protocolMax < 4;
   }
 
-  #nodeFor({ kind }: TableAsk): NodeId {
-    const { running, lights, nodes } = this.simulator;
+  #nodeFor(ask: TableAsk): NodeId {
+    const [{ kind }, teller] = [ask, this.#teller];
+    if (teller && (teller.owns(ask) || (GUEST_READS.includes(kind) && this.prng.chance(TELLER_SHARE))))
+      return this.prng.pick(teller.tabs)!;
+    const { running, trustedLights: lights, nodes } = this.simulator;
     const able = [...running, ...lights].filter((node) => kind === "write" || kind === "get" || !this.isOlder(node));
     return this.prng.pick(able) ?? nodes[0]!;
   }

@@ -1,7 +1,5 @@
 /** The situations that a run of many seeds with splits must reach, like those in `checkers/sometimes.ts`. */
 
-export const STANDARD_SPLIT_SEEDS = 200;
-
 /** The steps of the protocols at which faults are aimed. */
 export const MOMENTS = [
   "catalog changed",
@@ -31,4 +29,23 @@ export const splitPoints: readonly string[] = [
   "older build served",
   "partition recovered",
   "catalog recovered",
+  "write throttled",
+  "scan throttled",
+  "split with a capacity",
+  "split with a dormant member",
+  ...["restore", "isolated restore", "restore of all"].map((kind) => `fault ${kind}`),
+  "write from before a backup checked",
+];
+
+/** The situations in which two workloads meet. */
+export const mixedPoints: readonly string[] = [
+  ...["write", "batch", "get", "query", "scan", "changes"].map((kind) => `teller ${kind} served`),
+  "split of a guests' table",
+  "split with a capacity",
+  "split with a dormant member",
+  "write from before a backup checked",
+  "partition recovered",
+  "core served alone",
+  "guest served at the end",
+  "table served after the leader's end",
 ];

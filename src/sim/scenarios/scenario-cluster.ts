@@ -29,7 +29,7 @@ import { LinkChecker } from "../checkers/link-checker.ts";
 import { RecordChecker } from "../checkers/record-checker.ts";
 import { ShortcutChecker } from "../checkers/shortcut-checker.ts";
 import { History } from "../clients/client-history.ts";
-import { isSessionKey } from "../clients/workload.ts";
+import { isSessionKey } from "../clients/bucket-callers.ts";
 import { Budget } from "../faults/durability-budget.ts";
 import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
 import { AccessCheckers } from "../guests/access-checkers.ts";

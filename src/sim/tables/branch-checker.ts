@@ -10,6 +10,8 @@ import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { CAPACITY, INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../../core/tables/address.ts";
 import { isDropMarker } from "../../core/tables/drop.ts";
 import type { Entry, LogPosition, Row } from "../../core/tables/entry.ts";
+import { CATALOG } from "../../core/tables/partitions/catalog.ts";
+import { DECISIONS } from "../../core/tables/partitions/transaction-rows.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import type { Rows } from "../../core/tables/rows.ts";
 import type { LeftItem } from "../../core/tables/table-request.ts";
@@ -88,8 +90,13 @@ export class BranchChecker {
         checked.add(address);
         // A delete is remembered only while its entry is in the log.
         if (text === null || isDropMarker(row) || link.entry.operation === undefined) continue;
+        // The catalog and the decisions of two-phase commits are not application data.
+        if (address === CATALOG.address || address.startsWith(DECISIONS)) continue;
         if (!dropped.has(parseAddress(address).table) && !isLeft(row))
-          throw new InvariantViolation("nothing-overwritten", `${name} has dropped the write of entry ${link.index}`);
+          throw new InvariantViolation(
+            "nothing-overwritten",
+            `${name} has dropped the write of ${JSON.stringify(address)} in entry ${link.index}`,
+          );
       }
   }
 

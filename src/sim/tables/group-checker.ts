@@ -28,6 +28,7 @@ import { Ballots, isMajority } from "./ballots.ts";
 import { BranchChecker } from "./branch-checker.ts";
 import { type Call, HistoryChecker, momentAt, placeOf } from "./history-judge.ts";
 import { LogTree, type Logged, contains, placeText } from "./log-tree.ts";
+import { OtherTables } from "./other-tables.ts";
 import { pointsOf } from "./reply-points.ts";
 import { differenceOf, stateOf } from "./stored-state.ts";
 import { type ModelItem, type ModelState, find, nameOfItem } from "./table-model.ts";
@@ -52,7 +53,8 @@ interface Seen {
 
 export class GroupChecker {
   readonly #history = new HistoryChecker();
-  readonly tree = new LogTree(this.#history);
+  readonly #others: OtherTables;
+  readonly tree: LogTree;
   readonly ballots: Ballots;
   /** The number of table messages and transactions so far. */
   activity = 0;
@@ -63,6 +65,8 @@ export class GroupChecker {
   readonly #simulator: Simulator;
   readonly #count: (what: string) => void;
   readonly #calls = new Map<string, Call & { readonly at: Millis; readonly sent: TableAsk }>();
+  /** The requests of other workloads that have no answer yet. */
+  readonly #callsOfOthers = new Set<string>();
   /** The first reply to each of DynamoDB's writes, by era, index and operation id. */
   readonly #replies = new Map<string, string>();
   /** The last index that any replica has compacted out of its log. */
@@ -87,7 +91,10 @@ export class GroupChecker {
   #batched = 0;
   #effects: Effect[] = [];
 
-  constructor(simulator: Simulator, count: (what: string) => void) {
+  /** `otherTables` are those of other workloads. */
+  constructor(simulator: Simulator, count: (what: string) => void, otherTables: readonly string[] = []) {
+    this.#others = new OtherTables(otherTables);
+    this.tree = new LogTree(this.#history, this.#others);
     this.#simulator = simulator;
     this.#count = count;
     this.ballots = new Ballots(simulator, this.tree);
@@ -110,15 +117,19 @@ export class GroupChecker {
     this.#batched = events - 1;
   }
 
-  onStep(node: NodeId, event: NodeEvent, own: readonly Effect[]): void {
+  onStep(node: NodeId, event: NodeEvent, made: readonly Effect[]): void {
     const simulator = this.#simulator;
+    const own = this.#others.exist ? made.filter((effect) => !isNoteOfPartition(effect)) : made;
     this.#hasOlderBuild ||= simulator.configOf(node).protocolMax < 4;
-    if (event.kind === "client-table") {
+    if (event.kind === "client-table" && this.#others.isAskedBy(event.ask))
+      this.#callsOfOthers.add(`${node} ${event.request}`);
+    else if (event.kind === "client-table") {
       const { ask, request } = event;
       const asked = requestOf(ask);
       const call = this.#history.begin(asked, `#${request} (${formatAsk(asked)}) at ${simulator.nameOf(node)}`);
       this.#calls.set(`${node} ${request}`, { ...call, at: simulator.now, sent: ask });
-      if (ask.kind === "recover") this.#plans.push(ask.plan);
+      if (ask.kind === "recover")
+        this.#plans.push(...(ask.plan.groups?.filter(({ group }) => group === 0) ?? [ask.plan]));
     }
     // The node's memory already reflects the whole batch, so check only after the batch's last event.
     if (this.#batched-- > 0) return void this.#effects.push(...own);
@@ -173,7 +184,7 @@ export class GroupChecker {
   /** Compares all rows of this replica with the model. */
   checkRows(node: NodeId, { era, log }: Replica): void {
     const { state } = momentAt(this.tree.committed.get(era), log.commitIndex)!;
-    const difference = differenceOf(log.rows.all(), state);
+    const difference = differenceOf(this.#others.hideIn(log.rows.all()), state);
     if (difference !== undefined)
       throw new InvariantViolation("same-log", `after entry ${log.commitIndex}, ${this.#name(node)} has ${difference}`);
   }
@@ -205,12 +216,15 @@ export class GroupChecker {
     const entry = fresh.at(-1)!;
     const ballots = new Map(this.#simulator.nodes.map((each) => [each, this.ballots.flushed(each)]));
     // A disk that is lost or has entered a later era may have acknowledged the entry earlier.
-    const holds = (seat: NodeId): boolean => {
+    const holds = (seat: NodeId, held = entry): boolean => {
       const { isVoid, era: its, last: end } = ballots.get(seat)!;
-      return isVoid || its > era || (its === era && contains(this.tree.at(era, end), entry));
+      return isVoid || its > era || (its === era && contains(this.tree.at(era, end), held));
     };
     // A later configuration applies as soon as it is appended, but a configuration entry always needs its own quorum.
-    if (!isMajority(entry.seats, holds) && !(entry.seats.index < fresh[0]!.index && isMajority(last.seats, holds)))
+    // One step can commit a joint configuration, append the final one, and commit further entries under that.
+    const configuration = fresh.find(({ index }) => index === entry.seats.index);
+    const mayUseLater = configuration === undefined || isMajority(entry.seats, (seat) => holds(seat, configuration));
+    if (!isMajority(entry.seats, holds) && !(mayUseLater && isMajority(last.seats, holds)))
       throw new InvariantViolation(
         "durable-before-ack",
         `${this.#name(node)} commits ${placeText(entry)}, which is flushed only at ` +
@@ -226,7 +240,7 @@ export class GroupChecker {
 
   #onVote(node: NodeId, to: NodeId, message: GroupMessage): void {
     if (!("isTrial" in message) || message.isTrial || (message.type === "vote-reply" && !message.isGranted)) return;
-    if (this.mayBranch(message.era)) return;
+    if (message.group !== 0 || this.mayBranch(message.era)) return;
     const { era, term, vote, isVoid } = this.ballots.flushed(node);
     const isLater = era > message.era || (era === message.era && term > message.term);
     const isKept = era === message.era && term === message.term && vote === (message.type === "vote" ? node : to);
@@ -258,10 +272,11 @@ export class GroupChecker {
   }
 
   #onAnswer(node: NodeId, request: number, result: TableResult): void {
+    if (this.#callsOfOthers.delete(`${node} ${request}`)) return;
     const call = this.#calls.get(`${node} ${request}`);
     if (call === undefined) throw new InvariantViolation("answered", `${this.#name(node)} answered #${request} twice`);
     this.#calls.delete(`${node} ${request}`);
-    const reply = replyOf(call.ask, result);
+    const reply = this.#others.hideInList(replyOf(call.ask, result));
     if (this.#mayBeOfBranch(result)) return this.#checkPageOfBranch(node, call, reply);
     this.#history.end(call, reply);
     if (result.outcome === "dynamodb") this.#checkTyped(call.name, call.sent, result);
@@ -279,7 +294,8 @@ export class GroupChecker {
     const replica = this.#simulator.tablesOf(node)?.group?.replica;
     if (!("limit" in call.ask) || reply.outcome !== "read" || reply.report.by !== node) return;
     if (replica?.era !== reply.report.era || replica.log.commitIndex !== reply.report.index) return;
-    if (this.#history.checkReadIn(stateOf(replica.log.rows.all()), call, reply)) this.#countPoints(call, reply);
+    if (this.#history.checkReadIn(stateOf(this.#others.hideIn(replica.log.rows.all())), call, reply))
+      this.#countPoints(call, reply);
   }
 
   #countPoints({ ask }: Call, reply: Reply): void {
@@ -411,7 +427,7 @@ export class GroupChecker {
   #violationOf(plan: RecoveryPlan, { log }: Replica, seen: Seen | undefined): string | undefined {
     if (plan.lastIndex === 0 || plan.isDoubtful) return undefined;
     if (seen === undefined) return "from untrusted rows, and the plan did not report that";
-    const difference = differenceOf(log.rows.all(), seen.last.state);
+    const difference = differenceOf(this.#others.hideIn(log.rows.all()), seen.last.state);
     if (difference !== undefined) return `with ${difference}`;
     let named: Logged | undefined = seen.last;
     while (named !== undefined && named.entry?.wall !== plan.lastWallMs) named = named.before;
@@ -429,6 +445,9 @@ export class GroupChecker {
     return this.#simulator.nameOf(node);
   }
 }
+
+const isNoteOfPartition = (effect: Effect): boolean =>
+  effect.kind === "note" && effect.note.what === "table" && effect.note.group !== undefined;
 
 /** The item's expiry time; Infinity if it does not expire. */
 function expiryOf(state: ModelState, found: ModelItem | undefined): Millis {

@@ -101,6 +101,10 @@ export class HistoryChecker {
     return call;
   }
 
+  knows(operation: string): boolean {
+    return this.#operations.has(operation);
+  }
+
   /** Records that some log has this operation at this index, as an entry with this outcome. */
   apply(before: Moment, index: number, id: string, { failure }: Pick<Entry, "failure"> = {}): Moment {
     const operation = this.#operations.get(id);

@@ -12,6 +12,7 @@ import type { IndexedConfiguration } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type HistoryChecker, type Moment, momentAt } from "./history-judge.ts";
+import type { OtherTables } from "./other-tables.ts";
 import { stateOf } from "./stored-state.ts";
 import { type ModelItem, afterChanges, nameOfItem } from "./table-model.ts";
 import { type UnfinishedDrops, dropsAfter, dropsIn } from "./unfinished-drops.ts";
@@ -34,11 +35,13 @@ export class LogTree {
   /** The last committed entry of each era. */
   readonly committed = new Map<string, Logged>();
   readonly #history: HistoryChecker;
+  readonly #others: OtherTables;
   readonly #logged = new Map<string, Logged>();
   /** The entry objects in the nodes' memory that have already been compared. */
   readonly #compared = new WeakSet<Entry>();
 
-  constructor(checker: HistoryChecker) {
+  constructor(checker: HistoryChecker, others: OtherTables) {
+    this.#others = others;
     this.#history = checker;
   }
 
@@ -49,7 +52,7 @@ export class LogTree {
   /** `before` is the last entry that the era inherited, if it has every entry up to that one. */
   beginEra({ era, log }: Replica, before: Logged | undefined, now: Millis): void {
     const { base, config: seats } = log;
-    const rows = log.rows.all();
+    const rows = this.#others.hideIn(log.rows.all());
     const step = afterChanges(stateOf(rows), []);
     const first: Logged = { ...step, ...base, before, seats, entry: undefined, madeAt: now, drops: dropsIn(rows) };
     this.#logged.set(`${era} ${base.term} ${base.index}`, first);
@@ -96,9 +99,13 @@ export class LogTree {
   }
 
   #add(era: string, before: Logged, entry: Entry, madeAt: Millis): Logged {
-    const { term, operation, rows } = entry;
+    const { term } = entry;
     const { state } = before;
     const index = before.index + 1;
+    const isOfOthers = this.#others.exist && entry.operation !== undefined && !this.#history.knows(entry.operation);
+    if (isOfOthers) this.#others.checkEntry(entry, index);
+    const operation = isOfOthers ? undefined : entry.operation;
+    const rows = isOfOthers ? [] : this.#others.hideIn(entry.rows);
     // Without an operation, only expiry changes the model, which has dropped a table's items together with the table.
     const expired = (operation === undefined ? rows : []).flatMap(([address]): ModelItem[] => {
       const { table, key } = parseAddress(address);
@@ -106,7 +113,7 @@ export class LogTree {
     });
     const moment =
       operation === undefined ? afterChanges(state, expired) : this.#history.apply(before, index, operation, entry);
-    const drops = dropsAfter(before.drops, state, entry, index);
+    const drops = dropsAfter(before.drops, state, { ...entry, rows }, index);
     const seats = entry.seats === undefined ? before.seats : { ...entry.seats, index };
     const logged = { ...moment, index, term, before, seats, entry, madeAt, drops };
     this.#logged.set(`${era} ${term} ${index}`, logged);

@@ -245,7 +245,7 @@ export class TableCallers {
   }
 
   #nodes(): NodeId[] {
-    return [...this.members, ...this.#simulator.lights];
+    return [...this.members, ...this.#simulator.trustedLights];
   }
 
   #key(): Item {

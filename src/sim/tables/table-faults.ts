@@ -188,7 +188,7 @@ export class TableFaults {
     const { simulator, injector, prng } = this.#world;
     const isCold = prng.chance(0.6);
     if (isCold) simulator.crash(node);
-    const picture = simulator.diskOf(node).picture();
+    const picture = injector.backUp(node);
     if (isCold) simulator.restart(node);
     this.#later(prng.between(2_000, 8_000), () => {
       injector.restore(node, picture, prng.pick([50, 1_000])!);

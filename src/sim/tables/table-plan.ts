@@ -1,6 +1,6 @@
 /**
- * Samples what `--tables` adds to a seed, from a separate random stream. Such seeds have small clusters and at most
- * BUCKET_CALLERS_MAX bucket callers, so that most of their run time goes into tables.
+ * Samples what the tables' workload adds to a seed, from a separate random stream. Such seeds have small clusters and
+ * at most BUCKET_CALLERS_MAX bucket callers, so that most of their run time goes into tables.
  */
 
 import { Prng } from "../../base/prng.ts";
@@ -18,9 +18,6 @@ const SMALL_CLUSTERS = 0x5a_a115;
 const TOLERATED_RATES = [103 / 128, 153 / 128];
 /** The other clocks then run three times as fast, which is twice the ratio that the lease tolerates. */
 const CRAWLING_RATE = 42 / 128;
-
-/** "fast-clocks" violates the lease's only assumption, so that the checker has stale reads to find. */
-export type TableMode = "sound-clocks" | "fast-clocks";
 
 /** In addition to those of `fault-plan.ts`. Most target the leader, which random faults hit too rarely. */
 const tableFaultClasses = [
@@ -71,9 +68,9 @@ export interface TablePlan {
   readonly seed: number;
 }
 
-export function sampleTablePlan(seed: number, mode: TableMode, without: readonly string[]): TablePlan {
+/** `isFast` violates the lease's only assumption, about clock rates, so that the checker has stale reads to find. */
+export function sampleTablePlan(seed: number, isFast: boolean, without: readonly string[]): TablePlan {
   const prng = Prng.fromNumber(seed ^ TABLES);
-  const isFast = mode === "fast-clocks";
   const drawn = tableFaultClasses.filter((name) => prng.chance(0.4) || (isFast && name === "cut-off-leaders"));
   const more = Prng.fromNumber(seed ^ MORE_TABLES);
   const rare = rareFaultClasses.filter(() => more.chance(0.25) && !isFast);

@@ -101,6 +101,11 @@ export class Simulator extends EventQueue {
     return this.#nodes;
   }
 
+  /** The first node. In a seed, it bootstraps the cluster, is the entry point of all others, and keeps its disk. */
+  get founder(): NodeId {
+    return this.#nodes[0]!;
+  }
+
   /** All hosts ever added, in that order, including light clients. */
   get hosts(): readonly NodeId[] {
     return [...this.#hosts.keys()];
@@ -115,6 +120,11 @@ export class Simulator extends EventQueue {
   get lights(): readonly NodeId[] {
     const lights = [...this.#hosts.values()].filter((host) => host.options.light === true);
     return lights.flatMap((host) => (host.node === undefined ? [] : [host.id]));
+  }
+
+  /** The running and frozen light clients that know the secret, and so may make any request. */
+  get trustedLights(): readonly NodeId[] {
+    return this.lights.filter((light) => !isGuestId(light));
   }
 
   /** How many light clients were ever added. */

@@ -1,7 +1,11 @@
 /**
- * One seeded run of two servers with archives and three tabs. Every fault strikes once while the table is recorded, and
- * some again in the middle of a restore. The archive is asynchronous and lies above the simulator's layer, so this runs
- * whole stores on the virtual clock. All wall clocks agree, and there is one fault at a time.
+ * The workload "restores" of `npm run sim`: two servers with archives and three tabs. Every fault strikes once while
+ * the table is recorded, and some again in the middle of a restore. The archive is asynchronous and lies above the
+ * simulator's layer, so this runs whole stores on the virtual clock. All wall clocks agree, and there is one fault at a
+ * time.
+ *
+ * With the workload "splits", each write is a transaction with a partitioned table that keeps splitting, so the archive
+ * also records the decisions of two-phase commits and the changes of the catalog.
  */
 
 import type { Store } from "../../../src/api.ts";
@@ -9,6 +13,10 @@ import { NoTableError, TableRestoreError } from "../../../src/base/errors.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import type { Millis } from "../../../src/core/protocol/identifiers.ts";
 import { MemoryCluster, nodeId } from "../../../src/memory-cluster.ts";
+import type { SeedOrder, SeedReport } from "../../../src/sim/seed-order.ts";
+import { type SeedOutcome, failureFrom } from "../../../src/sim/swarm.ts";
+import { Sometimes } from "../../../src/sim/checkers/sometimes.ts";
+import { Transcript } from "../../../src/sim/transcript.ts";
 import { FRAME_WEIGHT } from "../archive-files.ts";
 import { TableArchive } from "../table-archive.ts";
 import { MemoryFiles } from "./memory-files.ts";
@@ -24,12 +32,17 @@ const FAULTS = [...INTERRUPTIONS, "torn-writes", "snapshot-install"] as const;
 
 type Fault = (typeof FAULTS)[number];
 
-/** @throws InvariantViolation */
-export function runArchiveSeed(seed: number, trace: (line: string) => void): Promise<void> {
-  return new ArchiveRun(seed, trace).run();
+const TIMELINE_LINES = 50;
+
+export async function runOrder({ seed, options, twice }: SeedOrder): Promise<SeedReport> {
+  const outcome = await new RestoreSeed(seed, options).run();
+  return {
+    outcome,
+    same: !twice || (await new RestoreSeed(seed, options).run()).transcriptHash === outcome.transcriptHash,
+  };
 }
 
-class ArchiveRun {
+class RestoreSeed {
   readonly #cluster = new MemoryCluster("archive");
   readonly #clock = this.#cluster.clock;
   readonly #checker = new RestoreChecker();
@@ -37,13 +50,19 @@ class ArchiveRun {
   readonly #archives = new Map<number, TableArchive>();
   readonly #stores = new Map<number, Store>();
   readonly #items = new Map<string, Counter>();
-  readonly #trace: (line: string) => void;
+  readonly #sometimes = new Sometimes();
+  readonly #transcript = new Transcript(TIMELINE_LINES);
+  readonly #seed: number;
+  readonly #onLine: ((line: string) => void) | undefined;
+  readonly #hasSplits: boolean;
   readonly #prng: Prng;
   /** The node that is down or cut off. */
   #victim: number | undefined;
 
-  constructor(seed: number, trace: (line: string) => void) {
-    this.#trace = trace;
+  constructor(seed: number, { onLine, workloads }: SeedOrder["options"]) {
+    this.#seed = seed;
+    this.#onLine = onLine;
+    this.#hasSplits = workloads?.includes("splits") === true;
     this.#prng = Prng.fromNumber(seed);
     this.#cluster.partsOf = (n) => {
       const tableArchive = this.#archives.get(n);
@@ -51,29 +70,59 @@ class ArchiveRun {
     };
   }
 
-  async run(): Promise<void> {
-    try {
-      await this.#setUp();
-      for (const fault of this.#prng.shuffled(INTERRUPTIONS)) await this.#interruptRestore(fault);
-      for (const fault of this.#prng.shuffled(FAULTS)) {
-        await this.#write();
-        await this.#under(fault, this.#prng.pick(SERVERS)!, () => this.#write());
-      }
+  async run(): Promise<SeedOutcome> {
+    const failure = await this.#runPhases().then(() => undefined, failureFrom);
+    await this.#clock.during(this.#cluster.close());
+    return {
+      seed: this.#seed,
+      failure,
+      acknowledged: this.#checker.states.length,
+      lost: 0,
+      nodes: this.#stores.size,
+      simulatedMs: this.#clock.now(),
+      settledMs: undefined,
+      tablesServedMs: undefined,
+      events: 0,
+      usedCodec: true,
+      sometimes: this.#sometimes.counts,
+      transcriptHash: this.#transcript.hash,
+      timeline: failure === undefined ? [] : this.#transcript.lines,
+      shape: `2 servers 3 tabs restores${this.#hasSplits ? " splits" : ""}; faults: ${FAULTS.join(" ")}`,
+      faultClasses: FAULTS,
+      actions: [],
+    };
+  }
+
+  async #runPhases(): Promise<void> {
+    await this.#setUp();
+    for (const fault of this.#prng.shuffled(INTERRUPTIONS)) await this.#interruptRestore(fault);
+    for (const fault of this.#prng.shuffled(FAULTS)) {
       await this.#write();
-      const now = this.#clock.wall();
-      await this.#judge(now, await this.#clock.during(this.#restore(now)), ["restored"]);
-      await this.#restoreMany(["restored", "not-covered"]);
-      for (const files of this.#files.values()) this.#flipBit(files);
-      await this.#restoreMany(["restored", "not-covered", "corrupt"]);
-    } finally {
-      await this.#clock.during(this.#cluster.close());
+      await this.#under(fault, this.#prng.pick(SERVERS)!, () => this.#write());
     }
+    await this.#write();
+    const now = this.#clock.wall();
+    await this.#judge(now, await this.#clock.during(this.#restore(now)), ["restored"]);
+    await this.#restoreMany(["restored", "not-covered"]);
+    for (const files of this.#files.values()) this.#flipBit(files);
+    await this.#restoreMany(["restored", "not-covered", "corrupt"]);
+    if (this.#hasSplits) await this.#checkReceipts();
+  }
+
+  async #checkReceipts(): Promise<void> {
+    const store = this.#client();
+    const { items } = await this.#clock.during(store.table("receipts").scan(PATIENT));
+    const writes = this.#checker.states.length;
+    check(items.length === writes, `${writes} transactions have left ${items.length} receipts`);
+    this.#sometimes.count("partitions beside a history", store.status.tables?.partitions?.length ?? 0);
   }
 
   async #setUp(): Promise<void> {
     for (const n of [...SERVERS, ...TABS]) await this.#start(n);
     const [clock, store] = [this.#clock, this.#client()];
     for (const name of ["counters", "other"]) await clock.during(store.setTable(name, { partition: "id" }));
+    const partitions = { splitAtBytes: 1_000, max: 4 };
+    if (this.#hasSplits) await clock.during(store.setTable("receipts", { partition: "id", partitions }));
     await clock.pass(10_000);
     await this.#write();
     // These items split the snapshot into frames, so that a restore can be interrupted between them.
@@ -102,12 +151,19 @@ class ArchiveRun {
   }
 
   async #change(id: string, item: Counter | undefined): Promise<void> {
-    const [table, sentAt] = [this.#client().table<Counter>("counters"), this.#clock.wall()];
-    const write = item ? table.put(item, PATIENT) : table.delete({ id }, PATIENT);
-    const ackedAt = await this.#clock.during(write.then(this.#clock.wall));
+    const sentAt = this.#clock.wall();
+    const ackedAt = await this.#clock.during(this.#send(id, item).then(this.#clock.wall));
     if (item) this.#items.set(id, item);
     else this.#items.delete(id);
     this.#checker.onWritten(sentAt, ackedAt, this.#items.values());
+  }
+
+  #send(id: string, item: Counter | undefined): Promise<unknown> {
+    const store = this.#client();
+    const table = store.table<Counter>("counters");
+    if (!this.#hasSplits) return item ? table.put(item, PATIENT) : table.delete({ id }, PATIENT);
+    const receipt = { table: store.table("receipts"), put: { id: this.#checker.states.length } };
+    return store.transact([item ? { table, put: item } : { table, delete: { id } }, receipt], PATIENT);
   }
 
   async #under(fault: Fault, server: number, work: () => Promise<void>): Promise<void> {
@@ -188,6 +244,7 @@ class ArchiveRun {
 
   async #judge(at: Millis, outcome: Outcome, allowed: readonly Outcome[]): Promise<void> {
     this.#note(`restore to ${at}: ${outcome}`);
+    this.#sometimes.count(`restore ${outcome}`);
     const [items, store] = [await this.#scanCopy(), this.#client()];
     this.#checker.onSeen(at, items, outcome);
     check(allowed.includes(outcome), `the restore to ${at} ended as "${outcome}" instead of ${allowed.join(" or ")}`);
@@ -222,6 +279,8 @@ class ArchiveRun {
   }
 
   #note(text: string): void {
-    this.#trace(`${this.#clock.time} ${text}`);
+    const line = `${this.#clock.now()} ${text}`;
+    this.#transcript.add(line);
+    this.#onLine?.(line);
   }
 }

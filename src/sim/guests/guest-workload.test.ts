@@ -3,7 +3,7 @@ import { runAnySeed } from "../any-seed.ts";
 import { describeOptions, parseOptions } from "../shrink.ts";
 
 test("eight seeds with guests keep every invariant, while guests are both served and denied", () => {
-  const outcomes = Array.from({ length: 8 }, (_, i) => runAnySeed(i + 1, { guests: true }));
+  const outcomes = Array.from({ length: 8 }, (_, i) => runAnySeed(i + 1, { workloads: ["guests"] }));
   expect(outcomes.flatMap(({ seed, failure }) => (failure ? [`seed ${seed}: ${failure.message}`] : []))).toEqual([]);
   const reached = outcomes.flatMap(({ sometimes }) => Object.keys(sometimes));
   for (const point of ["put a value", "table written", "denied for rights", "denied for claim", "revoked"])
@@ -11,7 +11,7 @@ test("eight seeds with guests keep every invariant, while guests are both served
 });
 
 test("a seed with guests gives the same transcript when it is replayed from its printed options", () => {
-  const options = { guests: true, without: ["loss"] };
+  const options = { workloads: ["guests"] as const, without: ["loss"] };
   const replayed = parseOptions(describeOptions(options).split(" "));
   const [first, second] = [options, replayed].map((each) => runAnySeed(9, { ...each, trace: true }).transcriptHash);
   expect(first).toMatch(/^[0-9a-f]{8}$/);

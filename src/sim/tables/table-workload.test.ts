@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
 import { runAnySeed } from "../any-seed.ts";
 import { describeOptions, parseOptions } from "../shrink.ts";
-import type { SeedOptions } from "../swarm.ts";
+
+const workloads = ["buckets", "tables"] as const;
 
 // `npm test` runs more seeds by `npm run sim -- --tables`.
 test("a seed with tables holds every invariant, and always writes the same transcript", () => {
-  const options: SeedOptions = { tables: "sound-clocks", trace: true, without: ["dormancy"] };
+  const options = { workloads, trace: true, without: ["dormancy"] };
   const first = runAnySeed(5, options);
   expect(first.failure).toBeUndefined();
   expect(first.sometimes["table answer written"]).toBeGreaterThan(10);
@@ -20,7 +21,7 @@ test("a seed without tables never touches them", () => {
 }, 60_000);
 
 test("with clocks at twice the speed that the lease tolerates, the checker finds a stale read", () => {
-  const options: SeedOptions = { tables: "fast-clocks", without: ["core", "followers", "exports", "dormancy"] };
+  const options = { workloads, hasFastClocks: true, without: ["core", "followers", "exports", "dormancy"] };
   // The first seed finds one. The others are a reserve in case a code change alters that seed's run.
   const seeds = Array.from({ length: 100 }, (_, i) => 87 + i);
   const found = seeds.some((seed) => /a stale read, by lease/.test(runAnySeed(seed, options).failure?.message ?? ""));
@@ -28,6 +29,6 @@ test("with clocks at twice the speed that the lease tolerates, the checker finds
 }, 300_000);
 
 test("a replay keeps the tables and their clocks", () => {
-  for (const tables of ["sound-clocks", "fast-clocks"] as const)
-    expect(parseOptions(describeOptions({ tables }).split(" "))).toEqual({ tables });
+  for (const options of [{ workloads }, { workloads, hasFastClocks: true }])
+    expect(parseOptions(describeOptions(options).split(" "))).toEqual(options);
 });

@@ -1,5 +1,5 @@
 /**
- * Runs the tables' part of a seed, alongside the buckets' part (`swarm.ts`). The phases are:
+ * The workload of ordinary tables, which checks every entry of their Raft group against a model. The phases are:
  * - faults: callers send requests, leaders fail, and in some seeds an operator recovers prematurely
  * - core: if the healthy core has a quorum, it must serve requests by itself
  * - settling: an operator recovers if the quorum is permanently lost
@@ -10,15 +10,13 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
-import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { isDropMarker } from "../../core/tables/drop.ts";
 import { votersOf } from "../../core/tables/quorum.ts";
+import type { Step } from "../checkers/end-to-end.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import type { Sometimes } from "../checkers/sometimes.ts";
-import type { FaultInjector } from "../faults/fault-injector.ts";
-import type { Phase } from "../settled-cluster.ts";
+import type { Phase } from "../phase.ts";
+import type { Testbed, Workload } from "../workload.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { EngineLoader } from "./engine-loader.ts";
 import { GroupChecker } from "./group-checker.ts";
@@ -43,9 +41,10 @@ const SNAPSHOT_PAUSE_MS: Millis = 2_000;
 /** After this long without a fault, an operator's plan must be right about whether a recovery is needed. */
 const CALM_MS: Millis = 20_000;
 
-export class TableRun {
+export class TableWorkload implements Workload {
   /** The highest latency among the requests that had to be served. */
   servedMsMax: Millis = 0;
+  readonly #testbed: Testbed;
   readonly #simulator: Simulator;
   readonly #plan: TablePlan;
   readonly #prng: Prng;
@@ -54,6 +53,7 @@ export class TableRun {
   readonly #callers: TableCallers;
   readonly #faults: TableFaults;
   readonly #loader: EngineLoader;
+  readonly #isShared: boolean;
   readonly #started = new Set<NodeId>();
   /** When the faults ended; Infinity until then. */
   #healedAt: Millis = Infinity;
@@ -61,25 +61,39 @@ export class TableRun {
   /** The number of requests that must be served and are still waiting. */
   #owed = 0;
 
-  constructor(simulator: Simulator, plan: TablePlan, injector: FaultInjector, sometimes: Sometimes) {
+  /** `otherTables` are those of other workloads. The model ignores them. */
+  constructor(testbed: Testbed, plan: TablePlan, otherTables: readonly string[]) {
+    const { simulator, injector, count } = testbed;
     const prng = Prng.fromNumber(plan.seed);
-    const count = (what: string): void => sometimes.count(what);
+    this.#testbed = testbed;
+    this.#isShared = otherTables.length > 0;
     this.#simulator = simulator;
     this.#plan = plan;
     this.#prng = prng;
     this.#count = count;
-    this.#checker = new GroupChecker(simulator, count);
+    this.#checker = new GroupChecker(simulator, count, otherTables);
     const callers = (this.#callers = new TableCallers(simulator, plan, prng.fork(), count));
     this.#faults = new TableFaults({ simulator, injector, callers, plan, prng: prng.fork(), count });
     this.#loader = new EngineLoader(simulator, this.#faults.loading);
-    if (plan.classes.has("restored-table-disks")) injector.onTablesRestored = (node) => this.#checker.onRestored(node);
+  }
+
+  get shape(): readonly string[] {
+    return [this.#plan.hasLease ? "tables" : "tables without leases"];
+  }
+
+  get faultClasses(): readonly string[] {
+    return [...this.#plan.classes];
+  }
+
+  onTablesRestored(node: NodeId): void {
+    this.#checker.onRestored(node);
   }
 
   onBatch(events: number): void {
     this.#checker.onBatch(events);
   }
 
-  onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
+  onStep({ node, event, effects }: Step): void {
     this.#checker.onStep(node, event, effects);
     this.#loader.onStep(node);
     if (this.#checker.unfinishedDropsAt(node).length > 0) this.#faults.onPartOfDrop();
@@ -97,9 +111,12 @@ export class TableRun {
     this.#faults.start();
   }
 
-  /** Call it about once a second while there are faults. */
-  onSecond(): void {
-    if (this.#plan.hasRashOperator && this.#prng.chance(0.3)) this.#operate();
+  *runFaults(): Phase {
+    const { injector, plan } = this.#testbed;
+    for (let at = 1_000; at < plan.faults.endsAt; at += 1_000) {
+      yield at;
+      if (at > injector.asleepUntil && this.#plan.hasRashOperator && this.#prng.chance(0.3)) this.#operate();
+    }
   }
 
   endFaults(): void {
@@ -107,17 +124,13 @@ export class TableRun {
     this.#callers.stop();
   }
 
-  /** Called when these nodes are healthy and reach each other, but no other nodes. */
   onCore(core: readonly NodeId[]): void {
     const nodes = this.#callers.members.filter((node) => core.includes(node));
     // Replicas of two branches may turn out to have no quorum once they compare their histories.
     if (!this.#checker.mayBranch() && this.#hasMajority(nodes)) this.#assertService(nodes, "in the healthy core");
   }
 
-  /**
-   * Call this about once a second after the faults have healed. It recovers the tables if necessary, because a voter
-   * cannot leave the cluster until there is a leader.
-   */
+  /** Recovers the tables if necessary, because a voter cannot leave the cluster until there is a leader. */
   repair(): void {
     const { now } = this.#simulator;
     this.#healedAt = Math.min(this.#healedAt, now);
@@ -131,7 +144,10 @@ export class TableRun {
     return isSending ? "a snapshot of the tables is still being sent" : undefined;
   }
 
-  /** Runs the final phases, after the buckets have settled and been checked. */
+  *recover(): Phase {
+    if (this.#isShared) yield* this.#awaitMajority();
+  }
+
   *check(): Phase {
     const simulator = this.#simulator;
     if (this.#callers.members.length === 0) return;

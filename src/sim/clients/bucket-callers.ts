@@ -31,7 +31,7 @@ const ANSWER_SLACK_MS: Millis = 3_000;
 const THROTTLE_MS_MAX = 60_000;
 const DEFAULT_TIMEOUT_MS: Millis = 5_000;
 
-export interface Workload {
+export interface RequestMix {
   readonly callers: number;
   /** The upper bound of the random pause between a reply and the next request. */
   readonly thinkMsMax: Millis;
@@ -68,8 +68,8 @@ export function isSessionKey(key: Key): boolean {
   return key.startsWith("sessions/");
 }
 
-/** Samples a workload. Set `long` for a long run, in which clients pause longer. */
-export function sampleWorkload(prng: Prng, long = false): Workload {
+/** Samples the requests of a seed. Set `long` for a long run, in which clients pause longer. */
+export function sampleRequestMix(prng: Prng, long = false): RequestMix {
   const keys = (bucket: string, count: number): Key[] =>
     Array.from({ length: count }, (_, i) => `${bucket}/${i}` as Key);
   const percent = (from: number, to: number): number => prng.between(from, to) / 100;
@@ -115,7 +115,7 @@ export class Callers {
   readonly #history: History;
   readonly #checkers: { readonly records: RecordChecker; readonly durability: DurabilityChecker };
   readonly #prng: Prng;
-  readonly #workload: Workload;
+  readonly #mix: RequestMix;
   readonly #options: CallerOptions;
   readonly #strictQuorums: QuorumChecker;
   #stopped = false;
@@ -130,14 +130,14 @@ export class Callers {
     history: History,
     checkers: { readonly records: RecordChecker; readonly durability: DurabilityChecker },
     prng: Prng,
-    workload: Workload,
+    mix: RequestMix,
     options: CallerOptions,
   ) {
     this.#simulator = simulator;
     this.#history = history;
     this.#checkers = checkers;
     this.#prng = prng;
-    this.#workload = workload;
+    this.#mix = mix;
     this.#options = options;
     this.#strictQuorums = new QuorumChecker(simulator, history, options.parameters.n, options.foundedApart !== true);
   }
@@ -147,7 +147,7 @@ export class Callers {
   }
 
   start(): void {
-    for (let i = 0; i < Math.min(this.#workload.callers, CALLERS_MAX); i++)
+    for (let i = 0; i < Math.min(this.#mix.callers, CALLERS_MAX); i++)
       this.#think({ home: undefined, read: new Map(), put: new Map() });
   }
 
@@ -241,7 +241,7 @@ export class Callers {
   }
 
   #think(caller: Caller): void {
-    this.#simulator.after(1 + this.#prng.below(this.#workload.thinkMsMax * 4) / 4, () => {
+    this.#simulator.after(1 + this.#prng.below(this.#mix.thinkMsMax * 4) / 4, () => {
       if (!this.#stopped) this.#act(caller);
     });
   }
@@ -249,8 +249,7 @@ export class Callers {
   #act(caller: Caller): void {
     const prng = this.#prng;
     const running = this.#requestTargets();
-    const home =
-      caller.home !== undefined && running.includes(caller.home) && prng.chance(this.#workload.stickyProbability);
+    const home = caller.home !== undefined && running.includes(caller.home) && prng.chance(this.#mix.stickyProbability);
     const node = home ? caller.home! : this.#pickNode();
     if (node === undefined) {
       this.#think(caller);
@@ -258,7 +257,7 @@ export class Callers {
     }
     caller.home = node;
     const key = this.#pickKey();
-    if (prng.chance(this.#workload.getProbability)) {
+    if (prng.chance(this.#mix.getProbability)) {
       const own = { r: this.#ownQuorum(), pr: this.#ownOwners(), timeoutMs: this.#ownTimeout() };
       this.#get(node, key, own, (result) => {
         if (result?.outcome === "got") {
@@ -272,7 +271,7 @@ export class Callers {
 
   /** The members that clients may send requests to, and all light clients. */
   #requestTargets(): readonly NodeId[] {
-    return [...this.#members(), ...this.#simulator.lights];
+    return [...this.#members(), ...this.#simulator.trustedLights];
   }
 
   #members(): readonly NodeId[] {
@@ -281,7 +280,7 @@ export class Callers {
   }
 
   #pickNode(): NodeId | undefined {
-    const { lights } = this.#simulator;
+    const lights = this.#simulator.trustedLights;
     const light = lights.length > 0 && this.#prng.chance(this.#options.lightShare ?? 0);
     return this.#prng.pick(light ? lights : this.#members());
   }
@@ -314,24 +313,24 @@ export class Callers {
   }
 
   #pickKey(): Key {
-    const { hotKeys, coldKeys, sessionKeys, hotProbability, sessionProbability } = this.#workload;
+    const { hotKeys, coldKeys, sessionKeys, hotProbability, sessionProbability } = this.#mix;
     const prng = this.#prng;
     if (sessionKeys.length > 0 && prng.chance(sessionProbability)) return prng.pick(sessionKeys)!;
     return coldKeys.length === 0 || prng.chance(hotProbability) ? prng.pick(hotKeys)! : prng.pick(coldKeys)!;
   }
 
   #ownQuorum(): number | undefined {
-    if (this.#mustSucceed !== undefined || !this.#prng.chance(this.#workload.ownQuorumProbability)) return undefined;
+    if (this.#mustSucceed !== undefined || !this.#prng.chance(this.#mix.ownQuorumProbability)) return undefined;
     return this.#prng.chance(0.5) ? 1 : this.#prng.between(1, this.#options.parameters.n);
   }
 
   #ownOwners(): number | undefined {
-    if (this.#mustSucceed !== undefined || !this.#prng.chance(this.#workload.ownersProbability)) return undefined;
+    if (this.#mustSucceed !== undefined || !this.#prng.chance(this.#mix.ownersProbability)) return undefined;
     return this.#prng.between(0, this.#options.parameters.n);
   }
 
   #ownTimeout(): Millis | undefined {
-    return this.#mustSucceed === undefined && this.#prng.chance(this.#workload.shortTimeoutProbability)
+    return this.#mustSucceed === undefined && this.#prng.chance(this.#mix.shortTimeoutProbability)
       ? this.#prng.between(50, 2_000)
       : undefined;
   }
@@ -415,22 +414,22 @@ export class Callers {
 
   #put(caller: Caller, node: NodeId, key: Key): void {
     const prng = this.#prng;
-    const workload = this.#workload;
+    const mix = this.#mix;
     const history = this.#history.of(key);
-    const base = prng.chance(workload.blindProbability)
+    const base = prng.chance(mix.blindProbability)
       ? undefined
-      : prng.chance(workload.chainProbability)
+      : prng.chance(mix.chainProbability)
         ? (caller.put.get(key) ?? caller.read.get(key))
         : caller.read.get(key);
     const text = `${key} ${history.operations.length}${prng.chance(0.05) ? " ".repeat(prng.below(3_000)) : ""}`;
-    const value = prng.chance(workload.deleteProbability) ? null : utf8Encode(text);
+    const value = prng.chance(mix.deleteProbability) ? null : utf8Encode(text);
     const { operation, write: usual } = this.#newPut(node, key, value, base);
     const write: ClientWrite = {
       ...usual,
       w: this.#ownQuorum(),
       pw: this.#ownOwners(),
       dw: this.#ownOwners(),
-      policy: workload.leavesPolicyToBuckets ? undefined : history.lastWriteWins ? "last-write-wins" : "siblings",
+      policy: mix.leavesPolicyToBuckets ? undefined : history.lastWriteWins ? "last-write-wins" : "siblings",
     };
     this.counts.puts++;
     this.#attempt(caller, operation, write, node, base?.prefer, 1);
@@ -468,7 +467,7 @@ export class Callers {
           return;
         }
         this.#assertServed(strict, `put of ${operation.key}`, node, result);
-        if (attempt < 4 && !this.#stopped && prng.chance(this.#workload.retryProbability)) {
+        if (attempt < 4 && !this.#stopped && prng.chance(this.#mix.retryProbability)) {
           const next = prng.pick(this.#requestTargets().filter((other) => other !== node)) ?? node;
           this.counts.retries++;
           operation.manyDots = true;
@@ -499,7 +498,7 @@ export class Callers {
     if (strictNeeded > 0 && inMemory > 0) wrong("from memory");
     const asked = w ?? this.#defaultOf(this.#options.parameters.w, result.report);
     const enough = quorumOf(asked, this.#options.parameters.n, counted);
-    const known = w !== undefined || !this.#workload.leavesPolicyToBuckets;
+    const known = w !== undefined || !this.#mix.leavesPolicyToBuckets;
     const possible = [enough, Math.min(asked, counted)].map((replicas) =>
       Math.max(ownersNeeded, strictNeeded, replicas),
     );
@@ -527,7 +526,7 @@ export class Callers {
    * properties, so this derives a lower bound from the number of replies that the request needed.
    */
   #defaultOf(ofCluster: number, { needed, counted, ownersNeeded, strictNeeded }: RequestReport): number {
-    if (!this.#workload.leavesPolicyToBuckets) return ofCluster;
+    if (!this.#mix.leavesPolicyToBuckets) return ofCluster;
     if (ownersNeeded === needed || strictNeeded === needed) return 1;
     return Math.max(1, needed - Math.max(0, counted - this.#options.parameters.n));
   }
@@ -567,7 +566,7 @@ export class Callers {
     const rate = simulator.clockRateOf(node);
     const patience =
       (timeoutMs ?? DEFAULT_TIMEOUT_MS) / (rate < 0.9 ? rate : 1) + ANSWER_SLACK_MS + this.#options.timerLatenessMs;
-    if (!this.#stopped && this.#mustSucceed === undefined && this.#prng.chance(this.#workload.abandonProbability)) {
+    if (!this.#stopped && this.#mustSucceed === undefined && this.#prng.chance(this.#mix.abandonProbability)) {
       simulator.after(this.#prng.below(200), () => {
         if (!open) return;
         this.counts.abandoned++;

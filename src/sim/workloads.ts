@@ -1,0 +1,57 @@
+/** The names of the workloads, and the combinations that seeds draw. */
+
+import { Prng } from "../base/prng.ts";
+
+/** "restores" runs whole stores instead of the simulator's nodes, so it combines only with "splits". */
+export const WORKLOADS = ["buckets", "tables", "guests", "splits", "restores"] as const;
+export type WorkloadName = (typeof WORKLOADS)[number];
+
+/** With "mixed", each seed draws its own combination. */
+export type WorkloadChoice = readonly WorkloadName[] | "mixed";
+
+const COMBINATIONS = 0x3c_0b1e;
+/** Every combination but buckets with tables, which has long seeds of its own. Guests with splits count twice. */
+const MIXED: readonly (readonly WorkloadName[])[] = [
+  ["guests", "splits"],
+  ["guests", "splits"],
+  ["buckets", "splits"],
+  ["tables", "splits"],
+  ["buckets", "guests"],
+  ["tables", "guests"],
+  ["buckets", "tables", "guests"],
+  ["buckets", "tables", "splits"],
+  ["buckets", "guests", "splits"],
+  ["tables", "guests", "splits"],
+  ["buckets", "tables", "guests", "splits"],
+];
+
+export function workloadsOf(seed: number, choice: WorkloadChoice = ["buckets"]): readonly WorkloadName[] {
+  if (choice !== "mixed") return choice;
+  const prng = Prng.fromNumber(seed ^ COMBINATIONS).fork();
+  return prng.pick(MIXED)!;
+}
+
+/**
+ * Returns the named workloads in their usual order, or the buckets if there is no name.
+ *
+ * @throws Error if a name is unknown, or if the workloads cannot run together.
+ */
+export function parseWorkloads(names: readonly string[]): WorkloadChoice {
+  const known: readonly string[] = [...WORKLOADS, "mixed"];
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`unknown workload "${unknown}"; choose from ${known.join(", ")}`);
+  if (names.includes("mixed")) {
+    if (names.every((name) => name === "mixed")) return "mixed";
+    throw new Error('"mixed" chooses the workloads of each seed, so it cannot be combined with another workload');
+  }
+  if (names.includes("restores") && names.some((name) => name !== "restores" && name !== "splits"))
+    throw new Error('"restores" runs whole stores, and can be combined only with "splits"');
+  return names.length === 0 ? ["buckets"] : WORKLOADS.filter((name) => names.includes(name));
+}
+
+/** The workloads that the flags `--tables`, `--guests` and `--splits` select. */
+export const WORKLOAD_FLAGS: Readonly<Record<string, readonly WorkloadName[]>> = {
+  tables: ["buckets", "tables"],
+  guests: ["guests"],
+  splits: ["splits"],
+};
