@@ -2,7 +2,6 @@
 
 import type { GuestInvite, Login, Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
-import { TestClock } from "./testing/test-clock.ts";
 import { type TestNodeOptions, TestNodes } from "./testing/test-nodes.ts";
 import { type ClusterParameters, parametersFault, parametersFrom } from "./core/protocol/config.ts";
 import {
@@ -140,9 +139,8 @@ export interface TestCluster extends AsyncDisposable {
 export async function testCluster(size = 3, parameters?: Partial<ClusterParameters>): Promise<TestCluster> {
   parseArgument("The size of testCluster", size, whole(1, SIZE_MAX), "Nothing was opened.");
   const found = parametersOf(parameters);
-  const clock = new TestClock();
-  const nodes = new TestNodes(clock);
-  const { stores } = nodes;
+  const nodes = new TestNodes();
+  const { clock, stores } = nodes;
   let closing: Promise<void> | undefined;
 
   const indexOf = (given: unknown) =>
@@ -159,7 +157,7 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
     while (stores.some(isJoining) && clock.now() < end) await clock.pass(GREETING_MS);
     await clock.pass(GOSSIP_MS);
   };
-  const close = () => (closing ??= Promise.all(stores.map((store) => store.close())).then(() => clock.stop()));
+  const close = () => (closing ??= nodes.close().then(() => clock.stop()));
 
   for (let index = 0; index < size; index++) await open(undefined, index === 0 ? { found } : {});
   await untilJoined();

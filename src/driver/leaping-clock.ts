@@ -1,9 +1,25 @@
-/** A virtual clock for tests. It jumps to the next timer as soon as no other work is pending. */
+/**
+ * The virtual clock of the in-memory clusters and of other tests. While a test lets time pass, the clock jumps to the
+ * next timer as soon as no other work is pending. Otherwise it stands still.
+ */
 
 import { codeLoading } from "./on-demand.ts";
 import type { Clock } from "./ports.ts";
 
 const WALL_START = 1_700_000_000_000;
+
+// Capture these at load time, because tests may replace them with fake timers.
+const { setTimeout, setImmediate, MessageChannel } = globalThis as Partial<typeof globalThis>;
+
+function nextTask(): Promise<void> {
+  return new Promise((resolve) => {
+    if (setImmediate !== undefined) return void setImmediate(resolve);
+    if (MessageChannel === undefined) return void setTimeout!(resolve);
+    const { port1, port2 } = new MessageChannel();
+    port1.onmessage = () => resolve(port1.close());
+    port2.postMessage(undefined);
+  });
+}
 
 export class LeapingClock implements Clock {
   time = 1_000;
@@ -18,23 +34,18 @@ export class LeapingClock implements Clock {
       if (i >= 0) this.#timers.splice(i, 1);
     };
   };
+
   get pending(): number {
     return this.#timers.length;
   }
+
   async pass(ms: number): Promise<void> {
     const until = this.time + ms;
-    for (;;) {
-      for (let i = 0; i < 3; i++) await new Promise<void>((resolve) => setImmediate(resolve));
-      if ((await codeLoading()) !== undefined) continue;
-      this.#timers.sort((a, b) => a.at - b.at);
-      const next = this.#timers[0];
-      if (next === undefined || next.at > until) break;
-      this.#timers.shift();
-      this.time = Math.max(this.time, next.at);
-      next.callback();
-    }
-    this.time = until;
+    // A test may bring its own storage, which can need more than one task to answer.
+    do await this.idle(3);
+    while (this.leap(until));
   }
+
   /** Lets time pass until the promise has settled. */
   async during<T>(promise: Promise<T>): Promise<T> {
     let over = false;
@@ -42,5 +53,24 @@ export class LeapingClock implements Clock {
     done.catch(() => undefined);
     for (let i = 0; i < 5_000 && !over; i++) await this.pass(100);
     return done;
+  }
+
+  /** Waits for this many tasks of the real event loop, and for code that is loading. */
+  protected async idle(tasks: number): Promise<void> {
+    do for (let i = 0; i < tasks; i++) await nextTask();
+    while ((await codeLoading()) !== undefined);
+  }
+
+  /** Runs the next timer and returns true. If no timer is due by `until`, jumps to that time and returns false. */
+  protected leap(until: number): boolean {
+    const [next] = this.#timers.sort((a, b) => a.at - b.at);
+    if (next === undefined || next.at > until) {
+      this.time = until;
+      return false;
+    }
+    this.#timers.shift();
+    this.time = Math.max(this.time, next.at);
+    next.callback();
+    return true;
   }
 }

@@ -3,69 +3,27 @@
  * in e2e.
  */
 
-import { afterEach, expect, test } from "vitest";
-import { Prng } from "../base/prng.ts";
-import { defaultParameters } from "../core/protocol/config.ts";
+import { expect, onTestFinished, test } from "vitest";
 import { InvalidKeyError, NotReadyError, TooManySiblingsError, WrongSecretError } from "../base/errors.ts";
-import type { NodeId } from "../core/protocol/identifiers.ts";
-import { LeapingClock } from "../driver/leaping-clock.ts";
-import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
-import { MemoryHub, MemoryTransport } from "../driver/memory-transport.ts";
-import { InvalidClusterOptionsError } from "./open-options.ts";
+import { PROTOCOL } from "../core/protocol/protocol-versions.ts";
+import { type MemoryHub, MemoryTransport, type MemoryTransportOptions } from "../driver/memory-transport.ts";
+import { MemoryCluster, nodeId as id } from "../memory-cluster.ts";
 import { TabringStore } from "../store.ts";
-import type { StoreTransport } from "./parts.ts";
+import { InvalidClusterOptionsError } from "./open-options.ts";
 
-const id = (n: number) => n.toString(16).padStart(32, "0") as NodeId;
 const bytes = (n: number) => new Uint8Array([n]);
-const stores: TabringStore[] = [];
 
-class World {
-  readonly clock = new LeapingClock();
-  readonly hub = new MemoryHub();
-  readonly stores: TabringStore[] = [];
-
-  async open(n: number, light = false, secret = new Uint8Array(32)): Promise<TabringStore> {
-    const prng = Prng.fromNumber(n);
-    const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
-    const options = { self: id(n), cluster: "test", secret, clock: this.clock, random };
-    const memory = new MemoryTransport(this.hub, options);
-    const transport: StoreTransport = Object.assign(memory, {
-      setCut: () => undefined,
-      setServerCut: () => undefined,
-      seedState: "none" as const,
-    });
-    const store = new TabringStore({
-      node: id(n),
-      cluster: "test",
-      storage: new MemoryStorage({ disk: new MemoryDisk() }),
-      transport,
-      clock: this.clock,
-      random,
-      zone: `zone-${n}`,
-      light,
-    });
-    stores.push(store);
-    await store.open(n === 1 ? { ...defaultParameters, partitions: 16 } : undefined);
-    if (n > 1) memory.connect(id(1));
-    await this.clock.pass(5_000);
-    return store;
-  }
-
-  async cluster(size: number): Promise<TabringStore[]> {
-    for (let n = 1; n <= size; n++) this.stores.push(await this.open(n));
-    await this.clock.pass(20_000);
-    return this.stores;
-  }
+/** Without a size, no node is open yet. */
+async function worldOf(size?: number): Promise<MemoryCluster> {
+  const world = size === undefined ? new MemoryCluster("test") : await MemoryCluster.of(size);
+  onTestFinished(() => world.close());
+  return world;
 }
-
-afterEach(async () => {
-  await Promise.all(stores.splice(0).map((store) => store.close()));
-});
 
 // Paper: D40, D42, E17.
 test("statistics cover the requests through one store, and clusterStatistics those of all members", async () => {
-  const world = new World();
-  const [a, b, c] = await world.cluster(3);
+  const world = await worldOf(3);
+  const [a, b, c] = world.stores;
   const { clock } = world;
   await clock.pass(60_000);
   for (let n = 0; n < 10; n++) {
@@ -93,8 +51,8 @@ test("statistics cover the requests through one store, and clusterStatistics tho
 });
 
 test("clusterStatistics names members that do not answer, and can be aborted", async () => {
-  const world = new World();
-  const [a, , c] = await world.cluster(3);
+  const world = await worldOf(3);
+  const [a, , c] = world.stores;
   const given = new AbortController();
   world.hub.cut(id(1), id(2));
   const waiting = a!.clusterStatistics({ signal: given.signal });
@@ -112,8 +70,8 @@ test("clusterStatistics names members that do not answer, and can be aborted", a
 
 // Paper: E17.
 test("a canary measures the store as a client does, in a bucket that is closed to clients", async () => {
-  const world = new World();
-  const [a, b, c] = await world.cluster(3);
+  const world = await worldOf(3);
+  const [a, b, c] = world.stores;
   const canary = a!.startCanary({ intervalMs: 1_000 });
   expect(a!.startCanary()).toBe(canary);
   await world.clock.pass(9_500);
@@ -140,8 +98,8 @@ test("a canary measures the store as a client does, in a bucket that is closed t
 });
 
 test("closing a store stops its canary", async () => {
-  const world = new World();
-  const [a] = await world.cluster(1);
+  const world = await worldOf(1);
+  const [a] = world.stores;
   const canary = a!.startCanary({ intervalMs: 1_000 });
   await world.clock.pass(3_500);
   await a!.close();
@@ -153,7 +111,7 @@ test("closing a store stops its canary", async () => {
 });
 
 test("25 siblings cause a warning; at 100, a put is rejected unless it has the context of a read", async () => {
-  const world = new World();
+  const world = await worldOf();
   const store = await world.open(1);
   const warnings: [string, string, number][] = [];
   store.on("warning", ({ kind, key, count }) => warnings.push([kind, key, count]));
@@ -173,7 +131,7 @@ test("25 siblings cause a warning; at 100, a put is rejected unless it has the c
 
 // Paper: D43.
 test("the status shows background work throttling, and nodes() shows slow and hidden nodes", async () => {
-  const world = new World();
+  const world = await worldOf();
   const [first, second] = [await world.open(1), await world.open(2)];
   await world.clock.pass(10_000);
   expect(first.status).toMatchObject({ background: { share: 1, why: "idle", waiting: [] }, patience: 1 });
@@ -189,8 +147,8 @@ test("the status shows background work throttling, and nodes() shows slow and hi
 
 // Paper: D41.
 test("a light client reads and writes without being a member, and its status says so", async () => {
-  const world = new World();
-  const [a, b, c] = await world.cluster(3);
+  const world = await worldOf(3);
+  const [a, b, c] = world.stores;
   const light = await world.open(9, true);
   await world.clock.during(light.ready());
   expect(light.status).toMatchObject({
@@ -222,8 +180,8 @@ test("a light client reads and writes without being a member, and its status say
 });
 
 test("a light client survives a lost member, reports when none is reachable, and reconnects", async () => {
-  const world = new World();
-  const [a, b, c] = await world.cluster(3);
+  const world = await worldOf(3);
+  const [a, b, c] = world.stores;
   const light = await world.open(9, true);
   await world.clock.during(light.ready());
   await b!.close();
@@ -246,9 +204,14 @@ test("a light client survives a lost member, reports when none is reachable, and
 });
 
 test("no member accepts a light client with a wrong secret", async () => {
-  const world = new World();
-  await world.cluster(2);
-  const stranger = await world.open(9, true, new Uint8Array(32).fill(7));
+  const world = await worldOf(2);
+  class WrongSecret extends MemoryTransport {
+    constructor(hub: MemoryHub, options: MemoryTransportOptions) {
+      super(hub, { ...options, secret: new Uint8Array(32).fill(7) });
+    }
+  }
+  world.buildOf = () => ({ TabringStore, MemoryTransport: WrongSecret, LINK_PROTOCOL: PROTOCOL });
+  const stranger = await world.open(9, true);
   await expect(world.clock.during(stranger.ready())).rejects.toThrow(WrongSecretError);
   expect(stranger.status).toMatchObject({ role: "light", state: "waiting", members: 0 });
   expect(stranger.nodes()).toEqual([]);

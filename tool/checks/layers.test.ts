@@ -137,9 +137,9 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
 /** Code in a `testing/` folder supports tests. Apart from tests, only these files may import it. */
 const TESTING_FOLDER = /(^|\/)testing\//;
 const TEST_CODE = /^(e2e|bench|tool)\/|(^|\/)testing\/|\.(test|bench)\.ts$/;
-/** The exception: the entry point `tabring/testing` publishes part of `src/testing/` for the tests of applications. */
+/** The exception: two entry points publish the in-memory cluster of `src/testing/` for the tests of applications. */
 const isPublishedTesting = (from: string, to: string): boolean =>
-  from === "src/testing.ts" && to.startsWith("src/testing/");
+  ["src/testing.ts", "src/memory-cluster.ts"].includes(from) && to.startsWith("src/testing/");
 
 /**
  * The core has three tiers:
@@ -316,6 +316,7 @@ test("only tests, benchmarks and tools import from testing/ folders", () => {
   expect(violations("src/index.ts", "./testing/test-clock.ts")).toHaveLength(1);
   expect(violations("src/testing.ts", "./core/testing/exchange-pair.ts")).toHaveLength(1);
   expect(violations("src/testing.ts", "./testing/test-clock.ts")).toEqual([]);
+  expect(violations("src/memory-cluster.ts", "./core/testing/exchange-pair.ts")).toHaveLength(1);
   expect(violations("src/wire/a.test.ts", "../core/testing/exchange-pair.ts")).toEqual([]);
   expect(violations("bench/a.ts", "../src/testing/test-clock.ts")).toEqual([]);
   expect(importsOfTestCode(tree)).toEqual([]);

@@ -106,8 +106,8 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   await unregister();
   const modules = await compile();
   const files = filesOf(modules);
-  // The clock of `memory-cluster` is exempt, because it is meant for tests in Node, and so is the client for Node.
-  assertSupported(new Map([...files].filter(([path]) => /^src\/(?!driver\/leaping-clock|node\/)/.test(path))));
+  // The client for Node is exempt, because it never runs in a browser.
+  assertSupported(new Map([...files].filter(([path]) => /^src\/(?!node\/)/.test(path))));
   for (const [path, text] of files) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');

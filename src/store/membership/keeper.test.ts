@@ -1,14 +1,9 @@
 /** A server with a capacity has every key, however many browsers have come and gone. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { Prng } from "../../base/prng.ts";
-import { defaultParameters } from "../../core/protocol/config.ts";
-import { LeapingClock } from "../../driver/leaping-clock.ts";
-import { MemoryDisk, MemoryStorage } from "../../driver/memory-storage.ts";
-import { MemoryHub, MemoryTransport } from "../../driver/memory-transport.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
 import type { StoreParts } from "../parts.ts";
-import { TabringStore } from "../../store.ts";
+import type { TabringStore } from "../../store.ts";
 
 const KEEPER = { zone: "keeper:1" };
 const KEYS = Array.from({ length: 60 }, (_, i) => `${100 + i}`);
@@ -16,24 +11,12 @@ const notes = (store: TabringStore) => store.bucket<string>("notes");
 
 /** Node 1 is the server. */
 function world(common: Partial<StoreParts> = {}) {
-  const [clock, hub, prng] = [new LeapingClock(), new MemoryHub(), Prng.fromNumber(1)];
-  const disks: MemoryDisk[] = [];
-  const random = (count: number) => Uint8Array.from({ length: count }, () => prng.below(256));
-  const open = async (n: number, more: Partial<StoreParts> = {}): Promise<TabringStore> => {
-    const parts = { node: nodeId(n), cluster: "a", clock, random, zone: `browser-${n}`, ...common, ...more };
-    const links = new MemoryTransport(hub, {
-      ...parts,
-      self: parts.node,
-      secret: new Uint8Array(32),
-      guest: undefined,
-    });
-    const transport = Object.assign(links, { seedState: "none" as const, setCut: () => {}, setServerCut: () => {} });
-    const storage = new MemoryStorage({ disk: (disks[n] ??= new MemoryDisk()) });
-    const store = new TabringStore({ ...parts, transport, storage });
-    onTestFinished(() => store.close());
-    await store.open(n === 1 ? { ...defaultParameters, partitions: 16 } : undefined);
-    if (n > 1) links.connect(nodeId(1));
-    return store;
+  const cluster = new MemoryCluster("a");
+  const { clock } = cluster;
+  onTestFinished(() => cluster.close());
+  const open = (n: number, more: Partial<StoreParts> = {}): Promise<TabringStore> => {
+    cluster.partsOf = () => ({ ...common, ...more });
+    return cluster.start(n, more.light);
   };
   const browsers = async (count: number): Promise<TabringStore[]> => {
     const tabs: TabringStore[] = [];

@@ -1,0 +1,116 @@
+/**
+ * The in-memory cluster behind `testCluster` and `MemoryCluster`: real stores on in-memory links and disks, with one
+ * virtual clock. Nodes and browsers have numbers. A node that is created again with the same number keeps its disk.
+ */
+
+import type { Login, Store } from "../api.ts";
+import { Prng } from "../base/prng.ts";
+import type { NodeId } from "../core/protocol/identifiers.ts";
+import { PROTOCOL, type ProtocolRange } from "../core/protocol/protocol-versions.ts";
+import { MemoryDevice } from "../driver/device-disk.ts";
+import type { LeapingClock } from "../driver/leaping-clock.ts";
+import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
+import { MemoryHub, MemoryTransport } from "../driver/memory-transport.ts";
+import type { Storage } from "../driver/ports.ts";
+import { Credentials } from "../store/access/credentials.ts";
+import { Guest } from "../store/access/guest.ts";
+import { MemoryKeyring } from "../store/access/keyring.ts";
+import type { StoreParts, StoreTransport } from "../store/parts.ts";
+import { TabringStore } from "../store.ts";
+
+type Random = (count: number) => Uint8Array;
+
+interface Build {
+  readonly TabringStore: typeof TabringStore;
+  readonly MemoryTransport: typeof MemoryTransport;
+  readonly LINK_PROTOCOL: ProtocolRange;
+}
+
+interface NodeOptions extends Partial<StoreParts> {
+  readonly random: Random;
+  readonly guest?: Guest | undefined;
+  readonly cache: boolean;
+  readonly protocol?: ProtocolRange;
+  /** The members that a server would list to a guest. */
+  readonly present: () => NodeId[];
+  readonly setCut?: StoreTransport["setCut"];
+}
+
+export function nodeId(n: number): NodeId {
+  return n.toString(16).padStart(32, "0") as NodeId;
+}
+
+export function randomBytes(seed: number): Random {
+  const prng = Prng.fromNumber(seed);
+  return (count) => Uint8Array.from({ length: count }, () => prng.below(256));
+}
+
+function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, Class: new () => Value): Value {
+  if (!map.has(key)) map.set(key, new Class());
+  return map.get(key)!;
+}
+
+export abstract class MemoryNodes {
+  abstract readonly clock: LeapingClock;
+  abstract readonly stores: Store[];
+  readonly hub = new MemoryHub();
+  readonly disks = new Map<number, MemoryDisk>();
+  /** The cache and outbox of each node. Use `partsOf` to give them to a light client. */
+  readonly devices = new Map<number, MemoryDevice>();
+  /** The nodes that have departed and deleted their data, in order of departure. */
+  readonly discarded: number[] = [];
+  /** Overrides the in-memory storage of a node. */
+  storageOf: ((n: number) => Storage) | undefined;
+  /** Overrides other parts of a node, such as its zone. */
+  partsOf: ((n: number) => Partial<StoreParts>) | undefined;
+  /** Runs a node with the classes of a recorded build. Return undefined to use the current build. */
+  buildOf: ((n: number) => Build | undefined) | undefined;
+  readonly #keyrings = new Map<number, MemoryKeyring>();
+  readonly #browserDevices = new Map<string, MemoryDevice>();
+
+  async close(): Promise<void> {
+    await Promise.all(this.stores.map((store) => store.close()));
+  }
+
+  /** Opens a guest's credentials with the keys that the browser keeps. */
+  protected async logIn(browser: number, grant: string | Login, cache: boolean, random: Random): Promise<Guest> {
+    const keyring = entryOf(this.#keyrings, browser, MemoryKeyring);
+    return new Guest(await Credentials.open({ grant, keyring, cache, random }));
+  }
+
+  /** Gives node `n` the cache and outbox that the browser keeps for this guest, or for the holders of the secret. */
+  protected shareDevice(n: number, browser: number, guest: Guest | undefined): void {
+    this.devices.set(n, entryOf(this.#browserDevices, `${browser}/${guest?.person}`, MemoryDevice));
+  }
+
+  /** Assembles the store of node `n`. The caller opens the store and connects its transport. */
+  protected assemble(n: number, cluster: string, options: NodeOptions) {
+    const { node = nodeId(n), cache, protocol = PROTOCOL, present, setCut = () => undefined, ...parts } = options;
+    const { guest, random } = options;
+    const { clock } = this;
+    const secret = new Uint8Array(32);
+    const link = guest?.newNode(random) ?? { self: node, secret };
+    const build = this.buildOf?.(n) ?? { TabringStore, MemoryTransport, LINK_PROTOCOL: protocol };
+    const transport = Object.assign(
+      new build.MemoryTransport(this.hub, { ...link, cluster, clock, random, protocol: build.LINK_PROTOCOL }),
+      { setCut, setServerCut: () => undefined, seedState: "none" as const },
+    );
+    if (guest !== undefined) Object.defineProperty(transport, "present", { get: present });
+    const disk = entryOf(this.disks, n, MemoryDisk);
+    const device = entryOf(this.devices, n, MemoryDevice);
+    const store = new build.TabringStore({
+      node: link.self,
+      secretBytes: secret,
+      cluster,
+      storage: this.storageOf?.(n) ?? new MemoryStorage({ disk }),
+      transport,
+      clock,
+      zone: `zone-${n}`,
+      device: cache ? device.disk() : undefined,
+      discard: async () => void this.discarded.push(n),
+      ...parts,
+      ...this.partsOf?.(n),
+    });
+    return { id: link.self, store, transport };
+  }
+}
