@@ -6,7 +6,7 @@ import type { Page } from "@playwright/test";
 import { PEERS, type PeerName } from "./compare/peers.ts";
 import { startLibraryServer } from "./compare/start-server.ts";
 import type { OpenStoreOptions } from "../src/index.ts";
-import { inviteParts } from "../e2e/support/cluster.ts";
+import { parseInvite } from "../src/open/invite.ts";
 import { ChildServer } from "../signaling/testing/child-server.ts";
 import type { SystemName } from "./page.ts";
 import { type Tabs, call } from "./tabs.ts";
@@ -44,7 +44,7 @@ export async function startSeed({ scope }: Pick<Tabs, "scope">): Promise<OpenSto
   scope.defer(() => server.ended("SIGKILL"));
   server.process.stderr?.pipe(process.stderr);
   const invite = await server.invite();
-  return { ...inviteParts(invite), seeds: [`ws://${new URL(invite).host}/signal`] };
+  return { ...parseInvite(invite)!, seeds: [`ws://${new URL(invite).host}/signal`] };
 }
 
 /** Opens a store in each tab, and waits until the ring has settled. */

@@ -21,15 +21,18 @@ export interface Sample extends StoreState, Omit<StoreProbe, "state"> {
   readonly name: string;
 }
 
+/** The part of a sample that tells whether its store is online. */
+type View = Pick<Sample, "name" | "status" | "nodes">;
+
 const count = (n: number, what: string): string => `${n} ${what}${n === 1 ? "" : "s"}`;
-const isMember = ({ status }: Sample): boolean => status.role === "member";
+const isMember = ({ status }: View): boolean => status.role === "member";
 
 /** The other members of the sample's cluster. A page may open several clusters. */
-function peersOf(own: Sample, samples: readonly Sample[]): Sample[] {
+function peersOf(own: View, samples: readonly View[]): View[] {
   return samples.filter((other) => other !== own && isMember(other) && other.status.cluster === own.status.cluster);
 }
 
-export function obstaclesToOnline(samples: readonly Sample[]): string[] {
+export function obstaclesToOnline(samples: readonly View[]): string[] {
   return samples.flatMap((own) => {
     const { name, status, nodes } = own;
     // Members that were closed on purpose leave the others "degraded" or "alone".

@@ -5,7 +5,7 @@
 
 import { type BrowserContext, chromium } from "@playwright/test";
 import { chromiumLaunch } from "../support/browser.ts";
-import { type Tab, Tabs } from "../support/cluster.ts";
+import { type Tab, Tabs } from "../support/tabs.ts";
 
 export class BrowserProcess {
   readonly profile: string;
@@ -28,7 +28,7 @@ export class BrowserProcess {
       handleSIGINT: false,
       handleSIGTERM: false,
     });
-    this.#tabs = new Tabs(context, []);
+    this.#tabs = new Tabs(context);
     this.#pid = await processOf(context);
   }
 

@@ -6,7 +6,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import type { Prng } from "../../src/base/prng.ts";
-import type { Bytes, Tab } from "../support/cluster.ts";
+import type { Bytes, Tab } from "../support/tabs.ts";
 import type { HistoryLog, Write } from "./history.ts";
 import type { Read } from "./judge.ts";
 

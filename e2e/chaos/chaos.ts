@@ -12,7 +12,7 @@
  */
 
 import { Prng } from "../../src/base/prng.ts";
-import type { Tab } from "../support/cluster.ts";
+import type { Tab } from "../support/tabs.ts";
 import { Caller, type CallerHost } from "./caller.ts";
 import { FaultRounds } from "./fault-rounds.ts";
 import type { Fault } from "./faults.ts";

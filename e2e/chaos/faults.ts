@@ -4,7 +4,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { unreachable } from "../../src/base/assert.ts";
 import type { Prng } from "../../src/base/prng.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { Tab } from "../support/cluster.ts";
+import type { Tab } from "../support/tabs.ts";
 import type { Stage } from "./stage.ts";
 
 /** Process faults, which are injected one at a time. */

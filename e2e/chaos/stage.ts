@@ -13,7 +13,8 @@ import { fileURLToPath } from "node:url";
 import { build } from "vite";
 import { defaultConfig } from "../../src/core/protocol/config.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { ServerProcess, type Tab, waitUntil } from "../support/cluster.ts";
+import { ServerProcess } from "../support/disk-cluster.ts";
+import { type Tab, waitUntil } from "../support/tabs.ts";
 import { BrowserProcess } from "./browser-process.ts";
 import type { Read } from "./judge.ts";
 

@@ -1,15 +1,12 @@
 /** Tests the code exercises in a browser: the editor, the sandbox, and the replay of a counterexample. */
 
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type Locator, type Page, expect } from "@playwright/test";
 import { SOLUTIONS } from "../../app/lab/exercises/testing/solutions.ts";
 import { EXERCISE_TITLES, type ExerciseId } from "../../app/lab/exercises/titles.ts";
-import { ServerProcess } from "../support/cluster.ts";
+import { SHOP, openShared } from "../support/devices.ts";
 import { FULL } from "../support/full.ts";
 import { assertAccessible, test } from "../support/lab-page.ts";
 
@@ -54,12 +51,14 @@ test("a wrong merge gets a counterexample that replays in the lab, and a right o
   await expect(page.getByTestId("exercise-check")).toBeFocused();
 });
 
-test("an endless loop is stopped, and the next check works under the server's security policy", async ({ borrow }) => {
-  const data = await mkdtemp(join(tmpdir(), "tabring-exercises-"));
-  const server = await ServerProcess.start(0, data);
+test("an endless loop is stopped, and the next check works under the server's security policy", async ({
+  borrow,
+  browser,
+}) => {
+  const tabring = await openShared(browser, SHOP);
   const page = await (await borrow()).newPage();
   try {
-    const response = await page.goto(`${server.address}${MERGE}`);
+    const response = await page.goto(`${tabring.server.address.href}${MERGE}`);
     expect(response!.headers()["content-security-policy"]).toContain("script-src 'self';");
     await expect(await check(page, "function merge() { for (;;); }")).toContainText(/merge\(.*did not finish/);
     await expect(await check(page, "function merge() {\n null.x }")).toContainText(/TypeError.*\(line 2\)/);
@@ -67,8 +66,7 @@ test("an endless loop is stopped, and the next check works under the server's se
     await expect(page.locator("iframe")).toHaveCount(0);
   } finally {
     await page.close();
-    await server.kill();
-    await rm(data, { recursive: true });
+    await tabring.dispose();
   }
 });
 

@@ -5,14 +5,15 @@
 
 import { expect, test } from "@playwright/test";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { type Cluster, type Tab, openCluster, waitUntil } from "../support/cluster.ts";
+import { type DiskCluster, openDiskCluster } from "../support/disk-cluster.ts";
+import { type Tab, waitUntil } from "../support/tabs.ts";
 
 /** Enough keys that transferring partitions takes a noticeable time. */
 const KEYS = 1_500;
 
-let cluster: Cluster;
+let cluster: DiskCluster;
 test.beforeEach(async () => {
-  cluster = await openCluster({ tabs: 3 });
+  cluster = await openDiskCluster(3);
 });
 test.afterEach(() => cluster.close());
 

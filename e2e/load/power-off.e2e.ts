@@ -8,7 +8,8 @@
  */
 
 import { expect, test } from "@playwright/test";
-import { type Cluster, type Tab, idsOf, openCluster, waitUntil } from "../support/cluster.ts";
+import { type DiskCluster, openDiskCluster } from "../support/disk-cluster.ts";
+import { type Tab, idsOf, waitUntil } from "../support/tabs.ts";
 
 const TABS = 5;
 /** The number of concurrent puts in each tab. */
@@ -24,12 +25,12 @@ declare global {
   }
 }
 
-let cluster: Cluster;
+let cluster: DiskCluster;
 const acknowledged = new Set<string>();
 let runs = 0;
 
 test.beforeEach(async () => {
-  cluster = await openCluster({ tabs: TABS });
+  cluster = await openDiskCluster(TABS);
   acknowledged.clear();
   await cluster.context.exposeBinding("acknowledged", (_, key: string) => void acknowledged.add(key));
 });

@@ -9,7 +9,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium, expect, test } from "@playwright/test";
 import { chromiumLaunch } from "../support/browser.ts";
-import { Cluster, ServerProcess, type Tab, waitUntil } from "../support/cluster.ts";
+import { DiskCluster, ServerProcess } from "../support/disk-cluster.ts";
+import { type Tab, waitUntil } from "../support/tabs.ts";
 import { serveStaticFiles, type StaticFiles } from "../support/static-files.ts";
 
 declare global {
@@ -19,7 +20,7 @@ declare global {
   }
 }
 
-let cluster: Cluster;
+let cluster: DiskCluster;
 let elsewhere: StaticFiles;
 test.beforeEach(async () => {
   const data = await mkdtemp(join(tmpdir(), "tabring-data-"));
@@ -29,7 +30,7 @@ test.beforeEach(async () => {
     ...chromiumLaunch("whole"),
     ignoreDefaultArgs: ["--disable-back-forward-cache"],
   });
-  cluster = new Cluster(server, context, [data, profile]);
+  cluster = new DiskCluster(server, context, [data, profile]);
   elsewhere = await serveStaticFiles();
 });
 test.afterEach(async () => {

@@ -5,7 +5,9 @@
  */
 
 import { expect, type Locator, test } from "@playwright/test";
-import { type Cluster, inviteParts, openCluster, type Tab, waitUntil } from "../support/cluster.ts";
+import { parseInvite } from "../../src/open/invite.ts";
+import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
+import { type Tab, type Tabs, waitUntil } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";
 import { assertAccessible } from "../support/lab-page.ts";
 import { add, click, inCart, kept, PATIENT, portray } from "./shop-page.ts";
@@ -13,12 +15,15 @@ import { add, click, inCart, kept, PATIENT, portray } from "./shop-page.ts";
 const CART = "story";
 const KEY = `carts/${CART}`;
 
-let cluster: Cluster;
-test.beforeAll(async () => {
-  cluster = await openCluster({ tabs: 5, shop: true, cart: CART });
+let tabring: SharedTabring;
+let cluster: Tabs;
+test.beforeAll(async ({ browser }) => {
+  tabring = await openShared(browser, SHOP);
+  cluster = await openDevice(tabring, { link: `${tabring.link}&cart=${CART}` });
+  await cluster.growTo(5, { shop: true });
   for (const { page } of cluster.tabs) await expect(page.getByTestId("cart")).toHaveAttribute("data-opened", "true");
 });
-test.afterAll(() => cluster.close());
+test.afterAll(() => tabring.dispose());
 
 /** The cart as this tab shows it. */
 async function shownCart(tab: Tab): Promise<Record<string, string>> {
@@ -315,6 +320,6 @@ test("the next day a lone tab names the missing ones and continues without them 
   await expect(page.getByTestId("missing-tabs")).toBeVisible(PATIENT);
   await click(tab, "Start over");
   await expect(page.getByTestId("cart-empty")).toBeVisible(PATIENT);
-  expect(inviteParts(page.url()).cluster).not.toBe(inviteParts(cluster.invite).cluster);
+  expect(parseInvite(page.url())!.cluster).not.toBe(tabring.server.invite.cluster);
   expect([...tab.uncaught, ...back.uncaught]).toEqual([]);
 });

@@ -3,12 +3,9 @@
  * Each test continues from the state that the previous test left.
  */
 
-import { mkdtemp } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { type Browser, type Locator, chromium, expect, test } from "@playwright/test";
-import { briefLaunch } from "../support/browser.ts";
-import { Cluster, ServerProcess, type Tab, type Tabs, openTabs } from "../support/cluster.ts";
+import { type Locator, expect, test } from "@playwright/test";
+import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
+import type { Tab, Tabs } from "../support/tabs.ts";
 import { assertAccessible } from "../support/lab-page.ts";
 import { serveStaticFiles } from "../support/static-files.ts";
 import { PATIENT, add, booksOf, click, inCart, portray } from "./shop-page.ts";
@@ -17,24 +14,19 @@ const LAPTOP = { width: 1280, height: 800 };
 const PHONE = { width: 390, height: 844 };
 const ALWAYS_IN_SIGHT = ["ring", "invite-open", "fault-cut-off", "fault-heal"];
 
-let browser: Browser;
-let cluster: Cluster;
+let tabring: SharedTabring;
+let cluster: Tabs;
 let first: Tab;
 
 test.describe.configure({ mode: "serial" });
-test.beforeAll(async () => {
-  const folder = await mkdtemp(join(tmpdir(), "tabring-first-"));
-  browser = await chromium.launch(briefLaunch());
-  const server = await ServerProcess.start(0, folder, undefined, ["--keep", "--table-votes", "shared"]);
-  cluster = new Cluster(server, await browser.newContext({ viewport: LAPTOP, serviceWorkers: "block" }), [folder]);
-  first = await cluster.openTab();
+test.beforeAll(async ({ browser }) => {
+  tabring = await openShared(browser, { ...SHOP, capacity: 1, tableVotes: "shared" });
+  cluster = await openDevice(tabring, { context: { viewport: LAPTOP } });
+  first = cluster.tabs[0]!;
   await first.stocked();
 });
 test.afterEach(() => expect(cluster.tabs.flatMap(({ uncaught }) => uncaught)).toEqual([]));
-test.afterAll(async () => {
-  await cluster.close();
-  await browser.close();
-});
+test.afterAll(() => tabring.dispose());
 
 const onRing = ({ page }: Tab, node: string): Locator => page.locator(`[data-testid=ring-node][data-node="${node}"]`);
 
@@ -201,14 +193,14 @@ test("after all voting tabs close at once, the link alone brings the rare book b
 });
 
 test("without a server, three tabs sell the rare book by a majority @long", async () => {
-  const [files, tabs] = [await serveStaticFiles(), await openTabs()];
+  const files = await serveStaticFiles();
   try {
-    const founder = await tabs.openTab(files.address);
+    const tabs = await openDevice(tabring, { link: files.address });
+    const founder = tabs.tabs[0]!;
     await founder.page.getByTestId("start-same-browser").click();
     await founder.stocked();
     await sellByMajority(tabs, "2 of 3");
   } finally {
-    await tabs.close();
     await files.close();
   }
 });

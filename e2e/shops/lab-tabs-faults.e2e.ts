@@ -3,22 +3,26 @@
 import { type Page, expect, test } from "@playwright/test";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
 import type { FaultName } from "../../src/api.ts";
-import { type Cluster, type Tab, openCluster, waitUntil } from "../support/cluster.ts";
+import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
+import { type Tab, type Tabs, waitUntil } from "../support/tabs.ts";
 import { chooseNode } from "../support/lab-page.ts";
 import { TabsLab, act, held } from "./tabs-lab.ts";
 
 // The tests share a cluster. Each test has its own lab page and its own key.
-let cluster: Cluster;
+let tabring: SharedTabring;
+let cluster: Tabs;
 let tabsLab: TabsLab;
 let lab: Page;
 let cart: string;
 
-test.beforeAll(async () => {
-  cluster = await openCluster({ tabs: 4, shop: true });
+test.beforeAll(async ({ browser }) => {
+  tabring = await openShared(browser, SHOP);
+  cluster = await openDevice(tabring);
+  await cluster.growTo(4, { shop: true });
 });
-test.afterAll(() => cluster.close());
+test.afterAll(() => tabring.dispose());
 test.beforeEach(async () => {
-  tabsLab = await TabsLab.open(cluster);
+  tabsLab = await TabsLab.open(tabring.server, cluster);
   ({ lab, cart } = tabsLab);
 });
 test.afterEach(async () => {

@@ -5,23 +5,27 @@
 
 import { type Locator, type Page, expect, test } from "@playwright/test";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
-import { type Cluster, type Tab, inviteParts, openCluster, waitUntil } from "../support/cluster.ts";
+import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
+import { type Tab, type Tabs, waitUntil } from "../support/tabs.ts";
 import { PAUSED_LAB, chooseNode, look as lookAt, assertAccessible } from "../support/lab-page.ts";
 import { add, booksOf } from "./shop-page.ts";
 import { TabsLab, act, held } from "./tabs-lab.ts";
 
 // The tests share a cluster. Each test has its own lab page and its own key, and must leave three tabs open.
-let cluster: Cluster;
+let tabring: SharedTabring;
+let cluster: Tabs;
 let tabsLab: TabsLab;
 let lab: Page;
 let cart: string;
 
-test.beforeAll(async () => {
-  cluster = await openCluster({ tabs: 3, shop: true });
+test.beforeAll(async ({ browser }) => {
+  tabring = await openShared(browser, SHOP);
+  cluster = await openDevice(tabring);
+  await cluster.growTo(3, { shop: true });
 });
-test.afterAll(() => cluster.close());
+test.afterAll(() => tabring.dispose());
 test.beforeEach(async () => {
-  tabsLab = await TabsLab.open(cluster);
+  tabsLab = await TabsLab.open(tabring.server, cluster);
   ({ lab, cart } = tabsLab);
 });
 test.afterEach(() => tabsLab.close());
@@ -102,7 +106,7 @@ test("the lab shows the owners that the tabs see, draws every message of a put, 
 test("writes on both sides of a cut leave the same siblings in real tabs and in the simulation", async () => {
   const real = await namesOfTabs();
   const simulated = await cluster.context.newPage();
-  await simulated.goto(`${cluster.server.address}${PAUSED_LAB}`);
+  await simulated.goto(`${tabring.server.address.href}${PAUSED_LAB}`);
   await expect(simulated.getByTestId("lab-clock")).toBeVisible();
   // Three nodes, all of them owners, like the three tabs.
   await lookAt(simulated, "World");
@@ -166,13 +170,13 @@ test("axe finds nothing on the page, and nothing is wider than it", async () => 
     await look(panel);
     await assertAccessible(lab, panel === "Key" ? undefined : "#panel");
   }
-  await lab.goto(`${cluster.server.address}#/lab/tabs`);
+  await lab.goto(`${tabring.server.address.href}#/lab/tabs`);
   await expect(lab.getByTestId("lab-tabs-chooser")).toBeVisible();
   await assertAccessible(lab);
 });
 
 test("links lead from the shop to both worlds, and the lab notices tabs that open and close @long", async () => {
-  const { cluster: name } = inviteParts(cluster.server.invite);
+  const { cluster: name } = tabring.server.invite;
   const shop = cluster.tabs[0] as Tab;
   const [opened] = await Promise.all([
     cluster.context.waitForEvent("page"),

@@ -3,41 +3,32 @@
  * that the previous test left.
  */
 
-import { mkdtemp } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { type Browser, type Locator, chromium, expect, test } from "@playwright/test";
+import { type Locator, expect, test } from "@playwright/test";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { briefLaunch } from "../support/browser.ts";
-import { Cluster, ServerProcess, type Tab, Tabs, idsOf } from "../support/cluster.ts";
+import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
+import { type Tab, type Tabs, idsOf } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";
+import { PLAIN_HTTP, overPlainHttp } from "../support/plain-http.ts";
 import { PATIENT, click, portray } from "./shop-page.ts";
 import { seated } from "../support/table-seats.ts";
 
 const CUTS_WITH_SERVER = FULL ? 10 : 1;
 const CUTS_WITHOUT = FULL ? 10 : 2;
-/** A host name that resolves to this computer but is not a secure origin. */
-const PLAIN_HOST = "laptop.test";
 
-let browser: Browser;
-let cluster: Cluster;
+let tabring: SharedTabring;
+let cluster: Tabs;
 let phone: Tab;
 let server: NodeId;
 /** The number of the copy that is for sale next. */
 let number = 1;
 
 test.describe.configure({ mode: "serial" });
-test.beforeAll(async () => {
-  const folder = await mkdtemp(join(tmpdir(), "tabring-rare-"));
-  browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`));
-  const process = await ServerProcess.start(0, folder, undefined, ["--keep", "--table-votes", "shared"]);
-  cluster = new Cluster(process, await browser.newContext(), [folder]);
+test.use(PLAIN_HTTP);
+test.beforeAll(async ({ browser }) => {
+  tabring = await openShared(browser, { ...SHOP, capacity: 1, tableVotes: "shared" });
 });
 test.afterEach(() => expect(everybody().flatMap(({ uncaught }) => uncaught)).toEqual([]));
-test.afterAll(async () => {
-  await cluster.close();
-  await browser.close();
-});
+test.afterAll(() => tabring.dispose());
 
 const everybody = (): Tab[] => [...cluster.tabs, phone];
 const card = ({ page }: Tab): Locator => page.getByTestId("rare-book");
@@ -96,12 +87,12 @@ async function sellAcrossCut(title: string, few: readonly Tab[], serverIs: "few"
 }
 
 test("the case opens in all tabs, and a phone's double click and reload buy one copy @long", async () => {
-  // Give each tab its own browser context and disk. Otherwise a tab would restore the votes of closed tabs in its
-  // browser.
-  for (let i = 0; i < 3; i++) {
-    const tab = cluster.adopt(await (await browser.newContext({ serviceWorkers: "block" })).newPage());
-    await tab.page.goto(cluster.invite);
-    await tab.stocked();
+  // Give each tab its own device. Otherwise a tab would restore the votes of closed tabs in its browser.
+  cluster = await openDevice(tabring);
+  await cluster.tabs[0]!.stocked();
+  while (cluster.tabs.length < 3) {
+    cluster.tabs.push(...(await openDevice(tabring)).tabs);
+    await cluster.tabs.at(-1)!.stocked();
   }
   await cluster.settled({ members: 4 });
   const [first] = cluster.tabs as [Tab];
@@ -112,8 +103,8 @@ test("the case opens in all tabs, and a phone's double click and reload buy one 
   await first.page.getByTestId("rare-open").dblclick();
   await allSay(() => "Copy 1 is on the shelf.", cluster.tabs);
 
-  const device = new Tabs(await browser.newContext({ viewport: { width: 390, height: 800 } }), []);
-  phone = await device.openTab(cluster.invite.replace("localhost", PLAIN_HOST));
+  const context = { viewport: { width: 390, height: 800 } };
+  phone = (await openDevice(tabring, { link: overPlainHttp(tabring.link), context })).tabs[0]!;
   await allSay(() => "Copy 1 is on the shelf.");
   expect((await phone.status())?.role).toBe("light");
   const reloaded = phone.page.waitForEvent("load");

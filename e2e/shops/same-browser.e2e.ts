@@ -3,24 +3,23 @@
  * directly.
  */
 
-import { expect, test } from "@playwright/test";
-import { idsOf, inviteParts, openBrowser, openTabs, type Tab, type Tabs, waitUntil } from "../support/cluster.ts";
+import { expect, test } from "../../playwright/index.ts";
+import { parseInvite } from "../../src/open/invite.ts";
+import { SHOP, openDevice } from "../support/devices.ts";
+import { type Tab, type Tabs, idsOf, waitUntil } from "../support/tabs.ts";
 import { serveStaticFiles, type StaticFiles } from "../support/static-files.ts";
 
+test.use({ tabringOptions: SHOP });
+
 let files: StaticFiles;
-let browser: Tabs;
 test.beforeEach(async () => {
   files = await serveStaticFiles();
-  browser = await openTabs();
 });
-test.afterEach(async () => {
-  await browser.close();
-  await files.close();
-});
+test.afterEach(() => files.close());
 
 /** Creates a cluster with the button on the start page, and resolves with the first tab once it is online. */
-async function founded(): Promise<Tab> {
-  const founder = await browser.openTab(files.address);
+async function founded({ tabs }: Tabs): Promise<Tab> {
+  const founder = tabs[0]!;
   await expect(founder.page.getByTestId("no-server")).toBeVisible();
   await expect(founder.page.getByTestId("start-cluster")).toHaveCount(0);
   await founder.page.getByTestId("start-same-browser").click();
@@ -29,8 +28,11 @@ async function founded(): Promise<Tab> {
   return founder;
 }
 
-test("four tabs without a server share data through a conflict, a killed tab and a full restart @long", async () => {
-  const founder = await founded();
+test("four tabs without a server share data through a conflict, a killed tab and a full restart @long", async ({
+  tabring,
+}) => {
+  const browser = await openDevice(tabring, { link: files.address });
+  const founder = await founded(browser);
   await expect(founder.page.getByTestId("same-browser")).toHaveText("This browser only: no server");
   const invite = await founder.page.getByTestId("invite-link").inputValue();
   expect(invite).toContain("&same-browser");
@@ -50,10 +52,12 @@ test("four tabs without a server share data through a conflict, a killed tab and
   for (const tab of browser.tabs) expect((await tab.get("carts/story")).values).toEqual(["tea"]);
 
   const { context } = await ada.get("carts/story");
-  await browser.partition([ada, bela], [chidi, dora]);
+  // The fixture partitions only whole devices, so the tabs of this browser cut their own links.
+  const [left, right] = [await idsOf([ada, bela]), await idsOf([chidi, dora])];
+  await Promise.all([ada.cut(right), bela.cut(right), chidi.cut(left), dora.cut(left)]);
   await ada.put("carts/story", "tea and milk", { context, w: 1 });
   await dora.put("carts/story", "tea and lemon", { context, w: 1 });
-  await browser.heal();
+  await Promise.all(browser.tabs.map((tab) => tab.heal()));
   // Wait until all links are restored, because read and write quorums need not overlap before then.
   await browser.settled();
   for (const tab of browser.tabs)
@@ -94,10 +98,13 @@ test("four tabs without a server share data through a conflict, a killed tab and
   }
 });
 
-test("two tabs that found a cluster at once form one, and a tab without a cluster says why it waits", async () => {
+test("two tabs that found a cluster at once form one, and a tab without a cluster says why it waits", async ({
+  tabring,
+}) => {
   const secret = "s".repeat(43);
   const link = `${files.address}#/shop?cluster=twins&secret=${secret}&same-browser`;
-  const waiting = await browser.openTab(link);
+  const browser = await openDevice(tabring, { link });
+  const waiting = browser.tabs[0]!;
   await expect(waiting.page.getByTestId("cluster-waiting")).toContainText("the one browser where it was started");
   expect((await waiting.status())?.state).toBe("waiting");
 
@@ -109,17 +116,12 @@ test("two tabs that found a cluster at once form one, and a tab without a cluste
   for (const tab of browser.tabs) expect((await tab.get("carts/twins")).values).toEqual(["one cluster"]);
 });
 
-test("if there is a server it is the default, and a cluster without one can still be started", async () => {
-  const cluster = await openBrowser();
-  try {
-    const tab = await cluster.openTab(cluster.server.address);
-    await expect(tab.page.getByTestId("start-cluster")).toBeVisible();
-    await expect(tab.page.getByTestId("no-server")).toHaveCount(0);
-    await tab.page.getByTestId("start-same-browser").click();
-    await waitUntil(async () => (await tab.status())?.state === "online", { what: "the cluster is founded" });
-    await expect(tab.page.getByTestId("same-browser")).toBeVisible();
-    expect(inviteParts(tab.page.url()).cluster).toMatch(/^shop-/);
-  } finally {
-    await cluster.close();
-  }
+test("if there is a server it is the default, and a cluster without one can still be started", async ({ tabring }) => {
+  const tab = (await openDevice(tabring, { link: tabring.server.address.href })).tabs[0]!;
+  await expect(tab.page.getByTestId("start-cluster")).toBeVisible();
+  await expect(tab.page.getByTestId("no-server")).toHaveCount(0);
+  await tab.page.getByTestId("start-same-browser").click();
+  await waitUntil(async () => (await tab.status())?.state === "online", { what: "the cluster is founded" });
+  await expect(tab.page.getByTestId("same-browser")).toBeVisible();
+  expect(parseInvite(tab.page.url())!.cluster).toMatch(/^shop-/);
 });

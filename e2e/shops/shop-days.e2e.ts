@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type Browser, chromium, expect, test } from "@playwright/test";
 import { briefLaunch } from "../support/browser.ts";
-import { Cluster, ServerProcess, type Tab, Tabs, waitUntil } from "../support/cluster.ts";
+import { DiskCluster, ServerProcess } from "../support/disk-cluster.ts";
+import { type Tab, Tabs, waitUntil } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";
 import { add, booksOf, click, inCart, kept, PATIENT, portray } from "./shop-page.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
@@ -20,7 +21,7 @@ const TABS = FULL ? 5 : 2;
 const PLAIN_HOST = "laptop.test";
 
 let browser: Browser;
-let laptop: Cluster;
+let laptop: DiskCluster;
 let pages: string;
 
 test.describe.configure({ mode: "serial" });
@@ -31,7 +32,7 @@ test.beforeAll(async () => {
   browser = await chromium.launch(briefLaunch(`--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`));
   // Keep closed tabs in the ring, so that writes on the next day create hints. `visitors.e2e.ts` tests the default.
   const server = await ServerProcess.start(0, join(folder, "data"), pages, ["--keep", "--dormant-after", "never"]);
-  laptop = new Cluster(server, await browser.newContext({ serviceWorkers: "allow" }), [folder]);
+  laptop = new DiskCluster(server, await browser.newContext({ serviceWorkers: "allow" }), [folder]);
 });
 test.afterEach(() => expect(laptop.tabs.flatMap(({ uncaught }) => uncaught)).toEqual([]));
 test.afterAll(async () => {
@@ -89,7 +90,7 @@ test("the three steps of the README bring a removed book back @full", async () =
 
 test("a phone has its own cart, and each Add counts once after any interruption @long", async () => {
   const [first, second] = laptop.tabs as [Tab, Tab];
-  const phone = new Tabs(await browser.newContext({ viewport: { width: 390, height: 800 } }), []);
+  const phone = new Tabs(await browser.newContext({ viewport: { width: 390, height: 800 } }));
   const link = laptop.invite.replace("localhost", PLAIN_HOST);
   let guest = await phone.openTab(link);
   await expect(guest.page.getByTestId("light-meaning")).toContainText("https");

@@ -1,7 +1,7 @@
 /** Helpers that operate and inspect the shop's page, for tests in real tabs. */
 
 import { expect, type Locator } from "@playwright/test";
-import type { Tab } from "../support/cluster.ts";
+import type { Tab } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";
 import { assertAccessible } from "../support/lab-page.ts";
 

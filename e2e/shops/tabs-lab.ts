@@ -4,31 +4,32 @@
  */
 
 import { type Page, expect } from "@playwright/test";
+import type { TestServer } from "../../playwright/index.ts";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
 import type { LabAction } from "../../src/lab/worlds/actions.ts";
-import { type Cluster, type Tab, inviteParts } from "../support/cluster.ts";
+import type { Tab, Tabs } from "../support/tabs.ts";
 import { look } from "../support/lab-page.ts";
 
 let labs = 0;
 
 export class TabsLab {
-  readonly cluster: Cluster;
+  readonly cluster: Tabs;
   readonly lab: Page;
   /** A key that only this lab uses. */
   readonly cart = `carts/lab-${++labs}`;
   readonly #troubles: string[] = [];
 
-  private constructor(cluster: Cluster, lab: Page) {
+  private constructor(cluster: Tabs, lab: Page) {
     this.cluster = cluster;
     this.lab = lab;
     lab.on("pageerror", (error) => this.#troubles.push(String(error)));
   }
 
   /** Opens the lab in the same browser as the cluster's tabs. Resolves when all of them are reporting to it. */
-  static async open(cluster: Cluster): Promise<TabsLab> {
+  static async open(server: TestServer, cluster: Tabs): Promise<TabsLab> {
     const opened = new TabsLab(cluster, await cluster.context.newPage());
     const { lab } = opened;
-    await lab.goto(`${cluster.server.address}#/lab/tabs/${inviteParts(cluster.server.invite).cluster}`);
+    await lab.goto(`${server.address.href}#/lab/tabs/${server.invite.cluster}`);
     await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", String(cluster.tabs.length));
     return opened;
   }

@@ -6,22 +6,26 @@
 import { expect, test } from "@playwright/test";
 import { FRAME_BYTES_MIN } from "../../src/wire/frame.ts";
 import { SIGNALING_PROTOCOL, TEXT_BYTES_MAX } from "../../src/wire/signaling.ts";
-import { type Cluster, inviteParts, openCluster, refusalOf, type Tab, waitUntil } from "../support/cluster.ts";
+import { STORE, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
+import { type Tab, type Tabs, refusalOf, waitUntil } from "../support/tabs.ts";
 import { Stranger, type StrangerLink } from "../support/stranger.ts";
 
 const VALUE_BYTES_MAX = 1_048_576;
 
-let cluster: Cluster;
+let tabring: SharedTabring;
+let cluster: Tabs;
 /** `victim` receives the bad input; `witness` is another tab, used to check the cluster's state. */
 let victim: Tab;
 let witness: Tab;
 let strangers: Stranger[] = [];
 
-test.beforeAll(async () => {
-  cluster = await openCluster({ tabs: 5 });
+test.beforeAll(async ({ browser }) => {
+  tabring = await openShared(browser, STORE);
+  cluster = await openDevice(tabring);
+  await cluster.growTo(5);
   [victim, witness] = cluster.tabs as [Tab, Tab, ...Tab[]];
 });
-test.afterAll(() => cluster.close());
+test.afterAll(() => tabring.dispose());
 
 test.beforeEach(() => victim.listenForRefusals());
 /** Checks that every tab is still running and that the cluster still serves requests. */
@@ -32,12 +36,12 @@ test.afterEach(async () => {
   const key = `carts/after-${test.info().title.replaceAll(/\W+/g, "-")}`;
   await victim.put(key, "still here");
   expect((await witness.get(key)).values).toEqual(["still here"]);
-  expect(cluster.server.running).toBe(true);
+  expect((await fetch(new URL("health", tabring.server.address))).ok).toBe(true);
   for (const tab of cluster.tabs) expect(tab.uncaught).toEqual([]);
 });
 
 async function stranger(): Promise<Stranger> {
-  const one = await Stranger.connect(cluster.server.port);
+  const one = await Stranger.connect(Number(tabring.server.address.port));
   strangers.push(one);
   return one;
 }
@@ -45,7 +49,7 @@ async function stranger(): Promise<Stranger> {
 /** Opens a link to the victim's tab from a test client that knows the cluster's secret. */
 async function linkToVictim(): Promise<StrangerLink> {
   const one = await stranger();
-  const parts = inviteParts(cluster.server.invite);
+  const parts = tabring.server.invite;
   await one.join(parts.cluster);
   const link = one.dial({ ...parts, to: await victim.node() });
   await waitUntil(() => link.up, { what: "the relayed link is up" });
@@ -133,7 +137,7 @@ test.describe("from a peer", () => {
 
   test("another protocol version is refused, and both sides learn why", async () => {
     const one = await stranger();
-    const parts = inviteParts(cluster.server.invite);
+    const parts = tabring.server.invite;
     await one.join(parts.cluster);
     const link = one.dial({ ...parts, to: await victim.node(), protocol: { min: 99, max: 99 } });
     await victimRefuses("ProtocolVersionError", "protocol-version");
@@ -143,7 +147,7 @@ test.describe("from a peer", () => {
 
   test("a stranger without the secret is refused and gets no data, and both sides learn why", async () => {
     const one = await stranger();
-    const { cluster: name } = inviteParts(cluster.server.invite);
+    const { cluster: name } = tabring.server.invite;
     await one.join(name);
     const link = one.dial({ cluster: name, secret: "A".repeat(43), to: await victim.node() });
     await waitUntil(() => link.ended?.error !== undefined, { what: "the stranger is refused" });
@@ -201,7 +205,7 @@ test("the server reports malformed signaling to its sender, and disconnects it t
 
   // The server forwards signals without checking their payload, so the receiving tab has to validate them.
   const one = await stranger();
-  const parts = inviteParts(cluster.server.invite);
+  const parts = tabring.server.invite;
   await one.join(parts.cluster);
   const to = await victim.node();
   one.say(JSON.stringify({ type: "signal", to, session: "1", payload: '{"sequence":1,"signal":{"type":"offer"}}' }));

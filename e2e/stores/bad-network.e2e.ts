@@ -8,7 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Browser, chromium, expect, test } from "@playwright/test";
 import { briefLaunch } from "../support/browser.ts";
-import { ServerProcess, type Tab, Tabs, waitUntil } from "../support/cluster.ts";
+import { ServerProcess } from "../support/disk-cluster.ts";
+import { type Tab, Tabs, waitUntil } from "../support/tabs.ts";
 import { startProxy } from "../support/proxy.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
@@ -26,7 +27,7 @@ test.beforeAll(async () => {
   );
 });
 test.beforeEach(async () => {
-  tabs = new Tabs(await browser.newContext({ ignoreHTTPSErrors: true }), []);
+  tabs = new Tabs(await browser.newContext({ ignoreHTTPSErrors: true }));
 });
 test.afterEach(() => tabs.close());
 test.afterAll(async () => {

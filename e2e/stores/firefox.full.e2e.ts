@@ -1,8 +1,12 @@
 /** Tests Firefox and Chromium in one cluster. The test is only defined if Firefox is installed. */
 
-import { expect, test } from "@playwright/test";
-import { type Tab, openCluster } from "../support/cluster.ts";
+import { expect, test } from "../../playwright/index.ts";
+import { inviteLink } from "../../src/open/invite.ts";
+import { STORE, openDevice } from "../support/devices.ts";
+import type { Tab } from "../support/tabs.ts";
 import { FIREFOX, type FirefoxTab, withFirefox } from "../support/firefox.ts";
+
+test.use({ tabringOptions: STORE });
 
 const LONG = { timeout: 120_000 };
 const statusOf = (tab: FirefoxTab) => tab.evaluate(() => window.tabring?.store.status);
@@ -15,12 +19,16 @@ const valuesOf = (tab: FirefoxTab) =>
 const path = FIREFOX;
 if (path === undefined) console.log("Firefox is not installed, so it is not tested. FIREFOX_PATH can name one.");
 else
-  test("the shop in Firefox joins tabs of Chromium by WebRTC, shares a conflict and keeps its copy @full", async () => {
-    const cluster = await openCluster({ tabs: 2 });
+  test("the shop in Firefox joins tabs of Chromium by WebRTC, shares a conflict and keeps its copy @full", async ({
+    tabring,
+  }) => {
+    const cluster = await openDevice(tabring);
+    await cluster.growTo(2);
+    const shop = inviteLink(tabring.server.invite, `${tabring.server.address.href}#/shop`).href;
     const [ada] = cluster.tabs as [Tab];
     await withFirefox(path, async (firefox) => {
       await ada.put("notes/both", "from Chromium");
-      await firefox.goto(cluster.server.invite);
+      await firefox.goto(shop);
       await expect.poll(() => statusOf(firefox), LONG).toMatchObject({ state: "online", reachable: 3 });
       await cluster.settled({ members: 3 });
       const { node } = (await statusOf(firefox))!;
@@ -40,9 +48,9 @@ else
 
       for (const tab of [...cluster.tabs]) await cluster.closeTab(tab);
       await firefox.goto("about:blank");
-      await firefox.goto(cluster.server.invite);
+      await firefox.goto(shop);
       await expect.poll(() => statusOf(firefox), LONG).toMatchObject({ node, state: "alone" });
       expect(await valuesOf(firefox)).toEqual(both);
       console.log(`Firefox ${firefox.version} was one of three members.`);
-    }).finally(() => cluster.close());
+    });
   });

@@ -12,7 +12,7 @@ import { inviteLines } from "../../signaling/invite-lines.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../../signaling/store-server.ts";
 import { inviteLink } from "../../src/open/invite.ts";
 import { chromiumLaunch } from "../support/browser.ts";
-import { Tab } from "../support/cluster.ts";
+import { Tab } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";
 import { idleSockets } from "../support/idle-sockets.ts";
 

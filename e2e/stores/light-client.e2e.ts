@@ -3,23 +3,27 @@
  * when one of the members is closed (paper, section 6.4).
  */
 
-import { expect, test } from "@playwright/test";
-import { type Cluster, idsOf, openCluster, waitUntil } from "../support/cluster.ts";
+import { expect, test } from "../../playwright/index.ts";
+import { inviteLink } from "../../src/open/invite.ts";
+import { STORE, openDevice } from "../support/devices.ts";
+import { idsOf, waitUntil } from "../support/tabs.ts";
 
 const KEYS = 6;
 
-let cluster: Cluster;
-test.beforeEach(async () => {
-  cluster = await openCluster({ tabs: 3 });
-});
-test.afterEach(() => cluster.close());
+test.use({ tabringOptions: STORE });
 
 // Paper: D41.
-test("a light client puts and gets without being a member, also after a member is closed @smoke", async () => {
+test("a light client puts and gets without being a member, also after a member is closed @smoke", async ({
+  tabring,
+}) => {
+  const cluster = await openDevice(tabring);
+  await cluster.growTo(3);
   const members = [...cluster.tabs];
   const ids = await idsOf(members);
   const [first, second, third] = [members[0]!, members[1]!, members[2]!];
-  const light = await cluster.openTab(`${cluster.server.invite}&light`);
+  const light = await cluster.openTab(
+    inviteLink({ ...tabring.server.invite, light: true }, `${tabring.server.address.href}#/shop`).href,
+  );
   await light.opened();
   await waitUntil(async () => (await light.status())?.reachable === 3, { what: "the light tab reaches the members" });
   await expect(light.page.getByTestId("status-light")).toBeVisible();

@@ -13,7 +13,7 @@ import { build } from "esbuild";
 import { type TabringServer, startServer } from "../../signaling/store-server.ts";
 import { PROTOCOL_VERSION } from "../../src/core/protocol/protocol-versions.ts";
 import { inviteLink } from "../../src/open/invite.ts";
-import { Tab } from "../support/cluster.ts";
+import { Tab } from "../support/tabs.ts";
 
 const BUILDS = {
   old: "../../src/sim/older-builds/version-3.js",

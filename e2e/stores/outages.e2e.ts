@@ -4,13 +4,14 @@
  */
 
 import { expect, test } from "@playwright/test";
-import { type Cluster, keysOwnedBy, openCluster, type Tab, waitUntil } from "../support/cluster.ts";
+import { type DiskCluster, openDiskCluster } from "../support/disk-cluster.ts";
+import { type Tab, keysOwnedBy, waitUntil } from "../support/tabs.ts";
 
 const KEYS = 12;
 
-let cluster: Cluster;
+let cluster: DiskCluster;
 test.beforeAll(async () => {
-  cluster = await openCluster({ tabs: 5 });
+  cluster = await openDiskCluster(5);
 });
 test.afterAll(() => cluster.close());
 

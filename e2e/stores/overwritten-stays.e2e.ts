@@ -7,7 +7,7 @@ import { expect, test } from "@playwright/test";
 import { OUTCOMES } from "../../src/core/load/slow-peers.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { Stage } from "../chaos/stage.ts";
-import { type Tab, waitUntil } from "../support/cluster.ts";
+import { type Tab, waitUntil } from "../support/tabs.ts";
 
 const KEYS = 100;
 const KEYS_A_FREEZE = 10;

@@ -4,11 +4,12 @@
  */
 
 import { expect, test } from "@playwright/test";
-import { type Cluster, idsOf, keysOwnedBy, openCluster } from "../support/cluster.ts";
+import { type DiskCluster, openDiskCluster } from "../support/disk-cluster.ts";
+import { idsOf, keysOwnedBy } from "../support/tabs.ts";
 
-let cluster: Cluster;
+let cluster: DiskCluster;
 test.beforeAll(async () => {
-  cluster = await openCluster({ tabs: 5 });
+  cluster = await openDiskCluster(5);
 });
 test.afterAll(() => cluster.close());
 

@@ -1,9 +1,11 @@
 /** Tests tables in real tabs: a leader whose page was frozen, and recovery after all tabs have closed. */
 
-import { expect, test } from "@playwright/test";
+import { expect, test } from "../../playwright/index.ts";
 import type { Got } from "../../src/api.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { type Cluster, type Tab, type Tabs, openCluster, openTabs } from "../support/cluster.ts";
+import { STORE, openDevice } from "../support/devices.ts";
+import { type DiskCluster, openDiskCluster } from "../support/disk-cluster.ts";
+import { type Tab, Tabs } from "../support/tabs.ts";
 import { seated } from "../support/table-seats.ts";
 
 const ITEMS = 200;
@@ -14,24 +16,25 @@ interface Note {
   readonly text: string;
 }
 
-let cluster: Cluster;
-let other: Tabs | undefined;
+test.use({ tabringOptions: STORE });
+
+let onDisk: DiskCluster | undefined;
 test.afterEach(async () => {
-  await other?.close();
-  other = undefined;
-  await cluster.close();
+  await onDisk?.close();
+  onDisk = undefined;
 });
 
+const ownZone = (link: string): string => link.replace("/#", "/?own-zone#");
+
 /** Opens tabs that count as separate devices, because the tabs of one browser get no votes when a server is present. */
-async function openDevices(count: number): Promise<void> {
-  while (cluster.tabs.length < count) await (await cluster.openTab(cluster.invite.replace("#", "?own-zone#"))).opened();
+async function openDevices(cluster: Tabs, count: number): Promise<void> {
+  while (cluster.tabs.length < count) await (await cluster.openTab(ownZone(cluster.invite))).opened();
   await cluster.settled();
 }
 
-/** Opens a cluster and creates a table. Returns the id of the leader, which is the server's node. */
-async function openWithTable(tabs: number): Promise<NodeId> {
-  cluster = await openCluster({ tabs: 0 });
-  await openDevices(tabs);
+/** Opens three tabs and creates a table. Returns the id of the leader, which is the server's node. */
+async function openWithTable(cluster: Tabs): Promise<NodeId> {
+  await openDevices(cluster, 3);
   await cluster.tabs[0]!.page.evaluate(() =>
     window.tabring!.store.setTable("notes", { partition: "day", sort: "number" }),
   );
@@ -71,8 +74,12 @@ function readAroundFreeze({ page }: Tab, clockStops: boolean): Promise<{ before:
   }, clockStops);
 }
 
-test("a leader that wakes from a freeze reads its successor's write, also if its clock stood still @long", async () => {
-  const server = await openWithTable(3);
+test("a leader that wakes from a freeze reads its successor's write, also if its clock stood still @long", async ({
+  tabring,
+}) => {
+  const cluster = await openDevice(tabring, { link: ownZone(tabring.link) });
+  await cluster.tabs[0]!.opened();
+  const server = await openWithTable(cluster);
   // Cut off only the server's node. Signaling keeps working, so that a tab can reconnect when it wakes.
   for (const tab of cluster.tabs) await tab.cut([server]);
   await write(cluster.tabs[0]!, [{ day: "today", number: 0, text: "0" }]);
@@ -99,8 +106,11 @@ test("a leader that wakes from a freeze reads its successor's write, also if its
   expect(cluster.tabs.flatMap(({ uncaught }) => uncaught)).toEqual([]);
 });
 
-test("after all tabs have closed, at once or in turn, and a server restart, a new tab reads all @long", async () => {
-  await openWithTable(3);
+test("after all tabs have closed, at once or in turn, and a server restart, a new tab reads all @long", async ({
+  context,
+}) => {
+  const cluster = (onDisk = await openDiskCluster(0));
+  await openWithTable(cluster);
   const notesOf = (day: string): Note[] =>
     Array.from({ length: ITEMS }, (_, number) => ({ day, number, text: `${day} ${number}` }));
   const assertAll = async (tab: Tab, day: string): Promise<void> => {
@@ -123,7 +133,7 @@ test("after all tabs have closed, at once or in turn, and a server restart, a ne
   await assertAll(await cluster.openTab(), "monday");
 
   // The tabs close one by one, so the votes move to the server and even another browser can read everything.
-  await openDevices(3);
+  await openDevices(cluster, 3);
   await seated(cluster.tabs, { votes: 5 });
   await write(cluster.tabs[2]!, notesOf("tuesday"));
   while (cluster.tabs.length > 1) {
@@ -132,19 +142,20 @@ test("after all tabs have closed, at once or in turn, and a server restart, a ne
   }
   await cluster.closeTab(cluster.tabs[0]!);
   await restartServer();
-  other = await openTabs();
-  const stranger = await other.openTab(cluster.invite);
+  const stranger = await new Tabs(context).openTab(cluster.invite);
   for (const day of ["monday", "tuesday"]) await assertAll(stranger, day);
 });
 
-test("after a browser with three tabs has quit without a goodbye, another device writes at once @smoke", async () => {
-  cluster = await openCluster({ tabs: 3 });
+test("after a browser with three tabs has quit without a goodbye, another device writes at once @smoke", async ({
+  tabring,
+}) => {
+  const cluster = await openDevice(tabring);
+  await cluster.growTo(3);
   const [first] = cluster.tabs as [Tab];
   await first.page.evaluate(() => window.tabring!.store.setTable("notes", { partition: "day", sort: "number" }));
   await seated(cluster.tabs, { votes: 1 });
   await Promise.all([...cluster.tabs].map((tab) => cluster.killTab(tab)));
-  other = await openTabs();
-  const device = await other.openTab(cluster.invite);
+  const device = (await openDevice(tabring)).tabs[0]!;
   await device.opened();
   await device.page.evaluate(() => window.tabring!.store.ready());
   await write(device, [{ day: "today", number: 0, text: "written" }]);

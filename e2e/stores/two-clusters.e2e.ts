@@ -4,13 +4,19 @@
  */
 
 import { expect, test } from "@playwright/test";
-import { type Cluster, idsOf, inviteParts, openCluster, refusalOf, type Tab, waitUntil } from "../support/cluster.ts";
+import { inviteLink, parseInvite } from "../../src/open/invite.ts";
+import { STORE, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
+import { type Tab, type Tabs, idsOf, refusalOf, waitUntil } from "../support/tabs.ts";
 
-let cluster: Cluster;
-test.beforeAll(async () => {
-  cluster = await openCluster({ tabs: 3 });
+const notices: string[] = [];
+let tabring: SharedTabring;
+let cluster: Tabs;
+test.beforeAll(async ({ browser }) => {
+  tabring = await openShared(browser, { ...STORE, onNotice: (text) => notices.push(text) });
+  cluster = await openDevice(tabring);
+  await cluster.growTo(3);
 });
-test.afterAll(() => cluster.close());
+test.afterAll(() => tabring.dispose());
 
 /** The names of this origin's databases that belong to a cluster. */
 function databasesOf(tab: Tab, name: string): Promise<string[]> {
@@ -22,14 +28,14 @@ function databasesOf(tab: Tab, name: string): Promise<string[]> {
 
 test("two clusters of one origin share nothing", async () => {
   const first = cluster.tabs.slice();
-  const { cluster: firstName } = inviteParts(cluster.server.invite);
+  const { cluster: firstName } = tabring.server.invite;
   await first[0]!.put("carts/ada", "of the first");
 
   // Without an invite, the page offers to create a cluster. The new shop's address is then its invite link.
-  const founder = await cluster.openTab(cluster.server.address);
+  const founder = await cluster.openTab(tabring.server.address.href);
   await founder.page.getByTestId("start-cluster").click();
   await waitUntil(async () => (await founder.status())?.state === "online", { what: "the new cluster is founded" });
-  const { cluster: secondName, secret } = inviteParts(founder.page.url());
+  const { cluster: secondName, secret } = parseInvite(founder.page.url())!;
   expect(secondName).not.toBe(firstName);
   expect(secret).toHaveLength(43);
   const others = [await cluster.openTab(founder.page.url()), await cluster.openTab(founder.page.url())];
@@ -62,11 +68,12 @@ test("two clusters of one origin share nothing", async () => {
 });
 
 test("without the right secret a tab gets a named error and no data", async () => {
-  const { cluster: name, secret } = inviteParts(cluster.server.invite);
+  const { cluster: name, secret } = tabring.server.invite;
   await cluster.tabs[0]!.put("carts/ada", "private");
 
   const wrong = secret.replace(/^./, (first) => (first === "A" ? "B" : "A"));
-  const outsider = await cluster.openTab(cluster.server.invite.replace(secret, wrong));
+  const shop = `${tabring.server.address.href}#/shop`;
+  const outsider = await cluster.openTab(inviteLink({ ...tabring.server.invite, secret: wrong }, shop).href);
   await outsider.opened();
   const refusal = await outsider.page.evaluate(async () => {
     try {
@@ -83,9 +90,9 @@ test("without the right secret a tab gets a named error and no data", async () =
   await expect(outsider.page.getByTestId("cluster-error")).toHaveAttribute("data-code", "wrong-secret");
 
   // Without any secret the page asks for an invite, and opens nothing.
-  const secretless = await cluster.openTab(`${cluster.server.address}#/shop?cluster=${name}`);
+  const secretless = await cluster.openTab(`${shop}?cluster=${name}`);
   await expect(secretless.page.getByTestId("invite-broken")).toBeVisible();
   await expect(secretless.page.getByTestId("start-cluster")).toBeVisible();
   expect(await secretless.status()).toBeUndefined();
-  expect(cluster.server.output).not.toContain(wrong);
+  expect(notices.join()).not.toContain(wrong);
 });

@@ -1,62 +1,32 @@
 /** Tests clusters with many one-time visitors, each in its own browser context, using the default options. */
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { type Browser, type Page, chromium, expect, test } from "@playwright/test";
-import { build } from "vite";
-import { type TabringServer, startServer } from "../../signaling/store-server.ts";
+import type { Page } from "@playwright/test";
+import { type Tabring, expect, test } from "../../playwright/index.ts";
 import type { Store } from "../../src/api.ts";
-import { inviteLink } from "../../src/open/invite.ts";
 import { chromiumLaunch } from "../support/browser.ts";
-import { Tab } from "../support/cluster.ts";
+import { STORE } from "../support/devices.ts";
 import { FULL } from "../support/full.ts";
 
 const VISITORS = FULL ? 40 : 8;
 const PATIENT = { timeout: 120_000, intervals: [100] };
 
-let folder: string;
-let browser: Browser;
-let server: TabringServer;
+const INVITED = { ...STORE, path: "invited/", timeoutMs: PATIENT.timeout };
+const kept = test.extend({ tabringOptions: { ...INVITED, capacity: 1 } });
+const unkept = test.extend({ tabringOptions: INVITED });
+test.use({ launchOptions: chromiumLaunch() });
 
-test.beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), "tabring-visitors-"));
-  const root = fileURLToPath(new URL("../support/invited-page", import.meta.url));
-  await build({ root, configFile: false, logLevel: "error", build: { outDir: join(folder, "pages") } });
-  browser = await chromium.launch(chromiumLaunch());
-});
-test.afterEach(async () => {
-  for (const device of browser.contexts()) await device.close();
-  await server.close();
-});
-test.afterAll(async () => {
-  await browser.close();
-  await rm(folder, { recursive: true });
-});
-
-async function start(name: string, capacity: number): Promise<void> {
-  server = await startServer({
-    port: 0,
-    capacity,
-    dataFolder: join(folder, name),
-    staticFolder: join(folder, "pages"),
-  });
-}
-
-async function arrive(): Promise<Page> {
-  const tab = new Tab(await (await browser.newContext()).newPage());
-  await tab.page.goto(inviteLink(server.invite, server.address).href);
-  await tab.opened();
-  await tab.page.evaluate(() => window.tabring!.store.ready());
-  return tab.page;
+async function arrive(tabring: Tabring): Promise<Page> {
+  const device = await tabring.device(`visitor-${tabring.devices.length}`);
+  await device.evaluate((store) => store.ready());
+  await device.page.waitForFunction(() => window.tabring !== undefined);
+  return device.page;
 }
 
 /** Each visitor reads, writes one key and closes its window. Returns the keys that another node has acknowledged. */
-async function visitAll(): Promise<string[]> {
+async function visitAll(tabring: Tabring): Promise<string[]> {
   const keys: string[] = [];
   for (let i = 0; i < VISITORS; i++) {
-    const page = await arrive();
+    const page = await arrive(tabring);
     const key = `visitor-${100 + i}`;
     const isSpread = await page.evaluate(async (own) => {
       const { store } = window.tabring!;
@@ -93,48 +63,51 @@ async function exportedRecords(store: Store): Promise<number> {
   return (await store.verifyArchive(new Uint8Array(Buffer.concat(chunks)))).records;
 }
 
-test("after many visitors beside a keeping server, the next one is online, writes and exports @long", async () => {
-  test.setTimeout(600_000);
-  await start("kept", 1);
-  const keys = await visitAll();
-  expect(keys).toHaveLength(VISITORS);
+kept(
+  "after many visitors beside a keeping server, the next one is online, writes and exports @long",
+  async ({ tabring }) => {
+    test.setTimeout(600_000);
+    const keys = await visitAll(tabring);
+    expect(keys).toHaveLength(VISITORS);
 
-  const arrivedAt = Date.now();
-  const page = await arrive();
-  await expect.poll(() => stateOf(page), PATIENT).toBe("online");
-  expect(await keysAt(page)).toEqual(expect.arrayContaining(keys));
-  const live = await page.evaluateHandle(() => {
-    const notes = window.tabring!.store.bucket("notes").live();
-    notes.subscribe(() => undefined);
-    return notes;
-  });
-  await expect.poll(() => live.evaluate(({ state }) => state), PATIENT).toBe("live");
-  expect(await live.evaluate(({ current }) => current.map(({ key }) => key))).toEqual(keys);
-  console.log(`The next visitor was online with a live list after ${Date.now() - arrivedAt} ms.`);
-  expect(await page.evaluate(() => window.tabring!.store.status)).toMatchObject({ members: 2, dormant: VISITORS });
-  await hundredPuts(page);
+    const arrivedAt = Date.now();
+    const page = await arrive(tabring);
+    await expect.poll(() => stateOf(page), PATIENT).toBe("online");
+    expect(await keysAt(page)).toEqual(expect.arrayContaining(keys));
+    const live = await page.evaluateHandle(() => {
+      const notes = window.tabring!.store.bucket("notes").live();
+      notes.subscribe(() => undefined);
+      return notes;
+    });
+    await expect.poll(() => live.evaluate(({ state }) => state), PATIENT).toBe("live");
+    expect(await live.evaluate(({ current }) => current.map(({ key }) => key))).toEqual(keys);
+    console.log(`The next visitor was online with a live list after ${Date.now() - arrivedAt} ms.`);
+    expect(await page.evaluate(() => window.tabring!.store.status)).toMatchObject({ members: 2, dormant: VISITORS });
+    await hundredPuts(page);
 
-  await page.context().close();
-  expect(await exportedRecords(server.store)).toBeGreaterThanOrEqual(keys.length);
-});
+    await page.context().close();
+    expect(await exportedRecords(tabring.server.store)).toBeGreaterThanOrEqual(keys.length);
+  },
+);
 
-test("without a keeping server, the tab that stays is online again once the visitors are dormant @long", async () => {
-  test.setTimeout(600_000);
-  await start("unkept", 0);
-  const stayer = await arrive();
-  await expect.poll(() => stateOf(stayer), PATIENT).toBe("online");
-  const medianAtFirst = await hundredPuts(stayer);
-  const keys = await visitAll();
+unkept(
+  "without a keeping server, the tab that stays is online again once the visitors are dormant @long",
+  async ({ tabring }) => {
+    test.setTimeout(600_000);
+    const stayer = await arrive(tabring);
+    await expect.poll(() => stateOf(stayer), PATIENT).toBe("online");
+    const medianAtFirst = await hundredPuts(stayer);
+    const keys = await visitAll(tabring);
 
-  await expect.poll(() => stayer.evaluate(() => window.tabring!.store.status.dormant), PATIENT).toBe(VISITORS);
-  await expect.poll(() => stateOf(stayer), PATIENT).toBe("online");
-  console.log(`Puts take ${((await hundredPuts(stayer)) / medianAtFirst).toFixed(2)} times as long as at first.`);
-  expect(await keysAt(stayer)).toEqual(expect.arrayContaining(keys));
-});
+    await expect.poll(() => stayer.evaluate(() => window.tabring!.store.status.dormant), PATIENT).toBe(VISITORS);
+    await expect.poll(() => stateOf(stayer), PATIENT).toBe("online");
+    console.log(`Puts take ${((await hundredPuts(stayer)) / medianAtFirst).toFixed(2)} times as long as at first.`);
+    expect(await keysAt(stayer)).toEqual(expect.arrayContaining(keys));
+  },
+);
 
-test("`forgetCluster` at a logout hands the data over and leaves no member behind", async () => {
-  await start("logout", 1);
-  const page = await arrive();
+kept("`forgetCluster` at a logout hands the data over and leaves no member behind", async ({ tabring }) => {
+  const page = await arrive(tabring);
   await expect.poll(() => stateOf(page), PATIENT).toBe("online");
   const forgotten = await page.evaluate(async () => {
     const { store } = window.tabring!;
@@ -145,16 +118,15 @@ test("`forgetCluster` at a logout hands the data over and leaves no member behin
     return window.forgetCluster!(store.status.cluster);
   });
   expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: true });
-  expect(server.store.nodes()).toHaveLength(1);
-  expect((await server.store.inspector.recordsOf("raw/offline")).record).toBeDefined();
+  expect(tabring.server.store.nodes()).toHaveLength(1);
+  expect((await tabring.server.store.inspector.recordsOf("raw/offline")).record).toBeDefined();
   expect(await page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).toEqual([
     "tabring/profile",
   ]);
 });
 
-test("`forgetCluster` says when no member was there to take the data", async () => {
-  await start("no-taker", 0);
-  const page = await arrive();
+unkept("`forgetCluster` says when no member was there to take the data", async ({ tabring }) => {
+  const page = await arrive(tabring);
   await expect.poll(() => stateOf(page), PATIENT).toBe("online");
   const forgotten = await page.evaluate(async () => {
     const { store } = window.tabring!;

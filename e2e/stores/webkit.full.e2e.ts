@@ -1,7 +1,8 @@
 /** Tests WebKit and Chromium in one cluster. The test is only defined if WebKitGTK is installed. */
 
 import { expect, test } from "@playwright/test";
-import { type Tab, openCluster } from "../support/cluster.ts";
+import { openDiskCluster } from "../support/disk-cluster.ts";
+import type { Tab } from "../support/tabs.ts";
 import { add, booksOf, inCart, kept } from "../shops/shop-page.ts";
 import { WEBKIT, type WebKitTab, withWebKit } from "../support/webkit.ts";
 
@@ -28,13 +29,18 @@ const programs = WEBKIT;
 if (programs === undefined) console.log("WebKitWebDriver or Xvfb is not installed, so WebKit is not tested.");
 else
   test("the shop in WebKit joins tabs of Chromium, and shows its cart from the cache without them @full", async () => {
-    const cluster = await openCluster({ tabs: 2, shop: true, cart: CART });
-    const [ada] = cluster.tabs as [Tab];
+    const cluster = await openDiskCluster(0);
+    const link = `${cluster.server.invite}&cart=${CART}`;
     await withWebKit(programs, async (webkit) => {
+      for (let i = 0; i < 2; i++) {
+        await (await cluster.openTab(link)).stocked();
+        await cluster.settled();
+      }
+      const [ada] = cluster.tabs as [Tab];
       const [first, second, third] = await booksOf(ada);
       await add(ada, first);
       await kept(ada, "confirmed");
-      await webkit.goto(`${cluster.server.invite}&cart=${CART}`);
+      await webkit.goto(link);
       await expect.poll(() => statusOf(webkit), LONG).toMatchObject({ role: "member", state: "online", reachable: 3 });
       await cluster.settled({ members: 3 });
       const { node } = (await statusOf(webkit))!;

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { WebSocket } from "ws";
 import { findFirefox } from "./browser.ts";
-import { waitUntil } from "./cluster.ts";
+import { waitUntil } from "./tabs.ts";
 
 /** The path of the executable, or undefined if Firefox is not installed. */
 export const FIREFOX = findFirefox();

@@ -19,7 +19,7 @@ import {
   type ServerMessage,
   SIGNALING_PROTOCOL,
 } from "../../src/wire/signaling.ts";
-import { waitUntil } from "./cluster.ts";
+import { waitUntil } from "./tabs.ts";
 
 /** A WebSocket to the server's signaling address. */
 export class Stranger {

@@ -2,7 +2,7 @@
 
 import { expect } from "@playwright/test";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { Tab } from "./cluster.ts";
+import type { Tab } from "./tabs.ts";
 
 /** Waits until the tabs agree on a leader and each tab reaches all `wanted.votes` votes. Returns the leader. */
 export async function seated(tabs: readonly Tab[], wanted: { votes: number; leader?: NodeId }): Promise<NodeId> {

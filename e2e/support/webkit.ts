@@ -10,7 +10,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findWebKit } from "./browser.ts";
-import { waitUntil } from "./cluster.ts";
+import { waitUntil } from "./tabs.ts";
 
 const CALL_MS = 60_000;
 

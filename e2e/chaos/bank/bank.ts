@@ -7,7 +7,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { Prng } from "../../../src/base/prng.ts";
-import type { Tab } from "../../support/cluster.ts";
+import type { Tab } from "../../support/tabs.ts";
 import { answerOf } from "../caller.ts";
 import { BROWSERS, type ChaosOptions, type ChaosResult, TABS_EACH, playAndClose } from "../chaos.ts";
 import { FaultRounds } from "../fault-rounds.ts";
