@@ -43,6 +43,14 @@ function installAgent(
 ): void {
   const call = async (...given: unknown[]): Promise<never> =>
     (Reflect.get(globalThis, binding) as (...given: unknown[]) => Promise<never>)(...given);
+  // A tab that a page opens keeps the global object of its initial blank document, so this script runs on it twice.
+  // Ask again, because the answer to the blank document may have been lost in the navigation.
+  const installed = (globalThis as AgentGlobal).__tabring;
+  if (installed !== undefined)
+    return void call("reach").then(
+      (reach) => installed.update(reach),
+      () => {},
+    );
   const update = gate({
     reach: () => call("reach"),
     claim: (fingerprint) => call("claim", fingerprint),

@@ -33,6 +33,8 @@ export interface GateHost {
 export function installGate(host: GateHost): (reach: Reach) => void {
   /** Undefined until the test process has answered. Nothing is sent before then. */
   let reach: Reach | undefined;
+  let onKnown: () => void;
+  const known = new Promise<void>((resolve) => (onKnown = resolve));
   /** The open sockets, each with the sends that are waiting for `reach`. */
   const sockets = new Map<WebSocket, (() => void)[]>();
   const channels = new Map<RTCPeerConnection, { readonly channel: RTCDataChannel; peer?: string | null }>();
@@ -54,13 +56,13 @@ export function installGate(host: GateHost): (reach: Reach) => void {
     if (before !== undefined && next.version <= before.version) return;
     reach = next;
     enforce();
-    if (before === undefined) return;
+    if (before === undefined) return onKnown();
     if (next.isOffline && !before.isOffline) dispatchEvent(new Event("offline"));
     // The store reconnects at this event, and would otherwise back off for up to ten seconds.
     if ((before.isOffline && !next.isOffline) || (!before.server && next.server)) dispatchEvent(new Event("online"));
   };
   // The call fails only while the page is closing. The gate then stays shut.
-  const known = host.reach().then(update, () => new Promise<void>(() => {}));
+  host.reach().then(update, () => {});
 
   const onLine = Object.getOwnPropertyDescriptor(Navigator.prototype, "onLine")!;
   Object.defineProperty(Navigator.prototype, "onLine", {
