@@ -1,6 +1,6 @@
 /**
- * Connects the published fixture, `tabring/playwright`, to the test pages and to the helpers of `tabs.ts`. Tests in real
- * tabs use this fixture unless they need something from `disk-cluster.ts`.
+ * Connects the published fixture, `tabring/playwright`, to the test pages and to the helpers of `tabs.ts`. Tests in
+ * real tabs use this fixture unless they need something from `disk-cluster.ts`.
  */
 
 import { type Browser, test } from "@playwright/test";

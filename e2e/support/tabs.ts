@@ -1,6 +1,6 @@
 /**
- * Operates the stores in real tabs, for both fixtures: `devices.ts` and `disk-cluster.ts`. Every wait in this file is for
- * a condition, never for a fixed time.
+ * Operates the stores in real tabs, for both fixtures: `devices.ts` and `disk-cluster.ts`. Every wait in this file is
+ * for a condition, never for a fixed time.
  */
 
 import { type BrowserContext, expect, type Page } from "@playwright/test";

@@ -43,7 +43,7 @@ test("since 0.1.0, nodes have fixed ids and zones, keep their disks, and stay cu
   expect(stores.map(({ status }) => status.state)).toEqual(Array(4).fill("closed"));
 });
 
-test("since 0.1.0, the clock moves only when told, runs timers in order, and rejects with a timer's error", async () => {
+test("since 0.1.0, the clock moves only when told, orders timers, and rejects with a timer's error", async () => {
   const { clock } = new MemoryCluster("test");
   const ran: string[] = [];
   for (const [name, ms] of Object.entries({ c: 20, a: 10, b: 10 })) clock.after(ms, () => ran.push(name + clock.now()));
@@ -72,7 +72,7 @@ test("since 0.2.0, a test can start a light client, set a node's protocol, and r
   expect((await cluster.open(4, false, { min: 99, max: 99 })).status.state).toBe("waiting");
 });
 
-test("since 0.3.0, guests of one browser share their identity and device, and a node can run another build", async () => {
+test("since 0.3.0, guests of one browser share their device, and a node can run another build", async () => {
   const cluster = await open(1);
   const [member] = cluster.stores;
   await cluster.clock.during(member!.setRole("reader", { read: ["/"] }));
