@@ -65,7 +65,10 @@ export class ExportSnapshots {
     const { rows } = snapshot;
     let end = from;
     for (let weight = 0; end < rows.length && weight < EXPORT_PAGE_WEIGHT; end++) weight += rowWeight(rows[end]!);
-    const next = end < rows.length ? end : undefined;
-    return { outcome: "rows", rows: rows.slice(from, end), next, report: snapshot.report };
+    const page = { outcome: "rows", rows: rows.slice(from, end), report: snapshot.report } as const;
+    // Do not compute `next` as `end` or undefined before the slice. After many exports of one page, the Maglev compiler
+    // of Node 26 (V8 14.6) then yields undefined for a longer one too, and the export would end without its other
+    // pages.
+    return end < rows.length ? { ...page, next: end } : page;
   }
 }
