@@ -35,7 +35,9 @@ async function openSimulator(entry: string): Promise<Page> {
 const opening = openSimulator(process.argv[2]!);
 
 async function answer(order: SeedOrder): Promise<void> {
-  process.send?.(await (await opening).evaluate((given) => simulator.runOrder(given), order));
+  // Playwright cannot map the type of the options, which may have callbacks. Those of an order from the pool have none.
+  const page = await opening;
+  process.send?.(await page.evaluate((given) => simulator.runOrder(given as SeedOrder), order as unknown));
 }
 
 process.on("message", (order: SeedOrder) => void answer(order));

@@ -76,7 +76,8 @@ function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], o
   let own: Plans;
   if (has("splits")) {
     own = sampleSplitSeed(seed, prng, options, names, tables);
-    if (has("guests")) own = { ...own, guests: { hasTables: true, partitions: GUEST_PARTITIONS } };
+    const partitions = { orders: GUEST_PARTITIONS, books: seed % 2 === 0 ? GUEST_PARTITIONS : undefined };
+    if (has("guests")) own = { ...own, guests: { hasTables: true, partitions } };
   } else if (has("guests")) {
     const { plan, hasTables } = sampleGuestSeed(prng, options, has("tables"));
     own = { plan: withTables(plan, tables), guests: { hasTables } };

@@ -36,10 +36,14 @@ export class AccessOperator {
   }
 
   /** Retries until the tables exist. */
-  defineTables(member: NodeId, partitions: PartitionSettings | undefined, tables = TABLES): void {
+  defineTables(
+    member: NodeId,
+    partitions: Readonly<Record<string, PartitionSettings | undefined>>,
+    tables = TABLES,
+  ): void {
     const { simulator } = this.#world;
     for (const table of tables) {
-      const settings = { partition: "id", ...(partitions && { partitions }) };
+      const settings = { partition: "id", partitions: partitions[table] };
       this.#defining.add(table);
       simulator.table(
         member,

@@ -23,12 +23,19 @@ import { allowsAsk, labelsIn } from "./table-traffic.ts";
 
 /** How far a guest's timestamp may be ahead of the fastest member's clock. */
 const AHEAD_MS_MAX: Millis = 10_000;
+/** The address and the text of a row, in JSON, that holds a value which a transaction has prepared. */
+const PREPARED_VALUE = /\["!value\\u0000[^"]*","(?:[^"\\]|\\.)*"/g;
 
 export class AuthorChecker {
   readonly #world: Simulator;
   readonly #count: (what: string) => void;
   /** The versions, posts and table labels that were submitted legitimately. */
   readonly #submitted = new Set<string>();
+  /**
+   * The labels of permitted writes in denied transactions. Only a table's own group can check a guest's partition keys,
+   * so one group may prepare such a write before another denies the transaction. The write must never become an item.
+   */
+  readonly #preparable = new Set<string>();
   /** The highest minted counter, by key and actor. */
   readonly #minted = new Map<string, number>();
   readonly #checked = new WeakSet<DvvSet>();
@@ -51,7 +58,14 @@ export class AuthorChecker {
       if (message.to === undefined) this.#checkBroadcast(link, effects);
     } else if (message.kind === "table-message") {
       const body = parseMessage(message.text);
-      if (body?.type === "request" && isAllowed((terms) => allowsAsk(terms, body.ask))) this.#submitItems(message.text);
+      if (body?.type !== "request") return;
+      const { ask } = body;
+      if (isAllowed((terms) => allowsAsk(terms, ask))) this.#submitItems(message.text);
+      else if (ask.kind === "write" || ask.kind === "batch")
+        for (const write of ask.writes.filter((each) =>
+          isAllowed((terms) => allowsAsk(terms, { ...ask, writes: [each] })),
+        ))
+          for (const { label } of labelsIn(JSON.stringify(write))) this.#preparable.add(label);
     }
   }
 
@@ -83,7 +97,10 @@ export class AuthorChecker {
   #checkWrite(node: NodeId, write: Write): void {
     const stores = `${this.#world.nameOf(node)} stores`;
     if (write.store === "table") {
-      for (const { label, item } of labelsIn(write.text ?? ""))
+      const withoutPreparable = (write.text ?? "").replace(PREPARED_VALUE, (row) =>
+        labelsIn(row).every(({ label }) => this.#preparable.has(label)) ? "" : row,
+      );
+      for (const { label, item } of labelsIn(withoutPreparable))
         if (!this.#submitted.has(label))
           throw new InvariantViolation("guest-rights", `${stores} a forbidden write of the table item ${item}`);
     } else if ((write.store === "records" || write.store === "hints") && write.record !== null)

@@ -24,8 +24,8 @@ const SETTLE_MS_MAX: Millis = 180_000;
 
 export interface GuestPlan {
   readonly hasTables: boolean;
-  /** If set, the guests' tables are partitioned. */
-  readonly partitions?: PartitionSettings | undefined;
+  /** The settings of those of the guests' tables that are partitioned. */
+  readonly partitions?: Readonly<Record<string, PartitionSettings | undefined>>;
 }
 
 export class GuestWorkload implements Workload {
@@ -138,7 +138,7 @@ export class GuestWorkload implements Workload {
   #setUp(): void {
     const { founder } = this.#testbed.simulator;
     this.#operator.widenRoles(founder);
-    if (this.#plan.hasTables) this.#operator.defineTables(founder, this.#plan.partitions);
+    if (this.#plan.hasTables) this.#operator.defineTables(founder, this.#plan.partitions ?? {});
   }
 
   /** Calls `act` at random intervals until the faults end, except while the computer sleeps. */
