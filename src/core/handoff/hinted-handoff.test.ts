@@ -313,6 +313,23 @@ test("a former owner's hint goes to all current owners, and an owner that refuse
   expect([...keeper.index.targetsOf(KEY)]).toEqual([THREE]);
 });
 
+test("a hint that went to the only owner is delivered again if the key has gained owners meanwhile", () => {
+  const keeper = new Keeper({}, viewOf({ nodes: 1, n: 3, r: 2, w: W, partitions: PARTITIONS }));
+  keeper.keep(KEY, FIVE);
+  keeper.pass(SCAN_MS);
+  const asked = keeper.deliver();
+  expect(asked.map(({ to }) => to)).toEqual([ONE]);
+  keeper.env.ring = new Ring(view);
+  keeper.answer(asked[0]!);
+  expect(keeper.dropped).toEqual([]);
+
+  keeper.pass(SCAN_MS);
+  const again = keeper.deliver();
+  expect(again.map(({ to }) => to)).toEqual([ONE, TWO, THREE]);
+  for (const each of again) keeper.answer(each);
+  expect(keeper.dropped).toHaveLength(1);
+});
+
 test("a former owner that is still a quorum member gets its hints", () => {
   const keeper = new Keeper({}, withFormerOwner);
   keeper.keep(KEY, FOUR);

@@ -30,6 +30,8 @@ interface Delivery {
   set: DvvSet | undefined;
   tally: Tally | undefined;
   recipients: readonly NodeId[];
+  /** True if the record went to the key's owners, because the target is no longer one of them. */
+  isRerouted: boolean;
   readonly sent: Map<RequestId, NodeId>;
   /** The number of outstanding operations on the local replica. */
   waiting: number;
@@ -219,6 +221,7 @@ export class HintedHandoff {
         set: undefined,
         tally: undefined,
         recipients: [],
+        isRerouted: false,
         sent: new Map(),
         waiting: 1,
         passing: false,
@@ -236,6 +239,7 @@ export class HintedHandoff {
     const { nodes, needed, entrusted } = this.#recipients(key, target);
     delivery.set = set;
     delivery.recipients = nodes;
+    delivery.isRerouted = !entrusted && !nodes.includes(target);
     delivery.tally = new Tally(needed);
     for (const node of nodes) {
       if (node === this.#env.self) {
@@ -299,6 +303,11 @@ export class HintedHandoff {
   #drop(delivery: Delivery, set: DvvSet): void {
     assert(delivery.tally?.outcome() === "met" && delivery.waiting === 0, "a hint is dropped before it is delivered");
     this.#end(delivery);
+    // A ring with fewer than W owners may have grown during the delivery, as when dormant members return. Dropping the
+    // hint would then leave too few copies, so the next scan delivers it to the new owners.
+    const owners = this.#env.listOf(delivery.key)?.owners.length ?? 0;
+    const copiesDue = Math.min(this.#env.ring?.view.parameters.w ?? 0, owners);
+    if (delivery.isRerouted && delivery.recipients.length < copiesDue) return;
     this.#env.note({ what: "hint-delivered", key: delivery.key, target: delivery.target });
     this.#replica.dropHint(delivery.key, delivery.target, set);
     this.#scan(delivery.target);
