@@ -86,12 +86,6 @@ async function otherBrowser(name, requireBrowser) {
   return browserTests(["--project=full", `${name}.full.e2e.ts`], FULL_SIZE);
 }
 
-async function packageFromGit() {
-  const result = await program(["e2e/package/run.ts", "--build-from-git"]);
-  await program(["e2e/package/run.ts", "--clean"]);
-  return result;
-}
-
 const STEPS = [
   // A run of 50 seeds or more must reach every `sometimes` point. Seeds 70 to 119 are known to do so.
   ["seeds", "simulator, 50 fixed seeds", () => seeds(70, 50)],
@@ -104,7 +98,6 @@ const STEPS = [
   ["guests", `simulator, ${GUEST_SEEDS} fresh seeds with guests`, () => seeds(DAILY_SEED, GUEST_SEEDS, "--guests")],
   ["splits", `simulator, ${SPLIT_SEEDS} fresh seeds with splits`, () => seeds(DAILY_SEED, SPLIT_SEEDS, "--splits")],
   ["mixed", `simulator, ${MIXED_SEEDS} fresh mixed seeds`, () => seeds(DAILY_SEED, MIXED_SEEDS, "--workload", "mixed")],
-  ["package", "the package, built again by an installation from git", packageFromGit],
   ["fuzz", "ten minutes of fuzzing the parsers", () => fuzz(600, DAILY_SEED)],
   ["unit", `all unit tests, with property seed ${DAILY_SEED}`, unitTests],
   ["mutants", "all mutants of buckets, tables and guests", () => program(["src/sim/mutants/run-mutants.ts"], HOURS)],

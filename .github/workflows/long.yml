@@ -22,7 +22,6 @@ jobs:
           - { part: guests, minutes: 60 }
           - { part: splits, minutes: 60 }
           - { part: mixed, minutes: 330 }
-          - { part: package, minutes: 65 }
           - { part: fuzz, minutes: 30 }
           - { part: unit, minutes: 40 }
           - { part: mutants, minutes: 330 }

@@ -3,8 +3,6 @@
  * Checks the installed package, and builds the examples and one project for each bundler, which the Playwright project
  * "package" then runs. The folders remain until the next run; `--clean` removes them and does nothing else.
  *
- * The installation from git reuses the build of `npm pack`. With `--build-from-git`, it builds the package itself.
- *
  * All versions are pinned: the package's dependencies by the repository's lock file, the tools by that of `projects/`.
  */
 
@@ -87,11 +85,8 @@ await step("installs from a git URL", () => {
   // A fresh repository includes uncommitted changes, and does not depend on this clone's history or git settings.
   const repository = outside("repository");
   copySources(ROOT, repository);
-  // The build's digest matches only if git has every source file. Otherwise npm's `prepare` script builds again.
-  const reusesBuild = !process.argv.includes("--build-from-git");
-  if (reusesBuild) cpSync(join(ROOT, "dist"), join(repository, "dist"), { recursive: true });
   const settings = ["user.name=Test", "user.email=test@example.org", "commit.gpgsign=false", "core.hooksPath=none"];
-  for (const words of ["init -q", "add -A", ...(reusesBuild ? ["add -f dist"] : []), "commit -qm package"])
+  for (const words of ["init -q", "add -A", "commit -qm package"])
     run(repository, "git", ...settings.flatMap((setting) => ["-c", setting]), ...words.split(" "));
   writeFiles(fromGit, PLAIN_PROJECT);
   install(fromGit, { type: "module" }, `git+${pathToFileURL(repository).href}`);
