@@ -5,7 +5,6 @@
 
 import { assert } from "../base/assert.ts";
 import type { Prng } from "../base/prng.ts";
-import { DynamoClient, DynamoNode } from "../core/dynamo-node.ts";
 import { BucketWorkload } from "./bucket-workload.ts";
 import { TABLES as GUEST_TABLES } from "./guests/classroom.ts";
 import { sampleGuestSeed } from "./guests/guest-plan.ts";
@@ -64,7 +63,7 @@ export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutc
 }
 
 const makeWithVersion3: typeof makeMixedNode = (options, light) =>
-  new (light ? DynamoClient : options.config.protocolMax < 4 ? version3.DynamoNode : DynamoNode)(options);
+  !light && options.config.protocolMax < 4 ? new version3.DynamoNode(options) : makeMixedNode(options, light);
 
 /** The workload with the most particular needs chooses the cluster and its faults, and the others run in it. */
 function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], options: AnySeedOptions): Plans {

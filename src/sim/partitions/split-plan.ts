@@ -115,6 +115,9 @@ export function sampleSplitSeed(
   const storage = { ...faults.storage, commitMs: { min: 0.25, max: prng.pick([2, 10, 30])! } };
   const lights = sampleLights(prng.fork(), faultsUntil);
   const older = [false, ...joins.map((_, i) => i === joins.length - 1)];
+  // The tables' checker tells the groups apart by a field of the trace events that release 0.3.0 lacks.
+  const hasRelease = seed % 5 === 0 && tables === undefined && !without.includes("older-versions");
+  const recorded = older.map((_, i) => hasRelease && (seed / 5 + i) % 2 === 0);
   const plan: SeedPlan = {
     cluster: { ...cluster, config: { ...config, ...visitors?.config } },
     founderZone: founder!.zone,
@@ -123,7 +126,9 @@ export function sampleSplitSeed(
     startsCalm: true,
     restoresTables,
     lights: without.includes("lights") ? NO_LIGHTS : lights,
-    versions: hasOlderTab ? { ...ONE_VERSION, isMixed: true, olderVersion: 3, older, endsUpgraded: true } : ONE_VERSION,
+    versions: hasOlderTab
+      ? { ...ONE_VERSION, isMixed: true, olderVersion: 3, older, recorded, endsUpgraded: true }
+      : { ...ONE_VERSION, recorded },
     visitors: visitors && { ...visitors, visits: without.includes("visitors") ? [] : visitors.visits.slice(0, 3) },
     batchMs: has("batches", 0.25) ? 4 : undefined,
     restMs: REST_MS,
