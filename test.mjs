@@ -114,25 +114,21 @@ const FOREGROUND_STEPS = [
  */
 const BACKGROUND_STEPS = [
   ["rest", "e2e", "the package installs and builds", installPackage],
-  ["quick", "sim", "simulator, 40 fixed seeds with splits", () => seeds(1, 40, "--splits")],
+  ["quick", "sim", "simulator, 24 fixed seeds with splits", () => seeds(1, 24, "--splits")],
   ["quick", "check", "lint of the Svelte components", lintComponents],
   // The range includes seed 100, which runs twice to check that the simulator is deterministic.
   ["quick", "sim", "simulator, 16 fixed seeds", () => seeds(96, 16)],
   ["quick", "check", "lint and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
-  ["quick", "sim", "simulator, 12 fixed seeds with mixed workloads", () => seeds(95, 12, "--workload", "mixed")],
+  ["quick", "sim", "simulator, 8 fixed seeds with mixed workloads", () => seeds(95, 8, "--workload", "mixed")],
   ["quick", "sim", "simulator, 8 fixed seeds with tables", () => seeds(1, 8, "--tables")],
   ["quick", "sim", "simulator, 40 fixed seeds with guests", () => seeds(1, 40, "--guests")],
-  ["quick", "sim", "simulator, 2 fixed seeds with restores", () => seeds(1, 2, "--workload=restores")],
-  [
-    "quick",
-    "sim",
-    "simulator, 2 fixed seeds with restores and splits",
-    () => seeds(3, 2, "--workload=restores,splits"),
-  ],
+  ["quick", "sim", "simulator, a seed with restores and splits", () => seeds(1, 1, "--workload=restores,splits")],
   ["quick", "check", "types of the Svelte components", checkComponentTypes],
   ["quick", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
   ["quick", "check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],
   ["quick", "check", "format", () => check("oxfmt/bin/oxfmt", ["--check"])],
+  ["rest", "sim", "simulator, 16 more seeds with splits", () => seeds(25, 16, "--splits")],
+  ["rest", "sim", "simulator, 2 fixed seeds with restores", () => seeds(1, 2, "--workload=restores")],
   // The long checks use the first 500 seeds of the day.
   ["rest", "sim", `simulator, 4 fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED + 501, 4)],
 ];

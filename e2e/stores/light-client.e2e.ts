@@ -13,9 +13,7 @@ const KEYS = 6;
 test.use({ tabringOptions: STORE });
 
 // Paper: D41.
-test("a light client puts and gets without being a member, also after a member is closed @smoke", async ({
-  tabring,
-}) => {
+test("a light client puts and gets without being a member, also after a member is closed", async ({ tabring }) => {
   const cluster = await openDevice(tabring);
   await cluster.growTo(3);
   const members = [...cluster.tabs];

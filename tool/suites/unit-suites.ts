@@ -27,7 +27,15 @@ export const REST = [
   // React runs in two versions, each in a browser of its own.
   "src/bindings/react",
   // Slow tests of the library and the server.
+  "signaling/node/retirement.test.ts",
+  "signaling/node/table-votes.test.ts",
+  "signaling/rooms/vanishing-clients.test.ts",
+  "signaling/storage/file-storage.test.ts",
+  "src/sim/guests/guest-workload.test.ts",
   "src/sim/older-builds/",
+  "src/store/recorded-",
+  "src/wire/codec.test.ts",
+  "src/wire/tree-exchange-bytes.test.ts",
 ];
 
 /** Prefixes of the paths of slow tests that rarely break. This list takes precedence over `REST`. */
