@@ -38,6 +38,8 @@ export interface Mutant extends Patch {
   readonly tableSeed?: number;
   /** It needs seeds with guests. This one catches it, and is tried first. */
   readonly guestSeed?: number;
+  /** It needs these workloads, as `--workload` names them. This seed catches it, and is tried first. */
+  readonly combination?: { readonly workloads: string; readonly seed: number };
   /** Further patches, if the mistake affects several places. */
   readonly also?: readonly Patch[];
 }

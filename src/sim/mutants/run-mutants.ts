@@ -92,7 +92,16 @@ function passesAnyway(seed: number, flags: readonly string[]): Promise<boolean> 
   return passes;
 }
 
-async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed }: Mutant): Promise<Finding> {
+/** The workloads that the mutant needs and the seed that is known to catch it; undefined for the buckets alone. */
+function pinOf({ name, tableSeed, guestSeed, combination }: Mutant): Mutant["combination"] {
+  const archiveSeed = archiveMutants.find((mutant) => mutant.name === name)?.archiveSeed;
+  if (tableSeed !== undefined) return { workloads: "buckets,tables", seed: tableSeed };
+  if (guestSeed !== undefined) return { workloads: "guests", seed: guestSeed };
+  return archiveSeed === undefined ? combination : { workloads: "restores", seed: archiveSeed };
+}
+
+async function hunt(mutant: Mutant): Promise<Finding> {
+  const { name, trap, theme, scenario } = mutant;
   const { first, step } = theme === undefined ? { first: firstSeed, step: 1 } : seedsOfTheme(theme, firstSeed);
   const startedAt = performance.now();
   const until = Math.min(budgetMs, startedAt + Math.max(budgetMs / 10, 60_000));
@@ -114,21 +123,19 @@ async function hunt({ name, trap, theme, scenario, tableSeed, guestSeed }: Mutan
       const control = scenarioControls.get(scenario) ?? runSeeds(undefined, ["--scenario", scenario]);
       scenarioControls.set(scenario, control);
       const [unfit] = (await control).failed;
-      const [failed] = (await runSeeds(mutantNamed(name), ["--scenario", scenario], until - performance.now())).failed;
+      const [failed] = (await runSeeds(mutant, ["--scenario", scenario], until - performance.now())).failed;
       if (unfit !== undefined)
         return finding(0, undefined, `the unchanged source fails it too: ${firstLine(unfit.message)}`);
       return finding(0, failed, failed && firstLine(failed.message));
     }
-    const archiveSeed = archiveMutants.find((mutant) => mutant.name === name)?.archiveSeed;
-    const kinds = { "buckets,tables": tableSeed, guests: guestSeed, restores: archiveSeed };
-    const flags = Object.entries(kinds).flatMap(([names, seed]) => (seed === undefined ? [] : `--workload=${names}`));
-    const known = tableSeed ?? guestSeed ?? archiveSeed;
-    // All seeds with guests or restores are quick.
+    const pin = pinOf(mutant);
+    const flags = pin === undefined ? [] : [`--workload=${pin.workloads}`];
+    // Only the seeds with the buckets' clusters differ much in their cost.
     const usual =
-      (guestSeed ?? archiveSeed) === undefined
+      pin === undefined || pin.workloads === "buckets,tables"
         ? quickFirst(first, seedsMax, step)
         : Array.from({ length: seedsMax }, (_, i) => first + i);
-    const order = known === undefined ? usual : [known, ...usual].slice(0, seedsMax);
+    const order = pin === undefined ? usual : [pin.seed, ...usual].slice(0, seedsMax);
     while (seeds < seedsMax) {
       const report = await runSeeds(
         mutantNamed(name),

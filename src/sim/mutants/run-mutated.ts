@@ -13,6 +13,7 @@ import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
 import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
+import { combinedMutants } from "./combined-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
@@ -52,6 +53,7 @@ export const mutants = [
   ...linkMutants,
   ...guestMutants,
   ...splitMutants,
+  ...combinedMutants,
   ...archiveMutants,
 ];
 

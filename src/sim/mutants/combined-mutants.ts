@@ -1,0 +1,32 @@
+/** Deliberate bugs that show only where two features meet. Each names the workloads and a seed that catch it. */
+
+import { type Mutant, mutantsIn } from "./mutants.ts";
+
+export const combinedMutants = mutantsIn<Mutant>({
+  "core/tables/partitions/two-phase-commit.ts": {
+    "participant-gets-no-guards": {
+      trap: "A guest locks items outside its partition keys.",
+      bug: "The coordinator leaves the guest's guards to the home group.",
+      caughtBy: ["guest-rights"],
+      combination: { workloads: "guests,splits", seed: 5 },
+      find: "const guards = ask.guards?.filter((_, position) => positions.includes(position));",
+      replace: "const guards = undefined;",
+    },
+    "home-gets-no-guards": {
+      trap: "A guest writes another person's item, in a transaction with one of its own.",
+      bug: "The coordinator takes the guest's guards as checked once the participants have prepared.",
+      caughtBy: ["guest-rights", "no-leak"],
+      combination: { workloads: "guests,splits", seed: 2 },
+      find: "const commit = { ...ask, route:",
+      replace: "const commit = { ...ask, guards: undefined, route:",
+    },
+    "throttled-participant-is-skipped": {
+      trap: "A transaction on a table with a capacity is half applied.",
+      bug: "A participant that is throttled counts as prepared.",
+      caughtBy: ["serializable", "no-lost-write"],
+      combination: { workloads: "splits", seed: 3 },
+      find: "else if (REJECTIONS.includes(",
+      replace: 'else if (result.failure.code === "throttled") continue;\n    else if (REJECTIONS.includes(',
+    },
+  },
+});
