@@ -64,6 +64,11 @@ export class Divergence {
     this.advance();
   }
 
+  /** This node creates the group although it knows of its rollback. The lost disk cannot have had anything of the group. */
+  ignoreRollback(): void {
+    this.#isRolledBack = true;
+  }
+
   /** Ends the pause when it is due. Pass `true` to end it now, before voting for or following another node. */
   advance(isOver = false): void {
     if (!this.isPausing || !(isOver || this.#hasMetBranch || this.#replica.host.now >= this.wakeAt)) return;

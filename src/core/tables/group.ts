@@ -175,6 +175,8 @@ export class Group {
   }
 
   found(seed: GroupSeed): void {
+    const { self, incarnation } = this.#host;
+    if (this.#host.incarnationOf(self) > incarnation) this.#divergence.ignoreRollback();
     this.replica.found(seed);
     this.#election.becomeCandidate();
     this.#scheduleStatus();

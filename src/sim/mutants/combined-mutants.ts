@@ -1,8 +1,18 @@
-/** Deliberate bugs that show only where two features meet. Each names the workloads and a seed that catch it. */
+/** Deliberate bugs that show only where two features meet. Each names the scenario or the seed that catches it. */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
 export const combinedMutants = mutantsIn<Mutant>({
+  "core/tables/group.ts": {
+    "new-group-distrusts-a-restored-disk": {
+      trap: "After a server is restored from a backup, each split makes half of a table unavailable.",
+      bug: "A group that was created after the restore takes the old disk for its own.",
+      caughtBy: ["scenario"],
+      scenario: "split-after-a-restored-backup",
+      find: "this.#divergence.ignoreRollback();",
+      replace: ";",
+    },
+  },
   "core/tables/partitions/two-phase-commit.ts": {
     "participant-gets-no-guards": {
       trap: "A guest locks items outside its partition keys.",
