@@ -10,7 +10,7 @@ import { TABLES as GUEST_TABLES } from "./guests/classroom.ts";
 import { sampleGuestSeed } from "./guests/guest-plan.ts";
 import { type GuestPlan, GuestWorkload } from "./guests/guest-workload.ts";
 import { makeMixedNode } from "./older-builds/mixed-builds.ts";
-import * as version3 from "./older-builds/version-3.js";
+import { makeVersion3Node } from "./older-builds/version-3-node.ts";
 import { BANK_TABLES } from "./partitions/bank.ts";
 import { type SplitPlan, sampleSplitSeed } from "./partitions/split-plan.ts";
 import { SplitWorkload } from "./partitions/split-workload.ts";
@@ -63,7 +63,7 @@ export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutc
 }
 
 const makeWithVersion3: typeof makeMixedNode = (options, light) =>
-  !light && options.config.protocolMax < 4 ? new version3.DynamoNode(options) : makeMixedNode(options, light);
+  !light && options.config.protocolMax < 4 ? makeVersion3Node(options) : makeMixedNode(options, light);
 
 /** The workload with the most particular needs chooses the cluster and its faults, and the others run in it. */
 function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], options: AnySeedOptions): Plans {

@@ -64,7 +64,9 @@ export class Divergence {
     this.advance();
   }
 
-  /** This node creates the group although it knows of its rollback. The lost disk cannot have had anything of the group. */
+  /**
+   * This node creates the group although it knows of its rollback. The lost disk cannot have had anything of the group.
+   */
   ignoreRollback(): void {
     this.#isRolledBack = true;
   }

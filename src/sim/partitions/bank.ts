@@ -129,6 +129,8 @@ export class Bank {
       });
     const outcome = outcomeOf(result);
     this.count(`${ask.kind} ${outcome}`);
+    if (result !== undefined && result.outcome !== "failed" && this.#teller?.tabs.includes(node) === true)
+      this.count(`teller ${ask.kind} served`);
     if (result?.outcome === "failed") {
       const told = formatTableResult(result, (each) => simulator.nameOf(each));
       this.lastFailure = `${formatAsk(ask)} at ${simulator.nameOf(node)}: ${told}`;
@@ -137,8 +139,7 @@ export class Bank {
     } else if (result !== undefined && "report" in result) {
       if (result.report.group === undefined) this.since = result.report.index;
       this.firstEra ??= result.report.era;
-      if (this.#teller?.tabs.includes(node) === true) this.count(`teller ${ask.kind} served`);
-      else if (simulator.isLight(node)) this.count("light client served");
+      if (simulator.isLight(node)) this.count("light client served");
       if (this.isOlder(node)) this.count("older build served");
     }
     return result;

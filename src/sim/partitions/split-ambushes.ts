@@ -77,6 +77,12 @@ export class SplitAmbushes {
     if (kind.includes("restore")) {
       const nodes = kind === "restore of all" ? simulator.running : [leader];
       const backups = nodes.map((node) => [node, injector.backUp(node)] as const);
+      // Peers that have seen a start after the backup can tell the node that its disk was rolled back.
+      if (this.#bank.prng.chance(0.5))
+        for (const node of nodes.filter((each) => simulator.stateOf(each) === "running")) {
+          simulator.crash(node);
+          simulator.restart(node);
+        }
       return this.#later(durationMs, () => {
         count(`fault ${kind}`);
         for (const [node, backup] of backups) injector.restore(node, backup, 50);

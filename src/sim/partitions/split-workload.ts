@@ -10,6 +10,7 @@
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { Step } from "../checkers/end-to-end.ts";
+import { InvariantViolation } from "../checkers/invariant.ts";
 import { type Phase, waitFor } from "../phase.ts";
 import type { Testbed, Workload } from "../workload.ts";
 import { judgeBank } from "./bank-judge.ts";
@@ -137,7 +138,11 @@ export class SplitWorkload implements Workload {
 
   onStep({ node, event, effects }: Step): void {
     this.#ambushes.onStep(node);
-    if (event.kind === "client-table" && event.ask.kind === "recover") this.#losses.onRecovery();
+    if (event.kind === "client-table" && event.ask.kind === "recover") {
+      if (this.#bank !== this.#first)
+        throw new InvariantViolation("recovery", "a group needs a recovery again, although there was no further fault");
+      this.#losses.onRecovery();
+    }
     if (effects.some((effect) => effect.kind === "send" && effect.message.kind === "table-message"))
       this.#activeAt = this.#testbed.simulator.now;
   }
