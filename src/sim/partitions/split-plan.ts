@@ -115,8 +115,9 @@ export function sampleSplitSeed(
   const storage = { ...faults.storage, commitMs: { min: 0.25, max: prng.pick([2, 10, 30])! } };
   const lights = sampleLights(prng.fork(), faultsUntil);
   const older = [false, ...joins.map((_, i) => i === joins.length - 1)];
-  // The tables' checker tells the groups apart by a field of the trace events that release 0.3.0 lacks.
-  const hasRelease = seed % 5 === 0 && tables === undefined && !without.includes("older-versions");
+  // The tables' checker tells the groups apart by a field of the trace events that release 0.3.0 lacks. That release
+  // also distrusts the partitions that it creates after a restore (`split-after-a-restored-backup.txt`).
+  const hasRelease = seed % 5 === 0 && tables === undefined && !restoresTables && !without.includes("older-versions");
   const recorded = older.map((_, i) => hasRelease && (seed / 5 + i) % 2 === 0);
   const plan: SeedPlan = {
     cluster: { ...cluster, config: { ...config, ...visitors?.config } },
