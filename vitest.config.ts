@@ -33,6 +33,7 @@ const optimizeDeps = {
     "valibot",
     "keyv",
     "react",
+    "react-dom",
     "react-dom/client",
     "unstorage",
     "y-protocols/awareness",
