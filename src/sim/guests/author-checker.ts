@@ -16,6 +16,7 @@ import type { DvvSet, Sibling } from "../../core/replica/dvvset.ts";
 import { parseMessage } from "../../core/tables/group-message.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { keyAt } from "../checkers/record-checker.ts";
+import { isSessionKey } from "../clients/bucket-callers.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type GuestLink, allowsRequest } from "./delivery-checker.ts";
 import { type Terms, allows, authorOf } from "./rights-model.ts";
@@ -122,6 +123,9 @@ export class AuthorChecker {
         if (isGuestId(actor) && sibling.at > this.#wallMax + AHEAD_MS_MAX)
           throw new InvariantViolation("guest-claims", `${stores} a guest's version of ${key} with a future timestamp`);
       }
+    // No role may write these keys of the buckets' workload. A member's last-write-wins put covers the dots that the
+    // member chose for its earlier puts, even if no coordinator has minted them (`operation-dots.ts`).
+    if (isSessionKey(key)) return;
     for (const { actor, counter } of set.clock)
       if (!Number.isSafeInteger(counter) || counter > (this.#minted.get(`${key} ${actor}`) ?? 0))
         throw new InvariantViolation("guest-claims", `${stores} a clock of ${key} with an invalid or unminted dot`);
