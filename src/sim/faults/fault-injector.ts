@@ -318,7 +318,9 @@ export class FaultInjector {
     if (this.#wiped && this.#departing.size === 0 && plan.parameters.r > 1) return false;
     const wiped = simulator.nodes.filter((node) => simulator.stateOf(node) === "wiped");
     if (wiped.length === 0) return false;
-    const [operator] = simulator.running.filter((node) => simulator.inspect(node)?.phase === "member");
+    // After the loss of half of the disks, every remaining node may be waiting for a share from the lost ones.
+    const inPhase = (phase: string) => simulator.running.find((node) => simulator.inspect(node)?.phase === phase);
+    const operator = inPhase("member") ?? inPhase("joining");
     const members = operator === undefined ? [] : (simulator.viewOf(operator)?.members ?? []);
     const lost = members.filter((member) => !hasDeparted(member) && wiped.includes(member.node));
     for (const { node } of lost)
