@@ -281,6 +281,8 @@ export class Group {
     this.#dropLeadershipIfLost();
     // Tell the peers who leads: a node that still believes in a former leader would refuse the recovery.
     if (message.type === "survey" && votersOf(replica.knownSeats).includes(this.#host.self)) this.#scheduleStatus();
+    // A node that knows nothing of a partition may have led it before its disk was restored.
+    if (message.type === "survey" && replica.group !== 0 && replica.knownSeats.now.length === 0) this.#scheduleStatus();
     if (message.type === "survey") return this.#recovery.onSurvey(from, message.request);
     if (message.type === "survey-reply") this.#recovery.onReply(from, message);
     if (message.era < replica.era) return from === this.#host.self ? undefined : replica.sendStatus(from);

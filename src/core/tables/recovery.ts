@@ -96,12 +96,14 @@ export class Recovery {
     const seats = source?.seats ?? knownSeats;
     const canVote = (node: NodeId): boolean => replies.some((reply) => reply.node === node && !reply.isDoubtful);
     const count = era === "" ? this.#bootstrap.count : weakestCount(seats, canVote);
+    // A voter that was restored from before the group existed answers surveys, but has no log with which it could lead.
+    const hasCandidate = sound.some(({ node }) => votersOf(seats).includes(node));
     const isStuck =
       era === ""
         ? replies.some(
             ({ promised, isDoubtful }) => isDoubtful || (promised !== undefined && !host.reachable(promised)),
           )
-        : sound.length === 0;
+        : !hasCandidate;
     return {
       ...count,
       isNeeded: !replies.some(({ leads }) => leads) && (isStuck || !isEnough(count)),

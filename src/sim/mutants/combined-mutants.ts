@@ -13,6 +13,16 @@ export const combinedMutants = mutantsIn<Mutant>({
       replace: ";",
     },
   },
+  "core/tables/recovery.ts": {
+    "voter-without-a-log-can-lead": {
+      trap: "A partition stays unavailable after a restore, and the plan says that it needs no recovery.",
+      bug: "Any copy counts as a possible leader, even one without a vote.",
+      caughtBy: ["scenario"],
+      scenario: "split-group-lost-with-a-restored-disk",
+      find: "sound.some(({ node }) => votersOf(seats).includes(node));",
+      replace: "sound.length > 0;",
+    },
+  },
   "core/tables/partitions/two-phase-commit.ts": {
     "participant-gets-no-guards": {
       trap: "A guest locks items outside its partition keys.",
