@@ -14,6 +14,7 @@ import type { RoleLimits } from "../core/access/role.ts";
 import type { Note } from "../core/protocol/effect.ts";
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
 import { FUNCTION, isPlain, kind, parseArgument, parseOptions } from "../driver/arguments.ts";
+import type { BucketHost } from "./buckets/bucket-host.ts";
 import type { ExtensionHost } from "./extension-host.ts";
 import { exactJson } from "./json.ts";
 import { Listeners } from "./listeners.ts";
@@ -63,7 +64,7 @@ export class StoreChannels {
   readonly #live = new Set<NodeId>();
   #guestRates: { readonly limits: RoleLimits; readonly count: TokenBucket; readonly bytes: TokenBucket } | undefined;
 
-  constructor(host: StoreHost, over: AbortSignal) {
+  constructor(host: StoreHost, over: AbortSignal, _buckets?: () => BucketHost) {
     this.#host = host;
     this.extensionHost = {
       now: () => host.parts().clock.now(),
