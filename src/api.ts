@@ -17,6 +17,7 @@ import type {
   Person,
   Revocation,
   Role,
+  SignOutOptions,
 } from "./api/access.ts";
 import type {
   ArchiveManifestInfo,
@@ -656,4 +657,23 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   close(): Promise<void>;
+  /**
+   * Removes this store's person from the browser: deletes the person's cache and remembered grant, closes the person's
+   * stores in all tabs, and empties their live values. Other people's data and unsent writes stay. It works offline.
+   * The person is a user, a shared link's role and scopes, or for a light client whoever has the secret.
+   *
+   * It does not end your application's session or revoke the grant. End the session after this call has resolved.
+   *
+   * Rejects, and changes nothing, with:
+   * - an `UnsentWritesError` while the person has unsent or refused writes, unless you pass `discardUnsent`;
+   * - an `InvalidClusterOptionsError` for a member, whose replica would stay. Use `forgetCluster` instead;
+   * - a `NotReadyError` if the store was closed for another reason.
+   *
+   * Rejects with a `StorageError` if the browser fails to delete the data.
+   *
+   * ```ts
+   * await store.signOut().catch((error: Error) => console.log(error.message));
+   * ```
+   */
+  signOut(options?: SignOutOptions): Promise<void>;
 }

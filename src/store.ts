@@ -27,6 +27,7 @@ import type {
   StoreInspector,
   TypedBucketOptions,
   StoreStatus,
+  SignOutOptions,
 } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
 import { NobodyThereError, NotReadyError, RtcRefusedError } from "./base/errors.ts";
@@ -86,6 +87,8 @@ import { loadedWithin, timeLeft } from "./driver/time-limit.ts";
 import { expiryOf, readableAt, withDeadline } from "./store/expiry.ts";
 import { EXTENSION_HOST } from "./store/extension-host.ts";
 import { Founding } from "./store/membership/founding.ts";
+import { SIGNED_OUT } from "./store/live.ts";
+import { PersonalData } from "./store/access/personal-data.ts";
 import { Listeners } from "./store/listeners.ts";
 import { InvalidClusterOptionsError } from "./store/open-options.ts";
 import { DepartedError } from "./store/membership/operator.ts";
@@ -175,10 +178,13 @@ export class TabringStore implements Store {
     },
     this.#over.signal,
   );
+  readonly #personal = new PersonalData(this.#host, this.#buckets.device, (why) =>
+    this.closeBecause(why, "signed-out"),
+  );
   readonly [INTERNALS]: StoreInternals = [this.#host, this.#buckets.device, this.#tables.opened];
   /** Buckets without options are cached, so that they and their live values keep their identity across renders. */
   readonly #plainBuckets = new Map<string, unknown>();
-  readonly unspread: Store["unspread"] = this.#buckets.device.outbox.count;
+  readonly unspread: Store["unspread"] = this.#buckets.device.outbox.count.emptyOnSignOut(this.#over.signal, 0);
   readonly refusedWrites: Store["refusedWrites"] = this.#buckets.refusedWrites;
 
   constructor(parts: StoreParts) {
@@ -583,12 +589,16 @@ export class TabringStore implements Store {
     });
     this.#random = Prng.fromNumber(new DataView(Uint8Array.from(parts.random(4)).buffer).getUint32(0));
     this.inspector = inspectorOf(this.#driver);
-    parts.guest?.start({ host: this.#host, refusals: this.#refusals, close: (why) => void this.closeBecause(why) });
+    parts.guest?.start({
+      host: this.#host,
+      refusals: this.#refusals,
+      close: (why) => void this.closeBecause(why, "signed-out"),
+    });
   }
 
   /** Opens the disk and links. With `found`, creates the cluster unless it already exists; see `founding.ts`. */
   async open(found: ClusterParameters | undefined): Promise<void> {
-    await Promise.all([this.#buckets.device.open(this.#parts.device), this.#driver.open()]);
+    await Promise.all([this.#personal.open(), this.#driver.open()]);
     if (found === undefined) return;
     this.#founding = new Founding(this.#host, found);
     await this.#founding.start();
@@ -598,6 +608,10 @@ export class TabringStore implements Store {
     return this.closeBecause("it was closed by the page");
   }
 
+  signOut(options?: SignOutOptions): Promise<void> {
+    return this.#personal.signOut(options);
+  }
+
   /** Closes the store. Its status then reports the reason, and what happened to the data on this disk. */
   closeBecause(why: string, data: Closure["data"] = "kept"): Promise<void> {
     this.#closing ??= (async () => {
@@ -605,6 +619,7 @@ export class TabringStore implements Store {
       this.#canary?.stop();
       this.#buckets.device.close(this.#departure !== undefined);
       await Promise.all([
+        this.#personal.close(),
         this.#driver.close(),
         this.#parts.guest?.stop(),
         this.#spares?.then((spares) => spares?.close()),
@@ -617,6 +632,12 @@ export class TabringStore implements Store {
         this.#queueStatus();
       }
     })();
+    if (data === "signed-out" && !this.#over.signal.aborted) {
+      // A page that is being restored has been closed before, for another reason.
+      this.#closure = { why, data };
+      this.#personal.dropFromMemory();
+      this.#over.abort(Object.assign(new NotReadyError(`This store is closed: ${why}.`), { [SIGNED_OUT]: true }));
+    }
     if (this.isOver) this.#over.abort();
     this.#queueStatus();
     return this.#closing;

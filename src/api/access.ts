@@ -62,6 +62,14 @@ export type Login = () => LoginResult | Promise<LoginResult>;
 /** A grant, as a string or as returned by {@link Store.grant}; or null if nobody is signed in. */
 export type LoginResult = string | { readonly grant: string } | null;
 
+/** The options of {@link Store.signOut}. An unknown option causes an error. */
+export interface SignOutOptions {
+  /** Deletes unsent and refused writes, instead of rejecting while there are any. Defaults to false. */
+  readonly discardUnsent?: boolean | undefined;
+  /** How long a store that is online waits for its unsent writes to leave, in milliseconds. Defaults to 5,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
 /** Whose access {@link Store.revoke} ends. */
 export type Revocation =
   | {

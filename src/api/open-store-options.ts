@@ -48,7 +48,7 @@ export interface LocalStoreOptions extends Omit<OpenStoreOptions, "secret" | "se
 /** The options of `openStore` for a guest: a light client that has a grant instead of the secret. */
 export interface GuestStoreOptions extends Pick<
   OpenStoreOptions,
-  "cluster" | "seeds" | "seal" | "quorum" | "merges" | "cache" | "shared" | "signal" | "iceServers"
+  "cluster" | "seeds" | "seal" | "quorum" | "merges" | "cache" | "persist" | "shared" | "signal" | "iceServers"
 > {
   /** A grant from {@link Store.grant}, or a function that fetches one for the signed-in user. */
   readonly grant: string | Login;
@@ -100,9 +100,9 @@ export interface OpenStoreOptions {
    */
   readonly durability?: Durability;
   /**
-   * If true, a member requests persistent storage, so that the browser does not evict this site's data when space is
-   * low. Firefox prompts the user, but the store does not wait for the response. Pass `false` to call
-   * `navigator.storage.persist()` yourself. Defaults to true.
+   * If true, a member, a guest or a light client with `cache` requests persistent storage, so that the browser does not
+   * evict this site's data. Firefox prompts the user, but the store does not wait for the response. Pass `false` to
+   * call `navigator.storage.persist()` yourself. Defaults to true.
    */
   readonly persist?: boolean;
   /**

@@ -36,6 +36,11 @@ export interface StoreStatus {
   readonly state: "starting" | "waiting" | "joining" | "leaving" | "online" | "degraded" | "alone" | "closed";
   /** A description of the state that is suitable for showing to users. */
   readonly reason: string;
+  /**
+   * True once the store has closed because its person has gone: `signOut` was called in any tab, the login reported
+   * nobody or another user, or `forgetCluster` deleted the guest. The store's live values are then empty.
+   */
+  readonly signedOut?: true;
   /** Why this node's disk rejected the most recent record or hint. Undefined if that write succeeded. */
   readonly diskRefusal?: string | undefined;
   /** Why the browser rejected a STUN or TURN server, or WebRTC altogether. Undefined if it did not. */

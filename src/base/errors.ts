@@ -370,6 +370,23 @@ export class OutboxFullError extends TabringError {
   }
 }
 
+/** `signOut` would have lost writes that are only on this device. Nothing was changed, and the store is still open. */
+export class UnsentWritesError extends TabringError {
+  /** The number of writes that are waiting to be sent, as in `unspread`. */
+  readonly unsent: number;
+  /** The number of writes that members refused, as in `refusedWrites`. */
+  readonly refused: number;
+  constructor(unsent: number, refused: number) {
+    super(
+      "unsent-writes",
+      `Signing out would lose writes that are on this device: ${unsent} unsent and ${refused} refused. Nothing was ` +
+        "changed. Sign out when they have been sent, or pass `discardUnsent: true` to delete them.",
+    );
+    this.unsent = unsent;
+    this.refused = refused;
+  }
+}
+
 /** One reason why a value does not match a schema, as the validator reported it. */
 export interface SchemaIssue {
   readonly message: string;

@@ -6,7 +6,7 @@ import { FLAG, type Kinds, isPlain, kind, parseArgument, parseOptions } from "..
 import { WeakValues } from "../store/buckets/weak-values.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { isJson } from "../store/json.ts";
-import { LiveSource, warnAside } from "../store/live.ts";
+import { LiveSource, isSignedOut, warnAside } from "../store/live.ts";
 import { type QueryRange, type QueryResult, followQuery } from "./query-follower.ts";
 
 /** Options for {@link liveQuery}. An unknown option causes an error. */
@@ -95,6 +95,7 @@ export function liveQuery<Item = Record<string, unknown>>(
 }
 
 function newQuery(store: Store, range: QueryRange, name: string, running: Queries["running"]): LiveQuery<unknown> {
+  const { over } = extensionHost(store, "liveQuery");
   // Start from the items of the same query with another limit, so that "show more" does not empty the list first.
   const other = running.get(name);
   const known = other?.current.slice(0, range.limit) ?? [];
@@ -119,12 +120,12 @@ function newQuery(store: Store, range: QueryRange, name: string, running: Querie
       stopped.abort();
       if (running.get(name) === query) running.delete(name);
       // The items and the error may be stale by the time the next listener subscribes.
-      if (!extensionHost(store, "liveQuery").over.aborted) source.set(source.current, "loading");
+      if (!over.aborted) source.set(source.current, "loading");
     };
   });
-  const query = Object.defineProperties(source, {
-    hasMore: { get: () => rest.hasMore },
-    unreadable: { get: () => rest.unreadable },
+  const query = Object.defineProperties(source.emptyOnSignOut(over, []), {
+    hasMore: { get: () => rest.hasMore && !isSignedOut(over) },
+    unreadable: { get: () => (isSignedOut(over) ? [] : rest.unreadable) },
   }) as typeof source & LiveQuery<unknown>;
   return query;
 }

@@ -144,10 +144,11 @@ test("tabs with a read-only or an expired link leave a write to the link that ma
   await notes(ada).put("a", "mine");
   await ada.close();
   await reconnect(60_000);
-  expect([expired.status.guest?.access, backlog(reader)]).toEqual(["expired", { waiting: 1, refused: 0 }]);
+  expect([expired.status.guest?.access, backlog(expired)]).toEqual(["expired", { waiting: 1, refused: 0 }]);
+  expect(backlog(reader)).toEqual(NONE);
   await cluster.restart(1);
   await cluster.pass(1_000);
-  expect([backlog(reader), await valuesAt(member)]).toEqual([NONE, ["mine"]]);
+  expect([backlog(expired), await valuesAt(member)]).toEqual([NONE, ["mine"]]);
 });
 
 test("a write is refused if its login now issues a role that does not allow it", async () => {

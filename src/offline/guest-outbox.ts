@@ -1,15 +1,17 @@
 /**
  * Decides which outbox entries a guest's tab sends, and when a denial is final.
  *
- * The tabs of one person share an outbox, but may have different grants. Any tab whose role allows an entry sends it.
- * Only a tab with the writer's role and scopes may mark the entry as refused, so that opening a read-only link does not
- * discard the edits made through another link. That tab sends the entry even if its own copy of the role forbids it,
- * because the copy may be out of date.
+ * The tabs of one user share an outbox, but may have different roles and scopes. A tab sends an entry only if both its
+ * own rights and the writer's allow it. Only a tab with the writer's role and scopes may mark the entry as refused, so
+ * that opening a read-only link does not discard the edits made through another link. That tab sends the entry even if
+ * its own copy of the role forbids it, because the copy may be out of date.
  */
 
 import { AccessError, OverloadedError } from "../base/errors.ts";
+import { Rights } from "../core/access/rights.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import { counterOf } from "../core/replica/dvvset.ts";
+import { termsText } from "../store/access/keyring.ts";
 import type { GuestDelivery } from "../store/buckets/guest-support.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { StoreHost } from "../store/parts.ts";
@@ -49,7 +51,7 @@ export class GuestOutbox implements GuestDelivery {
 
   get origin(): Origin {
     const { grant, login } = this.#store.parts().guest!.credentials;
-    return { terms: JSON.stringify([grant.role, [...grant.scopes].sort()]), grant: login ? undefined : grant.id };
+    return { terms: termsText(grant), grant: login ? undefined : grant.id };
   }
 
   get hasEnded(): boolean {
@@ -65,8 +67,29 @@ export class GuestOutbox implements GuestDelivery {
     return Math.max(0, quietSince + ORPHANED_MS - this.#requests.now());
   }
 
-  refusalOf({ key, write }: Row): AccessError | undefined {
-    return this.#store.guest()!.refusal("write", key, write?.value?.length);
+  refusalOf(row: Row): AccessError | undefined {
+    return this.#store.guest()!.refusal("write", row.key, row.write?.value?.length) ?? this.writerRefusalOf(row);
+  }
+
+  /** Members see only the sender's rights, so this tab checks those of a writer with another role or other scopes. */
+  writerRefusalOf({ key, write, origin }: Row): AccessError | undefined {
+    if (origin === undefined || origin.terms === this.origin.terms) return undefined;
+    const terms = this.#store.parts().guest!.credentials.confirmed(origin.terms);
+    const rights = terms && new Rights(terms);
+    if (rights?.can("write", key) && (write?.value?.length ?? 0) <= rights.limits.valueBytes) return undefined;
+    return new AccessError(
+      `The write to ${JSON.stringify(key)} was made with a role that is not known to allow it. It was not sent. ` +
+        "Retry it to send it with the current role, or discard it.",
+      { reason: "rights", role: terms?.role, action: "write", target: key },
+    );
+  }
+
+  /** Whether this tab may show the entry's key and value. */
+  mayShow({ key, origin }: Row): boolean {
+    const { credentials, rights } = this.#store.parts().guest!;
+    return (
+      credentials.kind === "user-login" || origin?.terms === this.origin.terms || rights?.can("read", key) === true
+    );
   }
 
   async onFailure(row: Row, error: unknown): Promise<boolean> {

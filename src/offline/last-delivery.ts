@@ -4,6 +4,7 @@ import type { Store } from "../api.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
 import { pageClock } from "../browser/page-clock.ts";
 import { pause } from "../store/buckets/kept-requests.ts";
+import { LINK, isLinkRow } from "./link-disk.ts";
 import { ROW, type Row } from "./outbox.ts";
 
 /** The time limits for reaching a member (REACH_MS) and for delivering the outbox (DELIVERY_MS). */
@@ -21,7 +22,8 @@ export async function deliverOutbox(
   person?: string,
 ): Promise<boolean> {
   const disk = new DeviceDatabase(cluster, person);
-  const writes = async () => ((await disk.read(ROW)) as [string, Row][]).filter(([, row]) => row.write !== undefined);
+  const rows = async () => [...(await disk.read(ROW)), ...(await disk.read(LINK)).filter(([name]) => isLinkRow(name))];
+  const writes = async () => ((await rows()) as [string, Row][]).filter(([, row]) => row.write !== undefined);
   const undelivered = async () => (await writes()).filter(([, row]) => !row.isStored);
   const hasUnsent = async () => (await undelivered()).some(([, row]) => row.refusal === undefined);
   let store: Store | undefined;

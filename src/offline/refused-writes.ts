@@ -25,7 +25,7 @@ export function showRefusedWrites(
   const writeOf = (row: Row) => writes.get(row) ?? writes.set(row, refusedWrite(store, device, guest, row)).get(row)!;
   let before: readonly Row[] = [];
   const show = (): void => {
-    const rows = [...device.outbox.refused];
+    const rows = [...device.outbox.refused].filter((row) => guest.mayShow(row));
     if (rows.length === before.length && rows.every((row, i) => row === before[i])) return;
     before = rows;
     list.set(rows.map(writeOf).sort((a, b) => a.at - b.at));
@@ -54,7 +54,7 @@ function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox, row:
     async retry() {
       store.assertOpen();
       if (!outbox.refused.has(row)) return;
-      const error = guest.refusalOf(row);
+      const error = guest.refusalOf({ ...row, origin: guest.origin });
       if (error !== undefined) throw error;
       await outbox.queue({ ...withNewDot(row), refusal: undefined, origin: guest.origin }, false);
     },

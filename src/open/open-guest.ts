@@ -35,7 +35,7 @@ export async function identifyGuest(options: GuestStoreOptions): Promise<Identif
   return {
     name: JSON.stringify([cluster, typeof grant === "string" ? grant : rights, seal]),
     open() {
-      if (cache) addCourier(cluster, rights, { person: credentials.person, open: courier });
+      if (cache) addCourier(cluster, credentials.kind + rights, { person: credentials.person, open: courier });
       return openGuest(options, new Guest(credentials));
     },
   };
@@ -45,12 +45,18 @@ function openGuest(options: GuestStoreOptions, guest: Guest): Promise<PageStore>
   return PageStore.open(async (closeBecause, before) => {
     // A page in the back/forward cache misses the broadcast below.
     if (before !== undefined) {
-      await guest.credentials.reload();
-      if (guest.credentials.isForgotten) throw new Error(FORGOTTEN);
+      const { credentials } = guest;
+      const wasKnown = credentials.isRemembered && credentials.entry.terms !== undefined;
+      await credentials.reload();
+      if (credentials.isForgotten || (wasKnown && credentials.entry.terms === undefined)) {
+        const why = credentials.isForgotten ? FORGOTTEN : "the user has signed out";
+        closeBecause(why, "signed-out");
+        throw new Error(why);
+      }
     }
     const { parts, found } = await opening(options, guest);
     const channel = new BroadcastChannel(guestDatabaseName(options.cluster));
-    channel.onmessage = () => closeBecause(FORGOTTEN);
+    channel.onmessage = () => closeBecause(FORGOTTEN, "signed-out");
     return { parts: { ...parts, onClosed: () => channel.close() }, found };
   }, undefined);
 }
@@ -64,7 +70,7 @@ async function opening(options: GuestStoreOptions, guest: Guest): Promise<Openin
     node: link.self,
     guest,
     invite: { cluster, secret: "", seeds, ...(grant && { grant }), ...(seal && { seal }) },
-    device: cache ? new DeviceDatabase(cluster, guest.person) : undefined,
+    [cache ? "device" : "unusedDevice"]: new DeviceDatabase(cluster, guest.person),
     transport: new LateTransport({ ...link, cluster, seeds: [...seeds], iceServers, random, clock: pageClock }),
   };
   return { parts, found: undefined };

@@ -119,6 +119,8 @@ async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
   signal?.throwIfAborted();
   const identifying = guestCode().then((code) => code.identifyGuest(options));
   const { name, open } = await untilAborted(identifying, signal);
+  // Even without a cache, eviction would cost the guest of a shared link its key, which is its identity.
+  if (options.persist !== false) void askToPersist();
   return stores.open(name, () => open().then(announce), shared, signal);
 }
 
@@ -163,6 +165,7 @@ export function parseParameters(options: Omit<OpenStoreOptions, "secret">): Clus
 
 function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Promise<TabringStore> {
   const secret = parseSecret(options.secret)!;
+  if (options.light === true && options.cache === true && options.persist !== false) void askToPersist();
   if (options.cache ?? options.light !== true)
     addCourier(options.cluster, "secret", {
       open: () => PageStore.open(() => lightOpening({ ...options, cache: true }, secret), undefined),
@@ -265,7 +268,7 @@ async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Prom
     ...(await lightParts(options)),
     node,
     invite: inviteOf(options),
-    device: options.cache === true ? new DeviceDatabase(options.cluster) : undefined,
+    [options.cache === true ? "device" : "unusedDevice"]: new DeviceDatabase(options.cluster),
     transport: transportOf(node, options, secret),
   };
   return { parts, found: undefined };

@@ -22,6 +22,14 @@ export function warnAside(subject: string, error: unknown): void {
   console.warn(`Tabring: ${JSON.stringify(subject)} is not shown. ${String(error)}`);
 }
 
+/** Marks the reason with which a store's `over` signal aborts when its person has gone. Bundles share the symbol. */
+export const SIGNED_OUT = Symbol.for("tabring.signed-out");
+
+/** Whether the store with this `over` signal has closed because its person has gone, and must show no more data. */
+export function isSignedOut(over: AbortSignal): boolean {
+  return over.aborted && SIGNED_OUT in Object(over.reason);
+}
+
 export class LiveSource<Value> implements Live<Value> {
   #current: Value;
   #state: Live<Value>["state"];
@@ -34,6 +42,7 @@ export class LiveSource<Value> implements Live<Value> {
   #due: (() => void) | undefined;
   #isRefreshing = false;
   #hasPendingChange = false;
+  #personal: { readonly over: AbortSignal; readonly empty: Value } | undefined;
 
   /** `start` runs when the first listener subscribes. The function that it returns runs when the last one leaves. */
   constructor(current: Value, state: Live<Value>["state"], start: () => () => void = () => () => undefined) {
@@ -42,9 +51,15 @@ export class LiveSource<Value> implements Live<Value> {
     this.#start = start;
   }
 
+  /** Makes the value `empty` for good once the person of the store with this `over` signal has signed out. */
+  emptyOnSignOut(over: AbortSignal, empty: Value): this {
+    this.#personal = { over, empty };
+    return this;
+  }
+
   get current(): Value {
     this.#catchUp();
-    return this.#current;
+    return this.#permitted(this.#current);
   }
 
   get state(): Live<Value>["state"] {
@@ -65,7 +80,8 @@ export class LiveSource<Value> implements Live<Value> {
   };
 
   /** Notifies all listeners if the value, state or error differs from before, or if `hasChanged` is true. */
-  set(value: Value, state: Live<Value>["state"] = "live", hasChanged = false, error?: Error): void {
+  set(given: Value, state: Live<Value>["state"] = "live", hasChanged = false, error?: Error): void {
+    const value = this.#permitted(given);
     this.#hasPendingChange ||= error !== this.#error;
     this.#error = error;
     this.#hasPendingChange ||= hasChanged || !Object.is(value, this.#current) || state !== this.#state;
@@ -87,6 +103,10 @@ export class LiveSource<Value> implements Live<Value> {
     this.#due = show;
   }
 
+  #permitted(value: Value): Value {
+    return this.#personal !== undefined && isSignedOut(this.#personal.over) ? this.#personal.empty : value;
+  }
+
   #catchUp(): void {
     const show = this.#due;
     if (show === undefined) return;
@@ -105,6 +125,8 @@ export class LiveSource<Value> implements Live<Value> {
 
   /** Marks the value as final, which ends all `for await` loops. */
   end(): void {
+    const last = this.#permitted(this.#current);
+    if (!Object.is(last, this.#current)) this.set(last, this.#state, false, this.#error);
     this.#ended = true;
     for (const { end } of [...this.#listeners]) end();
     this.#stop?.();
@@ -127,7 +149,7 @@ export class LiveSource<Value> implements Live<Value> {
         if (this.#error instanceof AccessError) throw this.#error;
         else if (isFresh && this.#state !== "loading") {
           isFresh = false;
-          yield this.#current;
+          yield this.#permitted(this.#current);
         } else if (this.#ended) return;
         else await new Promise<void>((resolve) => (wake = resolve));
     } finally {

@@ -68,6 +68,8 @@ export interface Spares {
 export interface StoreGuest extends GuestHost {
   readonly credentials: Credentials;
   readonly verdict: Error | undefined;
+  readonly mayUseDevice: boolean;
+  ownPart(disk: DeviceDisk): DeviceDisk;
   start(store: RunningStore): void;
   stop(): Promise<void>;
   status(base: StoreStatus): StoreStatus;
@@ -82,7 +84,7 @@ export interface RunningStore {
   readonly refusals: Readonly<Record<"verdict" | "otherVersion" | "otherParameters", Error | undefined>> & {
     clear(): void;
   };
-  /** Closes the store permanently. */
+  /** Closes the store permanently and empties its live values, because its person has gone. */
   close(why: string): void;
 }
 
@@ -105,6 +107,8 @@ export interface StoreParts extends Configured {
   readonly light?: boolean | undefined;
   /** Where the cache and the outbox are kept. Without it, the store has no cache and queues no writes. */
   readonly device?: DeviceDisk | undefined;
+  /** For a store without `device`: the disk that the person's other tabs use, so that `signOut` reaches them. */
+  readonly unusedDevice?: DeviceDisk | undefined;
   readonly merges?: Readonly<Record<string, Merge>> | undefined;
   /**
    * Claims the right to bootstrap the cluster. Resolves with a function that releases the claim, or with undefined if

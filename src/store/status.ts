@@ -111,13 +111,15 @@ export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link
 /** Why a store is closed, and what happened to the data on its disk. */
 export interface Closure {
   readonly why: string;
-  readonly data: "kept" | "given" | "lost";
+  /** "signed-out" means that the store's person has gone, so that its live values are emptied. */
+  readonly data: "kept" | "given" | "lost" | "signed-out";
 }
 
 const DATA_MESSAGES: Readonly<Record<Closure["data"], string>> = {
   kept: "Its data is kept.",
   given: "Other nodes hold all its data; its local copies were deleted.",
   lost: "Its local copies of the data are lost; the copies on other nodes are safe.",
+  "signed-out": "Its replica is kept.",
 };
 
 const NOT_JOINED = "This node has not reached a member of its cluster yet, and ";
@@ -195,6 +197,7 @@ export function statusOf(
     light: node?.light,
     state,
     reason,
+    ...(closure?.data === "signed-out" && { signedOut: true }),
     diskRefusal,
     rtcRefusal,
     node: parts.node,

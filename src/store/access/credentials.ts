@@ -9,7 +9,15 @@ import { AccessError } from "../../base/errors.ts";
 import type { Person } from "../../core/access/person.ts";
 import { isPlain } from "../../driver/arguments.ts";
 import { type GrantContents, personOfKey, readGrant } from "../../wire/grant.ts";
-import { type Keyring, type KeyringEntry, type KeyringRecord, entryNamed, withEntry, withPerson } from "./keyring.ts";
+import {
+  type Keyring,
+  type KeyringEntry,
+  type KeyringRecord,
+  entryNamed,
+  termsText,
+  withEntry,
+  withPerson,
+} from "./keyring.ts";
 
 export interface ParsedGrant extends GrantContents {
   readonly text: string;
@@ -34,6 +42,11 @@ export class Credentials {
   readonly key: Uint8Array;
   readonly person: Person;
   readonly login: Login | undefined;
+  /**
+   * Where the grants come from, and whether they name a user. Only a "user-login" is known to be its person before a
+   * member has checked the grant. A "link" and a "login" are this browser's person, whoever sits at it.
+   */
+  readonly kind: "link" | "login" | "user-link" | "user-login";
   grant: ParsedGrant;
   /** False if the last change could not be stored. */
   isRemembered = false;
@@ -47,10 +60,16 @@ export class Credentials {
   #saving: Promise<void> = Promise.resolve();
   #changes = 0;
 
-  private constructor(grant: ParsedGrant, record: KeyringRecord, options: Partial<CredentialOptions>) {
+  private constructor(
+    grant: ParsedGrant,
+    record: KeyringRecord,
+    options: Partial<CredentialOptions>,
+    kind?: Credentials["kind"],
+  ) {
     this.key = fromHex(record.key)!;
     this.person = grant.person ?? personOfKey(this.key);
     this.login = typeof options.grant === "function" ? options.grant : undefined;
+    this.kind = kind ?? `${grant.person === undefined ? "" : "user-"}${this.login ? "login" : "link"}`;
     this.grant = grant;
     this.#cache = options.cache === true;
     this.#keyring = options.keyring;
@@ -92,7 +111,7 @@ export class Credentials {
 
   /** A copy that never calls the login and stores nothing, for delivering the outbox after the user has signed out. */
   detached(): Credentials {
-    return new Credentials(this.grant, this.#record, {});
+    return new Credentials(this.grant, this.#record, {}, this.kind);
   }
 
   saveEntry(change: Omit<KeyringEntry, "name">): Promise<void> {
@@ -103,6 +122,26 @@ export class Credentials {
   /** Stores the login's result for offline starts, even if it belongs to another person. */
   saveLogin(grant: ParsedGrant | null): Promise<void> {
     return this.#save((record) => ({ ...record, login: this.#cache ? grant?.text : undefined }));
+  }
+
+  /** The terms that members last confirmed to this person for a role and scopes, given as `termsText`. */
+  confirmed(text: string): KeyringEntry["terms"] {
+    return this.#record.entries.find(({ terms }) => terms?.person === this.person && termsText(terms) === text)?.terms;
+  }
+
+  /** Deletes this person's grants and rights. The key stays, because the outboxes of other links depend on it. */
+  forget(): Promise<void> {
+    const [own, { name }] = [termsText(this.grant), this.entry];
+    const isOwn = ({ terms }: KeyringEntry) =>
+      terms?.person === this.person && (this.grant.person !== undefined || termsText(terms) === own);
+    return this.#save((record) => {
+      const login = parseGrant(record.login);
+      return {
+        ...record,
+        login: login && this.kind !== "link" && this.isOwn(login) ? undefined : record.login,
+        entries: record.entries.filter((entry) => entry.name !== name && !isOwn(entry)),
+      };
+    });
   }
 
   /** Loads what other tabs have stored. */

@@ -14,6 +14,8 @@ import { type GuestRefusal, type GuestStanding, expiryOfGrant } from "../../core
 import { type Person, guestId, operationPrefix } from "../../core/access/person.ts";
 import { type AccessAction, Rights } from "../../core/access/rights.ts";
 import { type NodeId, type OperationId, SINGLE_USE } from "../../core/protocol/identifiers.ts";
+import type { DeviceDisk } from "../../driver/device-disk.ts";
+import { linkDisk } from "../../offline/link-disk.ts";
 import { GuestBuckets } from "../buckets/guest-buckets.ts";
 import { Listeners } from "../listeners.ts";
 import type { RunningStore, StoreGuest } from "../parts.ts";
@@ -21,6 +23,7 @@ import type { Credentials } from "./credentials.ts";
 import { GrantRenewal, type LoginOutcome } from "./grant-renewal.ts";
 import type { GuestHost } from "./guest-host.ts";
 import { withGuestStatus } from "./guest-status.ts";
+import { termsText } from "./keyring.ts";
 
 /** How many members are dialled with a new grant, or after a refusal. The node dials the others that it needs. */
 const REDIALS_MAX = 3;
@@ -48,13 +51,31 @@ export class Guest implements StoreGuest {
     this.person = credentials.person;
     this.credentials = credentials;
     const { entry, presented } = credentials;
-    this.rights = entry.terms && new Rights(entry.terms);
+    // A login may return a new grant at every visit. Unlike a link, it comes from the application itself.
+    const terms = entry.terms ?? (credentials.login && credentials.confirmed(termsText(credentials.grant)));
+    this.rights = terms && new Rights(terms);
     this.#hasRetried = entry.revoked === presented;
     if (this.#hasRetried) this.#decision = "revoked";
   }
 
   get grant(): GuestHost["grant"] {
     return this.credentials.grant;
+  }
+
+  /** Anybody can write a link that claims a role, so it gets no cache or outbox until a member has admitted it. */
+  get mayUseDevice(): boolean {
+    return this.rights !== undefined || this.credentials.kind === "user-login";
+  }
+
+  /** The part of the person's disk that this guest uses. A user has all of it. */
+  ownPart(disk: DeviceDisk): DeviceDisk {
+    const { kind, grant } = this.credentials;
+    if (grant.person !== undefined) return disk;
+    return linkDisk(
+      disk,
+      kind === "link" ? termsText(grant) : undefined,
+      (key) => this.rights?.can("read", key) === true,
+    );
   }
 
   /** A new node id, and the credentials, in the form of a transport's options. */

@@ -48,6 +48,11 @@ export function withEntry(record: KeyringRecord, change: KeyringEntry): KeyringR
   return { ...record, entries: [{ ...entryNamed(record, change.name), ...change }, ...others].slice(0, ENTRIES_MAX) };
 }
 
+/** Names a role with its scopes. Outbox entries store this text. */
+export function termsText({ role, scopes }: Pick<GuestTerms, "role" | "scopes">): string {
+  return JSON.stringify([role, [...scopes].sort()]);
+}
+
 export function withPerson(record: KeyringRecord, person: Person): KeyringRecord {
   return { ...record, persons: [...new Set([person, ...record.persons])].slice(0, PERSONS_MAX) };
 }

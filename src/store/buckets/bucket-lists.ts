@@ -16,7 +16,7 @@ import type { Key } from "../../core/protocol/identifiers.ts";
 import { rejectOptions } from "../../driver/arguments.ts";
 import { within } from "../../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
-import { LiveSource, reportAside, warnAside } from "../live.ts";
+import { LiveSource, isSignedOut, reportAside, warnAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { Shown } from "./followed-keys.ts";
 import { limitReporter } from "./followed-prefixes.ts";
@@ -174,8 +174,8 @@ export class BucketLists<Value> {
       return keys.watched.stop;
     });
     // Reading `current` brings `unreadable` up to date.
-    return Object.defineProperty(source, "unreadable", { get: () => source.current && unreadable }) as typeof source &
-      LiveList<Value>;
+    const get = () => source.current && (isSignedOut(this.#host.closed) ? [] : unreadable);
+    return Object.defineProperty(source, "unreadable", { get }) as typeof source & LiveList<Value>;
   }
 
   /** Creates a live source that, in a sealed bucket, starts once the cipher has loaded. */
@@ -199,7 +199,7 @@ export class BucketLists<Value> {
         stop?.();
       };
     });
-    return source;
+    return source.emptyOnSignOut(this.#host.closed, empty);
   }
 
   #logged(refusal: Error | undefined): Error | undefined {

@@ -36,7 +36,7 @@ export class GuestBuckets implements GuestSupport {
     this.#device = device;
     this.ids = guestOperationIds(this.#guest);
     this.outbox = new GuestOutbox(store, requests, device);
-    showRefusedWrites(store, device, this.outbox, refused);
+    showRefusedWrites(store, device, this.outbox, refused.emptyOnSignOut(requests.closed, []));
   }
 
   assertAllowed(action: "read" | "write", key: Key): void {
@@ -64,8 +64,9 @@ export class GuestBuckets implements GuestSupport {
   };
 
   async send(key: Key, given: ClientWrite, options: SendOptions): Promise<Acknowledged> {
-    const { ended } = this.#guest;
-    if (ended !== undefined) throw ended;
+    const row = this.#device.outbox.find(key, given.operation);
+    const refusal = this.#guest.ended ?? (row && this.outbox.writerRefusalOf(row));
+    if (refusal !== undefined) throw refusal;
     const write = given.actor === undefined ? this.#withDot(key, given) : given;
     try {
       return await this.#requests.send(key, write, options);

@@ -1,0 +1,206 @@
+/**
+ * Stands between a store's `Device` and the disk that it shares with the other tabs of its person. It decides when the
+ * store may use that disk, and implements `Store.signOut`.
+ *
+ * The tab that signs out checks the outbox, notifies the other tabs, and deletes the person's entries. There is no lock,
+ * so another tab may write until the notice arrives. That tab then deletes what it has written. Outbox entries are
+ * deleted only with `discardUnsent`, so a write that races with the check is sent when its person returns.
+ */
+
+import type { SignOutOptions } from "../../api.ts";
+import { StorageError, UnsentWritesError } from "../../base/errors.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
+import { FLAG, type Kinds, parseOptions } from "../../driver/arguments.ts";
+import type { DeviceDisk, DeviceEntry, DeviceListener } from "../../driver/device-disk.ts";
+import type { Device } from "../../offline/device.ts";
+import { ROW, type Row } from "../../offline/outbox.ts";
+import { pause } from "../buckets/kept-requests.ts";
+import { CLUSTER_STATISTICS } from "../call-options.ts";
+import { InvalidClusterOptionsError } from "../open-options.ts";
+import type { StoreHost } from "../parts.ts";
+
+const DRAIN_MS: Millis = 5_000;
+const POLL_MS: Millis = 50;
+/** Announced, but never stored. Its value is `discardUnsent`. Older builds ignore it. */
+const NOTICE = "signed-out";
+/** The entry that `Device` stores once it has met the cluster. */
+const MET = "met";
+const WHY = "the user has signed out";
+const NOTHING = "Nothing was changed.";
+const OPTIONS: Kinds<SignOutOptions> = { discardUnsent: FLAG, timeoutMs: CLUSTER_STATISTICS.timeoutMs };
+
+export class PersonalData {
+  readonly #host: StoreHost;
+  readonly #device: Device;
+  readonly #closeStore: (why: string) => Promise<void>;
+  /** The names of the entries that this tab has written, and not deleted since. */
+  readonly #written = new Set<string>();
+  #disk: DeviceDisk | undefined;
+  #listener: DeviceListener | undefined;
+  #stopWaiting: (() => void) | undefined;
+  /** Whether the disk is known to have had this person's entries. */
+  #wasStored = false;
+  #leaving: { readonly discards: boolean; readonly isCaller: boolean } | undefined;
+  #failure: StorageError | undefined;
+
+  constructor(host: StoreHost, device: Device, closeStore: (why: string) => Promise<void>) {
+    this.#host = host;
+    this.#device = device;
+    this.#closeStore = closeStore;
+  }
+
+  /** Never rejects. Called again when the page is restored. */
+  async open(): Promise<void> {
+    const { device, unusedDevice, guest, light } = this.#host.parts();
+    const whole = device ?? unusedDevice;
+    const disk = (this.#disk = whole && (guest?.ownPart(whole) ?? whole));
+    disk?.open({
+      changed: (entries) => {
+        const notice = entries.find(([name]) => name === NOTICE);
+        if (notice === undefined) this.#listener?.changed(entries);
+        else void this.#leave(notice[1] === true, false);
+      },
+      forgotten: () => {
+        this.#wasStored = false;
+        this.#disk = undefined;
+        this.#listener?.forgotten();
+      },
+    });
+    if (disk === undefined || device === undefined) return this.#device.open(undefined);
+    if (guest?.mayUseDevice === false) {
+      this.#stopWaiting = guest.onChange(() => {
+        if (!guest.mayUseDevice) return;
+        this.#stopWaiting?.();
+        void this.#device.open(this.#guarded(disk));
+      });
+      return this.#device.open(undefined);
+    }
+    // A page in the back/forward cache misses the notice. A guest finds out from its keyring.
+    if (light === true && guest === undefined && this.#wasStored)
+      disk.read(MET).then(
+        ({ length }) => (length > 0 ? undefined : this.#leave(false, false)),
+        () => undefined,
+      );
+    return this.#device.open(this.#guarded(disk));
+  }
+
+  async signOut(given: unknown): Promise<void> {
+    const { discardUnsent = false, timeoutMs = DRAIN_MS } = parseOptions("signOut", given, OPTIONS, NOTHING, "refused");
+    const { clock, light } = this.#host.parts();
+    if (light !== true)
+      throw new InvalidClusterOptionsError(
+        `A member cannot sign out, because its replica of the data would stay in this browser. ${NOTHING} ` +
+          "Close the store and call `forgetCluster`.",
+      );
+    const endsAt = clock.now() + timeoutMs;
+    while (this.#leaving === undefined) {
+      this.#host.assertOpen();
+      const { unsent, refused } = discardUnsent ? { unsent: 0, refused: 0 } : await this.#backlog();
+      if (this.#leaving !== undefined) break;
+      this.#host.assertOpen();
+      if (unsent + refused === 0) break;
+      if (refused > 0 || this.#device.contact.isCutOff || clock.now() >= endsAt)
+        throw new UnsentWritesError(unsent, refused);
+      await pause(clock, POLL_MS);
+    }
+    await this.#leave(discardUnsent, true);
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Follows `Device.close`. Closes the disk within this task, unless the person is signing out. Never rejects. */
+  async close(): Promise<void> {
+    const [disk, leaving] = [this.#disk, this.#leaving];
+    this.#stopWaiting?.();
+    this.#disk = this.#listener = undefined;
+    if (leaving === undefined) return disk?.close();
+    try {
+      // The grant goes first, so that nobody can start offline as this person if the page closes now.
+      await this.#host.parts().guest?.credentials.forget();
+      // A frozen tab may get the notice after the person has signed in again, so it deletes only its own entries.
+      const names = leaving.isCaller
+        ? (await this.#read(disk, "")).map(([name]) => name)
+        : [...this.#written].filter((name) => name !== MET);
+      const deleted = names.filter((name) => leaving.discards || !name.startsWith(ROW));
+      if (deleted.length > 0)
+        await disk?.write(
+          deleted.map((name) => [name, undefined]),
+          true,
+        );
+    } catch (error) {
+      this.#failure = new StorageError(
+        `The store is closed, but this browser could not delete its data (${String(error)}). ` +
+          "Call `forgetCluster`, or clear the site's data.",
+      );
+    } finally {
+      disk?.close();
+    }
+  }
+
+  /** Empties the cache and the outbox of a closed store. The disk is not affected. */
+  dropFromMemory(): void {
+    const { cache, outbox } = this.#device;
+    cache.clear();
+    outbox.load(outbox.deletions());
+  }
+
+  #leave(discards: boolean, isCaller: boolean): Promise<void> {
+    if (this.#leaving === undefined) {
+      this.#leaving = { discards, isCaller };
+      if (isCaller) this.#disk?.announce([[NOTICE, discards]]);
+    }
+    return this.#closeStore(WHY);
+  }
+
+  /** Reads the disk too, because this store may have no outbox, or may not have heard of another tab's last write. */
+  async #backlog(): Promise<{ readonly unsent: number; readonly refused: number }> {
+    const { outbox } = this.#device;
+    await this.#device.flush();
+    const rows = await this.#read(this.#disk, ROW).catch((error: unknown) => {
+      throw new StorageError(
+        `This browser could not check for unsent writes (${String(error)}). ${NOTHING} ` +
+          "Retry, or pass `discardUnsent: true`.",
+      );
+    });
+    const refused = rows.filter(([, row]) => (row as Row).refusal !== undefined).length;
+    return {
+      unsent: Math.max(rows.length - refused, outbox.count.current),
+      refused: Math.max(refused, outbox.refused.size),
+    };
+  }
+
+  /** A disk that has never worked, such as one that the browser blocks, counts as empty. */
+  async #read(disk: DeviceDisk | undefined, prefix: string): Promise<DeviceEntry[]> {
+    try {
+      return (await disk?.read(prefix)) ?? [];
+    } catch (error) {
+      if (this.#wasStored) throw error;
+      return [];
+    }
+  }
+
+  /** The disk as `Device` sees it. While the person signs out, it accepts only the outbox entries that are kept. */
+  #guarded(disk: DeviceDisk): DeviceDisk {
+    const kept = (entries: readonly DeviceEntry[]) =>
+      this.#leaving === undefined
+        ? entries
+        : entries.filter(([name, value]) => value === undefined || (name.startsWith(ROW) && !this.#leaving!.discards));
+    return {
+      open: (listener) => void (this.#listener = listener),
+      read: async (prefix) => {
+        const entries = await disk.read(prefix);
+        this.#wasStored ||= entries.some(([name]) => name === MET);
+        return this.#leaving === undefined ? entries : [];
+      },
+      write: async (given, isStrict) => {
+        const entries = kept(given);
+        for (const [name, value] of entries)
+          if (value === undefined) this.#written.delete(name);
+          else this.#written.add(name);
+        await disk.write(entries, isStrict);
+        this.#wasStored ||= this.#written.has(MET);
+      },
+      announce: (entries) => disk.announce(kept(entries)),
+      close: () => undefined,
+    };
+  }
+}
