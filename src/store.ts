@@ -161,7 +161,7 @@ export class TabringStore implements Store {
   readonly #access = accessCalls(this.#host);
   readonly #backups = backupCalls(this.#host);
   readonly #over = new AbortController();
-  readonly #channels = new StoreChannels(this.#host, this.#over.signal);
+  readonly #channels: StoreChannels = new StoreChannels(this.#host, this.#over.signal, () => this.#buckets);
   readonly #tables = new StoreTables(this.#host, this.#over.signal);
   readonly [EXTENSION_HOST] = this.#channels.extensionHost;
   readonly #buckets = bucketHost(
