@@ -93,7 +93,7 @@ export class FileLists {
         stop();
       };
     });
-    return view;
+    return view.emptyOnSignOut(over, map([]));
   }
 
   #infoOf(entry: Entry<Shown>): FileInfo {
