@@ -33,6 +33,11 @@ test("shrinking leaves out what the failure does not need", () => {
   expect(outcome.failure?.message).toBe("gone");
 });
 
+test("shrinking a seed of guests sets no number of callers, which its replay would reject", () => {
+  const { options } = shrink(7, { workloads: ["guests"] }, () => true, fake);
+  expect(options.callersMax).toBeUndefined();
+});
+
 test("shrinking stops when time is up, and does not change a seed that passes", () => {
   expect(shrink(7, {}, () => false, fake)).toMatchObject({ options: {}, runs: 1 });
   const { options, runs } = shrink(7, { without: ["crashes"] }, () => true, fake);
