@@ -11,9 +11,9 @@ import { calmCluster } from "../testing/calm-cluster.ts";
 const key = "carts/ada" as Key;
 const address = recordAddress(key, positionOf(key));
 
-/** Three members with all records, and one acknowledged put. */
-function cluster() {
-  const { simulator, nodes } = calmCluster(["a", "b", "c"]);
+/** By default three members, which have all records, and one acknowledged put. */
+function cluster(names = ["a", "b", "c"]) {
+  const { simulator, nodes } = calmCluster(names);
   const history = new History();
   const durability = new DurabilityChecker(simulator, history);
   const copies = new PutCopies(simulator, history);
@@ -65,6 +65,51 @@ test("a put that was not acknowledged may lose all copies but one", () => {
     expect(budget.loseRecord(node, address)).toBe(!last);
     if (!last) simulator.diskOf(node).damage("records", address);
   }
+});
+
+test("the last intact owner must keep its record, even if a former owner still has a copy", () => {
+  const { simulator, copies, operation, nodes, budget } = cluster(["a", "b", "c", "d"]);
+  operation.acknowledged = undefined;
+  const owners = nodes.filter((node) => copies.isAt(node, operation));
+  const former = nodes.find((node) => !owners.includes(node))!;
+  simulator.diskOf(former).goBackTo(simulator.diskOf(owners[0]!).picture());
+  expect(copies.count(operation)).toBe(4);
+  for (const node of owners) {
+    const isLast = node === owners[2];
+    expect(budget.loseRecord(node, address)).toBe(!isLast);
+    if (!isLast) simulator.diskOf(node).damage("records", address);
+  }
+});
+
+test("a key whose only copy is corrupt cannot be read until a put replaces it", () => {
+  const { simulator, nodes } = calmCluster(["a"]);
+  const node = nodes[0]!;
+  const outcomes: unknown[] = [];
+  const pass = () => simulator.runUntil(simulator.now + 30_000);
+  const get = () => simulator.get(node, key, {}, (result) => outcomes.push(result?.outcome));
+  const put = (digit: string) => {
+    const operation = digit.repeat(32) as OperationId;
+    const write = {
+      value: utf8Encode(digit),
+      context: [],
+      operation,
+      at: 0,
+      w: undefined,
+      policy: "siblings",
+    } as const;
+    simulator.put(node, key, write, {}, (result) => outcomes.push(result?.outcome));
+  };
+  const corrupt = () => {
+    simulator.crash(node);
+    simulator.diskOf(node).damage("records", address);
+    simulator.restart(node);
+  };
+  for (const step of [() => put("1"), corrupt, get, () => put("2"), get]) {
+    pass();
+    step();
+  }
+  pass();
+  expect(outcomes).toEqual(["put", "failed", "put", "got"]);
 });
 
 test("a put with one promised copy is forgiven when its disk is lost", () => {

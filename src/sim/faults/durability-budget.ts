@@ -6,11 +6,14 @@
  * A loss is within the budget if, afterwards, every acknowledged put has lost fewer than W copies and is still on
  * another disk, and every partition has a holder according to some node's disk. A put acknowledged with only one copy
  * is only as durable as that disk: if the disk is wiped, the put may be lost and is marked `forgiven`.
+ *
+ * The silent loss of a record must also spare one of the key's owners, because no other node keeps its copy for long.
  */
 
 import { keyOfRecord } from "../../core/ring/address.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { memberOf } from "../../core/membership/membership.ts";
+import { ringOf } from "../../core/ring/ring.ts";
 import type { DurabilityChecker } from "../checkers/durability-checker.ts";
 import { PutCopies, setsOnDisk } from "../checkers/put-copies.ts";
 import type { History, KeyHistory, Operation } from "../clients/client-history.ts";
@@ -24,6 +27,8 @@ export class Budget {
   readonly #copies: PutCopies;
   /** Whether any disk has ever stored a view of the cluster. */
   #bootstrapped = false;
+  /** The records that were lost or corrupted, each as node and address. Some may have been repaired since. */
+  readonly #lostRecords = new Set<string>();
 
   constructor(simulator: Simulator, history: History, durability: DurabilityChecker) {
     this.#simulator = simulator;
@@ -50,8 +55,26 @@ export class Budget {
     const set = this.#simulator.diskOf(node).get("records", address)?.set;
     const gone = history.operations.filter((operation) => set !== undefined && history.shows(set, operation));
     if (gone.some((operation) => !this.#mayLose(history, operation))) return false;
+    if (gone.length > 0 && !this.#sparesAnOwner(node, address)) return false;
     for (const operation of gone) operation.copiesLost++;
+    this.#lostRecords.add(`${node} ${address}`);
     return true;
+  }
+
+  /**
+   * Whether an owner other than `node` has the record or can still be sent it. A lost or corrupt record stays in its
+   * disk's Merkle tree until a read or the scrub finds it, so a former owner sees no difference and drops its own copy.
+   * A write has one lasting copy per owner, however many nodes have stored it (docs/guarantees.md, "Quorums").
+   */
+  #sparesAnOwner(node: NodeId, address: string): boolean {
+    const view = this.#simulator.diskOf(node).meta?.view;
+    if (view === undefined) return true;
+    const isIntact = (owner: NodeId): boolean =>
+      this.#simulator.stateOf(owner) !== "wiped" &&
+      (!this.#lostRecords.has(`${owner} ${address}`) ||
+        this.#simulator.diskOf(owner).get("records", address) !== undefined);
+    const { owners } = ringOf(view).listOf(keyOfRecord(address));
+    return owners.some((owner) => owner !== node && isIntact(owner));
   }
 
   /** Restores an earlier snapshot of a stopped node's disk. False, with the disk unchanged, if that is not allowed. */
