@@ -448,6 +448,10 @@ export class LightClient {
       case "gossip-news":
         this.#hello(from);
         break;
+      case "follow-version":
+        // A member of 0.3.0 that has missed the hello serves this client like a member, from its own replica only.
+        this.#hello(from);
+        break;
       default:
         // All other messages are for members only.
         break;

@@ -510,6 +510,11 @@ export class NodeParts {
     );
   }
 
+  /** Whether a linked peer has not shown yet if it is a light client. Only nodes can send without a link. */
+  isUnidentified(peer: NodeId): boolean {
+    return !this.gossip.isNode(peer) && !this.detector.isLight(peer) && this.detector.readsOf(peer) !== undefined;
+  }
+
   followServerFor(peer: NodeId): FollowServer | FollowRelay {
     return this.detector.isLight(peer) ? this.followRelay : this.followServer;
   }

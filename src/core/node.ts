@@ -21,7 +21,7 @@ import { dispatch, type Handlers } from "../base/dispatch.ts";
 import { Prng } from "../base/prng.ts";
 import { isGuestId } from "./access/person.ts";
 import type { PartitionReader } from "./backup/partition-reader.ts";
-import { refusalOf, refusedPage } from "./load/refusals.ts";
+import { dependsOnSender, refusalOf, refusedPage, staleLeases } from "./load/refusals.ts";
 import type { MemberAccess } from "./member-access.ts";
 import { bucketNamed, MERGE_MARK } from "./membership/buckets.ts";
 import { isGone, memberOf, type View } from "./membership/membership.ts";
@@ -609,11 +609,19 @@ export class MemberNode {
       message.ring !== this.#parts.membership.ring?.digest &&
       !this.#parts.detector.isLight(from);
     if (ringsDiffer) this.#parts.gossip.onDiffering(from, message.ring);
-    if (this.#parts.limits.admits(from, message)) {
+    const isAdmitted = this.#parts.limits.admits(from, message);
+    const isPremature = isAdmitted && dependsOnSender(message) && this.#parts.isUnidentified(from);
+    if (isAdmitted && !isPremature) {
       dispatch(this.#onPassed, message, from);
       return;
     }
-    const refusal = refusalOf(message, this.#parts.membership.ring?.digest ?? 0);
+    // The sender's `light-hello` may have been lost. A light client answers gossip with another hello, so its retry
+    // succeeds.
+    if (isPremature) this.#parts.gossip.onDiffering(from, undefined);
+    const refusal =
+      isPremature && message.kind === "follow-renew"
+        ? staleLeases(message)
+        : refusalOf(message, this.#parts.membership.ring?.digest ?? 0);
     if (refusal !== undefined) this.#parts.sender.send(from, refusal.message, refusal.lane);
   }
 

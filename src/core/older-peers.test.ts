@@ -7,8 +7,7 @@ import { PartitionReader } from "./backup/partition-reader.ts";
 import { type BucketEntry, bucketsDigest, mergeBuckets, sameProperties } from "./membership/buckets.ts";
 import { defaultConfig } from "./protocol/config.ts";
 import type { DvvSet } from "./replica/dvvset.ts";
-import type { Effect } from "./protocol/effect.ts";
-import type { NodeEvent } from "./protocol/event.ts";
+import { Bench } from "./testing/peer-bench.ts";
 import { ExchangePair, PairDisk } from "./testing/exchange-pair.ts";
 import { Forwarding } from "./requests/forwarding.ts";
 import type { Gathered } from "./backup/partition-read.ts";
@@ -17,7 +16,7 @@ import { Hedging } from "./requests/hedging.ts";
 import type { Actor, Key, NodeId, OperationId, Partition } from "./protocol/identifiers.ts";
 import { LightClient } from "./light-client.ts";
 import type { LocalMembership } from "./membership/local-membership.ts";
-import type { ArchiveRequest, Message } from "./protocol/message.ts";
+import type { ArchiveRequest } from "./protocol/message.ts";
 import { DynamoNode } from "./dynamo-node.ts";
 import { Reaping } from "./tombstones/reaping.ts";
 import { StubEnvironment, nodeNamed, viewOf } from "./testing/stub-environment.ts";
@@ -240,53 +239,6 @@ test("a put that needs strict commits is not forwarded to a build that does not 
     expect(env.takeSent().map(({ to }) => to)).toEqual([asked]);
   }
 });
-
-/** Runs one member or light client, and records what it sends to its peers. */
-class Bench {
-  readonly node: DynamoNode | LightClient;
-  readonly said: (Effect & { kind: "send" })[] = [];
-  readonly effects: Effect[] = [];
-  #at = 0;
-
-  constructor(node: DynamoNode | LightClient) {
-    this.node = node;
-    this.step({ kind: "started" });
-  }
-
-  step(event: DistributedOmit<NodeEvent, "at">): void {
-    for (const effect of this.node.step({ ...event, at: (this.#at += 1) })) {
-      this.effects.push(effect);
-      if (effect.kind === "send") this.said.push(effect);
-      // An empty disk that never fails.
-      if (effect.kind === "store") this.step({ kind: "stored", ticket: effect.ticket });
-      if (effect.kind === "scan") this.step({ kind: "scanned", ticket: effect.ticket, entries: [], done: true });
-      if (effect.kind === "load-leaves") this.step({ kind: "leaves-loaded", ticket: effect.ticket, leaves: [] });
-      if (effect.kind === "load")
-        this.step({ kind: "loaded", ticket: effect.ticket, records: effect.reads.map(() => undefined) });
-    }
-  }
-
-  greet(peer: NodeId, protocol: typeof PROTOCOL): void {
-    this.step({ kind: "peer-connected", peer, protocol });
-    this.hear(peer, { kind: "ping", sequence: 1, epoch: 5 });
-  }
-
-  hear(from: NodeId, message: Message): void {
-    const greeting = this.said.find(({ to, message: { kind } }) => to === from && kind === "ping")?.message;
-    this.step({
-      kind: "message-received",
-      from,
-      epoch: greeting?.kind === "ping" ? greeting.epoch : 0,
-      message,
-    });
-  }
-
-  notes(): unknown[] {
-    return this.effects.flatMap((effect) => (effect.kind === "note" ? [effect.note] : []));
-  }
-}
-
-type DistributedOmit<Union, Field extends PropertyKey> = Union extends unknown ? Omit<Union, Field> : never;
 
 const options = { id: A, config: defaultConfig, meta: undefined, seed: [1, 2, 3, 4] as const, seeds: [] };
 

@@ -1,12 +1,12 @@
 /**
- * Builds the replies for a peer that has exceeded its rate limit (`peer-limits.ts`). Requests whose sender waits for a
- * reply get a refusal; other messages get no reply.
+ * Builds the replies for a peer that has exceeded its rate limit (`peer-limits.ts`), or that has not shown yet whether
+ * it is a light client. Requests whose sender waits for a reply get a refusal; other messages get no reply.
  */
 
 import { emptyPage } from "../follow/empty-page.ts";
 import type { Lane } from "../protocol/effect.ts";
 import type { RequestId, RingDigest } from "../protocol/identifiers.ts";
-import type { CoordinateReply, Message, TransferPage, TransferRequest } from "../protocol/message.ts";
+import type { CoordinateReply, FollowRenew, Message, TransferPage, TransferRequest } from "../protocol/message.ts";
 
 export interface Refusal {
   readonly message: Message;
@@ -40,6 +40,21 @@ export function refusalOf(message: Message, ring: RingDigest): Refusal | undefin
     default:
       return undefined;
   }
+}
+
+/**
+ * Whether the request cannot be served before its sender is known to be a node or a light client. A node follows the
+ * receiver's replica, whereas a light client follows the whole cluster through the receiver, and takes the reply for
+ * the complete result. Only members and light clients may read archive pages.
+ */
+export function dependsOnSender({ kind }: Message): boolean {
+  return kind === "follow-request" || kind === "follow-renew" || kind === "archive-request";
+}
+
+/** Renews no lease. The follower then requests the changes of each window, without waiting for a timeout. */
+export function staleLeases({ request, leases }: FollowRenew): Refusal {
+  const stale = leases.map(({ window }) => window.id);
+  return { lane: "foreground", message: { kind: "follow-renewed", request, changes: [], stale, serves: [], upTo: 0 } };
 }
 
 export function refusedPage({ request, partition }: TransferRequest): TransferPage {

@@ -10,9 +10,12 @@
  * Most view changes are members that start or stop holding partitions. Such a member sends its entry to each of its
  * peers in one message, which they need not propagate. After any other change, a node immediately starts a few rounds.
  *
+ * A digest also asks a peer outside the view what it is: a node answers with gossip, and a light client with
+ * `light-hello`. The digest is repeated until one of them arrives.
+ *
  * Any message may be lost, duplicated or delayed. Merging tolerates this, and the next round starts afresh. Limits:
- * MEMBERS_MAX and BUCKETS_MAX entries; one round every `gossipMs`; one burst per EAGER_MS after changes; one round per
- * EAGER_MS with peers whose messages show a different ring.
+ * MEMBERS_MAX and BUCKETS_MAX entries; one round every `gossipMs`, and one more with an unidentified peer; one burst per
+ * EAGER_MS after changes; one round per EAGER_MS with peers whose messages show a different ring.
  */
 
 import { type BucketEntry, MERGE_MARK, mergeBuckets, nextMergeMark } from "./buckets.ts";
@@ -66,6 +69,10 @@ export class Gossip {
   /** The peers that are queued for a round, each with the ring digest of its last message. */
   readonly #differing = new Map<NodeId, RingDigest | undefined>();
   readonly #greetedAt = new Map<NodeId, Millis>();
+  /** The peers outside the view that have sent gossip, which a light client never does. */
+  readonly #newcomers = new Set<NodeId>();
+  /** The peers that were unidentified at the last periodic round. */
+  #unidentified: readonly NodeId[] = [];
 
   constructor(env: Environment, membership: Membership, detector: Detector, actions: GossipActions) {
     this.#env = env;
@@ -80,11 +87,40 @@ export class Gossip {
   }
 
   get memory(): unknown {
-    return [this.#due, this.#differing, this.#greetedAt];
+    const newcomers = [...this.#newcomers].filter((peer) => !this.#isInView(peer));
+    return [this.#due, this.#differing, this.#greetedAt, newcomers, this.#unidentified];
+  }
+
+  /** Whether the peer is certainly not a light client, because it is in the view or has sent gossip. */
+  isNode(peer: NodeId): boolean {
+    return this.#isInView(peer) || this.#newcomers.has(peer);
+  }
+
+  #isInView(peer: NodeId): boolean {
+    const { ring } = this.#env;
+    return ring !== undefined && memberOf(ring.view, peer) !== undefined;
+  }
+
+  #onGossipFrom(peer: NodeId): void {
+    if (!this.#isInView(peer)) this.#newcomers.add(peer);
+  }
+
+  /**
+   * Greets a peer that has stayed unidentified for a whole period, because its `light-hello` or its gossip was probably
+   * lost. The periodic round would also reach the peer, but only after about as many periods as there are links.
+   */
+  #greetUnidentified(): void {
+    const up = this.#detector.up();
+    for (const peer of this.#newcomers) if (!up.includes(peer) || this.#isInView(peer)) this.#newcomers.delete(peer);
+    const before = this.#unidentified;
+    this.#unidentified = this.#env.ring === undefined ? [] : up.filter((peer) => !this.isNode(peer));
+    const overdue = this.#unidentified.filter((peer) => before.includes(peer));
+    if (overdue.length > 0) this.greet(this.#env.random.pick(overdue)!);
   }
 
   onTimer(): void {
     this.#env.timers.set("gossip", this.#env.now + this.#env.config.gossipMs);
+    this.#greetUnidentified();
     const seeds = this.#node.seeds();
     const peer =
       seeds.length > 0 && this.#env.random.chance(SEED_CHANCE)
@@ -223,12 +259,14 @@ export class Gossip {
   }
 
   onDigest(from: NodeId, message: GossipDigest): void {
+    this.#onGossipFrom(from);
     const { ring } = this.#env;
     if (ring?.digest === message.ring) return;
     this.#sendVersions(from);
   }
 
   onVersions(from: NodeId, message: GossipVersions): void {
+    this.#onGossipFrom(from);
     const { ring } = this.#env;
     if (ring === undefined) {
       if (message.claims !== undefined) this.#sendVersions(from);
@@ -250,6 +288,7 @@ export class Gossip {
   }
 
   onNews(from: NodeId, message: GossipNews): void {
+    this.#onGossipFrom(from);
     const { members, claims, parameters } = message;
     const buckets = this.#wholeEntries(from, message.buckets ?? []);
     const whole = claims?.length === parameters.partitions;

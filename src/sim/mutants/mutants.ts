@@ -551,6 +551,14 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/node.ts": {
+    "unidentified-peer-follows-the-replica": {
+      trap: "A light client's list is reported as complete, but comes from one replica.",
+      bug: "A peer whose `light-hello` was lost is served like a member.",
+      caughtBy: ["scenario"],
+      scenario: "light-hello-lost-before-a-list",
+      find: "isAdmitted && dependsOnSender(message) && this.#parts.isUnidentified(from);",
+      replace: "false;",
+    },
     "hints-unknown-after-restart": {
       trap: "Hints from before a restart are never delivered.",
       bug: "A node does not look for the hints that are already on its disk.",
@@ -1075,6 +1083,13 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/membership/gossip.ts": {
+    "unidentified-peer-is-not-asked-again": {
+      trap: "A member takes a light client for a node long after its hello was lost.",
+      bug: "Only a random gossip round asks an unidentified peer again.",
+      caughtBy: ["scenario"],
+      scenario: "light-hello-lost-among-many-links",
+      find: "    if (overdue.length > 0) this.greet(this.#env.random.pick(overdue)!);\n",
+    },
     "entry-merged-without-its-view": {
       trap: "A node knows too few holders of a partition, so its quorums are too small.",
       bug: "A member's changed entry is merged although other parts of that member's view are missing here.",
