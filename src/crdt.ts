@@ -8,6 +8,7 @@ import type { BucketOptions } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
 import { WrongKindError } from "./bindings/wrong-kind-error.ts";
 import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
+import { CHANGE_IS_BLIND, CODEC_RUNS } from "./store/change-traits.ts";
 import { CHANGE_INTENT } from "./store/extension-host.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
@@ -167,6 +168,7 @@ export function excluding<Item extends string | number>(...items: Item[]): SetCh
 function optionsOf<Value extends object, History>(type: Mergeable<Value, History>): BucketOptions<Value> {
   return {
     codec: {
+      ...{ [CODEC_RUNS]: actors.newRuns },
       encode: (value) => encodeJson(type.toJson(historyOf(type, value))),
       decode(bytes) {
         const history = type.fromJson(decodeJson(bytes, Infinity));
@@ -191,7 +193,8 @@ function changeOf<Value extends object, History>(
 ) {
   const apply = (value: Value | undefined) =>
     valueOf(type, change(value === undefined ? type.empty : historyOf(type, value)));
-  return Object.assign(apply, { [CHANGE_INTENT]: intent });
+  // An addition merges with any value. A removal affects only the items that it has seen.
+  return Object.assign(apply, { [CHANGE_INTENT]: intent, [CHANGE_IS_BLIND]: intent[0] !== "excluding" });
 }
 
 function valueOf<Value extends object, History>(type: Mergeable<Value, History>, history: History): Value {

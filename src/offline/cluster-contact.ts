@@ -3,14 +3,12 @@
  */
 
 import type { Store } from "../api.ts";
-import { toHex } from "../base/bytes.ts";
 import { Prng } from "../base/prng.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
-import { isGone, presentMembers } from "../core/membership/membership.ts";
+import { isDormant, isGone, isKeeper, presentMembers } from "../core/membership/membership.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { OperationDots } from "../core/replica/operation-dots.ts";
-import { writersOf } from "../core/requests/request-quorum.ts";
 import type { StoreHost } from "../store/parts.ts";
 
 export class ClusterContact {
@@ -77,10 +75,33 @@ export class ClusterContact {
     return this.#reachable >= nodes || this.count() >= nodes;
   }
 
-  /** The number of copies that a write requires, regardless of how many nodes exist. */
+  /** The number of members that store data and are part of the ring, whether or not this node has a link to them. */
+  get presentHolders(): number {
+    return this.view === undefined ? 0 : presentMembers(this.view).filter(({ capacity }) => capacity > 0).length;
+  }
+
+  /** Whether the ring has continued without a keeping server, which will return with data that the ring lacks. */
+  get missesServer(): boolean {
+    return this.view?.members.some((member) => isDormant(member) && isKeeper(member)) === true;
+  }
+
+  /** Whether a request can reach a node beyond this one, or no such node is expected. */
+  get reachesRing(): boolean {
+    if (this.isLight) return this.reaches(1);
+    return this.reaches(2) || (this.presentHolders === 1 && !this.missesServer);
+  }
+
+  /**
+   * The number of copies that a write requires. A keeping server is a copy off every device, so with one in the ring
+   * the cluster's default asks for no more copies than the ring can make. A `w` of the call or the bucket stays as it is.
+   */
   writersOf(key: Key, w: number | undefined): number {
     const { view } = this;
-    return view === undefined ? (w ?? 1) : writersOf(view, key, w);
+    if (view === undefined) return w ?? 1;
+    const asked = w ?? bucketOf(view.buckets, key)?.properties.w;
+    if (asked !== undefined) return asked;
+    const hasServer = view.members.some((member) => !isGone(member) && isKeeper(member));
+    return hasServer ? Math.min(view.parameters.w, this.presentHolders) : view.parameters.w;
   }
 
   /** The write's policy if that is last-write-wins, whether the write or its bucket sets it. */
@@ -91,22 +112,12 @@ export class ClusterContact {
 
   /** Chooses the dots of this node's writes. */
   dots(): OperationDots {
-    const { node, random, guest } = this.#host.parts();
+    const { node, random } = this.#host.parts();
     if (this.#dots?.node !== node) {
       const words = new DataView(Uint8Array.from(random(16)).buffer);
       const prng = new Prng([words.getUint32(0), words.getUint32(4), words.getUint32(8), words.getUint32(12)]);
-      // Members never reap the tombstones of writers they do not know, such as light clients (`reaping.ts`). That makes
-      // resending safe forever, so a member that reaps queues its writes under an unknown writer id.
-      const writer = guest || this.reapAfterMs === Infinity ? node : (toHex(random(16)) as NodeId);
-      this.#dots = { node, chooser: new OperationDots(writer, prng) };
+      this.#dots = { node, chooser: new OperationDots(node, prng) };
     }
     return this.#dots.chooser;
-  }
-
-  /** Whether this node holds the key and expects a write to get as many copies as the cluster can make. */
-  expectsQuorum(key: Key, w: number | undefined): boolean {
-    const ring = this.#host.ringOf(this.view);
-    if (ring?.listOf(key).counted.includes(this.#host.parts().node) !== true) return false;
-    return presentMembers(ring.view).length === 1 || this.reaches(this.writersOf(key, w));
   }
 }

@@ -28,6 +28,8 @@ export class DeviceWriter {
   #cancelTimer: (() => void) | undefined;
   #next: Promise<void> | undefined;
   #isStrict = false;
+  /** The transaction that `flushSoon` has started, and whether another must follow it. */
+  #soon: "writing" | "due" | undefined;
 
   /** `makeRoom` is called when the disk rejects a required change. It should delete expendable data. */
   constructor(clock: Pick<Clock, "after">, makeRoom: () => void) {
@@ -37,6 +39,10 @@ export class DeviceWriter {
 
   open(disk: Disk): void {
     this.#disk = disk;
+  }
+
+  get isOpen(): boolean {
+    return this.#disk !== undefined;
   }
 
   /** Whether the latest value for this name has not been written to disk yet. */
@@ -50,6 +56,31 @@ export class DeviceWriter {
     this.#changes.set(name, { ...change, isAnnounced });
     // Failures are ignored: a lost change only costs a cached record, or resends a write that has already arrived.
     this.#cancelTimer ??= this.#clock.after(WRITE_BEHIND_MS, () => void this.flush().catch(() => undefined));
+  }
+
+  /** Forgets the pending change of this name. */
+  cancel(name: string): void {
+    this.#changes.delete(name);
+  }
+
+  /** Tells the other tabs of entries without writing them. */
+  announce(entries: readonly DeviceEntry[]): void {
+    if (entries.length > 0) this.#disk?.announce(entries);
+  }
+
+  /**
+   * Writes the changes so far without the usual delay. Only one such transaction is in flight, and the changes that are
+   * made meanwhile share the next one (group commit).
+   */
+  flushSoon(): void {
+    if (this.#soon !== undefined) return void (this.#soon = "due");
+    this.#soon = "writing";
+    const next = (): void => {
+      const isDue = this.#soon === "due" && this.#changes.size > 0;
+      this.#soon = undefined;
+      if (isDue) this.flushSoon();
+    };
+    this.flush().then(next, next);
   }
 
   /** Resolves when all changes so far are on disk. Calls made in the same turn share a transaction. */
@@ -112,8 +143,7 @@ export class DeviceWriter {
   }
 
   #announce(changes: readonly [string, Change][]): void {
-    const announced = changes.filter(([, { isAnnounced }]) => isAnnounced);
-    if (announced.length > 0) this.#disk?.announce(announced.map(entryOf));
+    this.announce(changes.filter(([, { isAnnounced }]) => isAnnounced).map(entryOf));
   }
 }
 

@@ -7,13 +7,16 @@
 
 import type { GetOptions, PutOptions } from "../api.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
-import { type DvvSet, EMPTY, equal, sync } from "../core/replica/dvvset.ts";
+import { type DvvSet, EMPTY, covers, equal, sync } from "../core/replica/dvvset.ts";
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 import { within } from "../driver/time-limit.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { DeviceWriter } from "./device-writer.ts";
-import { Outbox, type Row, rowsPrefix } from "./outbox.ts";
+import type { Base } from "./draft.ts";
+import type { HoldsHost } from "./holds.ts";
+import { type Row, rowsPrefix } from "./outbox-row.ts";
+import { Outbox } from "./outbox.ts";
 import { RecordCache, cachedName } from "./record-cache.ts";
 
 /** If the disk takes longer than this, the store opens without the device's data and loads the data when it arrives. */
@@ -32,14 +35,16 @@ export interface Overlaid {
   readonly set: DvvSet;
   /** True if the record includes data that only this device has and no node has confirmed. */
   readonly isLocal: boolean;
+  /** The record without the outbox's entries. */
+  readonly stored: DvvSet;
+  /** True if `stored` includes data from the cache that the nodes' reply lacks. */
+  readonly isCached: boolean;
 }
 
 export class Device {
   readonly cache: RecordCache;
   readonly outbox: Outbox;
   readonly contact: ClusterContact;
-  /** The outbox entries of writes in flight. They are saved if the store closes before the writes finish. */
-  readonly inFlight = new Set<Row>();
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
@@ -51,12 +56,12 @@ export class Device {
   #strictBuckets: readonly string[] | undefined;
   #openedAt: Millis = 0;
 
-  constructor(contact: ClusterContact, clock: Pick<Clock, "now" | "wall" | "after">) {
+  constructor(contact: ClusterContact, clock: Pick<Clock, "now"> & HoldsHost) {
     this.contact = contact;
     this.#clock = clock;
     this.#writer = new DeviceWriter(clock, () => this.cache.clear(true));
     this.cache = new RecordCache(this.#writer, () => clock.wall());
-    this.outbox = new Outbox(this.#writer, (keys) => this.#notify(keys));
+    this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
   }
 
   /**
@@ -66,6 +71,10 @@ export class Device {
   get isUsable(): boolean {
     if (this.#disk === undefined) return false;
     return this.contact.view !== undefined || (this.#strictBuckets !== undefined && !this.contact.isRefused);
+  }
+
+  get isOpen(): boolean {
+    return this.#disk !== undefined;
   }
 
   /** How much longer to wait for a link. Waits longer without a local answer, because a false "not found" is worse. */
@@ -103,7 +112,7 @@ export class Device {
   /** A departed node deletes its copies, including the cache. The outbox is kept for this browser's next store. */
   close(hasDeparted: boolean): void {
     if (hasDeparted) this.cache.clear();
-    for (const row of this.inFlight) this.outbox.saveAhead(row);
+    this.outbox.close();
     this.#writer.close();
     this.#catchUp();
     this.#disk?.close();
@@ -133,14 +142,41 @@ export class Device {
 
   /** Caches the nodes' reply for a key, and returns it merged with what the device knows. */
   over(key: Key, received: DvvSet, since: CompleteSince): Overlaid {
-    if (this.#disk === undefined && this.outbox.rowsOf(key).length === 0) return { set: received, isLocal: false };
+    if (this.#disk === undefined && this.outbox.rowsOf(key).length === 0)
+      return { set: received, isLocal: false, stored: received, isCached: false };
     // A complete reply replaces the cached record. Merging would keep a value whose tombstone has been reaped.
     const isNewer = since !== undefined && this.cache.isConfirmedSince(key, since);
     const replaces = since !== undefined && !isNewer && this.contact.trustsAbsence;
     const known = replaces ? received : sync(received, this.cache.get(key));
     if (this.#disk !== undefined) this.cache.set(key, known, { isConfirmed: replaces });
     const set = this.outbox.over(key, known);
-    return { set, isLocal: !equal(set, isNewer ? known : received) };
+    const confirmed = isNewer ? known : received;
+    return { set, isLocal: !equal(set, confirmed), stored: known, isCached: !equal(known, confirmed) };
+  }
+
+  /** The key's entries, without those of this tab's calls in flight. A read does not see a write that is called later. */
+  rowsToRead(key: Key): Row[] {
+    const { holds } = this.outbox;
+    return this.outbox.rowsOf(key).filter((row) => !holds.isOwn(row) || !holds.isInCall(row));
+  }
+
+  /**
+   * Returns what a write of the key builds on: the `stored` record, the finished writes in the outbox, and the entries
+   * of this tab's `earlier` calls. The entry of any other call in flight is left out, because that call may run its
+   * change again, which would then be applied twice.
+   */
+  baseOf(key: Key, stored: DvvSet, earlier: readonly Row[] = []): Base {
+    const { outbox } = this;
+    const rows = outbox.rowsOf(key).filter((row) => {
+      if (row.write === undefined || (outbox.holds.isInCall(row) && !earlier.includes(row))) return false;
+      // A guess that lies beside the real value is a conflict. Building on it would drop it before anybody saw it.
+      return row.guess === undefined || !hasUnseenValue(stored, row);
+    });
+    const isKnown = stored.siblings.length > 0 || rows.some(({ guess }) => guess === undefined);
+    return {
+      set: outbox.over(key, stored, rows),
+      standing: isKnown ? "known" : rows.length > 0 ? "guessed" : "unknown",
+    };
   }
 
   /**
@@ -158,7 +194,7 @@ export class Device {
   }
 
   knows(key: Key): boolean {
-    return this.outbox.over(key, this.cache.get(key)) !== EMPTY;
+    return this.outbox.over(key, this.cache.get(key), this.rowsToRead(key)) !== EMPTY;
   }
 
   /**
@@ -198,6 +234,10 @@ export class Device {
   #notify(keys: readonly Key[]): void {
     for (const watcher of this.#watchers) watcher(keys);
   }
+}
+
+function hasUnseenValue({ siblings }: DvvSet, { clock }: Row): boolean {
+  return siblings.some(({ value, dots }) => value !== null && !dots.every((dot) => covers(clock, dot)));
 }
 
 function asksForOwners({ pr = 0, pw = 0, dw = 0 }: Partial<Record<"pr" | "pw" | "dw", number | undefined>>): boolean {

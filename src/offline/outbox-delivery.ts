@@ -3,30 +3,31 @@
  * Every open tab of the browser does this for all entries, so the entries of a closed tab are delivered too. Where Web
  * Locks are available, the tabs take turns. Otherwise two tabs may send the same entry, which is harmless.
  *
+ * A light client needs only one link, because the member at its other end gathers the quorum.
+ *
  * An entry that the cluster rejects stays in the outbox, is reported once, and is retried every RETRY_MS_MAX.
  * `guest-outbox.ts` handles the denials and rate limits of guests.
  */
 
 import { AccessError, OverloadedError } from "../base/errors.ts";
-import { REQUEST_MS, isAbsence } from "../store/buckets/kept-requests.ts";
+import { REQUEST_MS, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
-import { descends } from "../core/replica/dvvset.ts";
+import { EMPTY, descends } from "../core/replica/dvvset.ts";
 import type { Device } from "./device.ts";
-import { type Row, recordOf } from "./outbox.ts";
+import type { Guesses } from "./guesses.ts";
+import { type Row, asStored, needsRead, recordOf } from "./outbox-row.ts";
 
 const SOON_MS: Millis = 50;
 const RETRY_MS: Millis = 1_000;
 const RETRY_MS_MAX: Millis = 30_000;
-/** The longest that a call can reserve its entry, whatever the wall clock says. This covers the call's two attempts. */
-export const HELD_MS_MAX: Millis = 5_000;
 /** Stop waiting for a stored write after a quorum has had no trace of it for this long: its node has not returned. */
 const TRACELESS_MS: Millis = 7 * 86_400_000;
 const KEY_CONCURRENCY = 32;
 
 export interface DeliveryHost extends Pick<
   RequestHost,
-  "read" | "send" | "now" | "wall" | "after" | "closed" | "guest"
+  "read" | "send" | "self" | "now" | "wall" | "after" | "closed" | "guest"
 > {
   inTurnOfTabs(work: () => Promise<void>): Promise<void>;
   undeliverable(key: Key, error: Error): void;
@@ -35,15 +36,18 @@ export interface DeliveryHost extends Pick<
 export class OutboxDelivery {
   readonly #host: DeliveryHost;
   readonly #device: Device;
+  readonly #guesses: Guesses;
   #failures = new WeakMap<Row, { readonly retryAt: Millis; readonly waitMs: Millis }>();
   readonly #refused = new WeakSet<Row>();
   /** The keys to check in the next pass. Entries that need more nodes are skipped until the status changes. */
   readonly #keys = new Set<Key>();
   #reachable = 0;
+  #present = 0;
   #timer: { readonly at: Millis; readonly cancel: () => void } | undefined;
   #isRunning = false;
 
-  constructor(host: DeliveryHost, device: Device) {
+  constructor(host: DeliveryHost, device: Device, guesses: Guesses) {
+    this.#guesses = guesses;
     this.#host = host;
     this.#device = device;
     device.watch((keys) => this.#wake(keys));
@@ -51,13 +55,12 @@ export class OutboxDelivery {
   }
 
   onStatus(): void {
-    const reachable = this.#device.contact.count();
-    if (reachable === this.#reachable) return;
-    if (reachable > this.#reachable)
-      for (const key of this.#device.outbox.keys())
-        for (const row of this.#device.outbox.rowsOf(key)) this.#failures.delete(row);
-    this.#reachable = reachable;
-    this.#wake(this.#device.outbox.keys());
+    const { contact, outbox } = this.#device;
+    const [reachable, present] = [contact.count(), contact.presentHolders];
+    if (reachable === this.#reachable && present === this.#present) return;
+    if (reachable > this.#reachable || present !== this.#present) this.#failures = new WeakMap();
+    [this.#reachable, this.#present] = [reachable, present];
+    this.#wake(outbox.keys());
   }
 
   /** A guest's rights have changed, or its access has ended. */
@@ -68,8 +71,8 @@ export class OutboxDelivery {
 
   /** Whether the key has an entry that no node has stored yet. Later writes must queue behind such an entry. */
   isWaiting(key: Key): boolean {
-    const rows = this.#device.outbox.rowsOf(key);
-    return rows.some((row) => !row.isStored && row.heldUntil === undefined && !this.#isSetAside(row));
+    const { outbox } = this.#device;
+    return outbox.rowsOf(key).some((row) => !row.isStored && !outbox.holds.isInCall(row) && !this.#isSetAside(row));
   }
 
   /** Whether later writes of the key may overtake this entry. */
@@ -78,7 +81,9 @@ export class OutboxDelivery {
   }
 
   #wake(keys: Iterable<Key>, inMs = SOON_MS): void {
-    for (const key of keys) if (this.#device.outbox.rowsOf(key).length > 0) this.#keys.add(key);
+    const { outbox } = this.#device;
+    const isOwnCall = (row: Row) => outbox.holds.isOwn(row) && outbox.holds.isInCall(row);
+    for (const key of keys) if (!outbox.rowsOf(key).every(isOwnCall)) this.#keys.add(key);
     const at = this.#host.now() + inMs;
     if (this.#keys.size === 0 || this.#isRunning || this.#host.closed.aborted) return;
     if (this.#timer !== undefined && this.#timer.at <= at) return;
@@ -114,12 +119,20 @@ export class OutboxDelivery {
 
   /** The time until the entry is due. Infinity while too few nodes are reachable to make progress. */
   #waitOf(row: Row, reachable: number): Millis {
+    const { outbox, contact } = this.#device;
     const guest = this.#host.guest()?.outbox;
-    const needed = guest?.hasEnded ? 0 : row.isStored ? this.#device.contact.writersOf(row.key, row.w) : 1;
-    if (reachable < needed) return Infinity;
+    if (outbox.holds.isOwn(row) && outbox.holds.isInCall(row)) return Infinity;
+    if (guest?.hasEnded !== true) {
+      if (this.#copiesPossible(reachable) < (row.isStored ? contact.writersOf(row.key, row.w) : 1)) return Infinity;
+      if (needsRead(row) && !contact.reachesRing) return Infinity;
+    }
     const retryAt = Math.max(this.#failures.get(row)?.retryAt ?? 0, guest?.resumesAt ?? 0);
-    const heldMs = (row.heldUntil ?? 0) - this.#host.wall();
-    return Math.max(heldMs > HELD_MS_MAX ? 0 : heldMs, retryAt - this.#host.now(), guest?.deferralOf(row) ?? 0);
+    return Math.max(outbox.holds.heldElsewhereMs(row), retryAt - this.#host.now(), guest?.deferralOf(row) ?? 0);
+  }
+
+  #copiesPossible(reachable: number): number {
+    const { contact } = this.#device;
+    return contact.isLight && reachable > 0 ? Math.max(reachable, contact.presentHolders) : reachable;
   }
 
   async #deliverKey(key: Key, reachable: number): Promise<void> {
@@ -134,7 +147,8 @@ export class OutboxDelivery {
   async #attempt(row: Row, reachable: number): Promise<void> {
     let waitMs = Math.min(2 * (this.#failures.get(row)?.waitMs ?? RETRY_MS / 2), RETRY_MS_MAX);
     try {
-      await (row.write === undefined ? this.#confirm(row) : this.#send(row, reachable));
+      if (row.write === undefined) await this.#confirm(row);
+      else await (needsRead(row) ? this.#check(row) : this.#send(row, reachable));
     } catch (error) {
       if (await this.#host.guest()?.outbox.onFailure(row, error)) return;
       const isPassing = isAbsence(error) || error instanceof OverloadedError || error instanceof AccessError;
@@ -147,20 +161,48 @@ export class OutboxDelivery {
     this.#failures.set(row, { retryAt: this.#host.now() + waitMs, waitMs });
   }
 
+  /** Reads the key of an entry that was made without knowing it. The entry that results is sent in the next pass. */
+  async #check({ key }: Row): Promise<void> {
+    const device = this.#device;
+    const since = device.cache.tick;
+    try {
+      const got = await keptGet(this.#host, key, {});
+      const { stored } = device.over(key, got.set, got.reached ? since : undefined);
+      if (this.#guesses.isAnswer(got)) this.#guesses.settle(key, stored);
+    } catch (error) {
+      if (!(error instanceof AccessError)) throw error;
+      // A guest may be allowed to write a key that it cannot read. If it is not, the put is refused.
+      this.#guesses.settle(key, EMPTY);
+    }
+  }
+
   async #send(row: Row, reachable: number): Promise<void> {
     const { outbox, contact } = this.#device;
-    const { key, operation, at, pw, dw } = row;
+    const { key, operation, at, pw, dw, reapAfterMs, sentAt } = row;
+    if (reapAfterMs !== undefined) {
+      if (sentAt === undefined) return outbox.amend(row, { ...row, sentAt: this.#host.wall() });
+      if (this.#host.wall() - sentAt >= reapAfterMs) return outbox.track(asStored(row));
+    }
     const w = contact.writersOf(key, row.w);
-    const quorum = reachable < w ? { w: 1, pw: 0, dw: 0 } : { w, pw, dw };
     // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
-    const write = { ...row.write!, operation, at, ...quorum, policy: "siblings" } as const;
-    const { report } = await this.#host.send(key, write, { timeoutMs: REQUEST_MS });
+    const write = { ...row.write!, operation, at, policy: "siblings" } as const;
+    const send = (quorum: Pick<Row, "w" | "pw" | "dw">) =>
+      this.#host.send(key, { ...write, ...quorum }, { timeoutMs: REQUEST_MS });
+    const asked =
+      this.#copiesPossible(reachable) < w
+        ? undefined
+        : await send({ w, pw, dw }).catch((error: unknown) => {
+            // A light client cannot know which nodes its member reaches. One copy takes the write off the device.
+            if (row.isStored || !contact.isLight || !isAbsence(error)) throw error;
+            return undefined;
+          });
+    if (asked === undefined) await send({ w: 1, pw: 0, dw: 0 });
     // A tab with another grant may have marked the entry as refused in the meantime.
     const isMarked = outbox.has(row) && outbox.find(key, operation) === undefined;
     if (!isMarked && !outbox.rowsOf(key).includes(row)) return;
     this.#device.wrote(key, recordOf(row), true);
-    if (quorum.w === w && report.answered.length >= w) outbox.remove(row);
-    else if (!row.isStored) outbox.track({ ...row, isStored: true, heldUntil: undefined });
+    if (asked !== undefined && asked.report.answered.length >= w) outbox.remove(row);
+    else if (!row.isStored) outbox.track(asStored(row));
   }
 
   /** Gets a quorum to acknowledge a stored write. Writing it as a new version could resurrect a replaced value. */

@@ -1,90 +1,56 @@
 /**
- * This browser's writes that have not reached their quorum. There are two kinds of entry (`Row`):
+ * This browser's writes that have not reached their quorum; `outbox-row.ts` describes the entries.
  *
- * - An entry with a `write` includes the actor of its dot. Every coordinator creates the same version from it, so any
- *   tab may send it any number of times, and it cannot reappear after being replaced
- *   (`core/replica/operation-dots.ts`).
- * - An entry without a `write` represents a write that a node has stored under a dot of the node's choosing. Hints and
- *   repair replicate that write. The entry is never written as a new version, and only waits for a quorum to confirm
- *   it.
- *
- * A later write replaces any entry that it has seen, so a key that is edited repeatedly has only one entry.
+ * A later write replaces any entry that it has seen, so a key that is edited repeatedly has only one entry. The entry of
+ * a call that is still in flight replaces none yet, because the call may fail.
  *
  * A guest's refused entry keeps its name on disk, so that one atomic write marks it. It counts toward the limits, but
  * is neither shown nor sent.
  *
- * Limits: OUTBOX_ROWS_MAX entries and OUTBOX_BYTES_MAX bytes. To make room, entries that a node has stored are evicted,
- * oldest first.
+ * Limits: OUTBOX_ROWS_MAX entries and OUTBOX_BYTES_MAX bytes. To make room, entries that a node has stored give up
+ * their values, oldest first, and are evicted only if there are too many entries.
  */
 
-import { crc32 } from "../base/crc32.ts";
-import { type AccessError, OutboxFullError, StorageError } from "../base/errors.ts";
+import { OutboxFullError, StorageError } from "../base/errors.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
-import type { ClientWrite } from "../core/protocol/message.ts";
-import { type Clock, type DvvSet, EMPTY, descends, sync, update } from "../core/replica/dvvset.ts";
+import { type DvvSet, clocksEqual, descends, sync } from "../core/replica/dvvset.ts";
 import type { DeviceEntry } from "../driver/device-disk.ts";
 import { LiveSource } from "../store/live.ts";
 import type { DeviceWriter } from "./device-writer.ts";
+import { Holds, type HoldsHost } from "./holds.ts";
+import { ROW, type Row, asStored, nameOf, recordOf, released } from "./outbox-row.ts";
+
+export { type Origin, ROW, type Row } from "./outbox-row.ts";
 
 export const OUTBOX_ROWS_MAX = 10_000;
 export const OUTBOX_BYTES_MAX = 32 * 2 ** 20;
-export const ROW = "outbox/";
+/** Other tabs are told of a call's entry after this delay. Most calls end sooner, and need not disturb them. */
+const ANNOUNCE_MS: Millis = 100;
 
-/** An outbox entry. It is stored on disk in exactly this shape. */
-export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw"> {
-  readonly key: Key;
-  /** Covers the write and every version that it replaces. */
-  readonly clock: Clock;
-  readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
-  /** True if at least one node has stored the write. */
-  readonly isStored: boolean;
-  /** Until this wall-clock time, the call that created the entry is in flight and may still withdraw it. */
-  readonly heldUntil?: Millis | undefined;
-  /** Set if a guest wrote the entry. */
-  readonly origin?: Origin;
-  /** Set once members have refused the entry. */
-  readonly refusal?: Pick<AccessError, "message" | "reason" | "role" | "action" | "target" | "allowed"> | undefined;
-}
-
-/** The access under which a guest made a write; see `guest-outbox.ts`. */
-export interface Origin {
-  /** The role and the scopes. */
-  readonly terms: string;
-  /** The grant's id. Undefined if a login supplies the grants. */
-  readonly grant: string | undefined;
-}
-
-const records = new WeakMap<Row, DvvSet>();
-
-/** Returns the record that a coordinator creates from the entry. Empty if the entry has no `write`. */
-export function recordOf(row: Row): DvvSet {
-  if (row.write === undefined) return EMPTY;
-  if (!records.has(row)) {
-    const { value, context, actor } = row.write;
-    const version = { operation: row.operation, at: row.at, value, checksum: value === null ? 0 : crc32(value) };
-    records.set(row, update(EMPTY, context, actor!, version).set);
-  }
-  return records.get(row)!;
-}
-
-/** The common prefix of the names of a key's entries on the device's disk. */
-export const rowsPrefix = (key: Key): string => `${ROW}${key}\0`;
-const nameOf = ({ key, operation }: Row): string => rowsPrefix(key) + operation;
 const bytesOf = ({ key, write }: Row): number => key.length + (write?.value?.length ?? 0);
 
 export class Outbox {
   readonly count = new LiveSource(0, "live");
   readonly refused = new Set<Row>();
+  readonly holds: Holds;
+  readonly #host: HoldsHost;
   readonly #writer: DeviceWriter;
   readonly #changed: (keys: readonly Key[]) => void;
   /** The entries by name, oldest first. */
   readonly #rows = new Map<string, Row>();
   readonly #byKey = new Map<Key, readonly Row[]>();
-  /** Entries that are being written to disk. They already count toward the limits. */
-  readonly #saving = new Set<Row>();
+  /** The held entries that other tabs have not been told of. */
+  readonly #unannounced = new Set<Row>();
+  /** The names of held entries that neither the disk nor another tab has been given, so that no delete is needed. */
+  readonly #unwritten = new Set<string>();
+  #cancelAnnouncing: (() => void) | undefined;
+  /** The number of new entries that are being written to disk. They already count toward the limits. */
+  #saving = 0;
   #bytes = 0;
 
-  constructor(writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
+  constructor(host: HoldsHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
+    this.holds = new Holds(host, writer);
+    this.#host = host;
     this.#writer = writer;
     this.#changed = changed;
   }
@@ -107,16 +73,42 @@ export class Outbox {
     return this.#rows.has(nameOf(row));
   }
 
-  /** Returns the record as it will be once the key's entries have been delivered. */
-  over(key: Key, set: DvvSet): DvvSet {
-    return this.rowsOf(key).reduce((merged, row) => (row.write ? sync(merged, recordOf(row)) : merged), set);
+  /** Whether other tabs may be showing this entry. */
+  isAnnounced(row: Row): boolean {
+    return !this.#unannounced.has(row);
+  }
+
+  /** Returns the record as it will be once the key's entries, or the given ones, have been delivered. */
+  over(key: Key, set: DvvSet, rows = this.rowsOf(key)): DvvSet {
+    return rows.reduce((merged, row) => (row.write ? sync(merged, recordOf(row)) : merged), set);
+  }
+
+  /**
+   * Adds the entry of a call that is in flight in place of `former`, and starts to save it. Returns false, and changes
+   * nothing, if that is not possible.
+   */
+  hold(row: Row, former?: Row): boolean {
+    const replaced = former === undefined ? [] : [former];
+    const name = nameOf(row);
+    // A refused entry of the same write must outlast this call.
+    if (this.#rows.get(name)?.refusal !== undefined || !this.#makeRoom(row, () => replaced)) return false;
+    const isAnnounced = former !== undefined && this.isAnnounced(former);
+    if (!this.#rows.has(name) && !this.#writer.isPending(name)) this.#unwritten.add(name);
+    this.#writer.set(name, { value: () => (this.#unwritten.delete(name), row), isAnnounced });
+    this.holds.add(row);
+    if (!isAnnounced) this.#unannounced.add(row);
+    this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
+    this.#replace(row.key, replaced, row);
+    this.#writer.flushSoon();
+    return true;
   }
 
   /** Adds a write that no node is known to have. Resolves once the write would survive closing this tab. */
   async queue(row: Row, wasSent: boolean): Promise<void> {
     if (!this.#makeRoom(row)) throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
-    this.#saving.add(row);
-    this.#bytes += bytesOf(row);
+    const [count, bytes] = this.has(row) ? [0, 0] : [1, bytesOf(row)];
+    this.#saving += count;
+    this.#bytes += bytes;
     this.#save(row);
     try {
       await this.#writer.flush(true);
@@ -127,9 +119,10 @@ export class Outbox {
           "Free disk space or allow this site to store data, then retry.",
       );
     } finally {
-      this.#saving.delete(row);
-      this.#bytes -= bytesOf(row);
+      this.#saving -= count;
+      this.#bytes -= bytes;
     }
+    if (row.holder !== undefined && this.#writer.isOpen) this.holds.add(row);
     this.#replace(row.key, this.#replacedBy(row), row);
   }
 
@@ -138,14 +131,15 @@ export class Outbox {
     if (!this.#makeRoom(row)) return this.remove(row);
     this.#save(row, true);
     this.#replace(row.key, this.#replacedBy(row), row);
+    // The disk must not keep the value of an entry that may no longer be sent.
+    if (row.write === undefined) this.#writer.flushSoon();
   }
 
-  /** Saves the entry of a call that is still in flight, in case the tab crashes. Returns false if there is no room. */
-  saveAhead(row: Row): boolean {
-    if (this.#rows.size >= OUTBOX_ROWS_MAX || this.#bytes + bytesOf(row) > OUTBOX_BYTES_MAX) return false;
+  /** Puts `row` in the place of an entry, as a different form of the same write. */
+  amend(former: Row, row: Row): void {
     this.#save(row);
-    this.#writer.flush().catch(() => undefined);
-    return true;
+    this.#replace(row.key, [former], row);
+    this.#writer.flushSoon();
   }
 
   /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
@@ -154,7 +148,7 @@ export class Outbox {
   }
 
   refuse(row: Row, refusal: Row["refusal"]): void {
-    const refused = { ...row, refusal, heldUntil: undefined };
+    const refused = { ...released(row), refusal };
     this.#save(refused);
     // If the disk fails, it still has the unmarked entry, which the next visit sends again.
     this.#writer.flush(true).catch(() => undefined);
@@ -165,6 +159,18 @@ export class Outbox {
     this.#replace(row.key, [row]);
   }
 
+  /** Removes the entry of a call that has failed. The disk follows at once, or the next visit would send the write. */
+  withdraw(row: Row): void {
+    this.remove(row);
+    this.#writer.flushSoon();
+  }
+
+  /** Leaves the entries that this tab holds to the other tabs, and to the next visit. */
+  close(): void {
+    this.#announce();
+    this.holds.end();
+  }
+
   /** Returns the device entries that would delete the whole outbox. */
   deletions(): DeviceEntry[] {
     return [...this.#rows.keys()].map((name) => [name, undefined]);
@@ -172,17 +178,15 @@ export class Outbox {
 
   /** Loads entries from the disk or from another tab. */
   load(entries: readonly DeviceEntry[]): void {
-    const keys = new Set<Key>();
+    // The entries of a tab whose lease has ended can be sent now.
+    const keys = new Set<Key>(this.holds.load(entries) ? this.keys() : []);
     const rows = entries.filter(([name]) => name.startsWith(ROW)) as [string, Row | undefined][];
     for (const [name, row] of rows.sort((a, b) => (a[1]?.at ?? 0) - (b[1]?.at ?? 0))) {
       const before = this.#rows.get(name);
       // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
-      const isSame =
-        before?.isStored === row?.isStored &&
-        before?.heldUntil === row?.heldUntil &&
-        before?.refusal?.message === row?.refusal?.message &&
-        before?.write?.actor === row?.write?.actor;
-      if (isSame || this.#writer.isPending(name)) continue;
+      if (isSame(before, row) || this.#writer.isPending(name)) continue;
+      // Two tabs are making the same write, such as the same `create`. Each goes on with its own entry.
+      if (before !== undefined && row?.heldUntil !== undefined && this.holds.isOwn(before)) continue;
       if (before !== undefined) this.#drop(before);
       if (row !== undefined) this.#add(row);
       const key = (row ?? before)?.key;
@@ -196,37 +200,61 @@ export class Outbox {
     const { key, clock, operation } = row;
     const same = this.#rows.get(nameOf(row));
     const rows = same?.refusal ? [same, ...this.rowsOf(key)] : this.rowsOf(key);
-    // Among the writes that nodes stored under their own dots, only the latest for each key is tracked.
-    return rows.filter((old) => !old.write || old.operation === operation || descends(clock, old.clock));
+    return rows.filter((old) => {
+      if (old.operation === operation) return true;
+      // Another call of this tab ends its own entry.
+      if (old.heldUntil !== undefined && this.holds.isOwn(old)) return false;
+      // Among the writes that nodes stored under their own dots, only the latest for each key is tracked.
+      return !old.write || descends(clock, old.clock);
+    });
   }
 
   #replace(key: Key, old: readonly Row[], row?: Row): void {
     for (const each of old) {
+      const name = nameOf(each);
       this.#drop(each);
-      if (each.operation !== row?.operation) this.#writer.set(nameOf(each), { isAnnounced: true });
+      if (each.operation === row?.operation) continue;
+      if (this.#unwritten.delete(name)) this.#writer.cancel(name);
+      else this.#writer.set(name, { isAnnounced: true });
     }
     if (row !== undefined) this.#add(row);
     this.count.set(this.#rows.size - this.refused.size);
     this.#changed([key]);
   }
 
-  #makeRoom(row: Row): boolean {
-    const fits = (): boolean => {
-      const replaced = this.#replacedBy(row);
+  #makeRoom(row: Row, replacedBy = () => this.#replacedBy(row)): boolean {
+    const excess = () => {
+      const replaced = replacedBy();
       const bytes = replaced.reduce((sum, old) => sum - bytesOf(old), this.#bytes + bytesOf(row));
-      return this.#rows.size + this.#saving.size - replaced.length < OUTBOX_ROWS_MAX && bytes <= OUTBOX_BYTES_MAX;
+      if (this.#rows.size + this.#saving - replaced.length >= OUTBOX_ROWS_MAX) return "entries";
+      return bytes > OUTBOX_BYTES_MAX ? "bytes" : undefined;
     };
-    if (fits()) return true;
-    for (const old of this.#rows.values()) {
+    let over = excess();
+    for (const old of over === undefined ? [] : this.#rows.values()) {
       if (!old.isStored) continue;
-      this.remove(old);
-      if (fits()) return true;
+      if (over === "entries") this.remove(old);
+      else if (old.write !== undefined) this.amend(old, asStored(old, false));
+      over = excess();
+      if (over === undefined) break;
     }
-    return false;
+    return over === undefined;
   }
 
   #save(row: Row, isOptional = false): void {
-    this.#writer.set(nameOf(row), { value: () => row, isAnnounced: true, isOptional });
+    const name = nameOf(row);
+    this.#unwritten.delete(name);
+    // The earlier form of the entry must not be announced after this one.
+    this.#unannounced.delete(this.#rows.get(name)!);
+    this.#writer.set(name, { value: () => row, isAnnounced: true, isOptional });
+  }
+
+  #announce(): void {
+    this.#cancelAnnouncing?.();
+    this.#cancelAnnouncing = undefined;
+    const entries = [...this.#unannounced].map((row): DeviceEntry => [nameOf(row), row]);
+    this.#unannounced.clear();
+    for (const [name] of entries) this.#unwritten.delete(name);
+    this.#writer.announce(entries);
   }
 
   #add(row: Row): void {
@@ -243,7 +271,20 @@ export class Outbox {
     if (others.length === 0) this.#byKey.delete(row.key);
     else this.#byKey.set(row.key, others);
     this.refused.delete(row);
+    this.holds.delete(row);
+    this.#unannounced.delete(row);
     this.#rows.delete(nameOf(row));
     this.#bytes -= bytesOf(row);
   }
+}
+
+function isSame(a: Row | undefined, b: Row | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  const fields = ["isStored", "holder", "heldUntil", "guess", "clearsUntil", "sentAt"] as const;
+  return (
+    fields.every((field) => a[field] === b[field]) &&
+    a.refusal?.message === b.refusal?.message &&
+    a.write?.actor === b.write?.actor &&
+    clocksEqual(a.clock, b.clock)
+  );
 }

@@ -4,21 +4,23 @@
  */
 
 import type { Bucket, BucketOptions, Codec, SchemaOptions } from "../../api.ts";
-import { BulkWriteError } from "../../base/errors.ts";
 import { FUNCTION, InvalidArgumentError, parseArgument, parseOptions } from "../../driver/arguments.ts";
-import { timeLeft } from "../../driver/time-limit.ts";
 import { decodeJson } from "../../reconcile/canonical-json.ts";
 import { EMPTY_RECORD, type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
-import { entriesOf } from "../../store/buckets/bulk-calls.ts";
-import { CHANGE_INTENT, extensionHost } from "../../store/extension-host.ts";
+import { PUT_CHANGES, type PutChanges, entriesOf } from "../../store/buckets/bulk-calls.ts";
+import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CODEC_RUNS } from "../../store/change-traits.ts";
+import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json } from "../../store/json.ts";
 import { SCHEMA_OPTIONS, type Validator, validatorOf } from "../../store/schema.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
-import { LastViews } from "./last-views.ts";
+import { LastViews, type ViewCall } from "./last-views.ts";
 import {
+  IMPLIED,
   NOTHING,
   type View,
+  actors,
+  guessRank,
   historyOf,
   namesChanged,
   textsOf,
@@ -63,6 +65,7 @@ function plainJson(value: unknown): unknown {
 
 function codecOf(toJson: (value: Fields) => unknown, showMerged = showRecord) {
   const codec: Codec<Fields> = {
+    ...{ [CODEC_RUNS]: actors.newRuns },
     encode: (value) => json().encode(toJson(value)),
     decode(bytes) {
       const record = recordFromJson(decodeJson(bytes, Infinity));
@@ -112,7 +115,7 @@ export function recordBucket(
   // A write reads through its own bucket, because the caller has not seen what that read finds.
   const writer = open({ ...plain, ...codecOf((value) => recordToJson(historyOf(value)!)) });
 
-  /** A put as a function for `update`. Call `onWritten` once its last result has been stored. */
+  /** A put as a function for `update`. Its `call` must be ended. */
   const putOf = (key: string, value: unknown, context: unknown) => {
     if (context !== undefined)
       throw new InvalidArgumentError(
@@ -120,19 +123,22 @@ export function recordBucket(
       );
     const address = addressOf(key);
     const texts = textsOf("The record", toStore(address, value));
-    let onWritten = (): void => undefined;
+    const call = views.call(address);
     const apply = (stored: Fields | undefined): Fields => {
       const record = historyOf(stored) ?? EMPTY_RECORD;
-      const view = views.of(address, record) ?? viewOf(record);
+      const view = call.viewBefore(record) ?? viewOf(record);
       const names = namesChanged(view, texts);
-      const next = written(record, view, texts, names);
+      // The record may exist although the device does not know it, and a schema's defaults must not hide its fields.
+      const defaults = stored === undefined ? names.filter((name) => (value as Fields)[name] === undefined) : [];
+      const filled = written(record, view, texts, defaults, guessRank());
+      const next = written(filled, view, texts, without(names, defaults));
       // The caller knows its own value, but still not the writes of others that were merged with it.
       const own = new Set([...(view.own ?? []), ...names].filter((name) => texts.has(name)));
-      onWritten = () => views.add(address, next, { ...viewOfTexts(texts, view.seen), own });
+      call.wrote(next, { ...viewOfTexts(texts, view.seen), own });
       return showRecord(next);
     };
-    const change = Object.assign(apply, { [CHANGE_INTENT]: ["put", ...[...texts].flat()] });
-    return { key, change, onWritten: () => onWritten() };
+    const change = Object.assign(apply, { [CHANGE_INTENT]: ["put", ...[...texts].flat()], [CHANGE_IS_BLIND]: true });
+    return { key, change, call };
   };
 
   /** What storing the shown value unchanged would write. It differs from the record after an upgrade or a default. */
@@ -149,50 +155,64 @@ export function recordBucket(
     async update(key, change: Change, options) {
       parseArgument("The `change` argument of update", change, FUNCTION, NOTHING);
       const address = addressOf(key);
-      const apply = (stored: Fields | undefined): Fields => {
+      const call = views.call(address);
+      const apply = (stored: Fields | undefined, isGuess = false): Fields => {
         const record = historyOf(stored) ?? EMPTY_RECORD;
+        call.viewBefore(record);
         const texts = textsOf("The result of `change`", toStore(address, change(stored && toShow(address, record))));
         const current = viewOf(record);
         const before = (stored && unchangedView(address, record)) ?? current;
         const { names = namesChanged(before, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
-        const implied = namesChanged(current, texts).filter((name) => !names.includes(name));
-        const upgraded = written(record, { digests: current.digests, seen: undefined }, texts, implied, true);
-        return showRecord(written(upgraded, view, texts, names));
+        const implied = without(namesChanged(current, texts), names);
+        const upgraded = written(
+          record,
+          { digests: current.digests, seen: undefined },
+          texts,
+          implied,
+          isGuess ? guessRank() : IMPLIED,
+        );
+        // Only a form says which fields its user has chosen. Any other field of a guess may come from a default.
+        const guessed = isGuess ? without(names, change[FIELD_EDIT]?.names ?? []) : [];
+        return showRecord(
+          written(written(upgraded, view, texts, guessed, guessRank()), view, texts, without(names, guessed)),
+        );
       };
       const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
-      const { value, result } = await writer.update(key, Object.assign(apply, { [CHANGE_INTENT]: intent }), options);
-      return { value: remember(address, historyOf(value)!), result };
+      const traits = {
+        [CHANGE_INTENT]: intent,
+        [CHANGE_AS_GUESS]: (stored: Fields | undefined) => apply(stored, true),
+      };
+      const { value, result } = await ending([call], writer.update(key, Object.assign(apply, traits), options));
+      const record = historyOf(value)!;
+      // A put that was called later already knows more than this result.
+      return { value: views.hasCalls(address) ? toShow(address, record) : remember(address, record), result };
     },
     async put(key, value, options) {
-      const { change, onWritten } = putOf(key, value, options?.context);
-      const { result } = await writer.update(key, change, options);
-      onWritten();
-      return result;
+      const { change, call } = putOf(key, value, options?.context);
+      return (await ending([call], writer.update(key, change, options))).result;
     },
     async putMany(entries, options) {
       const puts = entriesOf(entries).map(({ key, value, context }) => putOf(key, value, context));
-      // This empty call validates the options, so that the read can take those that it knows.
-      await writer.putMany([], options);
-      const { w: _w, pw: _pw, dw: _dw, policy: _policy, expiresMs: _expires, ...ofRead } = options ?? {};
-      const { timeoutMs } = ofRead;
-      const clock = extensionHost(store, "putMany");
-      const startedAt = clock.now();
-      const keys = puts.map(({ key }) => key);
-      const found = await writer.getMany(keys, ofRead);
-      if (found.unreadable.length > 0) throw found.unreadable[0]!.error;
-      const next = puts.map(({ key, change }, i) => ({
-        key,
-        value: change(found[i]!.value),
-        context: found[i]!.context,
-      }));
-      const left = typeof timeoutMs === "number" && { timeoutMs: timeLeft(clock, startedAt + timeoutMs) };
-      const results = await writer.putMany(next, { ...options, ...left }).catch((error: unknown) => {
-        const done = new Set(error instanceof BulkWriteError ? error.written : []);
-        for (const { key, onWritten } of puts) if (done.has(String(key))) onWritten();
-        throw error;
-      });
-      for (const { onWritten } of puts) onWritten();
-      return results;
+      const writing = (writer as typeof writer & PutChanges<Fields>)[PUT_CHANGES](puts, options);
+      return ending(
+        puts.map(({ call }) => call),
+        writing,
+      );
     },
   };
+}
+
+function without(names: readonly string[], others: readonly string[]): string[] {
+  return names.filter((name) => !others.includes(name));
+}
+
+async function ending<Result>(calls: readonly ViewCall[], writing: Promise<Result>): Promise<Result> {
+  let hasFailed = true;
+  try {
+    const result = await writing;
+    hasFailed = false;
+    return result;
+  } finally {
+    for (const call of calls) call.end(hasFailed);
+  }
 }

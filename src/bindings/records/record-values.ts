@@ -13,7 +13,7 @@ const RECORD = kind("a plain object", (given) => isPlain(given) && isJson(given)
 /** A registered symbol, because a value and the function that receives it may come from different bundles. */
 const HISTORY = Symbol.for("tabring.record-history");
 
-const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8))));
+export const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8))));
 
 /** The value of each field as JSON. */
 export type Texts = ReadonlyMap<string, string>;
@@ -75,27 +75,35 @@ export function namesChanged({ digests }: View, texts: Texts): string[] {
   return [...new Set([...digests.keys(), ...now.keys()])].filter((name) => digests.get(name) !== now.get(name));
 }
 
+/** The rank of a field that a schema has filled in. It loses a conflict with any field that a user has written. */
+export const IMPLIED = 0;
+
+/** The rank of a field that was computed without knowing the record. It loses a conflict with any earlier field. */
+export const guessRank = (): number => -Date.now();
+
 /**
- * Writes the named fields, replacing only the writes that `view` included. With `isImplied`, a schema and not the
- * user has changed the fields, so they get the lowest rank in a conflict.
+ * Writes the named fields, replacing only the writes that `view` included. A `rank` takes the place of the time,
+ * for fields that the user has not chosen.
  */
 export function written(
   record: FieldRecord,
   view: View,
   texts: Texts,
   names: Iterable<string>,
-  isImplied = false,
+  rank?: number,
 ): FieldRecord {
   const changes = [...names].map((name): FieldChange => ({
     name,
     text: texts.get(name),
     // A write outranks those that it leaves as a conflict, even if this device's clock is behind.
-    at: isImplied ? 0 : Math.max(Date.now(), laterThan(record.fields.get(name)?.[0]?.at ?? 0)),
+    at: rank ?? Math.max(Date.now(), laterThan(record.fields.get(name)?.[0]?.at ?? 0)),
     replaces: ({ step, text }) =>
       // Replacing an equal value loses nothing, and keeps repeated saves from accumulating.
       text === texts.get(name) ||
       (view.seen !== undefined && hasSeen(view.seen, step)) ||
-      ((view.seen === undefined || view.own?.has(name) === true) && digestOf(text) === view.digests.get(name)),
+      // A write of this page gets a new step when its change runs again, so it is recognized by its value too.
+      ((view.seen === undefined || view.own?.has(name) === true || actors.owns(step)) &&
+        digestOf(text) === view.digests.get(name)),
   }));
   return changed(record, changes, () => actors.next([...record.seen]));
 }

@@ -9,6 +9,8 @@ import { timeLeft, within } from "../../driver/time-limit.ts";
 import { ClusterContact } from "../../offline/cluster-contact.ts";
 import { DeviceRequests } from "../../offline/device-requests.ts";
 import { Device } from "../../offline/device.ts";
+import { Drafts } from "../../offline/drafts.ts";
+import { Guesses } from "../../offline/guesses.ts";
 import { type DeliveryHost, OutboxDelivery } from "../../offline/outbox-delivery.ts";
 import type { Guest } from "../access/guest.ts";
 import { LiveSource } from "../live.ts";
@@ -30,6 +32,7 @@ export interface BucketHost extends RequestHost, MergeRules {
   readonly device: Device;
   /** The requests of buckets with `offline: "keep"`. */
   readonly kept: DeviceRequests;
+  readonly drafts: Drafts;
   readonly followed: FollowedPrefixes;
   readonly expired: ExpiredKeys;
   readonly operations: OperationUses;
@@ -96,9 +99,12 @@ export function bucketHost(
   const inTurnOfTabs = <Result>(name: string, work: () => Promise<Result>, waitMs?: Millis) =>
     parts().inTurnOfTabs?.(`tabring/${parts().cluster}/${name}`, work, waitMs) ?? work();
   const device = new Device(new ClusterContact(store, storeHost), requests);
+  const drafts = new Drafts(requests, device, (key) => followed.recordOf(key)?.set ?? device.cache.get(key));
+  const guesses = new Guesses({ ...requests, undeliverable }, device, drafts);
   const delivery = new OutboxDelivery(
     { ...requests, undeliverable, inTurnOfTabs: (work) => inTurnOfTabs("outbox", work) },
     device,
+    guesses,
   );
   // Refused writes must be listed as soon as they are loaded, even if no call has been made.
   device.watch(guest);
@@ -106,7 +112,7 @@ export function bucketHost(
     device.outbox.count.end();
     refusedWrites.end();
   });
-  const followed = new FollowedPrefixes({
+  const followed: FollowedPrefixes = new FollowedPrefixes({
     ...requests,
     device,
     onRead: (key, set) => expired.onRead(key, set),
@@ -131,7 +137,8 @@ export function bucketHost(
     expired,
     seen: new SeenVersions(),
     device,
-    kept: new DeviceRequests(requests, storeHost, device, delivery),
+    drafts,
+    kept: new DeviceRequests(requests, storeHost, { device, drafts, guesses, delivery }),
     onStatus() {
       device.onStatus();
       delivery.onStatus();

@@ -3,7 +3,7 @@
  * context of earlier reads to its writes. The options are documented in `api/buckets.ts`.
  */
 
-import type { Bucket, BucketGetResult, BucketOptions, BucketPutResult, Context, GetResult } from "../../api.ts";
+import type { Bucket, BucketGetResult, BucketOptions, BucketPutResult, Context } from "../../api.ts";
 import { AccessError, OperationReusedError, QuorumError, TooManySiblingsError } from "../../base/errors.ts";
 import { type RequestCall, type RequestOptions, bucketOptions, requestOptions } from "../call-options.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
@@ -14,16 +14,20 @@ import { FUNCTION, TEXT, parseArgument } from "../../driver/arguments.ts";
 import { parseOperation, parseValue } from "../../driver/request.ts";
 import { asError } from "../../driver/request-errors.ts";
 import { within } from "../../driver/time-limit.ts";
+import type { Looked } from "../../offline/device-requests.ts";
+import type { Planner } from "../../offline/draft.ts";
+import { CODEC_RUNS, type Runs } from "../change-traits.ts";
 import { expiring } from "../expiry.ts";
 import type { Validator } from "../schema.ts";
 import { decodeContext, encodeContext } from "../../wire/context.ts";
+import { BucketDrafts } from "./bucket-drafts.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
 import { sealOf } from "./bucket-seal.ts";
-import { bulkCalls } from "./bulk-calls.ts";
-import { type Kept, REQUEST_MS, endOf } from "./kept-requests.ts";
+import { type BulkSteps, bulkCalls } from "./bulk-calls.ts";
+import { REQUEST_MS, endOf } from "./kept-requests.ts";
 import { type KeyForms, formsOf } from "./key-forms.ts";
-import { type BucketSteps, type Write, create, update } from "./read-modify-write.ts";
+import { type BucketSteps, Creation, Update, type Write } from "./read-modify-write.ts";
 import type { ReadOptions, Timed, WriteOptions } from "./request-host.ts";
 import { VersionReader } from "./versions.ts";
 import { type OnFound, watchKey } from "./watch.ts";
@@ -53,6 +57,7 @@ export function makeBucket<Value>(
   const seal = sealOf(host.cluster(), options);
   const versions = new VersionReader(host, name, options, seal);
   const lists = new BucketLists(host, name, options, versions);
+  const drafts = new BucketDrafts(host, offline === "keep" ? quorums : undefined);
   /** Copies the bytes, because the codec may reuse its buffer. */
   const encode = (address: Key, value: Value): Uint8Array =>
     parseValue(codec.encode(validator ? (validator.write(address, value) as Value) : value));
@@ -99,7 +104,7 @@ export function makeBucket<Value>(
   const halved = (asked: ReadOptions): ReadOptions => ({ ...asked, endsAt: (host.now() + timed(asked).endsAt!) / 2 });
 
   /** An internal read. The caller does not see the result, so its versions are not marked as seen. */
-  const look = async (address: Key, asked: Read, needsValue = true): Promise<Kept<GetResult>> => {
+  const look = async (address: Key, asked: Read, needsValue = true): Promise<Looked> => {
     const all = { ...quorums, ...asked };
     const got =
       offline === "keep"
@@ -124,8 +129,8 @@ export function makeBucket<Value>(
   };
 
   /** With `offline: "keep"`, a write proceeds even if this read fails. It then becomes a sibling of existing values. */
-  const lookBeforeWrite = (address: Key, asked: ReadOptions, needsValue = false): Promise<GetResult | undefined> =>
-    look(address, halved(asked), needsValue).catch((error: unknown) => {
+  const lookBeforeWrite = (address: Key, asked: ReadOptions, needsValue = false): Promise<Looked | undefined> =>
+    look(address, { ...halved(asked), isBase: true }, needsValue).catch((error: unknown) => {
       if (offline === "keep" && error instanceof QuorumError) return undefined;
       throw error;
     });
@@ -146,7 +151,7 @@ export function makeBucket<Value>(
     const got = seen?.unplaced.length === 0 && !seal ? undefined : await lookBeforeWrite(address, asked);
     if (got !== undefined && seen === undefined) host.seen.add(address, got.clock);
     else if (got !== undefined) host.seen.place(address, got.siblings);
-    return encodeContext({ key: address, clock: host.seen.of(address)?.clock ?? [], first: host.self() });
+    return drafts.contextOf(address, host.seen.of(address)?.clock ?? []);
   };
 
   /**
@@ -154,16 +159,22 @@ export function makeBucket<Value>(
    * is only a sibling of an unseen value would have no effect for readers that merge values, or when the value has the
    * later timestamp.
    */
-  const deleteContext = async (address: Key, asked: Write): Promise<Context> => {
+  const deleteTerms = async (address: Key, asked: Write): Promise<WriteOptions> => {
     // A retry must not remove what others have written since its first attempt.
     const firstAttempt = host.operations.contextOf(address, asked.operation);
     const got = firstAttempt === undefined ? await lookBeforeDelete(address, asked) : undefined;
     const clock = firstAttempt ?? joinClocks(got?.clock ?? [], host.seen.of(address)?.clock ?? []);
-    return encodeContext({ key: address, clock, first: host.self() });
+    return { context: drafts.contextOf(address, clock), ...blindDelete(got?.standing, asked.draft?.at) };
   };
 
+  /** Where values are merged, a delete of a key that the device does not know must find the key's versions later. */
+  const blindDelete = (standing: Looked["standing"], calledAt = host.wall()): WriteOptions =>
+    standing === undefined || standing === "known" || versions.showsNewest || versions.lastWriteWins
+      ? {}
+      : { conditions: { clearsUntil: calledAt } };
+
   /** One replica is enough for this read, because the write quorum decides whether the delete succeeds. */
-  const lookBeforeDelete = (address: Key, asked: ReadOptions): Promise<GetResult | undefined> =>
+  const lookBeforeDelete = (address: Key, asked: ReadOptions): Promise<Looked | undefined> =>
     lookBeforeWrite(address, asked, true).catch((error: unknown) => {
       if (!(error instanceof QuorumError)) throw error;
       // Under last-write-wins a delete needs no context.
@@ -197,11 +208,15 @@ export function makeBucket<Value>(
   const writeFirst = (address: Key, value: Uint8Array, asked: Write): Promise<BucketPutResult | undefined> => {
     const clock = clockOf(address, asked.context);
     const context = encodeContext({ key: address, clock, first: host.firstOwner(address) });
-    return write(address, value, { ...asked, context }, 1).catch((error: unknown) => {
+    return writeAlone(address, value, { ...asked, context });
+  };
+
+  /** Resolves with undefined, and writes nothing, if the coordinator has a version that the context does not cover. */
+  const writeAlone = (address: Key, value: Uint8Array | null, asked: Write): Promise<BucketPutResult | undefined> =>
+    write(address, value, asked, 1).catch((error: unknown) => {
       if (error instanceof TooManySiblingsError) return undefined;
       throw error;
     });
-  };
 
   /** Live values show the write optimistically while `work` runs, and until the members report it. */
   const showing = async <Result extends BucketPutResult | undefined>(
@@ -222,22 +237,70 @@ export function makeBucket<Value>(
     }
   };
 
-  const put = (forms: KeyForms, plain: Uint8Array | null, given: WriteOptions): Promise<BucketPutResult> => {
+  /** Plans a put or a delete with the context that it would get if no node replied. */
+  const putPlanner = (address: Key, plain: Uint8Array | null, asked: Write): Planner => {
+    const calledAt = host.wall();
+    return ({ set, standing }, pending) => {
+      const value = plain && sealed(address, plain);
+      if (asked.context !== undefined) return { value, options: asked };
+      if (seal) versions.unsealed(address, drafts.found(address, { set, standing }).siblings);
+      const seen = host.seen.of(address)?.clock;
+      const planned = (clock: Clock, more?: WriteOptions) => ({
+        value,
+        options: { ...asked, context: drafts.contextOf(address, clock), ...more },
+      });
+      if (seal && host.device.contact.lastWinsPolicy(address, { ...quorums, ...asked }))
+        return planned(set.clock, { policy: "siblings" });
+      if (plain === null && deletesAll) {
+        // A retry uses the context of its first attempt instead.
+        if (host.operations.contextOf(address, asked.operation) !== undefined) return undefined;
+        return planned(joinClocks(set.clock, seen ?? []), blindDelete(standing, calledAt));
+      }
+      return planned(overwrites === "seen" ? joinClocks(seen ?? set.clock, pending) : []);
+    };
+  };
+
+  /** Starts a put or a delete: gives it its operation id, and saves its draft. */
+  const begin = (forms: KeyForms, plain: Uint8Array | null, given: WriteOptions): Write => {
     const asked = { operation: host.newOperation(), isCallersId: given.operation !== undefined, ...given };
     if (host.guest()) asked.operation = host.ids().own(parseOperation(asked.operation));
+    return {
+      ...asked,
+      draft: given.draft ?? drafts.begin(forms, asked, (address) => putPlanner(address, plain, asked)),
+    };
+  };
+
+  /** Writes a followed key without reading it, if the write would otherwise need a read. */
+  const writeFollowed = async (address: Key, value: Uint8Array | null, own: Write) => {
+    const seen = host.seen.of(address);
+    const isDelete = value === null && deletesAll;
+    const needsRead = isDelete || (overwrites === "seen" && seen === undefined);
+    const mayRace = own.isCallersId === true || host.device.contact.lastWinsPolicy(address, { ...quorums, ...own });
+    const found = needsRead && !mayRace ? drafts.followed(address, own.draft) : undefined;
+    if (found === undefined) return undefined;
+    if (seal) versions.unsealed(address, found.siblings);
+    const context = drafts.contextOf(address, joinClocks(found.clock, seen?.clock ?? []));
+    const blind = isDelete && { ...blindDelete(found.standing, own.draft?.at), isChecked: true };
+    const result = await writeAlone(address, value, { ...own, context, ...blind });
+    if (result !== undefined || isDelete) return result;
+    return write(address, value, { ...own, context: (await lookBeforeWrite(address, own))?.context ?? context });
+  };
+
+  const put = (forms: KeyForms, plain: Uint8Array | null, asked: Write): Promise<BucketPutResult> => {
     const writeTo = async (address: Key, value: Uint8Array | null, own: Write) => {
-      const findContext = value === null && deletesAll ? deleteContext : overwrites === "seen" && seenContext;
-      if (seal && own.context === undefined) {
-        // Under last-write-wins the coordinator would also replace values that this key has not been checked against.
-        if (host.device.contact.lastWinsPolicy(address, { ...quorums, ...own })) {
-          const context = (await lookBeforeWrite(address, own))?.context;
-          return write(address, value, { ...own, context, policy: "siblings" });
-        }
-        // A write that replaces nothing needs the check too, because a sibling under another key is unreadable.
-        if (findContext === false) await lookBeforeWrite(address, own);
+      if (own.context !== undefined) return write(address, value, own);
+      const result = own.draft && (await writeFollowed(address, value, own));
+      if (result !== undefined) return result;
+      // Under last-write-wins the coordinator would also replace values that this key has not been checked against.
+      if (seal && host.device.contact.lastWinsPolicy(address, { ...quorums, ...own })) {
+        const context = (await lookBeforeWrite(address, own))?.context;
+        return write(address, value, { ...own, context, policy: "siblings" });
       }
-      if (own.context !== undefined || findContext === false) return write(address, value, own);
-      return write(address, value, { ...own, context: await findContext(address, own) });
+      if (value === null && deletesAll) return write(address, value, { ...own, ...(await deleteTerms(address, own)) });
+      if (overwrites === "seen") return write(address, value, { ...own, context: await seenContext(address, own) });
+      // A write that replaces nothing needs the seal's check too, because a sibling under another key is unreadable.
+      if (seal) await lookBeforeWrite(address, own);
+      return write(address, value, own);
     };
     const { all, fresh } = forms;
     if (all.length > 1 && !isKnown(all[0]!))
@@ -259,12 +322,16 @@ export function makeBucket<Value>(
 
   const timesOfTry = (asked: RequestOptions & Timed) => {
     const write = timed(asked);
-    return { read: offline === "keep" ? halved(write) : write, endsAt: write.endsAt };
+    return { read: { ...(offline === "keep" ? halved(write) : write), isBase: true }, endsAt: write.endsAt };
   };
 
   const steps: BucketSteps<Value> = {
     host,
     versions,
+    drafts,
+    newRuns: (codec as { readonly [CODEC_RUNS]?: () => Runs })[CODEC_RUNS] ?? (() => (run) => run()),
+    isLastWriteWins: (address, asked) =>
+      host.device.contact.lastWinsPolicy(address, { ...quorums, ...asked }) !== undefined,
     encode: (address, value) => sealed(address, encode(address, value)),
     shownAs: (address, value, bytes) =>
       validator ? versions.read(address, [{ value: bytes, at: 0, operation: "" }]).value! : value,
@@ -289,8 +356,27 @@ export function makeBucket<Value>(
       return get(forms, asked);
     });
 
-  const startPut = (all: KeyForms, bytes: Uint8Array | null, asked: WriteOptions) =>
-    start("write", all, asked, (forms) => put(forms, bytes, asked));
+  const startPut = (all: KeyForms, bytes: Uint8Array | null, given: WriteOptions) =>
+    start("write", all, given, (forms) => {
+      const asked = begin(forms, bytes, given);
+      return drafts.during(asked.draft, () => put(forms, bytes, asked));
+    });
+
+  const beginUpdate: BulkSteps<Value>["beginUpdate"] = (all, change, asked) => {
+    const forms = host.guest()?.allowedForms("write", all) ?? all;
+    const call = new Update(steps, change, asked);
+    const draft = drafts.begin(forms, asked, (address) => call.plannerOf(address));
+    let address = forms.fresh;
+    return {
+      draft,
+      async read(own) {
+        await host.inTurn(forms.fresh, own.endsAt, () => Promise.resolve());
+        address = await addressOf(forms, own);
+        return encode(address, await call.readAhead(address, draft, own));
+      },
+      write: async (own) => (await host.inTurn(forms.fresh, own.endsAt, () => call.run(address, draft, own))).result,
+    };
+  };
 
   return {
     ...bulkCalls<Value>({
@@ -303,7 +389,10 @@ export function makeBucket<Value>(
         start("write", all, asked, async ({ fresh }) =>
           host.prepare(fresh, bytes && sealed(fresh, bytes), { ...quorums, ...asked }, { at: host.wall() }),
         ),
-      put: startPut,
+      begin: (all, bytes, asked) => begin(host.guest()?.allowedForms("write", all) ?? all, bytes, asked),
+      beginUpdate,
+      end: (draft) => drafts.end(draft),
+      put: (all, bytes, asked) => start("write", all, asked, (forms) => put(forms, bytes, asked)),
       get: (all, asked) => startGet(all, { ...asked, reportsError: true }),
     }),
     get: async (key, given) => startGet(formsOf(name, key, keys), optionsOf("get", given)),
@@ -315,19 +404,22 @@ export function makeBucket<Value>(
     async create(key, value, given) {
       const all = formsOf(name, key, keys);
       const [bytes, asked] = [encode(all.fresh, value), optionsOf("create", given)];
-      return start("write", all, asked, (forms) =>
-        host.inTurn(forms.fresh, asked.endsAt, async () => {
-          const address = await addressOf(forms, asked);
-          return create(steps, address, sealed(address, bytes), asked);
-        }),
-      );
+      return start("write", all, asked, (forms) => {
+        const call = new Creation(steps, (address) => sealed(address, bytes), asked);
+        const draft = drafts.begin(forms, asked, (address) => call.plannerOf(address));
+        const work = async () => call.run(await addressOf(forms, asked), draft);
+        return drafts.during(draft, () => host.inTurn(forms.fresh, asked.endsAt, work));
+      });
     },
     async update(key, change, given) {
       const [all, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
       parseArgument("The `change` argument of update", change, FUNCTION, "Nothing was sent.");
       return start("write", all, asked, (forms) => {
-        const work = async () => update(steps, await addressOf(forms, asked), change, asked);
-        return host.inTurn(forms.fresh, asked.endsAt, () => host.inTurnOfTabs(forms.fresh, asked.endsAt, work));
+        const call = new Update(steps, change, asked);
+        const draft = drafts.begin(forms, asked, (address) => call.plannerOf(address));
+        const work = async () => call.run(await addressOf(forms, asked), draft);
+        const inTurns = () => host.inTurnOfTabs(forms.fresh, asked.endsAt, work);
+        return drafts.during(draft, () => host.inTurn(forms.fresh, asked.endsAt, inTurns));
       });
     },
     list: (given) => lists.list(given),

@@ -80,7 +80,9 @@ test("one invalid entry or option rejects the call before anything is written", 
 test("an aborted putMany names the keys that were written, were not, and may have been", async () => {
   const bucket = at(0).bucket<number>("aborted");
   const stop = new AbortController();
-  const unsubscribe = bucket.live("k50").subscribe((value) => value !== undefined && stop.abort());
+  const elsewhere = at(1).bucket("aborted").live("k50");
+  const unsubscribe = elsewhere.subscribe((value) => value !== undefined && stop.abort());
+  await cluster.clock.pass(1_000);
   const error = (await failure(bucket.putMany(numbered(200), { signal: stop.signal }))) as BulkWriteError;
   unsubscribe();
   expect(error).toBeInstanceOf(BulkWriteError);

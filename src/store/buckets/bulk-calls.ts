@@ -1,6 +1,6 @@
 /**
  * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, at most REQUESTS_MAX at a time per call. They
- * are not atomic. After a failure no further request starts, and the error gives the outcome for every key.
+ * are not atomic. All writes of a call are on the device before its first request starts. After a failure no further request starts, and the error gives the outcome for every key.
  */
 
 import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
@@ -8,13 +8,15 @@ import { BulkWriteError, IncompleteListError, OverloadedError, TimedOutError } f
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Kinds, OBJECT, TEXT, kind, oneOf, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { within } from "../../driver/time-limit.ts";
+import type { Draft } from "../../offline/draft.ts";
 import { encodeContext } from "../../wire/context.ts";
 import { REQUEST, type RequestOptions } from "../call-options.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { BucketLists } from "./bucket-lists.ts";
 import { endOf, pause } from "./kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
-import type { Timed } from "./request-host.ts";
+import type { Change, Write as Begun } from "./read-modify-write.ts";
+import type { Timed, WriteOptions } from "./request-host.ts";
 
 const REQUESTS_MAX = 32;
 const OVERLOADED_PAUSE_MS = 250;
@@ -33,6 +35,21 @@ interface Write {
   readonly context?: Context | undefined;
 }
 
+/** An update whose draft is saved. */
+interface BegunUpdate {
+  readonly draft: Draft | undefined;
+  /** Reads the key, and returns the unsealed bytes that `write` is going to store. */
+  readonly read: (asked: Asked) => Promise<Uint8Array>;
+  readonly write: (asked: Asked) => Promise<BucketPutResult>;
+}
+
+/** A bucket's internal call for `record()`, whose `putMany` computes its values from a read. */
+export const PUT_CHANGES = Symbol.for("tabring.put-changes");
+
+export interface PutChanges<Value> {
+  [PUT_CHANGES](puts: readonly { key: string; change: Change<Value> }[], options: unknown): Promise<BucketPutResult[]>;
+}
+
 /** The single-key operations that `bucket.ts` provides. */
 export interface BulkSteps<Value> {
   readonly host: BucketHost;
@@ -42,7 +59,12 @@ export interface BulkSteps<Value> {
   readonly encode: (address: Key, value: Value) => Uint8Array;
   /** Throws if the write would be rejected without being sent. */
   readonly check: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => Promise<unknown>;
-  readonly put: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => Promise<BucketPutResult>;
+  /** Saves a write's draft. Returns the options for `put`, after which `end` must be called. */
+  readonly begin: (forms: KeyForms, bytes: Uint8Array | null, asked: WriteOptions) => Begun;
+  readonly put: (forms: KeyForms, bytes: Uint8Array | null, asked: Begun) => Promise<BucketPutResult>;
+  readonly end: (draft: Draft | undefined) => void;
+  /** Like `begin` and `put`, for a value that a change computes from the key's record. */
+  readonly beginUpdate: (forms: KeyForms, change: Change<Value>, asked: Asked) => BegunUpdate;
   /** Returns an unreadable value's error in the result. */
   readonly get: (forms: KeyForms, asked: Asked) => ReturnType<Bucket<Value>["get"]>;
 }
@@ -61,7 +83,7 @@ export function entriesOf<Value>(given: Iterable<BulkEntry<Value>>): Extract<Bul
 
 export function bulkCalls<Value>(
   steps: BulkSteps<Value>,
-): Pick<Bucket<Value>, "getMany" | "putMany" | "deleteMany" | "clear"> {
+): Pick<Bucket<Value>, "getMany" | "putMany" | "deleteMany" | "clear"> & PutChanges<Value> {
   const { host, formsOf } = steps;
   const { context: _, operation: __, intervalMs: ___, ...putKinds } = REQUEST;
   const { expiresMs: _expires, ...deleteKinds } = putKinds;
@@ -111,11 +133,30 @@ export function bulkCalls<Value>(
     // The last write of a key wins. Writing the others too would leave siblings in a bucket that overwrites nothing.
     const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
     for (const { forms, bytes, context } of distinct.values()) await steps.check(forms, bytes, { ...asked, context });
+    const begun = new Map<Key, Begun>();
+    try {
+      for (const [address, { forms, bytes, context }] of distinct)
+        begun.set(address, steps.begin(forms, bytes, { ...asked, context }));
+      return await sendAll(writes, asked, ({ forms, bytes }, own) =>
+        steps.put(forms, bytes, { ...begun.get(forms.fresh)!, ...own }),
+      );
+    } finally {
+      for (const { draft } of begun.values()) steps.end(draft);
+    }
+  };
+
+  const sendAll = async <One extends Pick<Write, "key" | "forms">>(
+    writes: readonly One[],
+    asked: Asked,
+    send: (write: One, asked: Asked) => Promise<BucketPutResult>,
+  ): Promise<BucketPutResult[]> => {
+    const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
     const results = new Map<Key, BucketPutResult>();
     const uncertain = new Set<Key>();
-    const errors = await inParallel(distinct.values(), asked, async ({ forms, bytes, context }, own) => {
+    const errors = await inParallel(distinct.values(), asked, async (write, own) => {
+      const { forms } = write;
       try {
-        results.set(forms.fresh, await steps.put(forms, bytes, { ...own, context }));
+        results.set(forms.fresh, await send(write, own));
       } catch (error) {
         const { code, mayTakeEffect = !UNWRITTEN.test(code!) } = Object(error) as Record<string, string | undefined>;
         if (mayTakeEffect) uncertain.add(forms.fresh);
@@ -124,8 +165,10 @@ export function bulkCalls<Value>(
     });
     if (errors.length === 0) return writes.map(({ forms }) => results.get(forms.fresh)!);
     const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };
+    // A store that has closed cannot withdraw its drafts, so the next visit sends them.
+    const isUncertain = (address: Key) => uncertain.has(address) || host.drafts.isAbandoned(address);
     for (const [address, { key }] of distinct)
-      keys[results.has(address) ? "written" : uncertain.has(address) ? "uncertain" : "unwritten"].push(key);
+      keys[results.has(address) ? "written" : isUncertain(address) ? "uncertain" : "unwritten"].push(key);
     throw new BulkWriteError(keys, errors[0]);
   };
 
@@ -152,6 +195,24 @@ export function bulkCalls<Value>(
         return { key: String(key), forms, bytes: steps.encode(forms.fresh, value), context: own };
       });
       return writeAll(writes, asked);
+    },
+    async [PUT_CHANGES](puts, options) {
+      const asked = optionsOf("putMany", options, putKinds);
+      const writes = puts.map(({ key, change }) => ({ key: String(key), forms: formsOf(key), change }));
+      const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
+      for (const { forms } of distinct.values()) await steps.check(forms, null, asked);
+      const begun = new Map<Key, BegunUpdate>();
+      try {
+        for (const [address, { forms, change }] of distinct)
+          begun.set(address, steps.beginUpdate(forms, change, asked));
+        const errors = await inParallel(distinct, asked, async ([address, { forms }], own) =>
+          steps.check(forms, await begun.get(address)!.read(own), own),
+        );
+        if (errors.length > 0) throw errors[0];
+        return await sendAll(writes, asked, ({ forms }, own) => begun.get(forms.fresh)!.write(own));
+      } finally {
+        for (const { draft } of begun.values()) steps.end(draft);
+      }
     },
     async deleteMany(given, options) {
       const asked = optionsOf("deleteMany", options, deleteKinds);

@@ -44,7 +44,7 @@ export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed
 export interface Shown {
   readonly address: Key;
   readonly versions: readonly Version[];
-  /** Empty while an optimistic local write hides the members' versions. */
+  /** Does not cover this store's writes in flight. Empty while an optimistic write hides the members' versions. */
   readonly clock: Clock;
   /** The device's cache or outbox has contributed data that the members have not reported. */
   readonly isLocal?: boolean;
@@ -175,6 +175,12 @@ export class FollowedKeys {
       this.#own.set(key, { write, stored, cancel: this.#host.after(OWN_MS, end) });
       this.#show([key]);
     };
+  }
+
+  /** The key's record without the outbox's entries. `isLive` means that the members are pushing its changes. */
+  recordOf(key: Key): { readonly set: DvvSet; readonly isLive: boolean } {
+    const { stored } = this.#host.device.over(key, this.#records.get(key) ?? EMPTY, this.#liveSince);
+    return { set: stored, isLive: this.state === "live" && !this.#older };
   }
 
   /** The device's cache or outbox has changed for these keys. */
@@ -319,7 +325,8 @@ export class FollowedKeys {
     this.#deadlines.delete(address);
     // The members report nothing about a key beyond the window, and the cache must not conclude that it is absent.
     if (!this.has(address)) return void this.shown.delete(address);
-    const { set, isLocal } = this.#host.device.over(address, this.#records.get(address) ?? EMPTY, this.#liveSince);
+    const { device } = this.#host;
+    const { set, isLocal, stored: record } = device.over(address, this.#records.get(address) ?? EMPTY, this.#liveSince);
     const own = this.#own.get(address);
     if (own !== undefined) {
       const { write, stored, cancel } = own;
@@ -338,7 +345,9 @@ export class FollowedKeys {
     const deadlines = set.siblings.flatMap(({ value }) => deadlineOf(value) ?? []).filter((at) => at > wall);
     if (deadlines.length > 0) this.#deadlines.set(address, Math.min(...deadlines));
     const versions = set.siblings.map((one) => readableAt(wall, one));
-    this.shown.set(address, { address, versions, clock: set.clock, isLocal });
+    // The dot of a call in flight must not count as seen, or the write of an earlier call would replace it.
+    const { clock } = device.outbox.over(address, record, device.rowsToRead(address));
+    this.shown.set(address, { address, versions, clock, isLocal });
     this.#host.onRead(address, set);
   }
 

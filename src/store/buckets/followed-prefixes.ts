@@ -140,9 +140,19 @@ export class FollowedPrefixes {
 
   /** See `FollowedKeys.writes`. Returns undefined if no window contains the key. */
   writes(key: Key, write: Version): ((stored: Stored | undefined) => void) | undefined {
-    if (this.#all.size === 0) return undefined;
-    const candidates = [...this.#lists.keys(), this.#all.get(nameOf({ prefix: key, isOneKey: true }))];
-    const ends = candidates.flatMap((keys) => (keys?.has(key) === true ? [keys.writes(key, write)] : []));
+    const ends = this.#windowsOf(key).map((keys) => keys.writes(key, write));
     return ends.length === 0 ? undefined : (stored) => ends.forEach((end) => end(stored));
+  }
+
+  /** See `FollowedKeys.recordOf`. Prefers a window that is live. Returns undefined if no window contains the key. */
+  recordOf(key: Key): ReturnType<FollowedKeys["recordOf"]> | undefined {
+    const windows = this.#windowsOf(key);
+    return (windows.find(({ state }) => state === "live") ?? windows[0])?.recordOf(key);
+  }
+
+  #windowsOf(key: Key): FollowedKeys[] {
+    if (this.#all.size === 0) return [];
+    const candidates = [...this.#lists.keys(), this.#all.get(nameOf({ prefix: key, isOneKey: true }))];
+    return candidates.flatMap((keys) => (keys?.has(key) === true ? [keys] : []));
   }
 }

@@ -2,7 +2,7 @@
 
 import type { WantedKeys } from "../../core/follow/followed.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
-import type { Origin, Row } from "../../offline/outbox.ts";
+import type { Origin, Row } from "../../offline/outbox-row.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { RejectedDots } from "./rejected-dots.ts";
 

@@ -1,8 +1,9 @@
 /** The store's requests as its buckets use them: with options that are already validated, and with a deadline. */
 
-import type { GetOptions, GetResult, PutOptions, PutResult } from "../../api.ts";
+import type { GetOptions, GetResult, PutResult } from "../../api.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
+import type { Draft, PlanOptions } from "../../offline/draft.ts";
 import type { GuestSupport } from "./guest-support.ts";
 import type { OperationIds } from "./operation-ids.ts";
 
@@ -21,14 +22,19 @@ export interface Timed {
   readonly endsAt?: Millis | undefined;
 }
 
-export interface ReadOptions extends GetOptions, Timed {}
+export interface ReadOptions extends GetOptions, Timed {
+  /** A write is computed from the result; see `Device.baseOf`. */
+  readonly isBase?: boolean;
+}
 
 /** The validated options of a write, plus the fields that the store adds. */
-export interface WriteOptions extends PutOptions, Timed {
-  /** The time when the value expires, in place of `expiresMs`. */
-  readonly deadline?: Millis | undefined;
+export interface WriteOptions extends PlanOptions, Timed {
   /** The caller supplied `operation`, so the id may already have been used for a different write. */
   readonly isCallersId?: boolean;
+  /** The call's draft in the outbox. */
+  readonly draft?: Draft | undefined;
+  /** The members have just said that they do not know the key, so a guess needs no further read before it is sent. */
+  readonly isChecked?: boolean;
 }
 
 export interface SendOptions extends Timed, Pick<WriteOptions, "isCallersId"> {

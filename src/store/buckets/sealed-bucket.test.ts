@@ -92,7 +92,9 @@ test("under last-write-wins, a write replaces what it can unseal, but not a conc
   const open = (store: Store, key: string) => store.bucket<string>("notes", { seal: key, policy: "last-write-wins" });
   for (const store of [member, ada, member]) await open(store, seal).put("a", "tea");
   expect((await member.get("notes/a")).values).toHaveLength(1);
-  await open(ada, seal).update("b", () => (void member.put("notes/b", utf8Encode("unsealed")), "mine"));
+  // The change sees this value only after its read, so the foreign value arrives between the read and the write.
+  await open(member, seal).put("b", "tea");
+  await open(ada, seal).update("b", (old) => (old && void member.put("notes/b", utf8Encode("unsealed")), "mine"));
   expect((await member.get("notes/b")).values).toHaveLength(2);
 });
 

@@ -1,0 +1,210 @@
+/**
+ * Puts a write on the device at the moment of its call; see "The states of a write" in `docs/design.md`.
+ *
+ * A call plans its write from what the device knows, and the plan becomes a held outbox entry: a draft. The call then
+ * waits for its turn, reads if it must, and commits the write that it really wants to make. Usually that is the
+ * draft. If it is not, it takes the next dot of the draft's actor, so that it supersedes the draft wherever that has
+ * got to, and the drafts of later calls are planned again on top of it.
+ */
+
+import { OperationReusedError } from "../base/errors.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../core/protocol/message.ts";
+import { isSameValue } from "../core/replica/deadline.ts";
+import { type Clock, type DvvSet, covers, joinClocks } from "../core/replica/dvvset.ts";
+import type { RequestHost } from "../store/buckets/request-host.ts";
+import type { Device } from "./device.ts";
+import type { Draft, Planner } from "./draft.ts";
+import { HELD_MS_MAX } from "./holds.ts";
+import { type Conditions, type Row, dotOf, released, rowOf, widened } from "./outbox-row.ts";
+
+export class Drafts {
+  readonly #host: RequestHost;
+  readonly #device: Device;
+  readonly #storedOf: (key: Key) => DvvSet;
+  /** The calls in flight on each key, oldest first. */
+  readonly #calls = new Map<Key, Draft[]>();
+
+  /** `storedOf` returns what the device has from nodes. */
+  constructor(host: RequestHost, device: Device, storedOf: (key: Key) => DvvSet) {
+    this.#host = host;
+    this.#device = device;
+    this.#storedOf = storedOf;
+  }
+
+  /** Starts a call, and saves its draft. `end` must follow. */
+  begin(key: Key, planner?: Planner): Draft {
+    const draft: Draft = { key, planner, at: this.#host.wall(), state: "planned", row: undefined };
+    const calls = this.#calls.get(key) ?? [];
+    this.#calls.set(key, calls);
+    this.#plan(draft, calls);
+    calls.push(draft);
+    return draft;
+  }
+
+  /** Ends a call. If the call has not finished its write, the write is withdrawn. */
+  end(draft: Draft): void {
+    const calls = this.#calls.get(draft.key) ?? [];
+    if (calls.includes(draft)) calls.splice(calls.indexOf(draft), 1);
+    if (calls.length === 0) this.#calls.delete(draft.key);
+    this.withdraw(draft);
+  }
+
+  withdraw(draft: Draft): void {
+    const row = this.#heldRow(draft);
+    if (row === undefined) return;
+    draft.row = undefined;
+    this.#device.outbox.withdraw(row);
+    this.planAgain(draft.key);
+  }
+
+  /** Leaves the write of a call that has run out of time in the outbox. */
+  keep(draft: Draft): void {
+    const row = this.#heldRow(draft);
+    if (row !== undefined) this.#device.outbox.amend(row, released(row));
+  }
+
+  /**
+   * Whether the draft can no longer be changed, because a record with this clock includes it, or this tab has lost its
+   * hold on it. The call must then commit the draft as it is.
+   */
+  isTaken(draft: Draft, clock: Clock): boolean {
+    return draft.row !== undefined && (this.#heldRow(draft) === undefined || covers(clock, dotOf(draft.row)));
+  }
+
+  /** Whether a call in flight has a draft of this key that it can no longer withdraw. */
+  isAbandoned(key: Key): boolean {
+    return this.#calls.get(key)?.some((draft) => draft.state === "planned" && this.isTaken(draft, [])) === true;
+  }
+
+  /** Makes this the call's write, and returns it with its dot. Its entry is in the outbox if there is room. */
+  commit(draft: Draft, write: ClientWrite, conditions: Conditions): { write: ClientWrite; row: Row } {
+    const { key, row: drafted } = draft;
+    const { outbox, contact } = this.#device;
+    const held = this.#heldRow(draft);
+    const isAdopted =
+      drafted?.operation === write.operation && (draft.state !== "rejected" || this.isTaken(draft, write.context));
+    const earlier = isAdopted ? undefined : outbox.find(key, write.operation);
+    draft.state = "committed";
+    if (earlier?.write !== undefined && earlier !== held) {
+      // This is a retry of a write that is already in the outbox, and must not get a second dot.
+      if (!isSameValue(earlier.write.value, write.value)) throw new OperationReusedError(write.operation);
+      this.withdraw(draft);
+      return { write: { ...write, ...earlier.write, at: earlier.at, siblingsMax: undefined }, row: earlier };
+    }
+    if (isAdopted) {
+      const isTaken = this.isTaken(draft, write.context);
+      const row = isTaken ? drafted : this.#updated(drafted, write.context, conditions);
+      if (row !== drafted && outbox.hold(row, held)) draft.row = row;
+      const policy = contact.lastWinsPolicy(key, write) ?? write.policy;
+      return { write: { ...write, ...row.write, at: row.at, policy, ...(isTaken && { siblingsMax: undefined }) }, row };
+    }
+    const dotted = this.#withDot(key, { ...write, context: this.#superseding(draft, write.context) });
+    const row = this.#rowOf(key, dotted, conditions);
+    const isHeld = outbox.hold(row, held ?? earlier);
+    if (!isHeld && held !== undefined) outbox.withdraw(held);
+    draft.row = isHeld ? row : undefined;
+    this.planAgain(key);
+    return { write: dotted, row };
+  }
+
+  /** Notes the time at which a committed write is first sent, if its entry needs that. Returns the entry. */
+  markSent(draft: Draft, row: Row): Row {
+    if (row.reapAfterMs === undefined || row.sentAt !== undefined) return row;
+    const sent = { ...row, sentAt: this.#host.wall() };
+    if (this.#heldRow(draft) === row && this.#device.outbox.hold(sent, row)) draft.row = sent;
+    return sent;
+  }
+
+  /** Plans the key's waiting calls again, because a write that they were built on has changed. */
+  planAgain(key: Key): void {
+    const calls = this.#calls.get(key) ?? [];
+    const waiting = calls.filter((draft) => draft.state === "planned" && !this.isTaken(draft, []));
+    for (const draft of waiting) {
+      if (draft.row !== undefined) this.#device.outbox.withdraw(draft.row);
+      draft.row = undefined;
+    }
+    for (const draft of waiting) this.#plan(draft, calls);
+  }
+
+  /** Returns the entry for a write that belongs to no call. */
+  finalRow(key: Key, write: ClientWrite): Row {
+    return released(this.#rowOf(key, this.#withDot(key, write), {}));
+  }
+
+  /** Returns the held entry for a write that has its dot. */
+  #rowOf(key: Key, write: ClientWrite, { guess, clearsUntil }: Conditions): Row {
+    const { outbox, contact } = this.#device;
+    const row = rowOf(key, write);
+    // A write that replaces a delete also has to remove what that delete would have removed.
+    const replaced = outbox.rowsOf(key).filter((old) => old.operation !== row.operation && !outbox.holds.isInCall(old));
+    const inherited = replaced.find((old) => old.clearsUntil !== undefined && covers(row.clock, dotOf(old)));
+    const origin = this.#host.guest()?.outbox.origin;
+    const { reapAfterMs, isLight } = contact;
+    return {
+      ...row,
+      holder: this.#host.self(),
+      heldUntil: this.#host.wall() + HELD_MS_MAX,
+      ...(guess && { guess }),
+      ...((inherited ?? clearsUntil !== undefined) && { clearsUntil: clearsUntil ?? inherited!.clearsUntil }),
+      ...(origin && { origin }),
+      ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
+    };
+  }
+
+  /** Returns the write with a dot from this store's actors. */
+  #withDot(key: Key, write: ClientWrite): ClientWrite {
+    const { contact } = this.#device;
+    const policy = contact.lastWinsPolicy(key, write);
+    // Under last-write-wins, a write also replaces the outbox entries of earlier sessions and other tabs.
+    const replaced = policy === undefined ? [] : this.#device.rowsToRead(key);
+    const seen = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
+    const context = this.#host.guest()?.rejected.cover(key, seen) ?? seen;
+    return contact.dots().assign(key, { ...write, context }, policy);
+  }
+
+  /** Extends a context over the draft's dot, and over the dots that its actor has given to later drafts. */
+  #superseding(draft: Draft, context: Clock): Clock {
+    if (draft.row === undefined) return context;
+    const { actor } = dotOf(draft.row);
+    const later = this.#calls.get(draft.key)!.filter((other) => other.state === "planned" && !this.isTaken(other, []));
+    const dots = [draft, ...later].flatMap(({ row }) => (row?.write!.actor === actor ? [dotOf(row)] : []));
+    return dots.reduce((clock, dot) => joinClocks(clock, [dot]), context);
+  }
+
+  /** The draft with what its call has learned since. Returns the same object if that is nothing. */
+  #updated(row: Row, context: Clock, { guess, clearsUntil }: Conditions): Row {
+    const isSame = guess === row.guess && (clearsUntil === undefined) === (row.clearsUntil === undefined);
+    if (isSame && context.every((dot) => covers(row.clock, dot))) return row;
+    // Only the call's own delete can have read the key. A mark that a put has inherited stays.
+    const clears = row.write!.value === null && clearsUntil === undefined ? undefined : row.clearsUntil;
+    return { ...widened(row, context), guess, clearsUntil: clears };
+  }
+
+  #plan(draft: Draft, calls: readonly Draft[]): void {
+    const { key, planner, at } = draft;
+    const device = this.#device;
+    if (planner === undefined) return;
+    const earlier = calls.flatMap((call) => this.#heldRow(call) ?? []);
+    const base = device.baseOf(key, this.#storedOf(key), earlier);
+    try {
+      const plan = planner(
+        base,
+        earlier.reduce<Clock>((clock, row) => joinClocks(clock, row.clock), []),
+      );
+      if (plan === undefined || !device.serves(key, plan.options)) return;
+      const { write } = this.#host.prepare(key, plan.value, plan.options, { at });
+      // The call is a retry, or reuses an id. It finds out which when its turn comes.
+      const isRepeat = base.set.siblings.some(({ operation }) => operation === write.operation);
+      if (isRepeat || device.outbox.has(rowOf(key, write))) return;
+      const row = this.#rowOf(key, this.#withDot(key, write), plan.options.conditions ?? {});
+      if (device.outbox.hold(row)) draft.row = row;
+    } catch {
+      // The error may come from planning on an unknown or outdated value. If it does not, the call meets it again.
+    }
+  }
+
+  #heldRow({ row }: Draft): Row | undefined {
+    return row !== undefined && this.#device.outbox.holds.isOwn(row) ? row : undefined;
+  }
+}

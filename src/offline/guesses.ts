@@ -1,0 +1,153 @@
+/**
+ * Settles the outbox entries that were made without knowing their key, once a node has told the device about the key.
+ *
+ * An `update` or `create` that finds nothing on the device cannot know whether the key is new, so its result is a
+ * guess. A guess has a common operation id (`OperationIds.common`), under which every other write takes precedence over
+ * it. That holds even if an older build sends the entry. When the real record is known:
+ *
+ * - If the key has no value, the guess was right and is sent as it is.
+ * - If the page that made the guess is still open, it runs the changes again on the real value.
+ * - Otherwise the guess is sent as a sibling that ranks below the real value, so that readers show a conflict.
+ *
+ * Limit: a page remembers CHANGES_MAX changes of one key.
+ */
+
+import { TabringError } from "../base/errors.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import { isSameValue } from "../core/replica/deadline.ts";
+import { type Clock, type Dot, type DvvSet, type Sibling, covers, joinClocks, sync } from "../core/replica/dvvset.ts";
+import type { Kept } from "../store/buckets/kept-requests.ts";
+import type { Got, RequestHost } from "../store/buckets/request-host.ts";
+import { isCommon, isExpiry } from "../store/buckets/versions.ts";
+import { isLiveAt, readableAt } from "../store/expiry.ts";
+import type { Device } from "./device.ts";
+import type { Draft } from "./draft.ts";
+import type { Drafts } from "./drafts.ts";
+import { type Row, dotOf, needsRead, recordOf, released, widened } from "./outbox-row.ts";
+
+const CHANGES_MAX = 1_000;
+
+/** One call that has contributed to a guess. */
+interface Change extends Pick<Draft, "planner" | "at"> {
+  readonly dot: Dot;
+  readonly before: Change | undefined;
+  readonly count: number;
+}
+
+export interface GuessHost extends RequestHost {
+  undeliverable(key: Key, error: Error): void;
+}
+
+export class Guesses {
+  readonly #host: GuessHost;
+  readonly #device: Device;
+  readonly #drafts: Drafts;
+  /** The last change of each guess that this page can compute again. */
+  readonly #changes = new WeakMap<Row, Change>();
+
+  constructor(host: GuessHost, device: Device, drafts: Drafts) {
+    this.#host = host;
+    this.#device = device;
+    this.#drafts = drafts;
+  }
+
+  /** Returns the entry to queue for a call. This tab goes on holding a guess that it can compute again. */
+  toQueue(row: Row, { planner, at }: Draft): Row {
+    if (row.guess === undefined || planner === undefined || row.holder !== this.#host.self()) return released(row);
+    const isBuiltOn = (old: Row) => old.operation !== row.operation && old.write && covers(row.clock, dotOf(old));
+    const [former, ...others] = this.#device.rowsToRead(row.key).filter(isBuiltOn);
+    const before = former && this.#changes.get(former);
+    const count = (before?.count ?? 0) + 1;
+    if (others.length > 0 || (former !== undefined && before === undefined) || count > CHANGES_MAX)
+      return released(row);
+    const held = { ...row, heldUntil: undefined };
+    this.#changes.set(held, { planner, at, dot: dotOf(row), before, count });
+    return held;
+  }
+
+  /** Whether this reply can settle a guess. A member that hears only itself has learned nothing. */
+  isAnswer({ reached, report }: Kept<Got>): boolean {
+    if (report.answered.some((node) => node !== this.#host.self())) return true;
+    return reached && !this.#device.contact.missesServer;
+  }
+
+  settle(key: Key, real: DvvSet): void {
+    const { outbox } = this.#device;
+    const { holds } = outbox;
+    const due = outbox
+      .rowsOf(key)
+      .filter((row) => needsRead(row) && !holds.isInCall(row) && !holds.heldElsewhereMs(row));
+    for (const row of due) this.#settleRow(row, real);
+    if (due.length > 0) this.#drafts.planAgain(key);
+  }
+
+  #settleRow(row: Row, real: DvvSet): void {
+    const { outbox } = this.#device;
+    const plain = { ...released(row), guess: undefined, clearsUntil: undefined };
+    // An earlier attempt has arrived, so only its acknowledgement is missing.
+    if (covers(real.clock, dotOf(row))) return outbox.amend(row, plain);
+    const unseen = real.siblings.filter(({ dots }) => !dots.every((dot) => covers(row.clock, dot)));
+    if (row.guess === undefined) {
+      const later = unseen.filter(({ at }) => at > row.clearsUntil!);
+      return outbox.amend(row, widened(plain, clockWithout(real, later)));
+    }
+    const wall = this.#host.wall();
+    // Unlike an update, a `create` does not write a key that was deleted.
+    const counts = (one: Sibling) => (row.guess === "change" ? isLiveAt(wall, one) : !isExpiry(readableAt(wall, one)));
+    if (!unseen.some(counts)) return outbox.amend(row, widened(plain, real.clock));
+    if (row.guess === "initial-merged") {
+      outbox.withdraw(row);
+      if (!real.siblings.some(({ operation }) => operation === row.operation))
+        this.#host.undeliverable(row.key, keyExists(row.key));
+      return;
+    }
+    const again = row.guess === "change" ? this.#computedAgain(row, real) : undefined;
+    // Among versions with common ids, such as that of a `create`, readers show the latest.
+    const at = Math.min(row.at, ...unseen.filter(isCommon).map((one) => one.at - 1));
+    outbox.amend(row, again ?? { ...plain, guess: "conflict", at });
+  }
+
+  /** Runs the changes of a guess on the real record. Undefined if this page does not have them, or one of them throws. */
+  #computedAgain(row: Row, real: DvvSet): Row | undefined {
+    const changes: Change[] = [];
+    for (let change = this.#changes.get(row); change !== undefined; change = change.before) changes.unshift(change);
+    // A part of the guess that has arrived must not be applied a second time.
+    if (!this.#device.outbox.holds.isOwn(row) || changes.some(({ dot }) => covers(real.clock, dot))) return undefined;
+    const { key } = row;
+    let [set, last] = [real, undefined as Row | undefined];
+    try {
+      for (const { planner, at } of changes) {
+        const plan = planner!({ set, standing: "known" }, []);
+        if (plan === undefined) continue;
+        // The result is dated now, because it includes what others have written since the call.
+        const { expiresMs, deadline, ...rest } = plan.options;
+        const options = { ...rest, deadline: expiresMs === undefined ? deadline : at + expiresMs };
+        const { write } = this.#host.prepare(key, plan.value, options, { at: this.#host.wall() });
+        // Covering the guess's dot supersedes the guess, in case another tab is sending it.
+        last = this.#drafts.finalRow(key, { ...write, context: joinClocks(write.context, row.clock) });
+        set = sync(set, recordOf(last));
+      }
+    } catch {
+      return undefined;
+    }
+    // A change that ignores its argument would overwrite a value that nobody on this device has seen.
+    return last && isSameValue(last.write!.value, row.write!.value) ? undefined : last;
+  }
+}
+
+/** The record's clock, lowered so that it covers none of these siblings. */
+function clockWithout({ clock }: DvvSet, siblings: readonly Sibling[]): Clock {
+  const spared = siblings.flatMap(({ dots }) => dots);
+  return clock.flatMap(({ actor, counter }) => {
+    const lowest = Math.min(counter + 1, ...spared.flatMap((dot) => (dot.actor === actor ? dot.counter : [])));
+    return lowest > 1 ? [{ actor, counter: lowest - 1 }] : [];
+  });
+}
+
+function keyExists(key: Key): TabringError {
+  return new TabringError(
+    "key-exists",
+    `${JSON.stringify(key)} was created offline, but it already existed. The existing value is unchanged, and the ` +
+      "offline value was dropped. Use `update` or `put` to change the key.",
+  );
+}

@@ -1,0 +1,113 @@
+/**
+ * An outbox entry (`Row`). There are two kinds:
+ *
+ * - An entry with a `write` includes the actor of its dot. Every coordinator creates the same version from it, so any
+ *   tab may send it any number of times, and it cannot reappear after being replaced
+ *   (`core/replica/operation-dots.ts`).
+ * - An entry without a `write` represents a write that a node has stored. Hints and repair replicate that write. The
+ *   entry is never written as a new version, and only waits for a quorum to confirm it.
+ */
+
+import { crc32 } from "../base/crc32.ts";
+import type { AccessError } from "../base/errors.ts";
+import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../core/protocol/message.ts";
+import { type Clock, type Dot, type DvvSet, EMPTY, counterOf, joinClocks, update } from "../core/replica/dvvset.ts";
+
+export const ROW = "outbox/";
+
+/** What has to be decided before an entry may be sent. */
+export interface Conditions {
+  /**
+   * Set if the value was computed without knowing the key; see `guesses.ts`.
+   * - "change": the result of an `update`.
+   * - "initial": the value of a `create`.
+   * - "initial-merged": the same, in a bucket whose readers would merge it into an existing value.
+   * - "conflict": the key has turned out to have a value, and this write becomes its sibling.
+   */
+  readonly guess?: "change" | "initial" | "initial-merged" | "conflict" | undefined;
+  /** Set by a delete that did not know the key. The entry also replaces the versions written until this time. */
+  readonly clearsUntil?: Millis | undefined;
+}
+
+/** An entry is stored on disk in exactly this shape. Older builds ignore the fields that they do not know. */
+export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw">, Conditions {
+  readonly key: Key;
+  /** Covers the write and every version that it replaces. */
+  readonly clock: Clock;
+  readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
+  /** True if at least one node has stored the write. */
+  readonly isStored: boolean;
+  /** The node whose tab may still replace or withdraw the entry; see `holds.ts`. */
+  readonly holder?: NodeId | undefined;
+  /** Set while the call that created the entry is in flight. Tabs of 0.3.0 do not send the entry before this time. */
+  readonly heldUntil?: Millis | undefined;
+  /**
+   * Set if a member that reaps tombstones wrote the entry. This long after `sentAt`, the write may have been deleted
+   * without a trace, so sending it again could resurrect it.
+   */
+  readonly reapAfterMs?: Millis;
+  readonly sentAt?: Millis;
+  /** Set if a guest wrote the entry. */
+  readonly origin?: Origin;
+  /** Set once members have refused the entry. */
+  readonly refusal?: Pick<AccessError, "message" | "reason" | "role" | "action" | "target" | "allowed"> | undefined;
+}
+
+/** The access under which a guest made a write; see `guest-outbox.ts`. */
+export interface Origin {
+  /** The role and the scopes. */
+  readonly terms: string;
+  /** The grant's id. Undefined if a login supplies the grants. */
+  readonly grant: string | undefined;
+}
+
+const records = new WeakMap<Row, DvvSet>();
+
+/** Returns the record that a coordinator creates from the entry. Empty if the entry has no `write`. */
+export function recordOf(row: Row): DvvSet {
+  if (row.write === undefined) return EMPTY;
+  if (!records.has(row)) {
+    const { value, context, actor } = row.write;
+    const version = { operation: row.operation, at: row.at, value, checksum: value === null ? 0 : crc32(value) };
+    records.set(row, update(EMPTY, context, actor!, version).set);
+  }
+  return records.get(row)!;
+}
+
+export function rowOf(key: Key, { value, context, actor, operation, at, w, pw, dw }: ClientWrite): Row {
+  const row = { key, operation, at, w, pw, dw, isStored: false };
+  if (actor === undefined) return { ...row, clock: context };
+  const clock = joinClocks(context, [{ actor, counter: counterOf(context, actor) + 1 }]);
+  return { ...row, clock, write: { value, context, actor } };
+}
+
+/** The dot of an entry that has a `write`. */
+export function dotOf({ clock, write }: Row): Dot {
+  return { actor: write!.actor!, counter: counterOf(clock, write!.actor!) };
+}
+
+/** The same write under the same dot, replacing more versions. `clock` must not cover the entry's own dot. */
+export function widened(row: Row, clock: Clock): Row {
+  const write = { ...row.write!, context: joinClocks(row.write!.context, clock) };
+  return { ...row, write, clock: joinClocks(row.clock, clock) };
+}
+
+/** The entry once a node has stored its write. */
+export function asStored(row: Row, keepsValue = row.reapAfterMs === undefined): Row {
+  const write = keepsValue ? row.write : undefined;
+  return { ...released(row), write, isStored: true, guess: undefined, clearsUntil: undefined };
+}
+
+export function released(row: Row): Row {
+  return { ...row, holder: undefined, heldUntil: undefined };
+}
+
+/** Whether the key has to be read before the entry is sent. */
+export function needsRead({ guess, clearsUntil }: Row): boolean {
+  return (guess !== undefined && guess !== "conflict") || clearsUntil !== undefined;
+}
+
+/** The common prefix of the names of a key's entries on the device's disk. */
+export const rowsPrefix = (key: Key): string => `${ROW}${key}\0`;
+export const nameOf = ({ key, operation }: Row): string => rowsPrefix(key) + operation;

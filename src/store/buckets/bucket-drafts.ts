@@ -1,0 +1,81 @@
+/** Gives a bucket's calls their drafts (`offline/drafts.ts`), and shows them what the device knows of a key. */
+
+import type { Context, GetResult } from "../../api.ts";
+import { NotReadyError } from "../../base/errors.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
+import type { Base, Draft, Planner } from "../../offline/draft.ts";
+import { encodeContext } from "../../wire/context.ts";
+import { readableAt } from "../expiry.ts";
+import type { BucketHost } from "./bucket-host.ts";
+import type { KeyForms } from "./key-forms.ts";
+import type { ReadOptions, WriteOptions } from "./request-host.ts";
+
+/** The record that a write is computed from, whether a read or the device has supplied it. */
+export type Found = Pick<GetResult, "siblings" | "clock" | "context"> & Partial<Pick<Base, "standing">>;
+
+type Asked = ReadOptions & WriteOptions;
+
+export class BucketDrafts {
+  readonly #host: BucketHost;
+  /** The bucket's own options. Undefined if it has `offline: "fail"`. */
+  readonly #defaults: Asked | undefined;
+
+  constructor(host: BucketHost, defaults: Asked | undefined) {
+    this.#host = host;
+    this.#defaults = defaults;
+  }
+
+  /** Saves a call's draft. Returns undefined for a call that never uses the outbox. */
+  begin({ all, fresh }: KeyForms, asked: Asked, plannerOf: (address: Key) => Planner): Draft | undefined {
+    const { device, drafts } = this.#host;
+    const defaults = this.#defaults;
+    if (defaults === undefined || asked.signal?.aborted === true || !device.serves(fresh, { ...defaults, ...asked }))
+      return undefined;
+    const address = (all.length > 1 ? all.find((form) => device.knows(form)) : undefined) ?? fresh;
+    const planner = plannerOf(address);
+    return drafts.begin(address, (...known) => {
+      const plan = planner(...known);
+      return plan && { value: plan.value, options: { ...defaults, ...plan.options } };
+    });
+  }
+
+  /** Runs a call, and ends its draft afterwards. */
+  async during<Result>(draft: Draft | undefined, call: () => Promise<Result>): Promise<Result> {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof NotReadyError) || draft?.row === undefined || this.#host.device.isOpen) throw error;
+      throw new NotReadyError(
+        "The store was closed before a node confirmed the write. The write is in this device's outbox, and is sent " +
+          "when the store is next open. Do not repeat it.",
+      );
+    } finally {
+      this.end(draft);
+    }
+  }
+
+  end(draft: Draft | undefined): void {
+    if (draft !== undefined) this.#host.drafts.end(draft);
+  }
+
+  found(address: Key, { set, standing }: Base): Found {
+    const wall = this.#host.wall();
+    const siblings = set.siblings.map((sibling) => readableAt(wall, sibling));
+    return { siblings, clock: set.clock, context: this.contextOf(address, set.clock), standing };
+  }
+
+  /**
+   * The record of a key whose changes the members are pushing, which saves a call its read. The record may be a moment
+   * old, so the call must write on condition that nobody else has written. Undefined if the call has to read.
+   */
+  followed(address: Key, draft: Draft | undefined): Found | undefined {
+    const { followed, device } = this.#host;
+    const record = draft?.key === address ? followed.recordOf(address) : undefined;
+    if (record?.isLive !== true || device.rowsToRead(address).some(({ isStored }) => !isStored)) return undefined;
+    return this.found(address, device.baseOf(address, record.set));
+  }
+
+  contextOf(key: Key, clock: Found["clock"]): Context {
+    return encodeContext({ key, clock, first: this.#host.self() });
+  }
+}

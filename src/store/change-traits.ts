@@ -1,0 +1,17 @@
+/**
+ * What a mergeable type can tell `update` about its changes, which may run more than once: first on what the device
+ * knows, and again if the nodes have something else. The symbols are registered, because the store and the type may come
+ * from different bundles.
+ */
+
+/** True on a change function whose result merges correctly with any value, so that it is never a guess. */
+export const CHANGE_IS_BLIND = Symbol.for("tabring.change-is-blind");
+
+/** The variant of a change function to run on an unknown key. Its result must rank below the real value in a merge. */
+export const CHANGE_AS_GUESS = Symbol.for("tabring.change-as-guess");
+
+/** The property in which a codec offers a `Runs` for each call. */
+export const CODEC_RUNS = Symbol.for("tabring.codec-runs");
+
+/** Runs one call's change, in such a way that each run supersedes the earlier ones. */
+export type Runs = <Result>(run: () => Result) => Result;
