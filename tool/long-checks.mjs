@@ -29,6 +29,7 @@ import {
 
 const FRESH_SEEDS = 500;
 const GUEST_SEEDS = 2_000;
+const APPLICATION_SEEDS = 1_000;
 const SPLIT_SEEDS = 500;
 const MIXED_SEEDS = 300;
 /** The limit for steps that may take hours on two cores. It exists only to end a step that hangs. */
@@ -96,6 +97,11 @@ const STEPS = [
   ["tables", "simulator, 10 fresh seeds with restores", () => seeds(DAILY_SEED, 10, "--workload=restores")],
   ["tables", "the same with splits", () => seeds(DAILY_SEED + 10, 10, "--workload=restores,splits")],
   ["guests", `simulator, ${GUEST_SEEDS} fresh seeds with guests`, () => seeds(DAILY_SEED, GUEST_SEEDS, "--guests")],
+  [
+    "application",
+    `simulator, ${APPLICATION_SEEDS} fresh seeds of an application`,
+    () => seeds(DAILY_SEED, APPLICATION_SEEDS, "--workload=application"),
+  ],
   ["splits", `simulator, ${SPLIT_SEEDS} fresh seeds with splits`, () => seeds(DAILY_SEED, SPLIT_SEEDS, "--splits")],
   ["mixed", `simulator, ${MIXED_SEEDS} fresh mixed seeds`, () => seeds(DAILY_SEED, MIXED_SEEDS, "--workload", "mixed")],
   ["fuzz", "ten minutes of fuzzing the parsers", () => fuzz(600, DAILY_SEED)],
@@ -146,6 +152,7 @@ const TIMED_STEPS = [
   ["tables", "simulator, buckets and tables", timedSeeds("buckets,tables"), 2, 10],
   ["splits", "simulator, splits", timedSeeds("splits"), 2, 10],
   ["guests", "simulator, guests", timedSeeds("guests"), 1, 10],
+  ["application", "simulator, an application", timedSeeds("application"), 1, 10],
   ["tables", "simulator, restores and splits", timedSeeds("restores,splits"), 1, 10],
   ["worlds", "explored worlds", timedWorlds, 2, 10],
   ["world-mutants", "world mutants", timedMutants("src/sim/exhaustive/run-explored-mutants.ts", MUTANT_ROWS), 1, 10],

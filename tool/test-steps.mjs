@@ -104,8 +104,8 @@ export async function playwright(args, { minutes = 45, ...options } = {}) {
  * seed starts after that time.
  */
 export async function simulator(first, seeds, flags, { seconds, ...options }) {
-  // Chromium runs the simulator twice as fast as Node 20, but restores need the server's code.
-  const engine = flags.some((flag) => flag.includes("restores")) ? [] : ["--browser"];
+  // Chromium runs the simulator twice as fast as Node 20, but whole stores run only in Node.
+  const engine = flags.some((flag) => /restores|application/.test(flag)) ? [] : ["--browser"];
   const argsFor = (length) => ["--first", String(first), "--seeds", String(length), ...flags, ...engine];
   const repeat = (length) => console.log(`To repeat these seeds: npm run sim -- ${argsFor(length).join(" ")}`);
   const budget = seconds === undefined ? [] : ["--budget", String(seconds)];

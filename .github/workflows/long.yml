@@ -20,6 +20,7 @@ jobs:
           - { part: seeds, minutes: 330 }
           - { part: tables, minutes: 330 }
           - { part: guests, minutes: 60 }
+          - { part: application, minutes: 60 }
           - { part: splits, minutes: 60 }
           - { part: mixed, minutes: 330 }
           - { part: fuzz, minutes: 30 }

@@ -42,7 +42,7 @@ const GUEST_PARTITIONS = { splitAtBytes: 300, max: 2 };
 
 export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutcome {
   const names = workloadsOf(seed, options.workloads);
-  assert(!names.includes("restores"), "seeds with restores run whole stores, which the simulator cannot host");
+  assert(!names.includes("restores") && !names.includes("application"), "the simulator cannot host whole stores");
   const setup: Setup = (_, prng) => {
     const { plan, buckets, tables, guests, splits } = samplePlans(seed, prng, names, options);
     const otherTables = [...(guests ? GUEST_TABLES : []), ...(splits ? BANK_TABLES : [])];

@@ -2,6 +2,7 @@
  * The situations that a run of many seeds must reach. A run that misses one has stopped exercising a dangerous case.
  */
 
+import { applicationPoints } from "./application-points.ts";
 import { sometimesPoints, tablePoints } from "./checkers/sometimes.ts";
 import { guestPoints } from "./guests/guest-points.ts";
 import { mixedPoints, splitPoints } from "./partitions/split-points.ts";
@@ -13,6 +14,7 @@ const REQUIRED: Readonly<Record<string, readonly [seedsMin: number, points: read
   "buckets,tables": [50, tablePoints],
   guests: [200, guestPoints],
   splits: [200, splitPoints],
+  application: [200, applicationPoints],
   mixed: [200, mixedPoints],
 };
 

@@ -3,16 +3,22 @@
 import { type SeedOrder, type SeedReport, runOrder } from "./seed-order.ts";
 
 /**
- * Seeds with restores run whole stores and the server's archive of tables, which are asynchronous and lie above the
- * simulator's layer. The commands therefore load them by name, and only when they are asked for.
+ * These workloads run whole stores, which are asynchronous and lie above the simulator's layer. The commands therefore
+ * load them by name, and only when they are asked for.
  */
-const RESTORES = "../../signaling/table-history/testing/restore-seed.ts";
+const WHOLE_STORES: Readonly<Record<string, string>> = {
+  restores: "../../signaling/table-history/testing/restore-seed.ts",
+  application: "../testing/application/application-seed.ts",
+};
 
-export const hasRestores = ({ workloads }: SeedOrder["options"]): boolean =>
-  workloads !== "mixed" && workloads?.includes("restores") === true;
+const moduleOf = ({ workloads = [] }: SeedOrder["options"]): string | undefined =>
+  workloads === "mixed" ? undefined : workloads.map((name) => WHOLE_STORES[name]).find(Boolean);
+
+export const hasWholeStores = (options: SeedOrder["options"]): boolean => moduleOf(options) !== undefined;
 
 export async function runAnyOrder(order: SeedOrder): Promise<SeedReport> {
-  if (!hasRestores(order.options)) return runOrder(order);
-  const restores = (await import(RESTORES)) as { runOrder(order: SeedOrder): Promise<SeedReport> };
-  return restores.runOrder(order);
+  const path = moduleOf(order.options);
+  if (path === undefined) return runOrder(order);
+  const workload = (await import(path)) as { runOrder(order: SeedOrder): Promise<SeedReport> };
+  return workload.runOrder(order);
 }

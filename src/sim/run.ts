@@ -29,7 +29,7 @@ import { describeOptions, shrink } from "./shrink.ts";
 import { versionsReadPoints } from "./checkers/sometimes.ts";
 import { clusterOfSeed } from "./faults/focused-faults.ts";
 import { requiredPoints } from "./required-points.ts";
-import { hasRestores, runAnyOrder } from "./run-order.ts";
+import { hasWholeStores, runAnyOrder } from "./run-order.ts";
 import { linkOfSeed } from "./seed-link.ts";
 import { type AnySeedOptions, runAnySeed } from "./any-seed.ts";
 import { HARNESS, type SeedOutcome } from "./swarm.ts";
@@ -125,18 +125,18 @@ function chooseWorkloads(): WorkloadChoice {
 }
 
 const workloads = chooseWorkloads();
-const isRestores = hasRestores({ workloads });
+const isWholeStores = hasWholeStores({ workloads });
 /** The other workloads choose their own clusters, which are all small. */
 const hasBucketClusters = workloads !== "mixed" && workloads.every((name) => name === "buckets" || name === "tables");
 const isGiven = (option: string): boolean => line.has(option) || line.list(option).length > 0;
 for (const [option, applies] of Object.entries({
   small: hasBucketClusters,
   "fast-clocks": hasBucketClusters && workloads.includes("tables"),
-  callers: !isRestores && String(workloads) !== "guests",
-  without: !isRestores,
-  drop: !isRestores,
-  shrink: !isRestores,
-  browser: !isRestores,
+  callers: !isWholeStores && String(workloads) !== "guests",
+  without: !isWholeStores || String(workloads) === "application",
+  drop: !isWholeStores,
+  shrink: !isWholeStores,
+  browser: !isWholeStores,
 }))
   if (isGiven(option) && !applies) line.fail(`--${option} does not apply to the workload ${String(workloads)}`);
 const budgetMs = 1_000 * (line.number("budget", 1) ?? Infinity);
@@ -198,6 +198,7 @@ function onReport(report: SeedReport | Unanswered): boolean {
   if (failure === undefined && same) return true;
   const hasVerdict = failure?.invariant !== HARNESS;
   if (hasVerdict) verdicts.set(seed, outcome);
+  if (isWholeStores && !settings.all && !line.has("trace")) for (const text of outcome.timeline) err(`  ${text}\n`);
   return onFailure(seed, failure?.message ?? OTHER_TRANSCRIPT, `  [${shape}]`, !hasVerdict);
 }
 
@@ -206,8 +207,8 @@ function onFailure(seed: number, message: string, shape: string, isListed: boole
   totals.failed++;
   const replay = replayOf(seed, settings.options);
   failures.push({ seed, message, replay });
-  // Seeds with restores have a fixed list of faults, so nothing is left to shrink and explain later.
-  if (settings.all || isListed || isRestores) err(`seed ${seed}: ${message}${shape}\n  replay: ${replay}\n`);
+  // Seeds of whole stores are not shrunk, so nothing is left to explain later.
+  if (settings.all || isListed || isWholeStores) err(`seed ${seed}: ${message}${shape}\n  replay: ${replay}\n`);
   return settings.all || isListed;
 }
 
@@ -230,7 +231,7 @@ if (line.has("trace")) {
   await runInPool(ordersInTime(), { processes, seedMsMax, inBrowser: line.has("browser") }, onReport);
 }
 
-const failed = settings.all || isRestores ? undefined : verdicts.get(Math.min(...verdicts.keys()));
+const failed = settings.all || isWholeStores ? undefined : verdicts.get(Math.min(...verdicts.keys()));
 if (failed !== undefined) {
   const { seed } = failed;
   const needed = explainFailure(seed, settings.options, err);
@@ -300,7 +301,7 @@ else {
   out(
     `${summary.seeds} seeds, ${summary.failed} failed; ${summary.acknowledged} puts acknowledged, ` +
       `${summary.lost} lost; ` +
-      `${summary.simulatedHours} simulated hours in ${seconds.toFixed(1)} s${isRestores ? "" : speed}\n`,
+      `${summary.simulatedHours} simulated hours in ${seconds.toFixed(1)} s${isWholeStores ? "" : speed}\n`,
   );
   if (tables !== undefined)
     out(

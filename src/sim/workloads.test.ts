@@ -13,6 +13,7 @@ test("workloads are put in their usual order, and the default is the buckets", (
 test.each([
   [["split"], 'unknown workload "split"'],
   [["mixed", "guests"], "cannot be combined"],
+  [["application", "guests"], "cannot be combined"],
   [["restores", "guests"], 'only with "splits"'],
 ])("the workloads %j are rejected", (names, message) => {
   expect(() => parseWorkloads(names)).toThrow(message);

@@ -2,8 +2,11 @@
 
 import { Prng } from "../base/prng.ts";
 
-/** "restores" runs whole stores instead of the simulator's nodes, so it combines only with "splits". */
-export const WORKLOADS = ["buckets", "tables", "guests", "splits", "restores"] as const;
+/**
+ * The last two run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
+ * "application" runs alone.
+ */
+export const WORKLOADS = ["buckets", "tables", "guests", "splits", "restores", "application"] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
 /** With "mixed", each seed draws its own combination. */
@@ -44,6 +47,8 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
     if (names.every((name) => name === "mixed")) return "mixed";
     throw new Error('"mixed" chooses the workloads of each seed, so it cannot be combined with another workload');
   }
+  if (names.includes("application") && names.some((name) => name !== "application"))
+    throw new Error('"application" runs whole stores, and cannot be combined with another workload');
   if (names.includes("restores") && names.some((name) => name !== "restores" && name !== "splits"))
     throw new Error('"restores" runs whole stores, and can be combined only with "splits"');
   return names.length === 0 ? ["buckets"] : WORKLOADS.filter((name) => names.includes(name));

@@ -109,6 +109,15 @@ export type Invariant =
   | "revocation"
   // No allowed request is denied, and every key stays readable and writable (delivery-checker.ts, final-requests.ts).
   | "guest-served"
+  // A page shows its own write at once, and its `unspread` is 0 only when its writes have left the device. After the
+  // faults, every outbox drains (`src/testing/application`).
+  | "shown"
+  | "unspread"
+  | "drained"
+  // A value that was computed from a guess never hides the real value (`src/testing/application`).
+  | "no-guess"
+  // A file that is listed, or that a page has shown, can be read (`src/testing/application`).
+  | "files"
   // Maps and queues stay within their limits (limits-checker.ts), and hedged reads within their budget
   // (hedging-checker.ts).
   | "bounded"

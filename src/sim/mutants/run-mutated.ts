@@ -35,9 +35,10 @@ const WITHOUT_RECORDED_BUILD = [
   "sim/older-builds/release-node.ts",
   'export * from "../../core/dynamo-node.ts";\n',
 ] as const;
-/** Seeds with restores run whole stores, so they need all of the source and the server's archive of tables. */
-const RESTORE_FOLDERS = [".", "../signaling/table-history"];
-const hasRestores = (words: readonly string[]): boolean => words.some((word) => /\brestores\b/.test(word));
+/** Seeds of whole stores need all of the source, and restores also the server's archive of tables. */
+const STORE_FOLDERS = [".", "../signaling/table-history"];
+const hasWholeStores = (words: readonly string[]): boolean =>
+  words.some((word) => /\b(restores|application)\b(?!-)/.test(word));
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
@@ -157,11 +158,11 @@ export async function runSeeds(
   msMax = Infinity,
 ): Promise<SeedsReport> {
   const limitMs = Math.max(1, Math.min(msMax, MINUTES_MAX * 60_000));
-  const tree = makeTree(mutant, hasRestores(words) ? RESTORE_FOLDERS : FOLDERS);
+  const tree = makeTree(mutant, hasWholeStores(words) ? STORE_FOLDERS : FOLDERS);
   try {
     const script = "sim/mutants/run-to-failure.ts";
     // A bundle lacks the module that `run-order.ts` loads by name.
-    const program = hasRestores(words) ? ["--import", "tsx", join(tree, script)] : [bundleIn(tree, script)];
+    const program = hasWholeStores(words) ? ["--import", "tsx", join(tree, script)] : [bundleIn(tree, script)];
     const child = startIn(tree, mutant, [...program, ...words], "pipe");
     const overdue = setTimeout(() => child.kill("SIGKILL"), limitMs);
     let output = "";
@@ -188,7 +189,7 @@ export async function runMutated(name: string, words: readonly string[]): Promis
   let tree: string | undefined;
   try {
     const mutant = mutantNamed(name);
-    tree = makeTree(mutant, hasRestores(words) ? RESTORE_FOLDERS : FOLDERS);
+    tree = makeTree(mutant, hasWholeStores(words) ? STORE_FOLDERS : FOLDERS);
     const child = startIn(tree, mutant, ["--import", "tsx", join(tree, "sim/run.ts"), ...words], "inherit");
     return await new Promise((resolve, reject) => {
       child.once("error", reject);

@@ -1,0 +1,26 @@
+/** The situations that a run of the workload "application" must reach. The workload is in `src/testing/application`. */
+
+export const applicationPoints = [
+  "conflict stays visible",
+  "file is read offline",
+  "guess is kept beside the real value",
+  "guess runs again",
+  "key is written after its eviction",
+  "old outbox has an entry that one server stored",
+  "old tab runs beside a new tab",
+  "page asks for another person's key",
+  "page crashes with a write in flight",
+  "page is closed with a write in flight",
+  "person follows another with unsent writes",
+  "sign-out discards writes",
+  "sign-out empties another tab",
+  "sign-out is refused",
+  "write follows an unfinished write of its key",
+  "write is made on a silent link",
+  "write is refused from the outbox",
+  "write is shown at once",
+  "write outlives its page",
+  "write reaches its quorum through one link",
+] as const;
+
+export type ApplicationPoint = (typeof applicationPoints)[number];

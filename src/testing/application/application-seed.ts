@@ -1,0 +1,120 @@
+/**
+ * The workload "application" of `npm run sim`: one or two keeping servers, and browsers whose tabs are whole stores with
+ * a cache and an outbox. Users act (`actions.ts`) while faults strike (`faults.ts`), and then everything must settle
+ * (`ending.ts`). The model is `history.ts` with the files in `checkers`.
+ */
+
+import { Prng } from "../../base/prng.ts";
+import type { SeedOrder, SeedReport } from "../../sim/seed-order.ts";
+import { type SeedOutcome, failureFrom } from "../../sim/swarm.ts";
+import { ACTIONS } from "./actions.ts";
+import type { Application } from "./application.ts";
+import { Browser } from "./browser.ts";
+import { DiskChecker } from "./checkers/disks.ts";
+import { endSeed } from "./ending.ts";
+import { FAULTS, upgrade } from "./faults.ts";
+import { History } from "./history.ts";
+import { GUESTS, PERSONS, describePlan, samplePlan } from "./plan.ts";
+import { SeedClock, withSeededGlobals } from "./virtual-time.ts";
+import { World } from "./world.ts";
+
+/** Short pauses let a fault strike in the middle of a write, and long ones let links time out. */
+const PAUSES_MS = [0, 0, 1, 3, 10, 30, 30, 100, 200, 200, 500, 1_500, 4_000];
+const TIMELINE_LINES = 120;
+
+export async function runOrder({ seed, options, twice }: SeedOrder): Promise<SeedReport> {
+  const outcome = await runSeed(seed, options);
+  return { outcome, same: !twice || (await runSeed(seed, options)).transcriptHash === outcome.transcriptHash };
+}
+
+async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["options"]): Promise<SeedOutcome> {
+  const prng = Prng.fromNumber(seed);
+  const plan = samplePlan(prng.fork(), Object.keys(FAULTS), without);
+  const clock = new SeedClock();
+  const history = new History(clock.now, without, onLine);
+  const world = new World(plan, clock, history, prng.fork());
+  const failure = await withSeededGlobals(clock, prng.fork(), () => run(world)).then(() => undefined, failureFrom);
+  return {
+    seed,
+    failure,
+    acknowledged: history.writes.filter(({ outcome }) => typeof outcome === "object").length,
+    lost: failure?.invariant === "no-lost-write" ? 1 : 0,
+    nodes: plan.servers + plan.browsers.length,
+    simulatedMs: clock.now(),
+    settledMs: undefined,
+    tablesServedMs: undefined,
+    events: 0,
+    usedCodec: true,
+    sometimes: history.sometimes.counts,
+    transcriptHash: history.transcript.hash,
+    timeline: failure === undefined ? [] : history.timeline.slice(-TIMELINE_LINES),
+    shape: describePlan(plan),
+    faultClasses: plan.faults,
+    actions: [],
+  };
+}
+
+async function run(world: World): Promise<void> {
+  const { plan, prng, clock, history } = world;
+  const browsers = await setUp(world);
+  const faults = plan.faults.flatMap((name) =>
+    Array.from({ length: FAULTS[name]!.weight }, () => FAULTS[name]!.strike),
+  );
+  const step = (browser: Browser): unknown => {
+    const app = prng.pick(browser.apps);
+    if (browser.isOld && prng.chance(0.1)) return upgrade(world, browser);
+    if (prng.chance(0.35)) return prng.pick(faults)?.(world, browser);
+    if (browser.pages.length === 0) return browser.open();
+    return app && prng.pick(ACTIONS)!(world, browser, app);
+  };
+  let browser = browsers[0]!;
+  for (let left = plan.steps; left > 0; left--) {
+    // Staying with one browser makes its faults follow its writes closely.
+    if (prng.chance(0.4)) browser = prng.pick(browsers)!;
+    if (!browser.isBusy) Promise.resolve(step(browser)).catch(history.onError);
+    await clock.pass(prng.pick(PAUSES_MS)!);
+    for (const app of browsers.flatMap(({ apps }) => apps)) app.checkUnspread();
+    history.throwIfFailed();
+  }
+  await endSeed(world, browsers);
+}
+
+async function setUp(world: World): Promise<Browser[]> {
+  const { plan, history, clock } = world;
+  for (let n = 1; n <= plan.servers; n++)
+    await world.startServer(`server ${n}`, new DiskChecker(history, `server ${n}`));
+  const [first] = world.servers as [Application];
+  const isOnline = ({ store }: Application) => store.status.state === "online" || plan.servers === 1;
+  await world.wait(first.store.ready());
+  await world.expect(
+    () => world.servers.every(isOnline),
+    "served",
+    () => "the servers do not meet",
+  );
+  for (const guest of GUESTS) {
+    await world.wait(world.setRole(guest));
+    const user = (PERSONS.login as readonly string[]).includes(guest) && { user: guest };
+    world.grants.set(
+      guest,
+      (await world.wait(first.store.grant({ role: guest, expiresMs: 86_400_000, ...user }))).grant,
+    );
+  }
+  for (const key of plan.keys) if (key.first !== undefined) await world.wait(first.write(key, key.first));
+  world.onServerStored = (address, server) => void clock.after(1, () => void checkFile(world, server, address));
+  const browsers = plan.browsers.map((each) => new Browser(world, each));
+  for (const browser of browsers) void browser.open();
+  await world.expect(
+    () => browsers.every(({ met }) => met.size > 0),
+    "served",
+    () => "a page does not connect",
+  );
+  return browsers;
+}
+
+/** Whenever a server lists a file, its content must be complete. */
+async function checkFile({ keys, history }: World, server: Application, address: string): Promise<void> {
+  const key = keys.find((each) => each.address === address && each.kind === "file");
+  const reading = key && (await server.read(key));
+  if (reading instanceof Error)
+    history.fail("files", `${server.visit.name} lists ${address}, but: ${String(reading)}`, key);
+}

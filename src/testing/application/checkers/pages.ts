@@ -1,0 +1,42 @@
+/** Judges what a page tells its user: its own writes, `unspread`, errors, and nothing of other people. */
+
+import type { Millis } from "../../../core/protocol/identifiers.ts";
+import { type History, SAVED_MS, type Subject, type Tokens, type Visit, type Write, formatWrite } from "../history.ts";
+import { hasToken, isPromised, isSuperseded, mayYield } from "./promises.ts";
+
+/** Two frames. */
+export const SHOWN_MS: Millis = 34;
+
+/** The page's `unspread` is 0, so its own writes and those that other tabs have saved must have left the device. */
+export function checkNothingWaits(history: History, page: Visit): void {
+  if (page.isOldBuild) return;
+  for (const write of history.writes) {
+    const { visit, outcome, leftAt, calledAt } = write;
+    if (leftAt !== undefined || visit.browser !== page.browser || visit.person !== page.person) continue;
+    if (!hasToken(write) || !write.isKept || outcome === "rejected" || write.isGivenUp === true) continue;
+    const ageMs = history.now() - calledAt;
+    const mustCount = visit === page ? ageMs > 0 : ageMs > SAVED_MS && isPromised(history, write);
+    if (mustCount && !mayYield(history, write) && !isSuperseded(history, write))
+      history.fail("unspread", `${page.name} counts 0, but ${formatWrite(write)} is only on its device`, write.subject);
+  }
+}
+
+/** Runs SHOWN_MS after a write to a key that its page follows. */
+export function checkShown(history: History, write: Write): void {
+  const { subject, visit, outcome, shownAt } = write;
+  if (!write.isKept || !hasToken(write) || visit.end !== undefined || outcome === "rejected") return;
+  if (shownAt !== undefined) return history.reached("write is shown at once");
+  const isOvertaken = history.writesOf(subject).some((other) => other.token > write.token || isRival(other, write));
+  if (!isOvertaken && !mayYield(history, write) && write.isGivenUp !== true)
+    history.fail("shown", `${formatWrite(write)} is not in its page's live value after ${SHOWN_MS} ms`, subject);
+}
+
+/** Either of two writes of the same millisecond may count as the newer. */
+const isRival = (other: Write, write: Write): boolean =>
+  other.visit !== write.visit && other.calledAt === write.calledAt;
+
+export function checkPrivacy(history: History, page: Visit, subject: Subject, tokens: Tokens): void {
+  if (subject.owner === undefined || page.person === "secret" || page.person === subject.owner) return;
+  const foreign = tokens.map((token) => history.writes[token]!).find(({ visit }) => visit.person !== page.person);
+  if (foreign !== undefined) history.fail("no-leak", `${page.name} shows ${formatWrite(foreign)}`, subject);
+}

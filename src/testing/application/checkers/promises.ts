@@ -1,0 +1,56 @@
+/** Which writes the store has promised to keep, and which later writes may remove them. */
+
+import { type History, SAVED_MS, type Tokens, type Write } from "../history.ts";
+
+export const hasToken = ({ verb }: Write): boolean => verb !== "delete" && verb !== "exclude";
+
+/** Whether the write must take effect: its call resolved, its page had time to save it, or showed it and closed. */
+export function isPromised(history: History, write: Write): boolean {
+  const { outcome, visit, calledAt, shownAt } = write;
+  if (outcome === "rejected" || write.isGivenUp === true || mayYield(history, write)) return false;
+  if (outcome !== undefined) return true;
+  if (!write.isKept) return false;
+  return (
+    (visit.end?.at ?? history.now()) - calledAt >= SAVED_MS || (visit.end?.how === "closed" && shownAt !== undefined)
+  );
+}
+
+/** An initial value gives way to any other write, unless a quorum has confirmed that the key was new. */
+export function mayYield(history: History, { verb, subject, outcome }: Write): boolean {
+  if (verb !== "create" || history.writesOf(subject).length === 1) return false;
+  return typeof outcome !== "object" || !outcome.reached || outcome.created !== true;
+}
+
+/** Whether some other write has removed the token by right. */
+export function isSuperseded(history: History, write: Write): boolean {
+  return history.writesOf(write.subject).some((other) => couldKnow(other, write) && removes(history, other, write));
+}
+
+function couldKnow(later: Write, write: Write): boolean {
+  if (later.visit === write.visit) return later.token > write.token;
+  const until = typeof later.outcome === "object" ? later.outcome.at : (later.visit.end?.at ?? Infinity);
+  return (later.visit.browser === write.visit.browser ? write.calledAt : (write.storedAt ?? Infinity)) < until + 1;
+}
+
+function removes(history: History, later: Write, write: Write): boolean {
+  if (later.verb === "put" || later.verb === "delete") return true;
+  if (later.verb === "exclude") return later.replaces.has(write.token);
+  if (later.verb === "create" || write.subject.merges) return false;
+  // An update ends a visible conflict in favour of the value that it received. A value from which the write was itself
+  // derived is not in conflict with it, and neither is a guess that the key is empty.
+  const isDeleted = history.writesOf(write.subject).some(({ verb }) => verb === "delete");
+  return storableBases(later).some((base) => {
+    if (base === undefined) return isDeleted;
+    return !base.includes(write.token) && !isDerivedFrom(write, base);
+  });
+}
+
+/** If the call has not resolved, its page may have ended before it saved the last run. */
+function storableBases({ bases, outcome }: Write): readonly (Tokens | undefined)[] {
+  return typeof outcome === "object" && outcome.reached ? bases.slice(-1) : bases;
+}
+
+function isDerivedFrom(write: Write, value: Tokens): boolean {
+  const bases = storableBases(write);
+  return bases.length > 0 && bases.every((base) => base !== undefined && value.every((token) => base.includes(token)));
+}

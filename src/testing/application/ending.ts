@@ -1,0 +1,125 @@
+/** Ends all faults. Every outbox must then drain, and all servers and pages must agree with the model. */
+
+import { InvariantViolation } from "../../sim/checkers/invariant.ts";
+import type { Application } from "./application.ts";
+import type { Browser } from "./browser.ts";
+import { checkFinalValue } from "./checkers/effects.ts";
+import { type Reading, formatTokens, formatWrite } from "./history.ts";
+import { GUESTS, PERSONS, keyOf } from "./plan.ts";
+import type { World } from "./world.ts";
+
+/** Enough for a new page to load its outbox, and for a write to reach the nodes that its quorum did not need. */
+const QUIET_MS = 500;
+
+export async function endSeed(world: World, browsers: readonly Browser[]): Promise<void> {
+  const { history, network } = world;
+  history.note("the faults end");
+  for (const { line } of browsers) {
+    network.setSilence(line, "none");
+    line.latencyMs = 1;
+    line.bytesPerMs = Infinity;
+  }
+  if (world.onceDenied.size > 0) await world.wait(Promise.all(GUESTS.map((guest) => world.setRole(guest))));
+  await world.expect(
+    () => browsers.every(({ isBusy }) => !isBusy),
+    "answered",
+    () => "a sign-out does not end",
+  );
+  for (const browser of browsers) {
+    browser.isOld = false;
+    // An old tab beside one server never stops counting, and never stops resending.
+    for (const page of browser.pages) if (page.visit.isOldBuild) browser.close(page, "closed");
+    if (browser.plan.type === "member" && !browser.pages.some(({ isMember }) => isMember)) void browser.open();
+  }
+  await drain(world, browsers);
+  await checkLiveValues(
+    world,
+    browsers.flatMap(({ apps }) => apps),
+  );
+  // Each person returns once, because only that person's pages may deliver its outbox.
+  for (const turn of [0, 1]) {
+    for (const browser of browsers) {
+      const person = PERSONS[browser.plan.type][turn];
+      if (person === undefined) continue;
+      browser.closeAll("closed");
+      browser.person = person;
+      void browser.open();
+    }
+    await drain(world, browsers);
+  }
+  for (const browser of browsers) await checkReached(world, browser);
+  for (const server of world.servers)
+    for (const key of world.keys) checkFinalValue(history, key, await readAt(world, server, key));
+  history.throwIfFailed();
+}
+
+async function drain(world: World, browsers: readonly Browser[]): Promise<void> {
+  const { history, clock } = world;
+  const pages = browsers.flatMap((browser) => browser.pages);
+  const isLinked = ({ store }: Application) => store.status.reachable > 0 && store.status.state !== "joining";
+  await world.expect(
+    () => pages.every(({ app }) => app !== undefined && isLinked(app)),
+    "served",
+    () => "a page does not connect",
+  );
+  const waiting = () => pages.find(({ store }) => store!.unspread.current > 0);
+  const unfinished = () =>
+    history.writes.find(({ visit, outcome }) => outcome === undefined && visit.end === undefined);
+  do {
+    await world.expect(
+      () => waiting() === undefined,
+      "drained",
+      () => `${waiting()!.visit.name} keeps counting ${waiting()!.store!.unspread.current} unspread writes`,
+    );
+    await world.expect(
+      () => unfinished() === undefined,
+      "answered",
+      () => `${formatWrite(unfinished()!)} does not end`,
+    );
+    await clock.pass(QUIET_MS);
+  } while (waiting() ?? unfinished());
+  for (const { app } of pages) app!.checkUnspread();
+}
+
+async function checkLiveValues(world: World, apps: readonly Application[]): Promise<void> {
+  const [server] = world.servers as [Application];
+  const sorted = (app: Application, address: string, merges: boolean) => {
+    const tokens = app.shown.get(address) ?? [];
+    return formatTokens(merges ? tokens.toSorted((a, b) => a - b) : tokens);
+  };
+  for (const key of world.keys) {
+    const followers = apps.filter((app) => app.follows(key) && (key.owner ?? app.visit.person) === app.visit.person);
+    if (followers.length === 0) continue;
+    server.follow(key, false);
+    const shown = (app: Application) => sorted(app, key.address, key.merges);
+    const stale = () => followers.find((app) => shown(app) !== shown(server));
+    await world.expect(
+      () => stale() === undefined,
+      "convergence",
+      () => `${stale()!.visit.name} shows ${key.address} = ${shown(stale()!)}, but the server has ${shown(server)}`,
+      () => key,
+    );
+  }
+}
+
+/** On a healthy link, a write is `reached` and leaves nothing in the outbox. */
+async function checkReached(world: World, { apps: [app], plan }: Browser): Promise<void> {
+  const { history } = world;
+  const key = keyOf("plain", `last-${plan.name}`);
+  world.keys.push(key);
+  await world.wait(app!.write(key, "put"));
+  const { outcome } = history.writes.at(-1)!;
+  if (typeof outcome !== "object" || !outcome.reached || app!.store.unspread.current > 0)
+    history.fail("drained", `${formatWrite(history.writes.at(-1)!)} is not reached on a healthy link`, key);
+  if (plan.hasOneLink && world.servers.length > 1) history.reached("write reaches its quorum through one link");
+}
+
+async function readAt(world: World, server: Application, key: World["keys"][number]): Promise<Reading> {
+  const reading = await world.wait(server.read(key));
+  if (!(reading instanceof Error)) return reading;
+  world.history.onError(
+    new InvariantViolation("served", `${server.visit.name} cannot read ${key.address}: ${String(reading)}`),
+    key,
+  );
+  throw world.history.violation!.error;
+}

@@ -1,0 +1,80 @@
+/** What happens to a browser. Each fault starts something and returns; `ending.ts` ends them all. */
+
+import type { Browser } from "./browser.ts";
+import { signOut, switchPerson } from "./people.ts";
+import { GUESTS } from "./plan.ts";
+import type { World } from "./world.ts";
+
+const TABS_MAX = 3;
+
+export interface Fault {
+  /** How often it strikes, relative to the others. */
+  readonly weight: number;
+  readonly strike: (world: World, browser: Browser) => unknown;
+}
+
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  silence: { weight: 5, strike: toggleSilence },
+  "slow-link": { weight: 2, strike: changeSpeed },
+  reload: { weight: 3, strike: (world, browser) => reload(world, browser, "closed") },
+  crash: { weight: 3, strike: (world, browser) => reload(world, browser, "crashed") },
+  tabs: { weight: 3, strike: openOrCloseTab },
+  eviction: { weight: 1, strike: evict },
+  "sign-out": { weight: 1, strike: signOut },
+  "next-person": { weight: 2, strike: switchPerson },
+  denial: { weight: 1, strike: changeRole },
+};
+
+function toggleSilence({ prng, network, history }: World, { line, plan, isOnline }: Browser): void {
+  const silence = isOnline ? prng.pick(["both", "both", "incoming"] as const)! : "none";
+  history.note(
+    `${plan.name} ${{ both: "loses its link silently", incoming: "no longer receives", none: "is online again" }[silence]}`,
+  );
+  network.setSilence(line, silence);
+}
+
+function changeSpeed({ prng, history }: World, { line, plan }: Browser): void {
+  line.latencyMs = prng.pick([1, 20, 150, 400])!;
+  line.bytesPerMs = prng.pick([Infinity, 125])!;
+  history.note(
+    `${plan.name} has a round trip of ${2 * line.latencyMs} ms${line.bytesPerMs < Infinity ? " and 1 Mbit/s" : ""}`,
+  );
+}
+
+function reload({ prng }: World, browser: Browser, how: "closed" | "crashed"): Promise<void> {
+  const page = prng.pick(browser.pages);
+  if (page !== undefined) browser.close(page, how);
+  return browser.open();
+}
+
+function openOrCloseTab({ prng }: World, browser: Browser): unknown {
+  const { pages } = browser;
+  if (pages.length < TABS_MAX && prng.chance(0.7)) return browser.open();
+  return pages.length > 0 && browser.close(prng.pick(pages)!, "closed");
+}
+
+function evict({ history }: World, browser: Browser): void {
+  history.note(`${browser.plan.name} evicts its cache`);
+  browser.evict();
+}
+
+/** Takes the right to write one bucket from the browser's guest, or gives it back. */
+function changeRole(world: World, { person }: Browser): unknown {
+  const { prng, keys, history } = world;
+  const kinds = keys.map(({ kind }) => kind).filter((kind) => kind !== "private" && kind !== "yjs");
+  const denied = prng.chance(0.6) ? prng.pick(kinds) : undefined;
+  if (!(GUESTS as readonly string[]).includes(person)) return;
+  history.note(`${person} may write ${denied === undefined ? "everything" : `everything but ${denied}`}`);
+  return world.setRole(person, denied);
+}
+
+/** The browser's next pages run the current build. Its open tabs may stay. */
+export function upgrade({ prng, history }: World, browser: Browser): Promise<void> {
+  const rows = [...browser.databases.values()].flatMap(({ values }) => [...values.values()]);
+  if (rows.some((row) => (row as { readonly isStored?: boolean }).isStored === true))
+    history.reached("old outbox has an entry that one server stored");
+  history.note(`${browser.plan.name} is upgraded`);
+  browser.isOld = false;
+  if (prng.chance(0.7)) browser.closeAll("closed");
+  return browser.open();
+}

@@ -1,0 +1,227 @@
+/**
+ * Links on virtual time, with round trips, a bandwidth, and silences that nobody is told of. They carry whole messages
+ * and verify grants, but have no handshake or frames, whose cryptography would take most of a seed's time.
+ */
+
+import type { Prng } from "../../base/prng.ts";
+import { isGuestId, personIn } from "../../core/access/person.ts";
+import type { Lane } from "../../core/protocol/effect.ts";
+import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { ProtocolRange } from "../../core/protocol/protocol-versions.ts";
+import type { Clock, TransportHandlers } from "../../driver/ports.ts";
+import type { StoreTransport } from "../../store/parts.ts";
+import { type GrantIssuer, passOf } from "../../wire/grant.ts";
+import { ANSWER_MS_MAX, PING_AFTER_MS, SILENT_AFTER_MS } from "../../wire/link.ts";
+
+const REDIAL_MS: Millis = 1_000;
+
+/** One computer's connection to all others. */
+export class Line {
+  /** With "incoming", requests still leave the computer, but their replies do not arrive. */
+  silence: "none" | "both" | "incoming" = "none";
+  latencyMs: Millis = 1;
+  bytesPerMs = Infinity;
+  /** If set, a firewall lets this computer link only to that node. */
+  onlyPeer: NodeId | undefined;
+}
+
+export interface Endpoint {
+  readonly self: NodeId;
+  readonly line: Line;
+  readonly protocol: ProtocolRange;
+  readonly grant?: (() => string) | undefined;
+}
+
+/** One end of a link. */
+class End {
+  readonly owner: VirtualTransport;
+  other!: End;
+  isOpen = true;
+  /** What this end has sent, and a silence holds back. */
+  readonly held: (() => void)[] = [];
+  readonly busyUntil = new Map<Lane, Millis>();
+  readonly arrivals = new Map<Lane, Millis>();
+  closedAt: Millis = Infinity;
+  cancelTimeout: (() => void) | undefined;
+
+  constructor(owner: VirtualTransport) {
+    this.owner = owner;
+  }
+}
+
+const passes = (from: Line, to: Line): boolean => from === to || (from.silence !== "both" && to.silence === "none");
+const isClear = (a: Line, b: Line): boolean => passes(a, b) && passes(b, a);
+const allows = (a: Endpoint, b: Endpoint): boolean => a.line === b.line || (a.line.onlyPeer ?? b.self) === b.self;
+
+export class Network {
+  readonly clock: Clock;
+  readonly seed: NodeId;
+  readonly transports = new Map<NodeId, VirtualTransport>();
+  readonly #issuer: GrantIssuer;
+  readonly #prng: Prng;
+  readonly #dials = new Set<string>();
+  readonly #holding = new Set<End>();
+
+  constructor(clock: Clock, seed: NodeId, issuer: GrantIssuer, prng: Prng) {
+    this.clock = clock;
+    this.seed = seed;
+    this.#issuer = issuer;
+    this.#prng = prng;
+  }
+
+  setSilence(line: Line, silence: Line["silence"]): void {
+    line.silence = silence;
+    for (const end of this.#holding) {
+      if (!passes(end.owner.line, end.other.owner.line)) continue;
+      this.#holding.delete(end);
+      // The operating system only sometimes retransmits for a socket that its page has closed.
+      const isRetransmitted = end.isOpen || this.#prng.chance(0.25);
+      for (const deliver of end.held.splice(0)) if (isRetransmitted) deliver();
+      if (!end.isOpen) this.#lose(end.other, "closed by the peer");
+    }
+    for (const { ends } of this.transports.values()) for (const end of ends.values()) this.#watch(end);
+  }
+
+  dial(from: VirtualTransport, peer: NodeId): void {
+    const to = this.transports.get(peer);
+    const pair = [from.self, peer].sort().join();
+    if (to === undefined || to === from || from.ends.has(peer) || this.#dials.has(pair)) return;
+    if (!isClear(from.line, to.line) || !allows(from, to) || !allows(to, from)) return;
+    if (isGuestId(from.self) && isGuestId(peer)) return;
+    this.#dials.add(pair);
+    this.clock.after(4 * this.#latency(from, to), () => {
+      this.#dials.delete(pair);
+      if (from.handlers === undefined || to.handlers === undefined || !isClear(from.line, to.line)) return;
+      const [near, far] = [new End(from), new End(to)];
+      [near.other, far.other] = [far, near];
+      for (const end of [far, near]) {
+        const { owner } = end;
+        const before = owner.ends.get(end.other.owner.self);
+        if (before !== undefined) this.#lose(before, "replaced by a new link");
+        owner.ends.set(end.other.owner.self, end);
+      }
+      for (const { owner, other } of [far, near]) {
+        const { self, protocol, grant } = other.owner;
+        const guest = grant && passOf(this.#issuer, grant(), personIn(self)!);
+        owner.handlers?.connected(self, { kind: "memory", protocol, ...(guest && { guest }) });
+      }
+    });
+  }
+
+  send(end: End, bytes: Uint8Array, lane: Lane): void {
+    const [from, to] = [end.owner, end.other.owner];
+    const bytesPerMs = from.line === to.line ? Infinity : Math.min(from.line.bytesPerMs, to.line.bytesPerMs);
+    // Each lane has its own queue, so a small message can overtake a large one.
+    const sentAt = Math.max(this.clock.now(), end.busyUntil.get(lane) ?? 0) + Math.floor(bytes.length / bytesPerMs);
+    end.busyUntil.set(lane, sentAt);
+    // A lane keeps its order when the latency drops.
+    const arrivesAt = Math.max(sentAt + this.#latency(from, to), end.arrivals.get(lane) ?? 0);
+    end.arrivals.set(lane, arrivesAt);
+    this.#carry(end, arrivesAt, () => {
+      // A page that is gone does not finish sending a large message.
+      if (end.other.isOpen && sentAt <= end.closedAt) to.handlers?.received(from.self, bytes);
+    });
+  }
+
+  /** Closes one end. The other end is told, unless a silence holds the news back. */
+  close(end: End): void {
+    end.isOpen = false;
+    end.cancelTimeout?.();
+    end.owner.ends.delete(end.other.owner.self);
+    end.closedAt = this.clock.now();
+    const arrivesAt = end.closedAt + this.#latency(end.owner, end.other.owner);
+    this.#carry(end, arrivesAt, () => this.#lose(end.other, "closed by the peer"));
+  }
+
+  #carry(end: End, arrivesAt: Millis, deliver: () => void): void {
+    this.clock.after(arrivesAt - this.clock.now(), () => {
+      if (passes(end.owner.line, end.other.owner.line)) return deliver();
+      end.held.push(deliver);
+      this.#holding.add(end);
+    });
+  }
+
+  #watch(end: End): void {
+    if (isClear(end.owner.line, end.other.owner.line)) {
+      end.cancelTimeout?.();
+      end.cancelTimeout = undefined;
+      return;
+    }
+    // A link that carries nothing notices the silence only after its own ping.
+    const ms = this.#prng.chance(0.75) ? SILENT_AFTER_MS : PING_AFTER_MS + ANSWER_MS_MAX;
+    end.cancelTimeout ??= this.clock.after(ms, () => this.#lose(end, "silent"));
+  }
+
+  #lose(end: End, reason: string): void {
+    if (!end.isOpen) return;
+    this.close(end);
+    end.owner.handlers?.lost(end.other.owner.self, reason);
+  }
+
+  #latency(a: Endpoint, b: Endpoint): Millis {
+    return a.line === b.line ? 1 : a.line.latencyMs + b.line.latencyMs;
+  }
+}
+
+export class VirtualTransport implements StoreTransport, Endpoint {
+  readonly self: NodeId;
+  readonly line: Line;
+  readonly protocol: ProtocolRange;
+  readonly grant: Endpoint["grant"];
+  readonly seedState = "none";
+  readonly ends = new Map<NodeId, End>();
+  handlers: TransportHandlers | undefined;
+  readonly #network: Network;
+
+  constructor(network: Network, { self, line, protocol, grant }: Endpoint) {
+    this.#network = network;
+    this.self = self;
+    this.line = line;
+    this.protocol = protocol;
+    this.grant = grant;
+  }
+
+  get present(): NodeId[] {
+    return [this.#network.seed];
+  }
+
+  async open(handlers: TransportHandlers): Promise<void> {
+    this.handlers = handlers;
+    this.#network.transports.set(this.self, this);
+    this.#dialSeed();
+  }
+
+  connect(peer: NodeId): void {
+    if (this.handlers !== undefined) this.#network.dial(this, peer);
+  }
+
+  disconnect(peer: NodeId): void {
+    const end = this.ends.get(peer);
+    if (end === undefined) return;
+    this.#network.close(end);
+    // The node may be in the middle of a step.
+    queueMicrotask(() => this.handlers?.lost(peer, "disconnected"));
+  }
+
+  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
+    const end = this.ends.get(peer);
+    if (end !== undefined) this.#network.send(end, bytes, lane);
+  }
+
+  async close(): Promise<void> {
+    if (this.handlers === undefined) return;
+    this.handlers = undefined;
+    this.#network.transports.delete(this.self);
+    for (const end of [...this.ends.values()]) this.#network.close(end);
+  }
+
+  setCut(): void {}
+  setServerCut(): void {}
+
+  /** A page keeps trying to reach its server. The node dials the other members by itself. */
+  #dialSeed(): void {
+    if (this.handlers === undefined || this.self === this.#network.seed) return;
+    this.connect(this.#network.seed);
+    this.#network.clock.after(REDIAL_MS, () => this.#dialSeed());
+  }
+}

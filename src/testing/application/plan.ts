@@ -1,0 +1,95 @@
+/** What a seed determines before it begins: the servers, the browsers, the keys, and which faults occur. */
+
+import type { Prng } from "../../base/prng.ts";
+import type { KindName, Subject, Verb } from "./history.ts";
+import { KINDS } from "./kinds.ts";
+
+/** Who uses a browser of each type. A member's browser has one member tab, and its other tabs are light clients. */
+export const PERSONS = {
+  login: ["ada", "bob"],
+  link: ["teacher", "pupil"],
+  light: ["secret"],
+  member: ["secret"],
+} as const;
+
+export const GUESTS = [...PERSONS.login, ...PERSONS.link];
+
+export interface BrowserPlan {
+  readonly name: string;
+  readonly type: keyof typeof PERSONS;
+  /** Whether its first pages run release 0.3.0. */
+  readonly startsOld: boolean;
+  /** Whether it can link only to the first server, even after the faults. */
+  readonly hasOneLink: boolean;
+  readonly hasLocks: boolean;
+  readonly diskMs: number;
+}
+
+export interface KeyPlan extends Subject {
+  /** The call with which the server writes the first value, if there is one. */
+  readonly first: Verb | undefined;
+  readonly verbs: readonly Verb[];
+}
+
+export interface Plan {
+  readonly servers: number;
+  readonly browsers: readonly BrowserPlan[];
+  readonly keys: readonly KeyPlan[];
+  readonly faults: readonly string[];
+  readonly steps: number;
+}
+
+const SHARED = ["plain", "sealed", "record", "counter", "set", "yjs", "file"] as const;
+
+/** Each seed has only some of the kinds and faults, so that those few meet often. */
+export function samplePlan(prng: Prng, allFaults: readonly string[], without: readonly string[]): Plan {
+  const isOn = (name: string) => !without.includes(name);
+  const servers = prng.chance(1 / 3) && isOn("second-server") ? 2 : 1;
+  const types = Array.from({ length: prng.between(2, 3) }, () => prng.pick(["login", "link", "light"] as const)!);
+  const hasMember = prng.chance(1 / 4) && isOn("member");
+  const hasOld = prng.chance(1 / 4) && isOn("upgrade");
+  const browsers = [...types, ...(hasMember ? (["member"] as const) : [])].map((type, i) => ({
+    name: "ABCD"[i]!,
+    type,
+    startsOld: prng.chance(0.7) && hasOld && type !== "member",
+    hasOneLink: prng.chance(1 / 4) && type !== "member",
+    hasLocks: prng.chance(3 / 4) || type === "member",
+    diskMs: prng.pick([1, 5, 20])!,
+  }));
+  const drawn = prng.shuffled(SHARED).slice(0, prng.between(1, 3));
+  const kinds = new Set<KindName>([...drawn.filter(isOn), ...(hasOld ? (["plain"] as const) : [])]);
+  const owners = prng.chance(1 / 2) || kinds.size === 0 ? GUESTS : [];
+  return {
+    servers,
+    browsers,
+    keys: [...[...kinds].flatMap(keysOf), ...owners.map((owner) => ({ ...keyOf("private", owner, "put"), owner }))],
+    faults: allFaults.filter((name) => prng.chance(0.7) && isOn(name)),
+    steps: prng.between(30, 70),
+  };
+}
+
+export function keyOf(kind: KindName, name: string, first?: Verb, verbs = KINDS[kind].verbs): KeyPlan {
+  const key = kind === "file" ? `files/${name}` : name;
+  const onlyGrows = first !== undefined && verbs.every((verb) => verb === "update" || verb === "create");
+  return { address: `${kind}/${key}`, key, kind, merges: KINDS[kind].merges, onlyGrows, first, verbs };
+}
+
+function keysOf(kind: KindName): KeyPlan[] {
+  const { verbs } = KINDS[kind];
+  const first = verbs.includes("put") ? "put" : "update";
+  const growing = verbs.filter((verb) => verb === "update" || verb === "create");
+  const keys = [keyOf(kind, "old", first), keyOf(kind, "new")];
+  if (growing.length > 0 && growing.length < verbs.length) keys.push(keyOf(kind, "list", first, growing));
+  if (verbs.includes("create"))
+    keys.push(keyOf(kind, "initial", "create", growing), keyOf(kind, "log", undefined, growing));
+  return keys;
+}
+
+export function describePlan({ servers, browsers, keys, faults }: Plan): string {
+  const each = browsers.map(
+    ({ name, type, startsOld, hasOneLink }) =>
+      `${name}=${type}${startsOld ? ",0.3.0" : ""}${hasOneLink ? ",one-link" : ""}`,
+  );
+  const kinds = [...new Set(keys.map(({ kind }) => kind))];
+  return `servers=${servers} ${each.join(" ")}; ${kinds.join(" ")}; faults: ${faults.join(" ")}`;
+}

@@ -1,0 +1,65 @@
+/** The clocks of a seed, and the globals through which real time or real randomness could enter it. */
+
+import type { Prng } from "../../base/prng.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
+import { LeapingClock } from "../../driver/leaping-clock.ts";
+import type { Clock } from "../../driver/ports.ts";
+
+export class SeedClock extends LeapingClock {
+  /** Every disk and link of a seed uses timers or microtasks, so one task between two timers is enough. */
+  override async pass(ms: Millis): Promise<void> {
+    const until = this.time + ms;
+    do await this.idle(1);
+    while (this.leap(until));
+  }
+
+  /** Lets time pass until the condition holds. Returns false if it still does not after `msMax`. */
+  async until(condition: () => boolean, msMax: Millis): Promise<boolean> {
+    const endsAt = this.time + msMax;
+    for (await this.idle(1); !condition(); await this.idle(1)) if (!this.leap(endsAt)) return false;
+    return true;
+  }
+}
+
+/** The timers of one page. None of them runs once the page is gone. */
+export class PageClock implements Clock {
+  isStopped = false;
+  readonly now: () => Millis;
+  readonly wall: () => Millis;
+  readonly after: Clock["after"];
+
+  constructor(clock: Clock) {
+    this.now = () => clock.now();
+    this.wall = () => clock.wall();
+    this.after = (ms, callback) => clock.after(ms, () => void (this.isStopped || callback()));
+  }
+}
+
+/**
+ * Records and counters read `Date.now` and `crypto`. Without `crypto.subtle`, as on plain HTTP, files are hashed
+ * synchronously instead of on another thread.
+ */
+export async function withSeededGlobals<Result>(
+  clock: Clock,
+  prng: Prng,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const crypto = Object.getOwnPropertyDescriptor(globalThis, "crypto")!;
+  const now = Object.getOwnPropertyDescriptor(Date, "now")!;
+  const getRandomValues = (bytes: Uint8Array): Uint8Array => {
+    for (let i = 0; i < bytes.length; i++) bytes[i] = prng.uint32();
+    return bytes;
+  };
+  Object.defineProperty(globalThis, "crypto", { value: { getRandomValues }, configurable: true });
+  const { warn } = globalThis.console;
+  Date.now = () => clock.wall();
+  // Pages follow keys that they may not read, and the store warns of each.
+  globalThis.console.warn = () => undefined;
+  try {
+    return await work();
+  } finally {
+    Object.defineProperty(globalThis, "crypto", crypto);
+    Object.defineProperty(Date, "now", now);
+    globalThis.console.warn = warn;
+  }
+}

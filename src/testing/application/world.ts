@@ -1,0 +1,134 @@
+/** The parts of one seed: its clock, network, servers and browsers. */
+
+import type { Role } from "../../api.ts";
+import type { Prng } from "../../base/prng.ts";
+import { defaultParameters } from "../../core/protocol/config.ts";
+import { PROTOCOL } from "../../core/protocol/protocol-versions.ts";
+import { keyOfRecord } from "../../core/ring/address.ts";
+import { MemoryStorage } from "../../driver/memory-storage.ts";
+import type { Storage } from "../../driver/ports.ts";
+import { type Invariant, InvariantViolation } from "../../sim/checkers/invariant.ts";
+import { TabringStore } from "../../store.ts";
+import { decodeRecord } from "../../wire/record.ts";
+import { nodeId, randomBytes } from "../memory-nodes.ts";
+import { Application } from "./application.ts";
+import type { DiskChecker } from "./checkers/disks.ts";
+import type { History, KindName } from "./history.ts";
+import { CLUSTER, KINDS, VALUE_BYTES, storedTokens } from "./kinds.ts";
+import { Line, Network, VirtualTransport } from "./network.ts";
+import type { KeyPlan, Plan } from "./plan.ts";
+import type { SeedClock } from "./virtual-time.ts";
+
+const ISSUER = { cluster: CLUSTER, secret: new Uint8Array(32) };
+
+export class World {
+  readonly plan: Plan;
+  readonly clock: SeedClock;
+  readonly history: History;
+  readonly prng: Prng;
+  readonly network: Network;
+  readonly keys: KeyPlan[];
+  readonly servers: Application[] = [];
+  readonly grants = new Map<string, string>();
+  /** The kinds of data that guests were at some time not allowed to write. */
+  readonly onceDenied = new Set<KindName>();
+  /** Called when a server has stored a key. */
+  onServerStored = (_address: string, _server: Application): void => undefined;
+  #nodes = 0;
+  #ids = 0;
+
+  constructor(plan: Plan, clock: SeedClock, history: History, prng: Prng) {
+    this.plan = plan;
+    this.clock = clock;
+    this.history = history;
+    this.prng = prng;
+    this.keys = [...plan.keys];
+    this.network = new Network(clock, nodeId(1), ISSUER, prng.fork());
+  }
+
+  readonly newId = (): number => ++this.#ids;
+  readonly newNode = () => nodeId(++this.#nodes);
+  readonly newRandom = () => randomBytes(this.prng.uint32());
+
+  async startServer(name: string, checker: DiskChecker): Promise<void> {
+    const { clock, history, newId } = this;
+    const node = this.newNode();
+    const store = new TabringStore({
+      node,
+      cluster: CLUSTER,
+      secretBytes: ISSUER.secret,
+      storage: this.watched(new MemoryStorage(), checker, (address) => this.onServerStored(address, server)),
+      transport: new VirtualTransport(this.network, { self: node, line: new Line(), protocol: PROTOCOL }),
+      clock,
+      random: this.newRandom(),
+      zone: `keeper:${node}`,
+    });
+    const visit = { name, browser: name, person: "secret", isOldBuild: false, end: undefined };
+    const server = new Application(store, visit, {
+      history,
+      clock,
+      newId,
+      worksOffline: () => true,
+      isAllowed: () => true,
+    });
+    this.servers.push(server);
+    await this.wait(store.open(this.servers.length === 1 ? { ...defaultParameters, partitions: 4 } : undefined));
+  }
+
+  /** Reports the records that a node stores to the checker. */
+  watched(storage: Storage, checker: DiskChecker, onStored?: (address: string) => void): Storage {
+    const commit = storage.commit.bind(storage);
+    storage.commit = (writes, durability) => {
+      for (const { store, key, value } of writes) {
+        if (store !== "records" || value === null || key.includes("/$chunks/")) continue;
+        const address = keyOfRecord(key);
+        const values = decodeRecord(value).set.siblings.flatMap((sibling) => (sibling.value ? [sibling.value] : []));
+        checker.onStored(
+          address,
+          values.map((bytes) => storedTokens(this.history, address, bytes)),
+        );
+        onStored?.(address);
+      }
+      return commit(writes, durability);
+    };
+    return storage;
+  }
+
+  /** Each guest has a role of its own name, with all shared keys and one private key. */
+  setRole(guest: string, denied?: KindName): Promise<unknown> {
+    const buckets = Object.keys(KINDS).filter((kind) => kind !== "private" && kind !== "yjs");
+    const role: Role = {
+      read: buckets.map((kind) => `${kind}/`),
+      write: [...buckets.filter((kind) => kind !== denied).map((kind) => `${kind}/`), `private/${guest}`],
+      documents: { write: ["/"] },
+      limits: { valueBytes: VALUE_BYTES, links: 32 },
+    };
+    if (denied !== undefined) this.onceDenied.add(denied);
+    return this.servers[0]!.store.setRole(guest, role);
+  }
+
+  /** Lets time pass until the promise settles. */
+  async wait<Result>(promise: Promise<Result>, what = "a call"): Promise<Result> {
+    let isSettled = false;
+    promise.finally(() => (isSettled = true)).catch(() => undefined);
+    await this.expect(
+      () => isSettled,
+      "answered",
+      () => `${what} does not end`,
+    );
+    return promise;
+  }
+
+  /** Lets time pass until the condition holds. Fails the seed if that takes more than two minutes. */
+  async expect(
+    condition: () => boolean,
+    invariant: Invariant,
+    message: () => string,
+    about?: () => KeyPlan | undefined,
+  ): Promise<void> {
+    const { clock, history } = this;
+    if (!(await clock.until(() => history.violation !== undefined || condition(), 120_000)))
+      history.onError(new InvariantViolation(invariant, message()), about?.());
+    history.throwIfFailed();
+  }
+}
