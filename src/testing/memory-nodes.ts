@@ -106,7 +106,7 @@ export abstract class MemoryNodes {
       transport,
       clock,
       zone: `zone-${n}`,
-      device: cache ? device.disk() : undefined,
+      [cache ? "device" : "unusedDevice"]: device.disk(),
       discard: async () => void this.discarded.push(n),
       ...parts,
       ...this.partsOf?.(n),
