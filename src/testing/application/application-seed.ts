@@ -1,7 +1,7 @@
 /**
- * The workload "application" of `npm run sim`: one or two keeping servers, and browsers whose tabs are whole stores with
- * a cache and an outbox. Users act (`actions.ts`) while faults strike (`faults.ts`), and then everything must settle
- * (`ending.ts`). The model is `history.ts` with the files in `checkers`.
+ * The workload "application" of `npm run sim`: one or two keeping servers, and browsers whose tabs are whole stores
+ * with a cache and an outbox. Users act (`actions.ts`) while faults strike (`faults.ts`), and then everything must
+ * settle (`ending.ts`). The model is `history.ts` with the files in `checkers`.
  */
 
 import { Prng } from "../../base/prng.ts";

@@ -89,9 +89,8 @@ export class Browser {
       end: undefined,
     };
     const page: Page = { visit, isMember, clock: new PageClock(clock), hasCrashed: false };
-    history.note(
-      `${visit.name} opens as ${isMember ? "a member" : person === "secret" ? "a light client" : person}${isOld ? " with 0.3.0" : ""}`,
-    );
+    const role = isMember ? "a member" : person === "secret" ? "a light client" : person;
+    history.note(`${visit.name} opens as ${role}${isOld ? " with 0.3.0" : ""}`);
     if (!isOld && this.pages.some((other) => other.visit.isOldBuild)) history.reached("old tab runs beside a new tab");
     this.pages.push(page);
     return this.#load(page).catch((error: unknown) => {

@@ -27,9 +27,8 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
 
 function toggleSilence({ prng, network, history }: World, { line, plan, isOnline }: Browser): void {
   const silence = isOnline ? prng.pick(["both", "both", "incoming"] as const)! : "none";
-  history.note(
-    `${plan.name} ${{ both: "loses its link silently", incoming: "no longer receives", none: "is online again" }[silence]}`,
-  );
+  const texts = { both: "loses its link silently", incoming: "no longer receives", none: "is online again" };
+  history.note(`${plan.name} ${texts[silence]}`);
   network.setSilence(line, silence);
 }
 

@@ -53,7 +53,7 @@ const list = (name: string, options?: { seal: string }): Kind => ({
   open: (store, history) =>
     bucketData(history, store.bucket<string[]>(name, options), {
       tokensOf: (items) => tokensIn(items.join()),
-      valueOf: ({ token }) => [textOf(token)],
+      writtenBy: ({ token }) => [textOf(token)],
       changeOf:
         ({ token }) =>
         (items = []) => [...items, textOf(token)],
@@ -71,7 +71,7 @@ export const KINDS: Readonly<Record<KindName, Kind>> = {
       bucketData(history, store.bucket("record", record<Card>()), {
         tokensOf: (card) => [...new Set(tokensIn(JSON.stringify(card)))],
         // The first value is only in `title`, so that a default which hides it is noticed.
-        valueOf: ({ token, visit }) => ({
+        writtenBy: ({ token, visit }) => ({
           title: textOf(token),
           ...(visit.browser !== "server 1" && { [textOf(token)]: true }),
         }),
@@ -122,7 +122,7 @@ type Change<Value> = (value: Value | undefined) => Value;
 
 interface Format<Value> {
   tokensOf(value: Value, key: string): Tokens;
-  valueOf?(write: Write): Value;
+  writtenBy?(write: Write): Value;
   /** The application's own function for `update`. */
   changeOf?(write: Write): Change<Value>;
   /** A function from `tabring/crdt`, which the store must receive unwrapped. */
@@ -143,13 +143,13 @@ function bucketData<Value>(history: History, bucket: Bucket<Value>, format: Form
     write(write) {
       const { key } = write.subject;
       if (write.verb === "delete") return bucket.delete(key);
-      if (write.verb === "put" || write.verb === "create") return bucket[write.verb](key, format.valueOf!(write));
+      if (write.verb === "put" || write.verb === "create") return bucket[write.verb](key, format.writtenBy!(write));
       return bucket.update(key, format.intentOf?.(write) ?? recorded(write)).then(({ result }) => result);
     },
     writeMany: (writes) =>
       writes[0]!.verb === "delete"
         ? bucket.deleteMany(writes.map(({ subject }) => subject.key))
-        : bucket.putMany(writes.map((write) => [write.subject.key, format.valueOf!(write)] as const)),
+        : bucket.putMany(writes.map((write) => [write.subject.key, format.writtenBy!(write)] as const)),
     async read(key) {
       const { value, values, reached, local } = await bucket.get(key);
       const isConfirmed = reached && local !== true;
