@@ -4,7 +4,7 @@ import type { Store } from "../../api.ts";
 import type { Clock } from "../../driver/ports.ts";
 import { extensionHost } from "../../store/extension-host.ts";
 import { checkReading } from "./checkers/effects.ts";
-import { SHOWN_MS, checkNothingWaits, checkPrivacy, checkShown } from "./checkers/pages.ts";
+import { SHOWN_MS, checkPrivacy, checkShown, checkUncounted, waitingWrites } from "./checkers/pages.ts";
 import { hasToken } from "./checkers/promises.ts";
 import {
   type History,
@@ -77,8 +77,9 @@ export class Application {
   }
 
   checkUnspread(): void {
-    if (this.#hasStatusLine && this.store.unspread.current === 0 && !this.isOver)
-      checkNothingWaits(this.#history, this.visit);
+    if (!this.#hasStatusLine || this.store.unspread.current > 0 || this.isOver) return;
+    const writes = waitingWrites(this.#history, this.visit);
+    if (writes.length > 0) this.#around.clock.after(0, () => checkUncounted(this.#history, this.visit, writes));
   }
 
   follows({ address, kind }: Subject): boolean {

@@ -43,7 +43,7 @@ interface Kind {
 const textOf = (token: Token): string => `~${token}~`;
 const tokensIn = (text: string): Token[] => [...text.matchAll(/~(\d+)~/g)].map(([, digits]) => Number(digits));
 
-type Card = Record<string, string | true>;
+type Card = Record<string, string | boolean>;
 
 const ANY_VERB = ["put", "put", "update", "update", "update", "create", "delete"] as const;
 

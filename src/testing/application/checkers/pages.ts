@@ -7,19 +7,26 @@ import { hasToken, isPromised, isSuperseded, mayYield } from "./promises.ts";
 /** Two frames. */
 export const SHOWN_MS: Millis = 34;
 
-/** The page's `unspread` is 0, so its own writes and those that other tabs have saved must have left the device. */
-export function checkNothingWaits(history: History, page: Visit): void {
-  if (page.isOldBuild) return;
-  for (const write of history.writes) {
-    const { visit, outcome, leftAt, calledAt } = write;
-    if (leftAt !== undefined || visit.browser !== page.browser || visit.person !== page.person) continue;
-    if (!hasToken(write) || !write.isKept || outcome === "rejected" || write.isGivenUp === true) continue;
+/** The writes that the page's `unspread` must count now: its own, and those that other tabs have saved. */
+export function waitingWrites(history: History, page: Visit): Write[] {
+  return history.writes.filter((write) => {
+    const { visit, leftAt, calledAt } = write;
+    if (leftAt !== undefined || visit.browser !== page.browser || visit.person !== page.person) return false;
+    if (page.isOldBuild || !hasToken(write) || !write.isKept || isReported(write)) return false;
     const ageMs = history.now() - calledAt;
     const mustCount = visit === page ? ageMs > 0 : ageMs > SAVED_MS && isPromised(history, write);
-    if (mustCount && !mayYield(history, write) && !isSuperseded(history, write))
-      history.fail("unspread", `${page.name} counts 0, but ${formatWrite(write)} is only on its device`, write.subject);
-  }
+    return mustCount && !mayYield(history, write) && !isSuperseded(history, write);
+  });
 }
+
+/** Runs just after `unspread` was 0 despite these writes, because the page may learn of a refusal a moment later. */
+export function checkUncounted(history: History, page: Visit, writes: readonly Write[]): void {
+  const write = writes.find((each) => !isReported(each));
+  if (write !== undefined)
+    history.fail("unspread", `${page.name} counts 0, but ${formatWrite(write)} is only on its device`, write.subject);
+}
+
+const isReported = ({ outcome, isGivenUp }: Write): boolean => outcome === "rejected" || isGivenUp === true;
 
 /** Runs SHOWN_MS after a write to a key that its page follows. */
 export function checkShown(history: History, write: Write): void {

@@ -28,8 +28,13 @@ export function isSuperseded(history: History, write: Write): boolean {
 
 function couldKnow(later: Write, write: Write): boolean {
   if (later.visit === write.visit) return later.token > write.token;
-  const until = typeof later.outcome === "object" ? later.outcome.at : (later.visit.end?.at ?? Infinity);
-  return (later.visit.browser === write.visit.browser ? write.calledAt : (write.storedAt ?? Infinity)) < until + 1;
+  // A delete of a key that its device does not know removes what was written before the call.
+  if (later.verb === "delete" && write.calledAt <= later.calledAt) return true;
+  // An update that waits in the outbox may run again for as long as its page lives.
+  const { outcome, verb, visit } = later;
+  const isFinal = typeof outcome === "object" && (outcome.reached || verb !== "update");
+  const until = isFinal ? outcome.at : (visit.end?.at ?? Infinity);
+  return (visit.browser === write.visit.browser ? write.calledAt : (write.storedAt ?? Infinity)) < until + 1;
 }
 
 function removes(history: History, later: Write, write: Write): boolean {
