@@ -75,8 +75,9 @@ export class Holds {
       if (!name.startsWith(LEASE)) continue;
       const node = name.slice(LEASE.length) as NodeId;
       if (until === undefined) hasEnded = this.#leases.delete(node) || hasEnded;
-      else if (node === this.#host.self()) continue;
-      else if ((until as Millis) > this.#host.wall()) this.#leases.set(node, until as Millis);
+      else if (node === this.#host.self() && this.#cancelRenewal !== undefined) continue;
+      else if (node !== this.#host.self() && (until as Millis) > this.#host.wall())
+        this.#leases.set(node, until as Millis);
       // The tab has crashed, so nobody else would delete its lease.
       else this.#writer.set(name, {});
     }

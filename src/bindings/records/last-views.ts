@@ -6,13 +6,19 @@
 
 import { LatestMap } from "../../base/bounded-map.ts";
 import type { FieldRecord, Seen } from "../../reconcile/field-record.ts";
-import type { View } from "./record-values.ts";
+import { type View, viewOf } from "./record-values.ts";
 
 const RECORDS_MAX = 20_000;
 
 interface Last {
   readonly view: View;
   readonly seen: Seen;
+}
+
+interface Started {
+  readonly before: Last | undefined;
+  /** The view to go back to, which includes neither this write nor earlier ones that have failed. */
+  ifFailed: Last | undefined;
 }
 
 /** One write of a record. Its change may run several times, and the page shows its first result in the meantime. */
@@ -31,7 +37,7 @@ export interface ViewCall {
 export class LastViews {
   readonly #byAddress = new LatestMap<string, Last | undefined>(RECORDS_MAX);
   /** The calls in flight whose change has run, oldest first. */
-  readonly #calls = new Map<string, { before: Last | undefined }[]>();
+  readonly #calls = new Map<string, Started[]>();
 
   add(address: string, { seen }: FieldRecord, view: View): void {
     this.#byAddress.set(address.normalize(), { view, seen });
@@ -43,13 +49,19 @@ export class LastViews {
 
   call(address: string): ViewCall {
     const name = address.normalize();
-    let own: { before: Last | undefined } | undefined;
+    let own: Started | undefined;
+    let earlier: View[] = [];
     let written: Last | undefined;
     const callsOf = () => this.#calls.get(name) ?? [];
     return {
-      viewBefore: ({ seen }) => {
-        if (own === undefined) this.#calls.set(name, [...callsOf(), (own = { before: this.#byAddress.get(name) })]);
-        return [...(own.before?.seen.keys() ?? [])].some((actor) => seen.has(actor)) ? own.before!.view : undefined;
+      viewBefore: (record) => {
+        if (own === undefined) {
+          earlier = callsOf().flatMap(({ before }) => before?.view ?? []);
+          const before = this.#byAddress.get(name);
+          this.#calls.set(name, [...callsOf(), (own = { before, ifFailed: before })]);
+        }
+        const isRelated = [...(own.before?.seen.keys() ?? [])].some((actor) => record.seen.has(actor));
+        return isRelated ? withoutFailedWrites(own.before!.view, earlier, record) : undefined;
       },
       wrote: ({ seen }, view) => {
         // A later run must not undo what the page has shown or written since the first.
@@ -58,11 +70,11 @@ export class LastViews {
       },
       end: (hasFailed) => {
         const calls = callsOf();
-        const at = calls.indexOf(own!);
-        if (at < 0) return;
+        if (own === undefined) return;
         // The fields of a write that has failed must count as changed when they are put again.
-        if (hasFailed && at + 1 < calls.length) calls[at + 1]!.before = own!.before;
-        else if (hasFailed && this.#byAddress.get(name) === written) this.#byAddress.set(name, own!.before);
+        const next = calls[calls.indexOf(own) + 1];
+        if (hasFailed && next !== undefined) next.ifFailed = own.ifFailed;
+        else if (hasFailed && this.#byAddress.get(name) === written) this.#byAddress.set(name, own.ifFailed);
         if (calls.length > 1)
           this.#calls.set(
             name,
@@ -72,4 +84,21 @@ export class LastViews {
       },
     };
   }
+}
+
+/**
+ * `view` includes the writes that were in flight when it was taken, and `earlier` has the views from before each of
+ * them. If a field of the record is still as it was before such a write, that write has failed.
+ */
+function withoutFailedWrites(view: View, earlier: readonly View[], record: FieldRecord): View {
+  if (earlier.length === 0) return view;
+  const [digests, stored] = [new Map(view.digests), viewOf(record).digests];
+  for (const name of new Set([...digests.keys(), ...stored.keys()])) {
+    const digest = stored.get(name);
+    const before = earlier.map((each) => each.digests.get(name));
+    if (!before.includes(digest)) continue;
+    if (digest === undefined) digests.delete(name);
+    else digests.set(name, digest);
+  }
+  return { ...view, digests };
 }

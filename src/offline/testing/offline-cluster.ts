@@ -13,7 +13,7 @@ export interface Tab {
   store: TabringStore;
   node: number;
   readonly isLight: boolean;
-  readonly device: MemoryDevice | undefined;
+  device: MemoryDevice | undefined;
   isOffline: boolean;
 }
 
@@ -36,6 +36,21 @@ export class OfflineCluster {
     return cluster;
   }
 
+  /** Keeping servers, followed by this many members in tabs. */
+  static async withServers(servers: number, members = 0): Promise<OfflineCluster> {
+    const memory = new MemoryCluster("offline");
+    const cluster = new OfflineCluster(memory);
+    for (let node = 1; node <= servers + members; node++) {
+      memory.partsOf = () => (node > servers ? {} : { zone: `keeper:${nodeId(node)}`, device: undefined });
+      const store = await memory.open(node);
+      const device = node > servers ? memory.devices.get(node) : undefined;
+      cluster.tabs.push({ store, node, isLight: false, device, isOffline: false });
+    }
+    memory.partsOf = undefined;
+    await cluster.pass(20_000);
+    return cluster;
+  }
+
   readonly during = <Result>(result: Promise<Result>): Promise<Result> => this.memory.clock.during(result);
   readonly pass = (ms: number): Promise<void> => this.memory.clock.pass(ms);
 
@@ -53,6 +68,14 @@ export class OfflineCluster {
     await this.during(tab.store.close());
     if (tab.isLight) tab.node = this.#nextLight++;
     await this.#start(tab);
+  }
+
+  /** Opens a tab again with what its device's disk has now, as after a crash, in which nothing more is written. */
+  async crash(tab: Tab): Promise<void> {
+    const left = new MemoryDevice();
+    for (const [name, value] of tab.device!.values) left.values.set(name, value);
+    tab.device = left;
+    await this.reload(tab);
   }
 
   /** By default, enough time passes for the links to time out or to reconnect. */

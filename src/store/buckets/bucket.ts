@@ -222,9 +222,11 @@ export function makeBucket<Value>(
   const showing = async <Result extends BucketPutResult | undefined>(
     address: Key,
     value: Uint8Array | null,
-    { operation, expiresMs, deadline }: Write,
+    { operation, expiresMs, deadline, draft }: Write,
     work: () => Promise<Result>,
   ): Promise<Result> => {
+    // Live values show a draft from the outbox, together with the drafts of later calls.
+    if (draft?.row !== undefined) return work();
     const at = host.wall();
     const expiry = expiring(expiresMs === undefined ? deadline : at + expiresMs);
     const author = personIn(host.self());

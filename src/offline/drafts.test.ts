@@ -1,0 +1,260 @@
+/** Tests that a write is on the device before it touches the network, and takes effect once. */
+
+import { describe, expect, test } from "vitest";
+import type { Bucket, Store } from "../api.ts";
+import { add, conflictsOf, counter, excluding, including, record, setOf } from "../crdt.ts";
+import { newSealKey } from "../open/secret.ts";
+import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
+
+const seal = newSealKey();
+const BUCKETS = {
+  notes: (store: Store) => store.bucket("notes"),
+  sealed: (store: Store) => store.bucket("sealed", { seal }),
+  cards: (store: Store) => store.bucket("cards", record()),
+  votes: (store: Store) => store.bucket("votes", counter()),
+  tags: (store: Store) => store.bucket("tags", setOf<string>()),
+} as Record<string, (store: Store) => Bucket<any>>;
+const { notes, cards, votes, tags } = BUCKETS as Record<
+  "notes" | "cards" | "votes" | "tags",
+  (store: Store) => Bucket<any>
+>;
+const CARD = { title: "Tent", column: "todo" };
+
+/** Each kind of write: its bucket, the key's earlier value, the call, and the value that the key must end with. */
+const WRITES: [
+  bucket: string,
+  before: unknown,
+  write: (bucket: Bucket<any>, key: string) => Promise<unknown>,
+  after: unknown,
+][] = [
+  ["notes", undefined, (bucket, key) => bucket.put(key, "new"), "new"],
+  ["notes", "old", (bucket, key) => bucket.put(key, "new"), "new"],
+  ["notes", undefined, (bucket, key) => bucket.update(key, (count = 0) => count + 1), 1],
+  ["notes", 5, (bucket, key) => bucket.update(key, (count) => count + 1), 6],
+  ["notes", undefined, (bucket, key) => bucket.create(key, "first"), "first"],
+  ["notes", "old", (bucket, key) => bucket.delete(key), undefined],
+  ["notes", undefined, (bucket, key) => bucket.putMany([[key, "many"]]), "many"],
+  ["notes", "old", (bucket, key) => bucket.deleteMany([key]), undefined],
+  ["notes", 0, (bucket, key) => Promise.all([1, 2, 3].map((by) => bucket.update(key, (count) => count + by))), 6],
+  ["sealed", undefined, (bucket, key) => bucket.put(key, "secret"), "secret"],
+  ["sealed", "old", (bucket, key) => bucket.update(key, (text) => `${text}!`), "old!"],
+  ["cards", undefined, (bucket, key) => bucket.put(key, CARD), CARD],
+  ["cards", undefined, (bucket, key) => bucket.create(key, CARD), CARD],
+  [
+    "cards",
+    CARD,
+    (bucket, key) => bucket.update(key, (card) => ({ ...card, column: "done" })),
+    { ...CARD, column: "done" },
+  ],
+  ["cards", CARD, (bucket, key) => bucket.putMany([[key, { ...CARD, title: "Stove" }]]), { ...CARD, title: "Stove" }],
+  ["cards", CARD, (bucket, key) => bucket.delete(key), undefined],
+  ["votes", undefined, (bucket, key) => Promise.all([1, 2].map((by) => bucket.update(key, add(by)))), { total: 3 }],
+  ["tags", undefined, (bucket, key) => bucket.update(key, including("sea")), new Set(["sea"])],
+];
+const EXPECTED = WRITES.map(([, , , after]) => after);
+
+async function setUp(role: string) {
+  const cluster = await OfflineCluster.withServers(1, role === "member" ? 1 : 0);
+  const [server, phone] = [cluster.tabs[0]!, role === "member" ? cluster.tabs[1]! : await cluster.light()];
+  return { cluster, during: cluster.during, server, phone };
+}
+
+async function withEarlierValues(role: string) {
+  const { cluster, during, server, phone } = await setUp(role);
+  for (const [at, [name, before]] of WRITES.entries()) {
+    if (before !== undefined) await during(BUCKETS[name]!(server.store).put(`${at}`, before));
+    if (before !== undefined) await during(BUCKETS[name]!(phone.store).get(`${at}`));
+  }
+  await cluster.pass(1_000);
+  const writeAll = () => WRITES.map(([name, , write], at) => write(BUCKETS[name]!(phone.store), `${at}`));
+  return { cluster, during, server, phone, writeAll };
+}
+
+const readAll = ({ store }: Tab) => Promise.all(WRITES.map(([name], at) => BUCKETS[name]!(store).get(`${at}`)));
+
+function follow({ store }: Tab, bucket: (store: Store) => Bucket<any>) {
+  const list = bucket(store).live();
+  list.subscribe(() => undefined);
+  return list;
+}
+
+describe.each(["light client", "member"])("a %s on a silent link", (role) => {
+  test.each(["reload", "crash"] as const)("delivers every kind of write once after a %s", async (end) => {
+    const { cluster, during, server, phone, writeAll } = await withEarlierValues(role);
+    await cluster.setOffline(phone, true, 0);
+    for (const writing of writeAll()) writing.catch(() => undefined);
+    await cluster.pass(1);
+    expect(phone.store.unspread.current).toBeGreaterThanOrEqual(WRITES.length);
+    await cluster[end](phone);
+    expect((await during(readAll(phone))).map(({ value }) => value)).toEqual(EXPECTED);
+    await cluster.setOffline(phone, false, 30_000);
+    const found = await during(readAll(server));
+    expect(found.map(({ value }) => value)).toEqual(EXPECTED);
+    expect(found.map(({ siblings }) => siblings.length)).toEqual(WRITES.map(() => 1));
+    await cluster.reload(phone);
+    await cluster.pass(1_000);
+    expect([
+      phone.store.unspread.current,
+      [...phone.device!.values.keys()].filter((name) => /^(outbox|lease)/.test(name)),
+    ]).toEqual([0, []]);
+  });
+
+  test("shows every kind of write in its live lists at once", async () => {
+    const { cluster, phone, writeAll } = await withEarlierValues(role);
+    const lists = Object.fromEntries(Object.entries(BUCKETS).map(([name, bucket]) => [name, follow(phone, bucket)]));
+    await cluster.pass(1_000);
+    await cluster.setOffline(phone, true, 0);
+    const writing = Promise.all(writeAll());
+    await cluster.pass(1);
+    expect(WRITES.map(([name], at) => lists[name]!.current.find(({ key }) => key === `${at}`)?.value)).toEqual(
+      EXPECTED,
+    );
+    await cluster.during(writing);
+  });
+});
+
+test("a key under a followed prefix is written without a read", async () => {
+  const { cluster, during, server, phone, writeAll } = await withEarlierValues("light client");
+  for (const bucket of Object.values(BUCKETS)) follow(phone, bucket);
+  await cluster.pass(1_000);
+  const reads = () => phone.store.statistics().gets.requests;
+  const before = reads();
+  expect(before).toBeGreaterThan(0);
+  await during(Promise.all(writeAll()));
+  expect(reads() - before).toBe(0);
+  expect((await during(readAll(server))).map(({ value }) => value)).toEqual(EXPECTED);
+});
+
+test("writes of a followed key that has just changed elsewhere build on that change", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await during(Promise.all([cards(server.store).put("gone", CARD), notes(server.store).put("count", 1)]));
+  for (const bucket of [cards, notes]) follow(phone, bucket);
+  await cluster.pass(1_000);
+  // The members' pushes are lost, so the phone's lists are live but out of date.
+  await cluster.setOffline(phone, true, 0);
+  await during(cards(server.store).update("gone", (card) => ({ ...card, column: "done" })));
+  await during(Promise.all([notes(server.store).put("count", 10), notes(server.store).put("new", "theirs")]));
+  await cluster.setOffline(phone, false, 0);
+  const [own, theirs] = [notes(phone.store), notes(server.store)];
+  await during(
+    Promise.all([cards(phone.store).delete("gone"), own.update("count", (count) => count + 1), own.put("new", "mine")]),
+  );
+  const found = await during(Promise.all([cards(server.store).get("gone"), theirs.get("count"), theirs.get("new")]));
+  expect(found.map(({ values }) => values)).toEqual([[], [11], ["mine"]]);
+});
+
+test("changes that are run again on a newer value count once, and add no actors", async () => {
+  const { during, server, phone } = await setUp("light client");
+  for (let round = 0; round < 10; round++) {
+    await during(votes(server.store).update("a", add(100)));
+    await during(Promise.all([1, 2, 3].map((by) => votes(phone.store).update("a", add(by)))));
+  }
+  const { value, siblings, clock } = await during(votes(server.store).get("a"));
+  const [, shares] = JSON.parse(new TextDecoder().decode(siblings[0]!.value!)) as [string, unknown[]];
+  expect([value.total, siblings.length, clock.length]).toEqual([1_060, 1, 2]);
+  expect(shares.length).toBeLessThanOrEqual(2);
+});
+
+test("a removal from a set that the device has not read removes the item", async () => {
+  const { during, server, phone } = await setUp("light client");
+  await during(tags(server.store).update("a", including("sea", "sun")));
+  expect((await during(tags(phone.store).update("a", excluding("sea")))).value).toEqual(new Set(["sun"]));
+});
+
+test("successive puts of a record that changed elsewhere leave no conflict with themselves", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await during(cards(server.store).put("a", CARD));
+  await during(cards(phone.store).get("a"));
+  await during(cards(server.store).update("a", (card) => ({ ...card, column: "done" })));
+  const puts = ["S", "St", "S"].map((title) => cards(phone.store).put("a", { ...CARD, title }));
+  await cluster.during(Promise.all(puts));
+  const { value } = await during(cards(server.store).get("a"));
+  expect([value, conflictsOf(value)]).toEqual([{ title: "S", column: "done" }, {}]);
+});
+
+test("a call that fails takes back its draft, and the calls behind it go on without it", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await during(Promise.all([notes(phone.store).put("list", []), cards(phone.store).put("a", CARD)]));
+  await cluster.setOffline(phone, true, 0);
+  const stop = new AbortController();
+  const append = (item: string, options = {}) =>
+    notes(phone.store).update("list", (items) => [...items, item], options);
+  const failing = [
+    append("aborted", { signal: stop.signal }),
+    cards(phone.store).put("a", { ...CARD, title: "Stove" }, { signal: stop.signal }),
+  ];
+  const later = [append("kept"), cards(phone.store).put("a", { title: "Stove", column: "done" })];
+  for (const writing of later) writing.catch(() => undefined);
+  await cluster.pass(10);
+  stop.abort(new Error("stopped"));
+  for (const writing of await Promise.allSettled(failing)) expect(writing.status).toBe("rejected");
+  await during(Promise.all(later));
+  await cluster.crash(phone);
+  await cluster.setOffline(phone, false);
+  expect((await during(notes(server.store).get("list"))).values).toEqual([["kept"]]);
+  expect((await during(cards(server.store).get("a"))).value).toEqual({ title: "Stove", column: "done" });
+});
+
+test("a put of a record that is repeated after failures writes its fields", async () => {
+  const { during, server, phone } = await setUp("light client");
+  await during(cards(phone.store).put("a", CARD));
+  const stop = new AbortController();
+  const drafts = [
+    { ...CARD, title: "Stove" },
+    { title: "Stove", column: "done" },
+  ];
+  const failing = Promise.allSettled(drafts.map((card) => cards(phone.store).put("a", card, { signal: stop.signal })));
+  stop.abort();
+  expect(await during(failing)).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
+  await during(cards(phone.store).put("a", drafts[1]));
+  expect((await during(cards(server.store).get("a"))).value).toEqual(drafts[1]);
+});
+
+test("a failed call leaves the finished write that its draft had replaced", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await cluster.setOffline(phone, true);
+  await during(notes(phone.store).put("a", "saved"));
+  const stop = new AbortController();
+  const writing = notes(phone.store).update("a", () => (stop.abort(new Error("stopped")), "aborted"), {
+    signal: stop.signal,
+  });
+  await expect(during(writing)).rejects.toThrow("stopped");
+  await cluster.crash(phone);
+  await cluster.setOffline(phone, false);
+  expect((await during(notes(server.store).get("a"))).values).toEqual(["saved"]);
+});
+
+test("a read does not see a write that is called after it", async () => {
+  const { during, phone } = await setUp("light client");
+  await during(notes(phone.store).put("a", "first"));
+  const [{ value }] = await during(Promise.all([notes(phone.store).get("a"), notes(phone.store).put("a", "second")]));
+  expect(value).toBe("first");
+});
+
+test("a call that its store's closing interrupts says that the write is in the outbox", async () => {
+  const { cluster, phone } = await setUp("light client");
+  await cluster.setOffline(phone, true, 0);
+  const writing = notes(phone.store)
+    .put("a", "tea")
+    .catch((error: unknown) => error);
+  await cluster.reload(phone);
+  expect(await cluster.during(writing)).toMatchObject({
+    name: "NotReadyError",
+    message: expect.stringContaining("Do not repeat"),
+  });
+  expect(phone.store.unspread.current).toBe(1);
+});
+
+test("another tab does not send a draft whose call may still change it", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  const second = await cluster.light(phone.device);
+  await during(notes(phone.store).put("count", 1));
+  await during(notes(server.store).update("count", (count) => count + 10));
+  await cluster.setOffline(phone, true, 0);
+  const writing = notes(phone.store).update("count", (count) => count + 100);
+  await cluster.pass(1_000);
+  expect(second.store.unspread.current).toBe(1);
+  await cluster.setOffline(phone, false, 0);
+  await during(writing);
+  expect((await during(notes(server.store).get("count"))).values).toEqual([111]);
+});
