@@ -54,6 +54,9 @@ export interface StoreEvents {
   /**
    * Fires when the cluster rejects a write from the outbox, for example because the key has too many siblings or a disk
    * is full. The write stays in the outbox, counts in `unspread` and is retried. A later write to the key replaces it.
+   *
+   * Also fires, with the code "key-exists", when an offline `create` in a bucket that merges values is dropped because
+   * the key already had a value.
    */
   undeliverable: { readonly key: string; readonly error: Error };
   /**
