@@ -10,6 +10,13 @@ export const CHANGE_IS_BLIND = Symbol.for("tabring.change-is-blind");
 /** The variant of a change function to run on an unknown key. Its result must rank below the real value in a merge. */
 export const CHANGE_AS_GUESS = Symbol.for("tabring.change-as-guess");
 
+/**
+ * An option of `delete`: a function that is told what the delete's read has found, before anything is sent. It may
+ * abort the call's signal. Keyv's `delete` has to say whether the key existed, and must not read before it saves.
+ */
+export const DELETE_FINDS = Symbol.for("tabring.delete-finds");
+export type DeleteFinds = (found: { readonly hasValue: boolean; readonly isMissing: boolean }) => void;
+
 /** The property in which a codec offers a `Runs` for each call. */
 export const CODEC_RUNS = Symbol.for("tabring.codec-runs");
 

@@ -16,7 +16,7 @@ import { asError } from "../../driver/request-errors.ts";
 import { within } from "../../driver/time-limit.ts";
 import type { Looked } from "../../offline/device-requests.ts";
 import type { Planner } from "../../offline/draft.ts";
-import { CODEC_RUNS, type Runs } from "../change-traits.ts";
+import { CODEC_RUNS, DELETE_FINDS, type DeleteFinds, type Runs } from "../change-traits.ts";
 import { expiring } from "../expiry.ts";
 import type { Validator } from "../schema.ts";
 import { decodeContext, encodeContext } from "../../wire/context.ts";
@@ -163,6 +163,10 @@ export function makeBucket<Value>(
     // A retry must not remove what others have written since its first attempt.
     const firstAttempt = host.operations.contextOf(address, asked.operation);
     const got = firstAttempt === undefined ? await lookBeforeDelete(address, asked) : undefined;
+    if (got !== undefined && asked.finds !== undefined) {
+      const { value, values } = versions.read(address, got.siblings);
+      asked.finds({ hasValue: value !== undefined, isMissing: values.length === 0 && got.reached });
+    }
     const clock = firstAttempt ?? joinClocks(got?.clock ?? [], host.seen.of(address)?.clock ?? []);
     return { context: drafts.contextOf(address, clock), ...blindDelete(got?.standing, asked.draft?.at) };
   };
@@ -278,7 +282,7 @@ export function makeBucket<Value>(
     const isDelete = value === null && deletesAll;
     const needsRead = isDelete || (overwrites === "seen" && seen === undefined);
     const mayRace = own.isCallersId === true || host.device.contact.lastWinsPolicy(address, { ...quorums, ...own });
-    const found = needsRead && !mayRace ? drafts.followed(address, own.draft) : undefined;
+    const found = needsRead && !mayRace && own.finds === undefined ? drafts.followed(address, own.draft) : undefined;
     if (found === undefined) return undefined;
     if (seal) versions.unsealed(address, found.siblings);
     const context = drafts.contextOf(address, joinClocks(found.clock, seen?.clock ?? []));
@@ -402,7 +406,10 @@ export function makeBucket<Value>(
       const all = formsOf(name, key, keys);
       return startPut(all, encode(all.fresh, value), optionsOf("put", given));
     },
-    delete: async (key, given) => startPut(formsOf(name, key, keys), null, optionsOf("delete", given)),
+    async delete(key, given) {
+      const finds = (given as { readonly [DELETE_FINDS]?: DeleteFinds } | null | undefined)?.[DELETE_FINDS];
+      return startPut(formsOf(name, key, keys), null, { ...optionsOf("delete", given), finds });
+    },
     async create(key, value, given) {
       const all = formsOf(name, key, keys);
       const [bytes, asked] = [encode(all.fresh, value), optionsOf("create", given)];

@@ -4,6 +4,7 @@ import type { GetOptions, GetResult, PutResult } from "../../api.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
 import type { Draft, PlanOptions } from "../../offline/draft.ts";
+import type { DeleteFinds } from "../change-traits.ts";
 import type { GuestSupport } from "./guest-support.ts";
 import type { OperationIds } from "./operation-ids.ts";
 
@@ -33,6 +34,7 @@ export interface WriteOptions extends PlanOptions, Timed {
   readonly isCallersId?: boolean;
   /** The call's draft in the outbox. */
   readonly draft?: Draft | undefined;
+  readonly finds?: DeleteFinds | undefined;
   /** The members have just said that they do not know the key, so a guess needs no further read before it is sent. */
   readonly isChecked?: boolean;
 }
