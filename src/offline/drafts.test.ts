@@ -172,6 +172,14 @@ test("successive puts of a record that changed elsewhere leave no conflict with 
   expect([value, conflictsOf(value)]).toEqual([{ title: "S", column: "done" }, {}]);
 });
 
+test("a put of a record replaces what an update in flight has added", async () => {
+  const { during, server, phone } = await setUp("light client");
+  const bucket = cards(phone.store);
+  await during(bucket.put("a", CARD));
+  await during(Promise.all([bucket.update("a", (card) => ({ ...card, urgent: true })), bucket.put("a", CARD)]));
+  expect((await during(cards(server.store).get("a"))).value).toEqual(CARD);
+});
+
 test("a call that fails takes back its draft, and the calls behind it go on without it", async () => {
   const { cluster, during, server, phone } = await setUp("light client");
   await during(Promise.all([notes(phone.store).put("list", []), cards(phone.store).put("a", CARD)]));

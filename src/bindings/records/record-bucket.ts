@@ -173,9 +173,11 @@ export function recordBucket(
         );
         // Only a form says which fields its user has chosen. Any other field of a guess may come from a default.
         const guessed = isGuess ? without(names, change[FIELD_EDIT]?.names ?? []) : [];
-        return showRecord(
-          written(written(upgraded, view, texts, guessed, guessRank()), view, texts, without(names, guessed)),
-        );
+        const filled = written(upgraded, view, texts, guessed, guessRank());
+        const next = written(filled, view, texts, without(names, guessed));
+        // A put that is called next replaces this result, as it would once the update has resolved.
+        call.wrote(next, viewOf(next));
+        return showRecord(next);
       };
       const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
       const traits = {
