@@ -38,6 +38,8 @@ export interface Draft {
   readonly at: Millis;
   /** "planned" until the call commits a write, and "rejected" if a coordinator has turned that write down. */
   state: "planned" | "committed" | "rejected";
+  /** True once a quorum has answered a read of the key that an earlier call started after this call was made. */
+  isRead?: boolean;
   /** Undefined if the call has planned no write, or the outbox has no room for it. */
   row: Row | undefined;
 }

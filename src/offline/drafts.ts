@@ -72,6 +72,12 @@ export class Drafts {
     return draft.row !== undefined && (this.#heldRow(draft) === undefined || covers(clock, dotOf(draft.row)));
   }
 
+  /** Notes that a call starts to read its key. Call the result if a quorum answers. */
+  reading(key: Key): () => void {
+    const calls = [...(this.#calls.get(key) ?? [])];
+    return () => calls.forEach((draft) => (draft.isRead = true));
+  }
+
   /** Whether a call in flight has a draft of this key that it can no longer withdraw. */
   isAbandoned(key: Key): boolean {
     return this.#calls.get(key)?.some((draft) => draft.state === "planned" && this.isTaken(draft, [])) === true;
@@ -186,7 +192,7 @@ export class Drafts {
     const device = this.#device;
     if (planner === undefined) return;
     const earlier = calls.flatMap((call) => this.#heldRow(call) ?? []);
-    const base = device.baseOf(key, this.#storedOf(key), earlier);
+    const base = device.baseOf(key, this.#storedOf(key), new Set(earlier));
     try {
       const plan = planner(
         base,

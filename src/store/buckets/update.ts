@@ -1,0 +1,157 @@
+/** `Bucket.update`: a write that depends on a read, and runs again if another device wrote first. */
+
+import type { BucketGetResult, BucketPutResult } from "../../api.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
+import { clocksEqual, descends } from "../../core/replica/dvvset.ts";
+import type { Draft, Planner } from "../../offline/draft.ts";
+import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, type Runs } from "../change-traits.ts";
+import type { Found } from "./bucket-drafts.ts";
+import type { ReadOptions } from "./request-host.ts";
+import { NamedUpdate } from "./named-update.ts";
+import { type BucketSteps, CHANGES_MAX, type Change, type RequestOptions, type Write, beforeNextTry, isChecked } from "./read-modify-write.ts";
+
+/** One result of an update's change, and the record that it was computed from. */
+interface Attempt<Value> {
+  readonly address: Key;
+  readonly found: Found;
+  readonly isGuess: boolean;
+  readonly value: Value;
+  readonly bytes: Uint8Array;
+  readonly options: Write;
+}
+
+/** One call of `update`. Its change first runs on what the device knows, and again only if the record turns out to differ. */
+export class Update<Value> {
+  readonly #steps: BucketSteps<Value>;
+  readonly #change: Change<Value>;
+  readonly #given: RequestOptions;
+  readonly #runs: Runs;
+  #last: Attempt<Value> | undefined;
+  #ahead: Awaited<ReturnType<BucketSteps<Value>["read"]>> | undefined;
+
+  constructor(steps: BucketSteps<Value>, change: Change<Value>, given: RequestOptions) {
+    this.#steps = steps;
+    this.#change = change;
+    this.#given = given;
+    this.#runs = steps.newRuns();
+  }
+
+  plannerOf(address: Key): Planner {
+    let named: NamedUpdate<Value> | undefined;
+    return (base) => {
+      const found = this.#steps.drafts.found(address, base);
+      named ??= this.#named(address);
+      if (named?.isRepeatedIn(found) === true) return undefined;
+      const { bytes, options } = this.#attemptOn(address, found, named);
+      return { value: bytes, options };
+    };
+  }
+
+  /** Makes the read of the first attempt now, and returns the value that the attempt would write. */
+  async readAhead(address: Key, draft: Draft | undefined, given: RequestOptions): Promise<Value> {
+    const steps = this.#steps;
+    const found =
+      steps.drafts.followed(address, draft) ?? (this.#ahead = await steps.read(address, steps.timesOfTry(given).read));
+    const isTaken = draft?.key === address && steps.host.drafts.isTaken(draft, found.clock);
+    return (isTaken ? this.#last! : this.#attemptOn(address, found, undefined)).value;
+  }
+
+  async run(
+    address: Key,
+    draft: Draft | undefined,
+    given = this.#given,
+  ): Promise<{ value: Value; result: BucketPutResult }> {
+    const [steps, named] = [this.#steps, this.#named(address)];
+    const { host, versions } = steps;
+    for (let tries = 1; ; tries++) {
+      const { read, endsAt } = steps.timesOfTry(given);
+      const mayShortcut = tries === 1 && named === undefined;
+      const merged = mayShortcut ? this.#mergeable(address, draft) : undefined;
+      const isAheadFresh = tries === 1 && descends(this.#ahead?.clock ?? [], host.seen.of(address)?.clock ?? []);
+      let got = isAheadFresh ? this.#ahead : undefined;
+      const maySkipRead = mayShortcut && !(merged ?? got) && !steps.isLastWriteWins(address, given);
+      const followed = maySkipRead ? steps.drafts.followed(address, draft) : undefined;
+      const found = merged ?? followed ?? (got ??= await this.#read(address, read));
+      const earlier = got && (await named?.earlierOutcome(got, { endsAt, draft }));
+      if (earlier !== undefined) return earlier;
+      const isTaken = draft?.key === address && host.drafts.isTaken(draft, found.clock);
+      const { value, bytes, options } = isTaken ? this.#last! : this.#attemptOn(address, found, named, got);
+      const context = isTaken ? options.context : found.context;
+      const asked = {
+        ...options,
+        ...(given.signal && { signal: given.signal }),
+        context,
+        endsAt,
+        draft,
+        isChecked: isChecked(host, got),
+      };
+      const isConditional = followed !== undefined || (versions.showsNewest && tries < CHANGES_MAX);
+      const make = isConditional ? steps.writeFirst : steps.write;
+      const writing = steps.showing(address, bytes, asked, () => make(address, bytes, asked));
+      const result = await (named?.record(found, bytes, writing) ?? writing);
+      if (result !== undefined) return { value: steps.shownAs(address, value, bytes), result };
+      if (followed === undefined) await beforeNextTry(host, tries, given);
+    }
+  }
+
+  async #read(address: Key, options: ReadOptions) {
+    const onReached = this.#steps.host.drafts.reading(address);
+    const got = await this.#steps.read(address, options);
+    if (got.reached) onReached();
+    return got;
+  }
+
+  /**
+   * The record that the draft was planned on, if the call may send the draft without a read of its own: its change
+   * merges with any value, and an earlier call has read the key since this call was made. Otherwise a burst of
+   * additions would be planned again after each write of another device.
+   */
+  #mergeable(address: Key, draft: Draft | undefined): Found | undefined {
+    const isPlanned = draft?.isRead === true && draft.key === address && draft.row !== undefined;
+    return isPlanned && this.#change[CHANGE_IS_BLIND] === true && !this.#last!.isGuess ? this.#last!.found : undefined;
+  }
+
+  #named(address: Key): NamedUpdate<Value> | undefined {
+    const given = this.#given;
+    return given.operation === undefined ? undefined : new NamedUpdate(this.#steps, address, this.#change, given);
+  }
+
+  /** `decoded` saves decoding a record a second time. */
+  #attemptOn(
+    address: Key,
+    found: Found,
+    named: NamedUpdate<Value> | undefined,
+    decoded?: Pick<BucketGetResult<Value>, "value" | "expiresAt">,
+  ): Attempt<Value> {
+    const { host, versions, encode } = this.#steps;
+    const [change, last] = [this.#change, this.#last];
+    const isGuess = found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true);
+    const isSame = last?.address === address && isSameRecord(last.found, found);
+    if (isSame && last.isGuess === isGuess) return last;
+    const { value: before, expiresAt: deadline } = decoded ?? versions.read(address, found.siblings);
+    const asGuess = change[CHANGE_AS_GUESS];
+    const isKept = isSame && asGuess === undefined;
+    const value = isKept ? last.value : this.#runs(() => ((isGuess && asGuess) || change)(before));
+    const bytes = isKept ? last.bytes : encode(address, value);
+    const guessId = () => named?.guessId ?? host.ids().common(host.newOperation());
+    const operation = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
+    const options: Write = {
+      ...this.#given,
+      operation,
+      context: found.context,
+      // The value keeps its deadline unless the caller gives `expiresMs`.
+      deadline,
+      // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces none.
+      ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),
+      ...(isGuess && { conditions: { guess: "change" } }),
+    };
+    return (this.#last = { address, found, isGuess, value, bytes, options });
+  }
+}
+
+/** The values can differ under the same clock, because one may have expired. */
+function isSameRecord(a: Found, b: Found): boolean {
+  const facts = ({ siblings }: Found) => siblings.map(({ operation, value }) => `${operation}${value === null}`).join();
+  return clocksEqual(a.clock, b.clock) && facts(a) === facts(b);
+}
+
