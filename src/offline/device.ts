@@ -165,10 +165,10 @@ export class Device {
    * of this tab's `earlier` calls. The entry of any other call in flight is left out, because that call may run its
    * change again, which would then be applied twice.
    */
-  baseOf(key: Key, stored: DvvSet, earlier: readonly Row[] = []): Base {
+  baseOf(key: Key, stored: DvvSet, earlier?: ReadonlySet<Row>): Base {
     const { outbox } = this;
     const rows = outbox.rowsOf(key).filter((row) => {
-      if (row.write === undefined || (outbox.holds.isInCall(row) && !earlier.includes(row))) return false;
+      if (row.write === undefined || (outbox.holds.isInCall(row) && earlier?.has(row) !== true)) return false;
       // A guess that lies beside the real value is a conflict. Building on it would drop it before anybody saw it.
       return row.guess === undefined || !hasUnseenValue(stored, row);
     });

@@ -68,20 +68,21 @@ export class Holds {
     this.#endLease();
   }
 
-  /** Reads the leases among entries from the disk or from another tab. Returns whether one of them has ended. */
-  load(entries: readonly DeviceEntry[]): boolean {
-    let hasEnded = false;
+  /** Reads the leases among entries from the disk or from another tab. Returns the nodes whose leases have ended. */
+  load(entries: readonly DeviceEntry[]): NodeId[] {
+    const ended: NodeId[] = [];
     for (const [name, until] of entries) {
       if (!name.startsWith(LEASE)) continue;
       const node = name.slice(LEASE.length) as NodeId;
-      if (until === undefined) hasEnded = this.#leases.delete(node) || hasEnded;
-      else if (node === this.#host.self() && this.#cancelRenewal !== undefined) continue;
+      if (node === this.#host.self() && this.#cancelRenewal !== undefined) continue;
+      if (until === undefined) ended.push(node);
       else if (node !== this.#host.self() && (until as Millis) > this.#host.wall())
         this.#leases.set(node, until as Millis);
       // The tab has crashed, so nobody else would delete its lease.
       else this.#writer.set(name, {});
     }
-    return hasEnded;
+    for (const node of ended) this.#leases.delete(node);
+    return ended;
   }
 
   #renew(): void {

@@ -138,7 +138,7 @@ export class OutboxDelivery {
   async #deliverKey(key: Key, reachable: number): Promise<void> {
     const { outbox } = this.#device;
     for (const row of outbox.rowsOf(key)) {
-      if (!outbox.rowsOf(key).includes(row)) continue;
+      if (!outbox.rowsOf(key).includes(row) || outbox.holds.isInCall(row)) continue;
       if (this.#waitOf(row, reachable) <= 0) await this.#attempt(row, reachable);
       if (!row.isStored && outbox.rowsOf(key).includes(row) && !this.#isSetAside(row)) return;
     }

@@ -30,7 +30,7 @@ export interface Conditions {
   readonly clearsUntil?: Millis | undefined;
 }
 
-/** An entry is stored on disk in exactly this shape. Older builds ignore the fields that they do not know. */
+/** An entry is stored on disk in this shape; see `toDisk`. Older builds ignore the fields that they do not know. */
 export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw">, Conditions {
   readonly key: Key;
   /** Covers the write and every version that it replaces. */
@@ -106,6 +106,18 @@ export function released(row: Row): Row {
 /** Whether the key has to be read before the entry is sent. */
 export function needsRead({ guess, clearsUntil }: Row): boolean {
   return (guess !== undefined && guess !== "conflict") || clearsUntil !== undefined;
+}
+
+/**
+ * A tab of 0.3.0 sends a guess without reading the key. Dated 0, the guess then ranks below the value of a `create`,
+ * which has a common operation id too.
+ */
+export function toDisk(row: Row): Row & { readonly guessedAt?: Millis } {
+  return row.guess !== undefined && needsRead(row) ? { ...row, at: 0, guessedAt: row.at } : row;
+}
+
+export function fromDisk({ guessedAt, ...row }: ReturnType<typeof toDisk>): Row {
+  return guessedAt === undefined || row.isStored ? row : { ...row, at: guessedAt };
 }
 
 /** The common prefix of the names of a key's entries on the device's disk. */

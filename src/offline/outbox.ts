@@ -13,12 +13,12 @@
 
 import { OutboxFullError, StorageError } from "../base/errors.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
-import { type DvvSet, clocksEqual, descends, sync } from "../core/replica/dvvset.ts";
+import { type DvvSet, EMPTY, clocksEqual, descends, sync } from "../core/replica/dvvset.ts";
 import type { DeviceEntry } from "../driver/device-disk.ts";
 import { LiveSource } from "../store/live.ts";
 import type { DeviceWriter } from "./device-writer.ts";
 import { Holds, type HoldsHost } from "./holds.ts";
-import { ROW, type Row, asStored, nameOf, recordOf, released } from "./outbox-row.ts";
+import { ROW, type Row, asStored, fromDisk, nameOf, recordOf, released, toDisk } from "./outbox-row.ts";
 
 export { type Origin, ROW, type Row } from "./outbox-row.ts";
 
@@ -80,7 +80,13 @@ export class Outbox {
 
   /** Returns the record as it will be once the key's entries, or the given ones, have been delivered. */
   over(key: Key, set: DvvSet, rows = this.rowsOf(key)): DvvSet {
-    return rows.reduce((merged, row) => (row.write ? sync(merged, recordOf(row)) : merged), set);
+    if (rows.length === 0) return set;
+    // Successive drafts cover each other, so going backwards skips nearly all of them.
+    const isIn = (merged: DvvSet, row: Row) => row.write === undefined || descends(merged.clock, row.clock);
+    return sync(
+      set,
+      rows.reduceRight((merged, row) => (isIn(merged, row) ? merged : sync(merged, recordOf(row))), EMPTY),
+    );
   }
 
   /**
@@ -94,7 +100,7 @@ export class Outbox {
     if (this.#rows.get(name)?.refusal !== undefined || !this.#makeRoom(row, () => replaced)) return false;
     const isAnnounced = former !== undefined && this.isAnnounced(former);
     if (!this.#rows.has(name) && !this.#writer.isPending(name)) this.#unwritten.add(name);
-    this.#writer.set(name, { value: () => (this.#unwritten.delete(name), row), isAnnounced });
+    this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });
     this.holds.add(row);
     if (!isAnnounced) this.#unannounced.add(row);
     this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
@@ -179,8 +185,11 @@ export class Outbox {
   /** Loads entries from the disk or from another tab. */
   load(entries: readonly DeviceEntry[]): void {
     // The entries of a tab whose lease has ended can be sent now.
-    const keys = new Set<Key>(this.holds.load(entries) ? this.keys() : []);
-    const rows = entries.filter(([name]) => name.startsWith(ROW)) as [string, Row | undefined][];
+    const keys = new Set<Key>();
+    for (const node of this.holds.load(entries))
+      for (const { key, holder } of this.#rows.values()) if (holder === node) keys.add(key);
+    const saved = entries.filter(([name]) => name.startsWith(ROW)) as [string, Row | undefined][];
+    const rows = saved.map(([name, row]) => [name, row && fromDisk(row)] as const);
     for (const [name, row] of rows.sort((a, b) => (a[1]?.at ?? 0) - (b[1]?.at ?? 0))) {
       const before = this.#rows.get(name);
       // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
@@ -245,13 +254,13 @@ export class Outbox {
     this.#unwritten.delete(name);
     // The earlier form of the entry must not be announced after this one.
     this.#unannounced.delete(this.#rows.get(name)!);
-    this.#writer.set(name, { value: () => row, isAnnounced: true, isOptional });
+    this.#writer.set(name, { value: () => toDisk(row), isAnnounced: true, isOptional });
   }
 
   #announce(): void {
     this.#cancelAnnouncing?.();
     this.#cancelAnnouncing = undefined;
-    const entries = [...this.#unannounced].map((row): DeviceEntry => [nameOf(row), row]);
+    const entries = [...this.#unannounced].map((row): DeviceEntry => [nameOf(row), toDisk(row)]);
     this.#unannounced.clear();
     for (const [name] of entries) this.#unwritten.delete(name);
     this.#writer.announce(entries);

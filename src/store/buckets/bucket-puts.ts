@@ -14,7 +14,8 @@ import type { ChosenOptions } from "../call-options.ts";
 
 /** The options and single-key operations that `bucket.ts` provides. */
 export interface PutSteps<Value>
-  extends Pick<BucketSteps<Value>, "host" | "versions" | "drafts" | "look" | "write" | "showing">,
+  extends
+    Pick<BucketSteps<Value>, "host" | "versions" | "drafts" | "look" | "write" | "showing">,
     Pick<ChosenOptions<Value>, "overwrites" | "deletesAll"> {
   readonly quorums: ReadOptions & WriteOptions;
   readonly sealed: (address: Key, bytes: Uint8Array) => Uint8Array;

@@ -12,7 +12,17 @@ import { dotOf } from "../../offline/outbox-row.ts";
 import type { Found } from "./bucket-drafts.ts";
 import { type Use, fingerprintOf, refuseOtherCalls } from "./operation-uses.ts";
 import { isExpiry } from "./versions.ts";
-import { type BucketSteps, CHANGES_MAX, type RequestOptions, type Write, beforeNextTry, isChecked, repeat, unwritten, useOf } from "./read-modify-write.ts";
+import {
+  type BucketSteps,
+  CHANGES_MAX,
+  type RequestOptions,
+  type Write,
+  beforeNextTry,
+  isChecked,
+  repeat,
+  unwritten,
+  useOf,
+} from "./read-modify-write.ts";
 
 /** One call of `create`. */
 export class Creation<Value> {
@@ -113,4 +123,3 @@ interface NamedCreation {
   readonly operation: string;
   readonly use: Use;
 }
-

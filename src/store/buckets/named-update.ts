@@ -114,4 +114,3 @@ export class NamedUpdate<Value> {
     return result;
   }
 }
-

@@ -76,7 +76,13 @@ export async function repeat<Value>(
   return value === null ? unwritten(got) : write(address, value, { ...given, operation, context: undefined, deadline });
 }
 
-export function unwritten({ context, siblings, report, reached, local }: Omit<Kept<GetResult>, "values">): BucketPutResult {
+export function unwritten({
+  context,
+  siblings,
+  report,
+  reached,
+  local,
+}: Omit<Kept<GetResult>, "values">): BucketPutResult {
   return { context, siblings: siblings.length, report, reached, ...(local && { local }) };
 }
 

@@ -8,7 +8,15 @@ import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, type Runs } from "../change-traits.ts
 import type { Found } from "./bucket-drafts.ts";
 import type { ReadOptions } from "./request-host.ts";
 import { NamedUpdate } from "./named-update.ts";
-import { type BucketSteps, CHANGES_MAX, type Change, type RequestOptions, type Write, beforeNextTry, isChecked } from "./read-modify-write.ts";
+import {
+  type BucketSteps,
+  CHANGES_MAX,
+  type Change,
+  type RequestOptions,
+  type Write,
+  beforeNextTry,
+  isChecked,
+} from "./read-modify-write.ts";
 
 /** One result of an update's change, and the record that it was computed from. */
 interface Attempt<Value> {
@@ -154,4 +162,3 @@ function isSameRecord(a: Found, b: Found): boolean {
   const facts = ({ siblings }: Found) => siblings.map(({ operation, value }) => `${operation}${value === null}`).join();
   return clocksEqual(a.clock, b.clock) && facts(a) === facts(b);
 }
-
