@@ -94,6 +94,7 @@ export class Application {
   }
 
   writeMany(subjects: readonly Subject[], verb: "put" | "delete"): Promise<void> {
+    this.#history.note(`${this.visit.name} calls ${verb}Many`);
     const writes = subjects.map((subject) => this.#begin(subject, verb));
     return this.#finish(writes, async () => this.#dataOf(subjects[0]!).writeMany!(writes));
   }
