@@ -1,8 +1,10 @@
 /** Ends all faults. Every outbox must then drain, and all servers and pages must agree with the model. */
 
+import type { Key } from "../../core/protocol/identifiers.ts";
 import { InvariantViolation } from "../../sim/checkers/invariant.ts";
+import { INTERNALS } from "../../store/internals.ts";
 import type { Application } from "./application.ts";
-import type { Browser } from "./browser.ts";
+import type { Browser, Page } from "./browser.ts";
 import { checkFinalValue } from "./checkers/effects.ts";
 import { type Reading, formatTokens, formatWrite } from "./history.ts";
 import { GUESTS, PERSONS, keyOf } from "./plan.ts";
@@ -69,7 +71,8 @@ async function drain(world: World, browsers: readonly Browser[]): Promise<void> 
     await world.expect(
       () => waiting() === undefined,
       "drained",
-      () => `${waiting()!.visit.name} keeps counting ${waiting()!.store!.unspread.current} unspread writes`,
+      () => describeOutbox(waiting()!),
+      () => ({ address: stuckKeys(waiting()!)[0] ?? "" }),
     );
     await world.expect(
       () => unfinished() === undefined,
@@ -79,6 +82,17 @@ async function drain(world: World, browsers: readonly Browser[]): Promise<void> 
     await clock.pass(QUIET_MS);
   } while (waiting() ?? unfinished());
   for (const { app } of pages) app!.checkUnspread();
+}
+
+const stuckKeys = ({ store }: Page): string[] => [...store![INTERNALS][1].outbox.keys()];
+
+function describeOutbox(page: Page): string {
+  const { outbox } = page.store![INTERNALS][1];
+  const entries = stuckKeys(page).flatMap((key) => outbox.rowsOf(key as Key));
+  const text = JSON.stringify(entries, (name, value: unknown) =>
+    name === "write" || name === "clock" ? undefined : value,
+  );
+  return `${page.visit.name} keeps counting ${outbox.count.current} unspread writes: ${text}`;
 }
 
 async function checkLiveValues(world: World, apps: readonly Application[]): Promise<void> {

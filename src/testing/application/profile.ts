@@ -77,6 +77,7 @@ export class Locks {
   of(page: Process): NonNullable<StoreParts["inTurnOfTabs"]> {
     return (name, work, waitMs = LOCK_WAIT_MS) =>
       new Promise((resolve, reject) => {
+        if (page.clock.isStopped) return;
         const leave = () => this.#remove((other) => other === turn);
         const cancel = page.clock.after(Math.min(waitMs, LOCK_WAIT_MS), () => {
           leave();

@@ -124,7 +124,7 @@ export class World {
     condition: () => boolean,
     invariant: Invariant,
     message: () => string,
-    about?: () => KeyPlan | undefined,
+    about?: () => Pick<KeyPlan, "address">,
   ): Promise<void> {
     const { clock, history } = this;
     if (!(await clock.until(() => history.violation !== undefined || condition(), 120_000)))
