@@ -11,6 +11,8 @@ import {
   useEffect,
   useInsertionEffect,
   useMemo,
+  useReducer,
+  useRef,
   useState,
   useSyncExternalStore,
 } from "react";
@@ -24,6 +26,7 @@ import type {
   Live,
   LiveValue,
   LocalStoreOptions,
+  Login,
   OpenStoreOptions,
   Store,
   StoreStatus,
@@ -33,6 +36,8 @@ import type {
 import { type Edit, EditedValue } from "./bindings/edited-value.ts";
 import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./bindings/live-query.ts";
 import { liveStatus } from "./bindings/live-status.ts";
+import { LoginWatch } from "./bindings/login-watch.ts";
+import { NotReadyError } from "./base/errors.ts";
 import { WeakValues } from "./store/buckets/weak-values.ts";
 import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import { warnIgnored } from "./driver/invalid-argument.ts";
@@ -56,12 +61,20 @@ const NOTHING = "Nothing was changed.";
 const withFunction = (wanted: string, name: string) =>
   kind(wanted, (given) => typeof (given as Record<string, unknown> | null)?.[name] === "function");
 const STORE = withFunction("an open store", "bucket");
+const USER = kind("a user's id, or null", (given) => given === null || ["string", "number"].includes(typeof given));
 const LIVE = withFunction("a live value, such as `bucket.live(key)`", "subscribe");
 
 /** The props of {@link TabringProvider}. Pass either `options` or `store`. */
 export type TabringProviderProps = {
   /** Rendered while the store is opening, and during server-side rendering. */
   readonly fallback?: ReactNode;
+  /** Rendered instead of the children while nobody is signed in, and after `signOut`. */
+  readonly signedOut?: ReactNode;
+  /**
+   * The id of the signed-in user, if `grant` is a login. A change unmounts the children in the same render and opens a
+   * new store; null opens none. Without this property, the provider calls the login after each render to find out.
+   */
+  readonly user?: string | number | null;
   readonly children?: ReactNode;
 } & (
   | { readonly options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions; readonly store?: undefined }
@@ -71,18 +84,36 @@ export type TabringProviderProps = {
 /** The state shared by all hooks under one provider. */
 interface Provided {
   readonly store: Store;
+  /** Differs between clusters, people and links. */
+  readonly identity: string;
+  /** Undefined unless the provider has opened the store with a login. */
+  readonly login: LoginWatch | undefined;
   readonly status: Live<StoreStatus>;
   readonly values: WeakValues<EditedValue<unknown>>;
   readonly writes: Set<Promise<void>>;
 }
 
+/** The outcome of opening a store. */
+interface Opened {
+  /** The provider's props when it began to open the store. */
+  readonly props: TabringProviderProps;
+  readonly provided?: Provided;
+  readonly error?: unknown;
+  /** Whether the error says that nobody is signed in. */
+  readonly isNobody: boolean;
+  readonly login: LoginWatch | undefined;
+}
+
+const NEVER = () => () => undefined;
+
 const Context = createContext<Provided | undefined>(undefined);
 
 /**
  * Opens a store for its descendants, and closes it once they have unmounted and their edits are saved. The store stays
- * open across StrictMode, hot reloading, Suspense and a hidden `<Activity>`. Changing `cluster`, `secret`, `light`,
- * `seal` or a `grant` string opens a new store; the other options are read only when a store opens. If you pass `store`
- * instead of `options`, the provider uses that store and never closes it.
+ * open across StrictMode, hot reloading, Suspense and a hidden `<Activity>`. Changing `user`, `cluster`, `secret`,
+ * `light`, `seal` or a `grant` string opens a new store; the other options are read only when a store opens. If you pass
+ * `store` instead of `options`, the provider uses that store and never closes it. The children are mounted anew for
+ * another cluster, link or user, so that none of their state carries over.
  *
  * Throws errors from `openStore` to the nearest error boundary, and an `InvalidArgumentError` for a misspelt prop.
  *
@@ -95,10 +126,21 @@ const Context = createContext<Provided | undefined>(undefined);
  */
 export function TabringProvider(props: TabringProviderProps): ReactNode {
   checkProps(props);
-  const { options, store, fallback = null, children } = props;
-  const opened = useOpened(store === undefined ? options : undefined);
-  const value = useMemo(() => store && provide(store), [store]) ?? opened;
-  return value === undefined ? fallback : createElement(Context.Provider, { value }, children);
+  const { store, fallback = null, signedOut, children } = props;
+  const opened = useOpened(props);
+  const value = useMemo(() => store && provide(store), [store]) ?? opened?.provided;
+  const hasLeft = () => value?.status.current.signedOut === true;
+  const isSignedOut = useSyncExternalStore(value?.status.subscribe ?? NEVER, hasLeft, hasLeft);
+  // An insertion effect runs before the children's effects, so that their edits wait for the login's answer.
+  useInsertionEffect(() => {
+    const isInDoubt = props.user === undefined || opened?.isNobody === true;
+    if (isSignedOut || (isInDoubt && opened?.props !== props)) opened?.login?.ask();
+  }, [opened, props, isSignedOut]);
+  const isNobody = isSignedOut || opened?.isNobody === true || (value === undefined && props.user === null);
+  if (isNobody && signedOut !== undefined) return signedOut;
+  if (value !== undefined) return createElement(Context.Provider, { value, key: value.identity }, children);
+  if (opened !== undefined) throw opened.error;
+  return fallback;
 }
 
 /**
@@ -128,8 +170,8 @@ export function useStatus(): StoreStatus {
 }
 
 /**
- * Returns a bucket whose identity is stable across renders. The options are read only once for each name and `seal`.
- * Throws like `useStore` and `store.bucket`.
+ * Returns a bucket whose identity is stable across renders. The options are read only once for each name, `seal` and
+ * `sealedAs`. Throws like `useStore` and `store.bucket`.
  *
  * ```ts
  * import { counter } from "tabring/crdt";
@@ -143,7 +185,8 @@ export function useBucket<Value, Output extends Value = Value, Input = Output>(
   options?: TypedBucketOptions<Value, Output, Input>,
 ): Bucket<Output, Input> {
   const store = useStore();
-  return useMemo(() => store.bucket(name, options), [store, name, options?.seal]);
+  const { seal, sealedAs } = options ?? {};
+  return useMemo(() => store.bucket(name, options), [store, name, seal, sealedAs?.cluster, sealedAs?.bucket]);
 }
 
 /**
@@ -194,15 +237,15 @@ export function useValue<Value>(
   bucket: string,
   key: string,
 ): [value: Value | undefined, set: (edit: Edit<Value>) => Promise<BucketPutResult>, state: Live<Value>["state"]] {
-  const { store, values, writes } = useProvided();
+  const { store, values, writes, login } = useProvided();
   // The hook resembles `useState`, so callers expect it to take an initial value.
   if (arguments[2] !== undefined)
     warnIgnored("useValue", "initial value", "For a default, write `const [value = 0] = useValue(bucket, key)`.");
   // Buckets convert a numeric key to a string. Without a key, `live` would return the whole list.
   if (typeof key !== "number") parseArgument("The key of useValue", key, TEXT, NOTHING);
   const edited = useMemo(
-    () => values.of(JSON.stringify([bucket, key]), () => new EditedValue(store.bucket(bucket), key, writes)),
-    [store, values, writes, bucket, key],
+    () => values.of(JSON.stringify([bucket, key]), () => new EditedValue(store, bucket, key, writes, login)),
+    [store, values, writes, login, bucket, key],
   );
   return [useLive(edited.shown) as Value | undefined, edited.edit, edited.shown.state];
 }
@@ -257,7 +300,12 @@ export function useLiveQuery<Item = Record<string, unknown>>(
 function checkProps(props: TabringProviderProps): void {
   // Build plugins of monitoring and design tools add `data-` attributes to every component.
   const own = Object.fromEntries(Object.entries(props).filter(([name]) => !name.startsWith("data-")));
-  parseOptions("TabringProvider", own, { options: ANY, store: ANY, fallback: ANY, children: ANY }, NOTHING);
+  parseOptions(
+    "TabringProvider",
+    own,
+    { options: ANY, store: ANY, user: USER, fallback: ANY, signedOut: ANY, children: ANY },
+    NOTHING,
+  );
   const { options, store } = own;
   if (store === undefined) parseArgument("The property `options` of TabringProvider", options, OBJECT, NOTHING);
   else parseArgument("The property `store` of TabringProvider", store, STORE, NOTHING);
@@ -273,36 +321,67 @@ function useProvided(): Provided {
   );
 }
 
-function useOpened(options: TabringProviderProps["options"]): Provided | undefined {
+/** Returns undefined while the store is opening, and if the provider was given a store. */
+function useOpened(props: TabringProviderProps): Opened | undefined {
+  const { user } = props;
+  const options = props.store === undefined && user !== null ? props.options : undefined;
+  const [reopenings, reopen] = useReducer((count: number) => count + 1, 0);
   // The options are usually a new object on every render, so compare them by value.
   const { cluster, secret, light, seal, grant }: Record<string, unknown> = { ...options };
   const name = JSON.stringify([options !== undefined, cluster, secret, light === true, seal, grant, typeof grant]);
   // Create a new object whenever the name changes, so that returning to an earlier name never yields its closed store.
-  const wanted = useMemo(() => ({ options }), [name]);
-  const [outcome, setOutcome] = useState<{ wanted: object; provided?: Provided; error?: unknown }>();
+  const wanted = useMemo(() => ({ options, props, grant }), [name, user, reopenings]);
+  const [outcome, setOutcome] = useState<Opened & { readonly wanted: object }>();
+  const last = useRef<{ readonly user: unknown; readonly person: string | undefined }>(undefined);
+  // A login may capture a token or a user, so the store calls the one of the latest render.
+  useInsertionEffect(() => void (wanted.grant = grant));
   useEffectUntilUnmounted(() => {
     if (wanted.options === undefined) return undefined;
     let isMounted = true;
-    const opening = openStore({ ...wanted.options, shared: true }).then(provide);
+    const login =
+      typeof wanted.grant === "function"
+        ? new LoginWatch(
+            () => (wanted.grant as Login)(),
+            user === undefined,
+            () => isMounted && reopen(),
+          )
+        : undefined;
+    const opening = openStore({ ...wanted.options, ...(login && { grant: login.call }), shared: true }).then((store) =>
+      provide(store, login),
+    );
+    const settle = (opened: Pick<Opened, "provided" | "error">) =>
+      isMounted && setOutcome({ ...opened, login, wanted, props: wanted.props, isNobody: login?.last === "nobody" });
     opening.then(
-      (provided) => isMounted && setOutcome({ wanted, provided }),
-      (error: unknown) => isMounted && setOutcome({ wanted, error }),
+      (provided) => {
+        const { person } = provided.store.status;
+        const isOther = user !== undefined && last.current?.user !== user;
+        // If the login fails, a store opens with the browser's last grant, which is that of the previous user.
+        if (login?.last === "failed" && isOther && last.current?.person === person)
+          return settle({
+            error: new NotReadyError("The login failed after the user changed. Nothing was opened. Retry when online."),
+          });
+        if (isMounted && user !== undefined) last.current = { user, person };
+        login?.watch(provided.store);
+        return settle({ provided });
+      },
+      (error: unknown) => settle({ error }),
     );
     return () => {
       isMounted = false;
       setTimeout(() => void opening.then(closeWhenSaved, () => undefined).catch(reportAside), LINGER_MS);
     };
   }, [wanted]);
-  if (outcome?.wanted !== wanted) return undefined;
-  if (outcome.provided === undefined) throw outcome.error;
-  return outcome.provided;
+  return outcome?.wanted === wanted ? outcome : undefined;
 }
 
-async function closeWhenSaved({ store, writes }: Provided): Promise<void> {
+async function closeWhenSaved({ store, writes, login }: Provided): Promise<void> {
+  await login?.answered;
   while (writes.size > 0) await Promise.all(writes);
   await store.close();
 }
 
-function provide(store: Store): Provided {
-  return { store, status: liveStatus(store), values: new WeakValues(), writes: new Set() };
+function provide(store: Store, login?: LoginWatch): Provided {
+  const status = liveStatus(store);
+  const identity = JSON.stringify([status.current.cluster, status.current.person, store.invite.grant]);
+  return { store, identity, login, status, values: new WeakValues(), writes: new Set() };
 }

@@ -4,9 +4,11 @@
  * write.
  */
 
-import type { Bucket, BucketPutResult, Live } from "../api.ts";
+import type { Bucket, BucketPutResult, Live, Store } from "../api.ts";
+import { extensionHost } from "../store/extension-host.ts";
 import { exactJson } from "../store/json.ts";
 import { LiveSource } from "../store/live.ts";
+import type { LoginWatch } from "./login-watch.ts";
 
 /** A new value, a function that computes it from the current value, or undefined to delete the key. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);
@@ -27,29 +29,43 @@ export class EditedValue<Value> {
   readonly #key: string;
   readonly #stored: Live<Value | undefined>;
   readonly #writes: Set<Promise<void>>;
+  readonly #login: LoginWatch | undefined;
+  /** The number of edits whose writes have not settled. */
+  #edits = 0;
   #unsaved: { readonly value: Value | undefined } | undefined;
   #next: Batch<Value> | undefined;
   #last = Promise.resolve();
 
   /** Each write stays in `writes` until it has settled. */
-  constructor(bucket: Bucket<Value>, key: string, writes: Set<Promise<void>>) {
-    this.#bucket = bucket;
+  constructor(store: Store, bucket: string, key: string, writes: Set<Promise<void>>, login: LoginWatch | undefined) {
+    this.#bucket = store.bucket(bucket);
+    this.#login = login;
     this.#key = key;
     this.#writes = writes;
-    const stored = (this.#stored = bucket.live(key));
+    const stored = (this.#stored = this.#bucket.live(key));
     this.shown = new LiveSource(stored.current, stored.state, () => stored.subscribe(() => this.#show()));
+    this.shown.emptyOnSignOut(extensionHost(store, "useValue").over, undefined);
   }
 
   readonly edit = async (edit: Edit<Value>): Promise<BucketPutResult> => {
     const change = typeof edit === "function" ? (edit as Batch<Value>["changes"][number]) : undefined;
     // Reject a value that cannot be stored here, so that it does not fail the other edits in its batch.
     const value = edit === undefined ? undefined : copyOf(change ? change(this.#copyOfShown()) : (edit as Value));
-    const batch = (this.#next ??= this.#newBatch());
-    if (change === undefined || batch.whole !== undefined) batch.whole = { value };
-    else batch.changes.push(change);
+    this.#edits++;
     this.#unsaved = { value };
     this.#show();
-    return batch.saved;
+    try {
+      // If the login names another user, the store has closed by then, and the write is rejected.
+      const answered = this.#login?.answered;
+      if (answered !== undefined) await answered;
+      const batch = (this.#next ??= this.#newBatch());
+      if (change === undefined || batch.whole !== undefined) batch.whole = { value };
+      else batch.changes.push(change);
+      return await batch.saved;
+    } finally {
+      if (--this.#edits === 0) this.#unsaved = undefined;
+      this.#show();
+    }
   };
 
   #newBatch(): Batch<Value> {
@@ -63,14 +79,8 @@ export class EditedValue<Value> {
   async #save({ whole, changes }: Batch<Value>): Promise<BucketPutResult> {
     this.#next = undefined;
     const changed = (stored: Value | undefined) => changes.reduce((value, change) => change(value), stored) as Value;
-    try {
-      if (whole === undefined) return (await this.#bucket.update(this.#key, changed)).result;
-      if (whole.value === undefined) return await this.#bucket.delete(this.#key);
-      return await this.#bucket.put(this.#key, whole.value);
-    } finally {
-      if (this.#next === undefined) this.#unsaved = undefined;
-      this.#show();
-    }
+    if (whole === undefined) return (await this.#bucket.update(this.#key, changed)).result;
+    return whole.value === undefined ? this.#bucket.delete(this.#key) : this.#bucket.put(this.#key, whole.value);
   }
 
   #copyOfShown(): Value | undefined {

@@ -6,11 +6,13 @@
 import { Component, type ReactNode, StrictMode, Suspense, createElement, useState } from "react";
 import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../api.ts";
 import { NotReadyError, WrongSecretError } from "../base/errors.ts";
 import { add, counter } from "../crdt.ts";
 import { InvalidArgumentError } from "../driver/arguments.ts";
+import { forgetCluster } from "../open/forget-cluster.ts";
+import { DeviceDatabase } from "../browser/device-database.ts";
 import { newCluster, openStore } from "../open/open-store.ts";
 import {
   TabringProvider,
@@ -24,6 +26,7 @@ import {
   useValue,
 } from "../react.ts";
 import { testCluster } from "../testing.ts";
+import { issueGrant, personOfUser } from "../wire/grant.ts";
 
 const eventually = <Value>(read: () => Value) => expect.poll(read, { timeout: 60_000, interval: 10 });
 
@@ -248,4 +251,125 @@ test("a guest's hooks render its author, a lost right and the return of that rig
   await expect(form.last()[1]("milk")).rejects.toMatchObject({ code: "access" });
   await member.setRole("pupil", { read: ["notes/"] });
   await eventually(() => [last(), form.last()[0]]).toEqual([{ value: "tea" }, "tea"]);
+});
+
+/** A session, and a provider with a diary. No member is online, so each user's edits stay in that user's outbox. */
+async function diaryApp(props: (user: string | null, login: () => Promise<string | null>) => object) {
+  const { cluster } = newCluster();
+  const session = { user: "ada" as string | null, isDown: false };
+  const login = vi.fn<() => Promise<string | null>>(async () => {
+    const { user, isDown } = session;
+    if (isDown) throw new Error("offline");
+    const contents = { id: "f".repeat(20), role: "user", scopes: [], person: personOfUser(cluster, user ?? "") };
+    return user && issueGrant({ cluster, secret: new Uint8Array(32) }, contents);
+  });
+  for (const user of ["ada", "bob"]) {
+    const disk = new DeviceDatabase(cluster, personOfUser(cluster, user));
+    await disk.write([["met", []]], false).finally(() => disk.close());
+  }
+  const propsNow = () => {
+    const { grant = login, ...others } = props(session.user, login) as { grant?: typeof login };
+    return { options: { cluster, seeds: [], grant }, fallback: "Opening", signedOut: "Sign in", ...others };
+  };
+  const app = mount(propsNow(), () => {
+    const [store, [text, set], [draft, type]] = [useStore(), useValue<string>("diary", "today"), useState("")];
+    const user = ["ada", "bob"].find((name) => personOfUser(cluster, name) === store.status.person);
+    return { store, user, text, set, draft, type };
+  });
+  onTestFinished(async () => {
+    app.root.unmount();
+    for (const { store } of app.rendered) await store.close();
+    await forgetCluster(cluster);
+  });
+  await eventually(() => app.element.textContent).toBe("rendered");
+  const signIn = (user: string | null) => {
+    session.user = user;
+    app.rerender(propsNow());
+  };
+  return { ...app, cluster, session, login, signIn };
+}
+
+const LOGINS: Record<string, Parameters<typeof diaryApp>[0]> = {
+  "the property `user`": (user) => ({ user }),
+  "a login that stays the same function": () => ({}),
+  "a login that is a new function at every render": (_, login) => ({ grant: () => login() }),
+};
+
+test.each(Object.keys(LOGINS))("with %s, nothing of one user is shown to or saved as the next", async (name) => {
+  const { last, rendered, signIn } = await diaryApp(LOGINS[name]!);
+  flushSync(() => last().type("Ada's draft"));
+  signIn("ada");
+  await last().set("Ada's diary");
+  expect(last().draft).toBe("Ada's draft");
+
+  const before = rendered.length;
+  signIn("bob");
+  // Without `user`, the children stay mounted until the login has answered, but cannot save.
+  const early = rendered.length > before ? await Promise.allSettled([last().set("Bob's text")]) : [];
+  expect(early).toMatchObject(name.includes("`user`") ? [] : [{ status: "rejected" }]);
+  await eventually(() => last().user).toBe("bob");
+  await last().set("Bob's diary");
+  expect(
+    JSON.stringify(rendered.flatMap(({ user, text, draft }) => (user === "bob" ? [text, draft] : []))),
+  ).not.toContain("Ada");
+  signIn("ada");
+  await eventually(last).toMatchObject({ user: "ada", text: "Ada's diary" });
+});
+
+test.each(Object.keys(LOGINS))("with %s, `signedOut` is rendered from signOut until the next sign-in", async (name) => {
+  const { last, element, signIn, login } = await diaryApp(LOGINS[name]!);
+  await last().set("Ada's diary");
+  const { store } = last();
+  await store.signOut({ discardUnsent: true });
+  await eventually(() => element.textContent).toBe("Sign in");
+  // The application has not ended its session yet.
+  signIn("ada");
+  const calls = login.mock.calls.length;
+  signIn(null);
+  await eventually(
+    () => name.includes("`user`") || login.mock.settledResults.slice(calls).some(({ value }) => value === null),
+  ).toBe(true);
+  expect([element.textContent, last().store]).toEqual(["Sign in", store]);
+  signIn("ada");
+  await eventually(() => element.textContent).toBe("rendered");
+  expect([last().store.status.signedOut, last().text]).toEqual([undefined, undefined]);
+});
+
+test("a new user whose login fails does not get the previous user's store", async () => {
+  const { session, signIn, errors, rendered, login } = await diaryApp((user) => ({ user }));
+  const calls = login.mock.calls.length;
+  signIn("ada");
+  const before = rendered.length;
+  session.isDown = true;
+  expect(login).toHaveBeenCalledTimes(calls);
+  signIn("bob");
+  await eventually(() => errors[0]).toBeInstanceOf(NotReadyError);
+  expect(rendered).toHaveLength(before);
+});
+
+test("a provider follows a sign-in in another tab without being rendered again", async () => {
+  const { cluster, session, login, last } = await diaryApp(() => ({}));
+  session.user = "bob";
+  const other = await openStore({ cluster, seeds: [], grant: login });
+  onTestFinished(() => other.close());
+  await eventually(() => last().user).toBe("bob");
+});
+
+test("another person's store resets the children's state, and signOut empties an unsaved edit", async () => {
+  const { cluster, store: member } = await open();
+  await member.setRole("user", { write: ["notes/"] });
+  const signIn = async (user: string) =>
+    cluster.add({ grant: await member.grant({ role: "user", user, expiresMs: 86_400_000 }) });
+  const [ada, bob] = [await signIn("ada"), await signIn("bob")];
+  const { last, rerender } = mount({ store: ada }, () => ({ draft: useState(""), note: useValue("notes", "today") }));
+  flushSync(() => last().draft[1]("Ada's draft"));
+  rerender({ store: bob });
+  expect(last().draft[0]).toBe("");
+  await last().note[1]("saved");
+  const saving = last()
+    .note[1]("unsaved")
+    .catch(() => undefined);
+  await bob.signOut({ discardUnsent: true });
+  await eventually(() => last().note[0]).toBeUndefined();
+  await saving;
 });

@@ -63,3 +63,26 @@ test("records accept Svelte's proxies in put, edited and conflictsOf", async () 
   const { value } = await cards.update("tent", edited(stateOf(shown), draft));
   expect([value, conflictsOf(stateOf(value))]).toEqual([{ title: "A", tags: ["camp", "shop"] }, { title: ["A", "B"] }]);
 });
+
+test("a component shows nothing of a user whose store it no longer has, or who has signed out", async () => {
+  const { cluster, store: member } = await open();
+  await member.setTable("seats", { partition: "show", sort: "seat" });
+  await member.table("seats").put({ show: "ada", seat: 7 });
+  await member.bucket("notes").put("ada", "diary");
+  await member.setRole("user", { read: ["notes/{scope}"], tables: { read: ["seats/{scope}"] } });
+  const signIn = async (user: string) =>
+    cluster.add({ grant: await member.grant({ role: "user", user, scope: [user], expiresMs: 86_400_000 }) });
+  const [ada, bob] = [await signIn("ada"), await signIn("bob")];
+  const target = document.createElement("div");
+  const shown = () => target.textContent.match(/diary|\b7\b/g) ?? [];
+  const props = stateOf({ store: ada, show: "ada" });
+  const component = mount(Seats, { target, props });
+  onTestFinished(() => unmount(component));
+  await eventually(shown).toHaveLength(2);
+  flushSync(() => (props.store = bob));
+  expect(shown()).toEqual([]);
+  flushSync(() => (props.store = ada));
+  await eventually(shown).toHaveLength(2);
+  await ada.signOut();
+  await eventually(shown).toEqual([]);
+});
