@@ -37,9 +37,10 @@ export function obstaclesToOnline(samples: readonly View[]): string[] {
     const { name, status, nodes } = own;
     // Members that were closed on purpose leave the others "degraded" or "alone".
     const serves = ["online", "degraded"].includes(status.state) || (status.state === "alone" && isMember(own));
+    const { guest } = status;
+    if (guest !== undefined && (!serves || guest.access !== "admitted"))
+      return [`${name} is a guest that is not online, with the access "${guest.access}": ${status.reason}`];
     if (!serves) return [`${name} is ${status.state}: ${status.reason}`];
-    if (status.guest !== undefined && status.guest.access !== "admitted")
-      return [`${name} is a guest whose access is "${status.guest.access}".`];
     return peersOf(own, samples).flatMap((peer) => {
       const info = nodes.find(({ node }) => node === peer.status.node);
       if (info?.reachability !== "up") return [`${name} does not reach ${peer.name}.`];

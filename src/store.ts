@@ -189,6 +189,8 @@ export class TabringStore implements Store {
 
   constructor(parts: StoreParts) {
     this.begin(parts);
+    // A guest's status counts its writes.
+    if (parts.guest) for (const live of [this.unspread, this.refusedWrites]) live.subscribe(() => this.#queueStatus());
   }
 
   get invite(): Invite {
@@ -473,16 +475,18 @@ export class TabringStore implements Store {
   }
 
   get status(): StoreStatus {
+    const closure = this.#closing === undefined ? undefined : this.#closure;
     const status = statusOf(
       this.#driver.inspect(),
       this.#parts,
-      this.#closing === undefined ? undefined : this.#closure,
+      closure,
       this.#refusals.verdict,
       this.faults.on,
       this.#driver.diskRefusal,
       this.#driver.tables?.status,
     );
-    return plainCopy(this.#parts.guest?.status(status) ?? status);
+    const backlog = { waiting: this.unspread.current, refused: this.refusedWrites.current.length };
+    return plainCopy(this.#parts.guest?.status(status, backlog, closure?.why) ?? status);
   }
 
   on<Name extends keyof StoreEvents>(
@@ -503,7 +507,8 @@ export class TabringStore implements Store {
     const giveUpTimeout = new AbortController();
     const isReady = (): boolean => {
       const { state, role, members, reachable } = this.status;
-      if (state === "closed") throw new NotReadyError(`This node is closed: ${this.#closure.why}.`);
+      if (state === "closed")
+        throw new NotReadyError(`This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}.`);
       if (signal?.aborted === true) throw abortError(signal, "The wait was cancelled.");
       const { guest } = this.#parts;
       if (guest?.ended) throw guest.ended;
@@ -679,7 +684,9 @@ export class TabringStore implements Store {
     const { state, reason } = this.#closing === undefined ? {} : this.status;
     if (state === "starting") throw new NotReadyError(`${reason} Nothing was sent. Wait for \`ready()\`, then retry.`);
     if (state !== undefined)
-      throw new NotReadyError(`This node is closed: ${this.#closure.why}. Nothing was sent. Open the store again.`);
+      throw new NotReadyError(
+        `This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}. Nothing was sent. Open the store again.`,
+      );
   }
 
   #ringOf(view: NodeView["view"]): Ring | undefined {

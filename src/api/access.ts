@@ -118,6 +118,17 @@ export interface GuestInfo {
 /** A guest's own grant, and what the members have decided about it. See {@link StoreStatus.guest}. */
 export interface GuestStatus extends Pick<GuestInfo, "role" | "scopes" | "grant"> {
   /**
+   * Whether this guest's requests reach the cluster. Unlike `state`, it does not depend on how the members fare.
+   * - "connecting": for up to five seconds after the store opens or has replaced its grant.
+   * - "online": a member has admitted the guest and is reachable.
+   * - "offline": otherwise. The guest keeps trying, unless `access` has ended or the store is closed.
+   */
+  readonly connection: "connecting" | "online" | "offline";
+  /** The number of writes that are waiting to be sent, as in `unspread`. */
+  readonly waiting: number;
+  /** The number of writes that members refused, as in `refusedWrites`. */
+  readonly refused: number;
+  /**
    * The members' last decision, which stays while the guest is offline.
    * - "pending": no member has decided yet, or the login is being asked to replace a refused grant.
    * - "admitted": the guest has the rights of its role.

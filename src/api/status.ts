@@ -18,7 +18,7 @@ export interface StoreStatus {
   readonly role: "member" | "light";
   /** A guest's person: the value of `{self}` in its role, and the `author` of its writes. Absent for other stores. */
   readonly person?: Person;
-  /** A guest's grant, and whether members admit it. Absent for other stores. */
+  /** A guest's connection, waiting writes and grant, and whether members admit it. Absent for other stores. */
   readonly guest?: GuestStatus;
   /** How recent a light client's view of the members is. Undefined for a member. */
   readonly light: LightStatus | undefined;
@@ -34,7 +34,7 @@ export interface StoreStatus {
    * - "closed": the store is closed, and `reason` says why.
    */
   readonly state: "starting" | "waiting" | "joining" | "leaving" | "online" | "degraded" | "alone" | "closed";
-  /** A description of the state that is suitable for showing to users. */
+  /** A description of the state that is suitable for showing to users. For a guest, it describes `guest`. */
   readonly reason: string;
   /**
    * True once the store has closed because its person has gone: `signOut` was called in any tab, the login reported

@@ -10,7 +10,7 @@ export function memberView(store: Store, closed: AbortSignal): View {
   const list = new PagedList<NodeInfo | GuestInfo, number>(
     {
       label: "Members",
-      empty: "This node has not met a member yet.",
+      empty: `This ${store.status.guest ? "guest" : "node"} has not met a member yet.`,
       read: (from) => pageOf([...store.nodes(), ...(store.status.role === "member" ? store.guests() : [])], from),
       identify: (entry) => [entry.node, "person" in entry ? entry : [entry.label, marksOf(entry), factsOf(entry)]],
       draw: (entry) => ("person" in entry ? drawGuest(entry) : drawMember(entry)),

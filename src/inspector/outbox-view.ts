@@ -9,10 +9,12 @@ import { PagedList, type View } from "./paged-list.ts";
 import { type ValueReader, counted } from "./stored-values.ts";
 
 export function outboxView(store: Store, values: ValueReader, closed: AbortSignal): View {
-  const [, { outbox, cache }] = internalsOf(store);
+  const [host, { outbox, cache }] = internalsOf(store);
   const summary = hint();
   const rows = (): Row[] =>
-    [...outbox.refused, ...[...outbox.keys()].flatMap((key) => outbox.rowsOf(key))].sort((a, b) => a.at - b.at);
+    [...outbox.refused, ...[...outbox.keys()].flatMap((key) => outbox.rowsOf(key))]
+      .filter((row) => host.guest()?.mayShow(row) !== false)
+      .sort((a, b) => a.at - b.at);
 
   const draw = (row: Row): HTMLElement => {
     const { key, operation, at, refusal, write } = row;
@@ -49,7 +51,9 @@ export function outboxView(store: Store, values: ValueReader, closed: AbortSigna
   );
   const poll = (): void => {
     const refused = outbox.refused.size > 0 ? ` Members refused ${counted(outbox.refused.size, "write")}.` : "";
-    setText(summary, `Waiting for a quorum: ${counted(outbox.count.current, "write")} of this browser.${refused}`);
+    const waiting = counted(outbox.count.current, "write");
+    const text = host.guest() ? `Waiting to be sent: ${waiting}.` : `Waiting for a quorum: ${waiting} of this browser.`;
+    setText(summary, text + refused);
     list.reload();
   };
   return { element: element("div", {}, summary, list.element), refresh: poll, poll };

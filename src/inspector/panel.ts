@@ -139,8 +139,8 @@ export class Panel {
     const selected = stores.findIndex((each) => each === store);
     if (this.#picker.selectedIndex !== selected) this.#picker.selectedIndex = selected;
     this.#picker.hidden = store === undefined;
-    const { state, reason } = store?.status ?? {};
-    setText(this.#status, state === undefined ? "No store is open." : `${state}: ${reason}`);
+    const { state, reason = "No store is open.", guest } = store?.status ?? {};
+    setText(this.#status, state === undefined || guest !== undefined ? reason : `${state}: ${reason}`);
   }
 }
 

@@ -84,14 +84,6 @@ export class GuestOutbox implements GuestDelivery {
     );
   }
 
-  /** Whether this tab may show the entry's key and value. */
-  mayShow({ key, origin }: Row): boolean {
-    const { credentials, rights } = this.#store.parts().guest!;
-    return (
-      credentials.kind === "user-login" || origin?.terms === this.origin.terms || rights?.can("read", key) === true
-    );
-  }
-
   async onFailure(row: Row, error: unknown): Promise<boolean> {
     if (error instanceof OverloadedError) return this.#throttle();
     if (!(error instanceof AccessError) || !this.#isFinal(row, error)) return false;

@@ -25,7 +25,7 @@ export function showRefusedWrites(
   const writeOf = (row: Row) => writes.get(row) ?? writes.set(row, refusedWrite(store, device, guest, row)).get(row)!;
   let before: readonly Row[] = [];
   const show = (): void => {
-    const rows = [...device.outbox.refused].filter((row) => guest.mayShow(row));
+    const rows = [...device.outbox.refused].filter((row) => store.guest()!.mayShow(row));
     if (rows.length === before.length && rows.every((row, i) => row === before[i])) return;
     before = rows;
     list.set(rows.map(writeOf).sort((a, b) => a.at - b.at));

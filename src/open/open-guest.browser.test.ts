@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import type { GuestStoreOptions } from "../api.ts";
 import { issueGrant, personOfUser } from "../wire/grant.ts";
 import { forgetCluster } from "./forget-cluster.ts";
+import { updateKeyring } from "./guest-database.ts";
 import { openStore } from "./open-store.ts";
 import { newCluster, newSealKey } from "./secret.ts";
 
@@ -54,7 +55,8 @@ test("a guest's invite passes on a shared link and its sealing key, but no perso
 
 test("forgetCluster closes the guests, and leaves no database, person or login", async () => {
   const stores = [await open(grantOf("a")), await open(() => grantOf("a", "ada"))];
-  expect(await databases()).toHaveLength(3);
+  // A link that no member has admitted has no cache yet.
+  expect(await databases()).toHaveLength(2);
   expect(await forgetCluster(cluster)).toMatchObject({ handedOver: true });
   await expect.poll(() => stores.map(({ status }) => status.state)).toEqual(["closed", "closed"]);
   await expect(open(offline)).rejects.toThrow("offline");
@@ -89,4 +91,34 @@ test("without IndexedDB a guest opens, and reports that it is not remembered", a
   const { status } = await open(grantOf("a"));
   expect(status.guest?.remembered).toBe(false);
   expect(status.reason).toContain("could not store");
+});
+
+test("a guest asks for persistent storage unless it is told not to", async () => {
+  const persist = vi.spyOn(navigator.storage, "persist").mockResolvedValue(true);
+  await open(grantOf("a"), { persist: false });
+  expect(persist).not.toHaveBeenCalled();
+  await open(grantOf("b"));
+  expect(persist).toHaveBeenCalledOnce();
+});
+
+test("signOut closes the user's other stores, with or without a cache, and ends offline starts", async () => {
+  const login = () => grantOf("a", "ada");
+  const link = await open(grantOf("a"));
+  const stores = [await open(login, { shared: false }), await open(login, { shared: false, cache: false })];
+  await (await open(login)).signOut();
+  await expect.poll(() => stores.map(({ status }) => status.signedOut)).toEqual([true, true]);
+  await expect(open(offline)).rejects.toThrow("offline");
+  expect(link.status.state).toBe("waiting");
+});
+
+test("a page whose user signs out while it is away is signed out when it is restored", async () => {
+  const grant = grantOf("a", "ada");
+  const person = personOfUser(cluster, "ada");
+  const entry = { name: JSON.stringify([person, "a", []]), terms: { person, role: "a", scopes: [], definition: {} } };
+  await updateKeyring(cluster, (record) => record, { key: "1".repeat(64), persons: [], entries: [entry] });
+  const away = await open(grant, { shared: false });
+  transition("pagehide");
+  await (await open(grant, { shared: false })).signOut();
+  transition("pageshow");
+  await expect.poll(() => away.status).toMatchObject({ state: "closed", signedOut: true });
 });

@@ -1,6 +1,7 @@
 /** Opens a guest's store in a page. This is a lazy chunk, which only guests load. */
 
 import type { GuestStoreOptions } from "../api.ts";
+import { AccessError } from "../base/errors.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
 import { LateTransport } from "../browser/late-transport.ts";
 import { pageClock } from "../browser/page-clock.ts";
@@ -15,6 +16,12 @@ import { random } from "./secret.ts";
 
 const FORGOTTEN = "`forgetCluster` has deleted this guest's data";
 
+/**
+ * A store that opens with a login announces its person, or null for nobody, on this channel. The stores of other
+ * persons then ask their own logins, because the tabs of a browser usually share a session.
+ */
+const loginChannelName = (cluster: string): string => `tabring/${cluster}/login`;
+
 export interface IdentifiedGuest {
   /** Callers may share a store only if their guests have the same name. */
   readonly name: string;
@@ -28,7 +35,17 @@ export async function identifyGuest(options: GuestStoreOptions): Promise<Identif
     open: async (fresh) => (await updateKeyring(cluster, (record) => record, fresh))!,
     update: (change) => updateKeyring(cluster, change),
   };
-  const credentials = await Credentials.open({ grant, keyring, cache, random });
+  const announce = (person: string | null): void => {
+    if (typeof grant === "string") return;
+    const channel = new BroadcastChannel(loginChannelName(cluster));
+    channel.postMessage(person);
+    channel.close();
+  };
+  const credentials = await Credentials.open({ grant, keyring, cache, random }).catch((error: unknown) => {
+    if (error instanceof AccessError) announce(null);
+    throw error;
+  });
+  announce(credentials.person);
   const { role, scopes } = credentials.grant;
   const rights = JSON.stringify([credentials.person, role, scopes]);
   const courier = () => PageStore.open(() => opening(options, new Guest(credentials.detached())), undefined);
@@ -57,7 +74,13 @@ function openGuest(options: GuestStoreOptions, guest: Guest): Promise<PageStore>
     const { parts, found } = await opening(options, guest);
     const channel = new BroadcastChannel(guestDatabaseName(options.cluster));
     channel.onmessage = () => closeBecause(FORGOTTEN, "signed-out");
-    return { parts: { ...parts, onClosed: () => channel.close() }, found };
+    const logins = new BroadcastChannel(loginChannelName(options.cluster));
+    logins.onmessage = ({ data }) => void (data !== guest.person && guest.checkLogin());
+    const onClosed = (): void => {
+      channel.close();
+      logins.close();
+    };
+    return { parts: { ...parts, onClosed }, found };
   }, undefined);
 }
 

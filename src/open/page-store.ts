@@ -74,9 +74,10 @@ export class PageStore extends TabringStore {
 
   override get status(): StoreStatus {
     const status = super.status;
-    return this.#page === "here" && status.state === "closed"
-      ? { ...status, state: "starting", reason: "The page was restored, and this node is reopening." }
-      : status;
+    if (this.#page !== "here" || status.state !== "closed") return status;
+    const guest =
+      status.guest && ({ guest: { ...status.guest, connection: "connecting" }, reason: "Connecting." } as const);
+    return { ...status, state: "starting", reason: "The page was restored, and this node is reopening.", ...guest };
   }
 
   protected override get isOver(): boolean {

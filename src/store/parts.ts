@@ -1,6 +1,6 @@
 /** The components that a store is built from, and the interface shared by the files that implement it. */
 
-import type { Invite, Merge, StoreStatus } from "../api.ts";
+import type { GuestStatus, Invite, Merge, StoreStatus } from "../api.ts";
 import type { Prng } from "../base/prng.ts";
 import type { GuestStanding } from "../core/access/guest-protocol.ts";
 import type { View } from "../core/membership/membership.ts";
@@ -72,7 +72,7 @@ export interface StoreGuest extends GuestHost {
   ownPart(disk: DeviceDisk): DeviceDisk;
   start(store: RunningStore): void;
   stop(): Promise<void>;
-  status(base: StoreStatus): StoreStatus;
+  status(base: StoreStatus, backlog: Pick<GuestStatus, "waiting" | "refused">, whyClosed?: string): StoreStatus;
   onStanding(standing: GuestStanding): void;
   onStatus(): void;
 }

@@ -91,7 +91,7 @@ export class GrantRenewal {
   }
 }
 
-async function outcomeOf(login: Login): Promise<LoginOutcome> {
+export async function outcomeOf(login: Login): Promise<LoginOutcome> {
   try {
     const answer = await login();
     const grant = answer === null ? null : parseGrant(answer);

@@ -1,9 +1,13 @@
 /** What the buckets, channels, tables and bindings of a guest's store know about the guest. */
 
+import type { Login } from "../../api.ts";
 import type { AccessError } from "../../base/errors.ts";
 import type { Person } from "../../core/access/person.ts";
 import type { AccessAction, Rights } from "../../core/access/rights.ts";
 import type { OperationId } from "../../core/protocol/identifiers.ts";
+
+/** Whom a login reports, compared with a store's person. "unknown" if the login fails. */
+export type LoginAnswer = "same" | "other" | "nobody" | "unknown";
 
 /** A store keeps the same `GuestHost`, and the same person, until it is closed permanently. */
 export interface GuestHost {
@@ -16,8 +20,12 @@ export interface GuestHost {
   readonly ended: AccessError | undefined;
   /** Why members would refuse this action: `ended`, the rights or the size. Unknown rights refuse nothing. */
   refusal(action: AccessAction, target: string, bytes?: number): AccessError | undefined;
+  /** Whether this tab may show an outbox entry, which another link of its person may have written. */
+  mayShow(entry: { readonly key: string; readonly origin?: { readonly terms: string } }): boolean;
   /** Maps an operation id to one that this guest may use. Deterministic and idempotent; keeps the SINGLE_USE suffix. */
   operation(id: string): OperationId;
+  /** Asks a login, by default the store's own, who is signed in, and closes the store if its person has gone. */
+  checkLogin(login?: Login): Promise<LoginAnswer>;
   /** Calls the listener, never during a step of the node, after `rights` or `ended` has changed. */
   onChange(listener: () => void): () => void;
 }

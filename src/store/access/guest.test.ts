@@ -131,3 +131,41 @@ test("a guest that meets only older members says so", async () => {
   expect(guest.can("read", "class/now")).toBe(false);
   await expect(cluster.clock.during(guest.ready())).rejects.toThrow("protocol");
 });
+
+test("a guest's status reports its connection and its writes, and not the members", async () => {
+  const { cluster, teacher, issue } = await classroom(2);
+  const guest = await cluster.add({ grant: await issue({ scope: ["red"] }) });
+  const heard = new Set<string>();
+  const listen = (store: typeof guest) =>
+    store.on(
+      "status",
+      ({ guest: own, reason }) => void heard.add(`${own!.connection} ${own!.waiting} ${own!.refused}: ${reason}`),
+    );
+  listen(guest);
+  cluster.cut([1]);
+  await cluster.pass(20_000);
+  expect(guest.status).toMatchObject({ reason: "Online.", guest: { connection: "online" } });
+  cluster.cut([2]);
+  await cluster.pass(20_000);
+  for (const key of "ab")
+    await guest
+      .bucket("teams")
+      .put(`red/${key}`, 1)
+      .then(() => cluster.pass(100));
+  const again = await cluster.restart(2);
+  expect(again.status).toMatchObject({ state: "waiting", guest: { connection: "connecting", waiting: 2 } });
+  listen(again);
+  await teacher.setRole("pupil", {});
+  await cluster.pass(10_000);
+  cluster.heal();
+  await cluster.pass(30_000);
+  expect([...heard]).toEqual(
+    expect.arrayContaining([
+      "offline 0 0: Offline.",
+      "offline 1 0: Offline. 1 change is waiting to be sent.",
+      "offline 2 0: Closed: it was closed by the page.",
+      "online 0 2: Online. 2 changes were refused.",
+    ]),
+  );
+  expect([...heard].join()).not.toMatch(/node|member|cluster|client/);
+});

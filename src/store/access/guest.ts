@@ -20,14 +20,15 @@ import { GuestBuckets } from "../buckets/guest-buckets.ts";
 import { Listeners } from "../listeners.ts";
 import type { RunningStore, StoreGuest } from "../parts.ts";
 import type { Credentials } from "./credentials.ts";
-import { GrantRenewal, type LoginOutcome } from "./grant-renewal.ts";
-import type { GuestHost } from "./guest-host.ts";
+import { GrantRenewal, type LoginOutcome, outcomeOf } from "./grant-renewal.ts";
+import type { GuestHost, LoginAnswer } from "./guest-host.ts";
 import { withGuestStatus } from "./guest-status.ts";
 import { termsText } from "./keyring.ts";
 
 /** How many members are dialled with a new grant, or after a refusal. The node dials the others that it needs. */
 const REDIALS_MAX = 3;
 const REDIAL_MS = 3_000;
+const CONNECTING_MS = 5_000;
 
 export class Guest implements StoreGuest {
   readonly person: Person;
@@ -45,6 +46,8 @@ export class Guest implements StoreGuest {
   #hasRetried = false;
   #invalidGrant: AccessError | undefined;
   #cancelRedial = (): void => undefined;
+  /** Set while the guest counts as connecting. */
+  #endConnecting: (() => void) | undefined;
   #notified = "";
 
   constructor(credentials: Credentials) {
@@ -88,6 +91,7 @@ export class Guest implements StoreGuest {
     const { login, loginFailure } = this.credentials;
     const isRestored = this.#renewal !== undefined;
     this.#store = store;
+    this.#startConnecting();
     this.#renewal = login && new GrantRenewal(login, store.host, (outcome) => this.#onLogin(outcome));
     // In both cases, somebody else may be signed in by now.
     if (isRestored || loginFailure !== undefined) this.#renewal?.request();
@@ -97,6 +101,7 @@ export class Guest implements StoreGuest {
   stop(): Promise<void> {
     this.#store = undefined;
     this.#renewal?.stop();
+    this.#endConnecting?.();
     this.#cancelRedial();
     return this.credentials.flush();
   }
@@ -121,6 +126,11 @@ export class Guest implements StoreGuest {
     return bytes > rights.limits.valueBytes ? sizeError(rights, action, target, bytes) : undefined;
   }
 
+  mayShow({ key, origin }: Parameters<GuestHost["mayShow"]>[0]): boolean {
+    const isOwn = this.credentials.kind === "user-login" || origin?.terms === termsText(this.grant);
+    return isOwn || this.rights?.can("read", key) === true;
+  }
+
   operation(id: string): OperationId {
     const prefix = operationPrefix(this.person);
     if (id.startsWith(prefix)) return id as OperationId;
@@ -134,13 +144,36 @@ export class Guest implements StoreGuest {
   }
 
   /** Extends the status of a light client. */
-  status(base: StoreStatus): StoreStatus {
+  status(base: StoreStatus, backlog: Pick<GuestStatus, "waiting" | "refused">, whyClosed?: string): StoreStatus {
     const { grant, isRemembered: remembered, loginFailure } = this.credentials;
     const { role, scopes, id } = grant;
+    const isOnline = this.#decision === "admitted" && base.reachable > 0;
+    // A guest that loses its connection soon after it has made it is offline too.
+    if (isOnline) this.#endConnecting?.();
+    const isConnecting = this.#endConnecting !== undefined && (!this.#isRefused || this.#access === "pending");
+    const connection = isOnline ? "online" : isConnecting ? "connecting" : "offline";
     const own = { role, scopes, grant: id, expiresAt: expiryOfGrant(id), remembered, loginFailure };
-    const hasMetOlder = this.#store?.refusals.otherVersion !== undefined;
-    const obstacles = { verdict: this.verdict, isRefused: this.#isRefused, hasMetOlder };
-    return withGuestStatus({ ...base, person: this.person }, { ...own, access: this.#access }, obstacles);
+    return withGuestStatus(
+      { ...base, person: this.person },
+      { connection, ...backlog, ...own, access: this.#access },
+      {
+        whyClosed,
+        verdict: this.verdict,
+        isRefused: this.#isRefused,
+        hasMetOlder: this.#store?.refusals.otherVersion !== undefined,
+        transport: this.#store?.host.parts().transport,
+      },
+    );
+  }
+
+  async checkLogin(login = this.credentials.login): Promise<LoginAnswer> {
+    const outcome = login && (await outcomeOf(login));
+    if (outcome === undefined || "failure" in outcome) return "unknown";
+    const { grant } = outcome;
+    const answer = grant === null ? "nobody" : this.credentials.isOwn(grant) ? "same" : "other";
+    // A new grant with the same terms would only cost a handshake.
+    if (this.#store && (answer !== "same" || termsText(grant!) !== termsText(this.grant))) this.#onLogin(outcome);
+    return answer;
   }
 
   /** A member has sent its decision. This runs during a step of the node. */
@@ -235,6 +268,9 @@ export class Guest implements StoreGuest {
     if (this.#store === undefined) return;
     const { host, refusals } = this.#store;
     const { transport } = host.parts();
+    // A guest that stays offline does not flicker each time its login returns a grant.
+    if (this.#members().some((node) => host.driver().linkOf(node) !== undefined) || this.#isRefused)
+      this.#startConnecting();
     this.#decision = undefined;
     refusals.clear();
     // Handshakes in progress end too, so that a refusal of the old grant is not taken for one of the new grant.
@@ -242,6 +278,19 @@ export class Guest implements StoreGuest {
     host.driver().relink();
     this.#dial();
     this.#changed();
+  }
+
+  #startConnecting(): void {
+    const { host } = this.#store!;
+    this.#endConnecting?.();
+    const cancel = host.parts().clock.after(CONNECTING_MS, () => {
+      this.#endConnecting = undefined;
+      host.statusChanged();
+    });
+    this.#endConnecting = () => {
+      this.#endConnecting = undefined;
+      cancel();
+    };
   }
 
   #dial(): void {

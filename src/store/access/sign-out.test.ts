@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import type { Store } from "../../api.ts";
 import { liveQuery } from "../../bindings/live-query.ts";
+import { files } from "../../files.ts";
 import { presence } from "../../presence.ts";
 import { READER, guestRoom, notes, subscribed } from "../buckets/testing/guest-room.ts";
 
@@ -26,11 +27,14 @@ test("signOut empties every kind of live value in all of the person's tabs, and 
   await member.setTable("books", { partition: "shelf" });
   await member.table("books").put({ shelf: "a" });
   await notes(member).put("a", "tea");
+  await files(member, "photos").put("cat", new Blob(["cat"]));
   presence(member, {}, "room");
   const livesOf = (store: Store) => [
     notes(store).live("a"),
     notes(store).live(),
     liveQuery(store, "books", "a"),
+    files(store, "photos").live(),
+    files(store, "photos").live("cat"),
     presence(store, {}, "room").others,
   ];
   const [heard, others] = [[] as unknown[], livesOf(bob).map(subscribed)];
@@ -112,6 +116,16 @@ test("a write that races with signOut in another tab is refused there or arrives
     expect(written.status === "fulfilled" ? value : "mine").toBe("mine");
     expect(isOpen || value === undefined).toBe(true);
   }
+});
+
+test("a tab without a cache checks and signs out the person's other tabs", async () => {
+  const { ada, signIn, cluster } = await sharedBrowser();
+  const bare = await signIn("ada", false);
+  cluster.cut([0]);
+  await notes(ada).put("a", "mine");
+  await expect(bare.signOut({ timeoutMs: 100 })).rejects.toMatchObject(unsentWrites(1));
+  await bare.signOut({ discardUnsent: true });
+  expect([ada.status.signedOut, (await cluster.restart(2)).unspread.current]).toEqual([true, 0]);
 });
 
 test("a light client signs out like a guest, and a member or a closed store refuses", async () => {
