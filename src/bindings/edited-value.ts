@@ -1,7 +1,7 @@
 /**
- * A key that is edited in a form. An edit is shown immediately, and its write starts immediately too, because a page
- * that is being closed cannot wait for a delayed write. Edits made while a write is in flight are batched into the next
- * write.
+ * A key that is edited in a form. Each edit is shown and handed to the bucket immediately, so that it is on the device
+ * even while an earlier write waits for the network. A complete new value cancels the writes that still wait for their
+ * turn, so typing sends about one write per round trip.
  */
 
 import type { Bucket, BucketPutResult, Live, Store } from "../api.ts";
@@ -13,14 +13,12 @@ import type { LoginWatch } from "./login-watch.ts";
 /** A new value, a function that computes it from the current value, or undefined to delete the key. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);
 
-/**
- * The edits that one write saves: a complete new value if any edit set one, or else functions to apply to the stored
- * value.
- */
-interface Batch<Value> {
-  whole?: { readonly value: Value | undefined };
-  readonly changes: ((value: Value | undefined) => Value)[];
+interface Call {
+  readonly cancel: AbortController;
+  /** Whether the call writes a complete value, rather than changing the stored one. */
+  readonly isWhole: boolean;
   readonly saved: Promise<BucketPutResult>;
+  replacedBy?: Call;
 }
 
 export class EditedValue<Value> {
@@ -33,8 +31,8 @@ export class EditedValue<Value> {
   /** The number of edits whose writes have not settled. */
   #edits = 0;
   #unsaved: { readonly value: Value | undefined } | undefined;
-  #next: Batch<Value> | undefined;
-  #last = Promise.resolve();
+  /** The bucket's calls that have not settled, oldest first. The first one is in flight. */
+  readonly #calls: Call[] = [];
 
   /** Each write stays in `writes` until it has settled. */
   constructor(store: Store, bucket: string, key: string, writes: Set<Promise<void>>, login: LoginWatch | undefined) {
@@ -48,8 +46,8 @@ export class EditedValue<Value> {
   }
 
   readonly edit = async (edit: Edit<Value>): Promise<BucketPutResult> => {
-    const change = typeof edit === "function" ? (edit as Batch<Value>["changes"][number]) : undefined;
-    // Reject a value that cannot be stored here, so that it does not fail the other edits in its batch.
+    const change = typeof edit === "function" ? (edit as (value: Value | undefined) => Value) : undefined;
+    // Reject a value that cannot be stored here, so that it is never shown and replaces no other edit.
     const value = edit === undefined ? undefined : copyOf(change ? change(this.#copyOfShown()) : (edit as Value));
     this.#edits++;
     this.#unsaved = { value };
@@ -58,29 +56,36 @@ export class EditedValue<Value> {
       // If the login names another user, the store has closed by then, and the write is rejected.
       const answered = this.#login?.answered;
       if (answered !== undefined) await answered;
-      const batch = (this.#next ??= this.#newBatch());
-      if (change === undefined || batch.whole !== undefined) batch.whole = { value };
-      else batch.changes.push(change);
-      return await batch.saved;
+      return await this.#save(value, change);
     } finally {
       if (--this.#edits === 0) this.#unsaved = undefined;
       this.#show();
     }
   };
 
-  #newBatch(): Batch<Value> {
-    const batch: Batch<Value> = { changes: [], saved: this.#last.then(() => this.#save(batch)) };
+  #save(value: Value | undefined, change: ((value: Value | undefined) => Value) | undefined): Promise<BucketPutResult> {
+    const waiting = this.#calls.slice(1);
+    const isWhole = change === undefined || waiting.at(-1)?.isWhole === true;
+    const cancel = new AbortController();
+    const [bucket, key, options] = [this.#bucket, this.#key, { signal: cancel.signal }];
+    const writing = !isWhole
+      ? bucket.update(key, change, options).then(({ result }) => result)
+      : value === undefined
+        ? bucket.delete(key, options)
+        : bucket.put(key, value, options);
+    const saved = writing
+      .finally(() => this.#calls.splice(this.#calls.indexOf(call), 1))
+      .catch((error: unknown) => call.replacedBy?.saved ?? Promise.reject(error as Error));
+    const call: Call = { cancel, isWhole, saved };
+    this.#calls.push(call);
+    for (const replaced of isWhole ? waiting : []) {
+      replaced.replacedBy = call;
+      replaced.cancel.abort();
+    }
     const forget = (): void => void this.#writes.delete(ended);
-    const ended = (this.#last = batch.saved.then(forget, forget));
+    const ended = saved.then(forget, forget);
     this.#writes.add(ended);
-    return batch;
-  }
-
-  async #save({ whole, changes }: Batch<Value>): Promise<BucketPutResult> {
-    this.#next = undefined;
-    const changed = (stored: Value | undefined) => changes.reduce((value, change) => change(value), stored) as Value;
-    if (whole === undefined) return (await this.#bucket.update(this.#key, changed)).result;
-    return whole.value === undefined ? this.#bucket.delete(this.#key) : this.#bucket.put(this.#key, whole.value);
+    return saved;
   }
 
   #copyOfShown(): Value | undefined {

@@ -11,6 +11,7 @@ import type { Store } from "../api.ts";
 import { NotReadyError, WrongSecretError } from "../base/errors.ts";
 import { add, counter } from "../crdt.ts";
 import { InvalidArgumentError } from "../driver/arguments.ts";
+import { takeCouriers } from "../open/couriers.ts";
 import { forgetCluster } from "../open/forget-cluster.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
 import { newCluster, openStore } from "../open/open-store.ts";
@@ -279,6 +280,8 @@ async function diaryApp(props: (user: string | null, login: () => Promise<string
   onTestFinished(async () => {
     app.root.unmount();
     for (const { store } of app.rendered) await store.close();
+    // Without couriers, no time is spent on delivering the outboxes.
+    takeCouriers(cluster);
     await forgetCluster(cluster);
   });
   await eventually(() => app.element.textContent).toBe("rendered");
@@ -286,7 +289,13 @@ async function diaryApp(props: (user: string | null, login: () => Promise<string
     session.user = user;
     app.rerender(propsNow());
   };
-  return { ...app, cluster, session, login, signIn };
+  /** The call itself would first wait some seconds for a member. */
+  const write = async (text: string) => {
+    const { set, store } = app.last();
+    set(text).catch(() => undefined);
+    await eventually(() => store.unspread.current).toBe(1);
+  };
+  return { ...app, cluster, session, login, signIn, write };
 }
 
 const LOGINS: Record<string, Parameters<typeof diaryApp>[0]> = {
@@ -296,10 +305,10 @@ const LOGINS: Record<string, Parameters<typeof diaryApp>[0]> = {
 };
 
 test.each(Object.keys(LOGINS))("with %s, nothing of one user is shown to or saved as the next", async (name) => {
-  const { last, rendered, signIn } = await diaryApp(LOGINS[name]!);
+  const { last, rendered, signIn, write } = await diaryApp(LOGINS[name]!);
   flushSync(() => last().type("Ada's draft"));
   signIn("ada");
-  await last().set("Ada's diary");
+  await write("Ada's diary");
   expect(last().draft).toBe("Ada's draft");
 
   const before = rendered.length;
@@ -308,7 +317,7 @@ test.each(Object.keys(LOGINS))("with %s, nothing of one user is shown to or save
   const early = rendered.length > before ? await Promise.allSettled([last().set("Bob's text")]) : [];
   expect(early).toMatchObject(name.includes("`user`") ? [] : [{ status: "rejected" }]);
   await eventually(() => last().user).toBe("bob");
-  await last().set("Bob's diary");
+  await write("Bob's diary");
   expect(
     JSON.stringify(rendered.flatMap(({ user, text, draft }) => (user === "bob" ? [text, draft] : []))),
   ).not.toContain("Ada");
@@ -317,8 +326,8 @@ test.each(Object.keys(LOGINS))("with %s, nothing of one user is shown to or save
 });
 
 test.each(Object.keys(LOGINS))("with %s, `signedOut` is rendered from signOut until the next sign-in", async (name) => {
-  const { last, element, signIn, login } = await diaryApp(LOGINS[name]!);
-  await last().set("Ada's diary");
+  const { last, element, signIn, login, write } = await diaryApp(LOGINS[name]!);
+  await write("Ada's diary");
   const { store } = last();
   await store.signOut({ discardUnsent: true });
   await eventually(() => element.textContent).toBe("Sign in");
