@@ -180,6 +180,35 @@ test("a put of a record replaces what an update in flight has added", async () =
   expect((await during(cards(server.store).get("a"))).value).toEqual(CARD);
 });
 
+test("a call on a key does not overtake an earlier bulk call", async () => {
+  const { during, server, phone } = await setUp("light client");
+  const keys = Array.from({ length: 40 }, (_, i) => `${i}`);
+  const finish = (card: object) => ({ ...card, column: "done" });
+  const calls = [notes, cards].map((bucket) => bucket(phone.store));
+  await during(
+    Promise.all(
+      calls.flatMap((bucket) => [bucket.putMany(keys.map((key) => [key, CARD])), bucket.update("39", finish)]),
+    ),
+  );
+  for (const bucket of [notes, cards])
+    expect((await during(bucket(server.store).get("39"))).values).toEqual([finish(CARD)]);
+});
+
+test("unspread stays above 0 while drafts are planned again", async () => {
+  const { during, server, phone } = await setUp("light client");
+  await during(notes(server.store).put("a", 1));
+  const counts: number[] = [];
+  const bucket = notes(phone.store);
+  const writing = Promise.all([
+    bucket.create("a", 0),
+    bucket.update("a", (n) => n + 1),
+    bucket.update("a", (n) => n + 1),
+  ]);
+  phone.store.unspread.subscribe((count) => counts.push(count));
+  await during(writing);
+  expect(counts.indexOf(0)).toBe(counts.length - 1);
+});
+
 test("a call that fails takes back its draft, and the calls behind it go on without it", async () => {
   const { cluster, during, server, phone } = await setUp("light client");
   await during(Promise.all([notes(phone.store).put("list", []), cards(phone.store).put("a", CARD)]));

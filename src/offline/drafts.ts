@@ -42,20 +42,21 @@ export class Drafts {
     return draft;
   }
 
-  /** Ends a call. If the call has not finished its write, the write is withdrawn. */
-  end(draft: Draft): void {
+  /** Ends a call. If the call has not finished its write, the write is withdrawn, and the result is true. */
+  end(draft: Draft): boolean {
     const calls = this.#calls.get(draft.key) ?? [];
     if (calls.includes(draft)) calls.splice(calls.indexOf(draft), 1);
     if (calls.length === 0) this.#calls.delete(draft.key);
-    this.withdraw(draft);
+    return this.withdraw(draft);
   }
 
-  withdraw(draft: Draft): void {
+  withdraw(draft: Draft): boolean {
     const row = this.#heldRow(draft);
-    if (row === undefined) return;
+    if (row === undefined) return false;
     draft.row = undefined;
     this.#device.outbox.withdraw(row);
     this.planAgain(draft.key);
+    return true;
   }
 
   /** Leaves the write of a call that has run out of time in the outbox. */
@@ -126,11 +127,15 @@ export class Drafts {
   planAgain(key: Key): void {
     const calls = this.#calls.get(key) ?? [];
     const waiting = calls.filter((draft) => draft.state === "planned" && !this.isTaken(draft, []));
+    // Each entry is replaced in one step, so that no tab sees an empty outbox in between.
+    const outdated = new Set(waiting);
     for (const draft of waiting) {
-      if (draft.row !== undefined) this.#device.outbox.withdraw(draft.row);
-      draft.row = undefined;
+      this.#plan(
+        draft,
+        calls.filter((call) => !outdated.has(call)),
+      );
+      outdated.delete(draft);
     }
-    for (const draft of waiting) this.#plan(draft, calls);
   }
 
   /** Returns the entry for a write that belongs to no call. */
@@ -187,26 +192,34 @@ export class Drafts {
     return { ...widened(row, context), guess, clearsUntil: clears };
   }
 
-  #plan(draft: Draft, calls: readonly Draft[]): void {
-    const { key, planner, at } = draft;
+  /** Gives the draft a new entry, which builds on those of the `earlier` calls. */
+  #plan(draft: Draft, earlier: readonly Draft[]): void {
+    const { outbox } = this.#device;
+    const former = draft.row;
+    const row = this.#planned(
+      draft,
+      earlier.flatMap((call) => this.#heldRow(call) ?? []),
+    );
+    draft.row = row !== undefined && outbox.hold(row, former) ? row : undefined;
+    if (draft.row === undefined && former !== undefined) outbox.withdraw(former);
+  }
+
+  #planned({ key, planner, at, row: former }: Draft, earlier: readonly Row[]): Row | undefined {
     const device = this.#device;
-    if (planner === undefined) return;
-    const earlier = calls.flatMap((call) => this.#heldRow(call) ?? []);
+    if (planner === undefined) return undefined;
     const base = device.baseOf(key, this.#storedOf(key), new Set(earlier));
+    const pending = earlier.reduce<Clock>((clock, row) => joinClocks(clock, row.clock), []);
     try {
-      const plan = planner(
-        base,
-        earlier.reduce<Clock>((clock, row) => joinClocks(clock, row.clock), []),
-      );
-      if (plan === undefined || !device.serves(key, plan.options)) return;
+      const plan = planner(base, pending);
+      if (plan === undefined || !device.serves(key, plan.options)) return undefined;
       const { write } = this.#host.prepare(key, plan.value, plan.options, { at });
       // The call is a retry, or reuses an id. It finds out which when its turn comes.
       const isRepeat = base.set.siblings.some(({ operation }) => operation === write.operation);
-      if (isRepeat || device.outbox.has(rowOf(key, write))) return;
-      const row = this.#rowOf(key, this.#withDot(key, write), plan.options.conditions ?? {});
-      if (device.outbox.hold(row)) draft.row = row;
+      if (isRepeat || (write.operation !== former?.operation && device.outbox.has(rowOf(key, write)))) return undefined;
+      return this.#rowOf(key, this.#withDot(key, write), plan.options.conditions ?? {});
     } catch {
       // The error may come from planning on an unknown or outdated value. If it does not, the call meets it again.
+      return undefined;
     }
   }
 

@@ -2,7 +2,8 @@
 
 import type { Context, GetResult } from "../../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
-import type { Key } from "../../core/protocol/identifiers.ts";
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import { within } from "../../driver/time-limit.ts";
 import type { Base, Draft, Planner } from "../../offline/draft.ts";
 import { encodeContext } from "../../wire/context.ts";
 import { readableAt } from "../expiry.ts";
@@ -12,6 +13,9 @@ import type { ReadOptions, WriteOptions } from "./request-host.ts";
 
 /** The record that a write is computed from, whether a read or the device has supplied it. */
 export type Found = Pick<GetResult, "siblings" | "clock" | "context"> & Partial<Pick<Base, "standing">>;
+
+/** The longest that a call waits for the disk to drop its draft. */
+const WITHDRAWAL_MS: Millis = 250;
 
 type Asked = ReadOptions & WriteOptions;
 
@@ -50,12 +54,19 @@ export class BucketDrafts {
           "when the store is next open. Do not repeat it.",
       );
     } finally {
-      this.end(draft);
+      const ending = this.end([draft]);
+      if (ending !== undefined) await ending;
     }
   }
 
-  end(draft: Draft | undefined): void {
-    if (draft !== undefined) this.#host.drafts.end(draft);
+  /**
+   * Ends the drafts of a call. If any is withdrawn, returns a promise for when the disk has dropped it, because a crash
+   * before then would deliver a write that its caller was told had not happened.
+   */
+  end(ended: readonly (Draft | undefined)[]): Promise<void> | undefined {
+    const host = this.#host;
+    if (ended.filter((draft) => draft !== undefined && host.drafts.end(draft)).length === 0) return undefined;
+    return within(host, host.now() + WITHDRAWAL_MS, host.device.flush(), "the device's disk").catch(() => undefined);
   }
 
   found(address: Key, { set, standing }: Base): Found {

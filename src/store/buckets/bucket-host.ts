@@ -20,9 +20,11 @@ import { FollowedPrefixes } from "./followed-prefixes.ts";
 import type { GuestBuckets } from "./guest-buckets.ts";
 import { MEMBER_IDS } from "./operation-ids.ts";
 import { OperationUses } from "./operation-uses.ts";
-import type { RequestHost } from "./request-host.ts";
+import type { RequestHost, Turn } from "./request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import type { MergeRules } from "./versions.ts";
+
+const EARLIER_CALL = "an earlier call on the same key";
 
 const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
 
@@ -49,6 +51,8 @@ export interface BucketHost extends RequestHost, MergeRules {
    * happened by `endsAt`, rejects with a `TimedOutError` and never runs `work`.
    */
   inTurn<Result>(key: Key, endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
+  /** Takes the next place in the key's queue, for work that starts later. */
+  reserveTurn(key: Key): Turn;
   /** Whether `inTurn` has running or queued work for the key. */
   hasTurns(key: Key): boolean;
   /** Runs `work` under a per-key lock shared by this browser's tabs, or without the lock after half the time left. */
@@ -121,6 +125,14 @@ export function bucketHost(
     readPrefix: async (prefix, signal) => (await prefixReader()).readPrefix(driver(), prefix, signal),
   });
   const turns = new Map<Key, Promise<unknown>>();
+  const inTurn: BucketHost["inTurn"] = (key, endsAt, work) => {
+    const before = turns.get(key);
+    const result = before ? within(requests, endsAt, before, EARLIER_CALL).then(work) : work();
+    const end = (): void => void (turns.get(key) === turn && turns.delete(key));
+    const turn: Promise<unknown> = before ? Promise.allSettled([before, result]).then(end) : result.then(end, end);
+    turns.set(key, turn);
+    return result;
+  };
   const firstOwner = (key: Key): NodeId =>
     store.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node ?? parts().node;
   return {
@@ -147,13 +159,12 @@ export function bucketHost(
     followed,
     newOperation: () => requests.ids().own(toHex(parts().random(16))),
     below: (bound) => random().below(bound),
-    inTurn(key, endsAt, work) {
-      const before = turns.get(key);
-      const result = before ? within(requests, endsAt, before, "an earlier call on the same key").then(work) : work();
-      const end = (): void => void (turns.get(key) === turn && turns.delete(key));
-      const turn: Promise<unknown> = before ? Promise.allSettled([before, result]).then(end) : result.then(end, end);
-      turns.set(key, turn);
-      return result;
+    inTurn,
+    reserveTurn(key) {
+      let release!: () => void;
+      const released = new Promise<void>((resolve) => (release = resolve));
+      const reached = new Promise<void>((resolve) => void inTurn(key, undefined, () => (resolve(), released)));
+      return { run: (endsAt, work) => within(requests, endsAt, reached, EARLIER_CALL).then(work), release };
     },
     hasTurns: (key) => turns.has(key),
     inTurnOfTabs: (key, endsAt, work) =>

@@ -9,7 +9,7 @@ import type { Looked } from "../../offline/device-requests.ts";
 import type { Planner } from "../../offline/draft.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { BucketSteps, Write } from "./read-modify-write.ts";
-import type { ReadOptions, WriteOptions } from "./request-host.ts";
+import type { ReadOptions, Turn, WriteOptions } from "./request-host.ts";
 import type { ChosenOptions } from "../call-options.ts";
 
 /** The options and single-key operations that `bucket.ts` provides. */
@@ -119,7 +119,7 @@ export function bucketPuts<Value>(steps: PutSteps<Value>) {
     return write(address, value, { ...own, context: (await lookBeforeWrite(address, own))?.context ?? context });
   };
 
-  const put = (forms: KeyForms, plain: Uint8Array | null, asked: Write): Promise<BucketPutResult> => {
+  const put = (forms: KeyForms, plain: Uint8Array | null, asked: Write, turn?: Turn): Promise<BucketPutResult> => {
     const writeTo = async (address: Key, value: Uint8Array | null, own: Write) => {
       if (own.context !== undefined) return write(address, value, own);
       const result = own.draft && (await writeFollowed(address, value, own));
@@ -136,8 +136,10 @@ export function bucketPuts<Value>(steps: PutSteps<Value>) {
       return write(address, value, own);
     };
     const { all, fresh } = forms;
+    const inTurn = (work: () => Promise<BucketPutResult>) =>
+      turn?.run(asked.endsAt, work) ?? host.inTurn(fresh, asked.endsAt, work);
     if (all.length > 1 && !isKnown(all[0]!))
-      return host.inTurn(fresh, asked.endsAt, async () => {
+      return inTurn(async () => {
         const own = timed(asked);
         const address = await addressOf(forms, own);
         const value = plain && sealed(address, plain);
@@ -145,8 +147,8 @@ export function bucketPuts<Value>(steps: PutSteps<Value>) {
       });
     const value = plain && sealed(all[0]!, plain);
     const work = () => writeTo(all[0]!, value, timed(asked));
-    if (overwrites === "seen" || seal || (value === null && deletesAll))
-      return showing(all[0]!, value, asked, () => host.inTurn(fresh, asked.endsAt, work));
+    if (turn || overwrites === "seen" || seal || (value === null && deletesAll))
+      return showing(all[0]!, value, asked, () => inTurn(work));
     // Other puts run concurrently. But a put must not overtake a delete that is still reading its context, or the
     // delete would remove it.
     const afterTurns = () => host.inTurn(fresh, asked.endsAt, () => Promise.resolve()).then(work);

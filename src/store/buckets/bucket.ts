@@ -24,7 +24,7 @@ import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
 import { bucketPuts } from "./bucket-puts.ts";
 import { sealOf } from "./bucket-seal.ts";
-import { type BulkSteps, bulkCalls } from "./bulk-calls.ts";
+import { type BegunWrite, type BulkSteps, bulkCalls } from "./bulk-calls.ts";
 import { Creation } from "./creation.ts";
 import { REQUEST_MS, endOf } from "./kept-requests.ts";
 import { type KeyForms, formsOf } from "./key-forms.ts";
@@ -66,6 +66,9 @@ export function makeBucket<Value>(
   const sealed = (address: Key, bytes: Uint8Array): Uint8Array =>
     seal ? parseValue(seal.cipher!.seal(address, bytes)) : bytes;
 
+  const whenReady = <Result>({ endsAt }: Timed, call: () => Promise<Result>): Promise<Result> =>
+    seal ? within(host, endsAt, seal.load(), "its code to load").then(call) : call();
+
   /** Starts a call on the forms of its key that a guest may use, once the cipher of a sealed bucket has loaded. */
   const start = <Result>(
     action: "read" | "write",
@@ -75,9 +78,7 @@ export function makeBucket<Value>(
   ): Promise<Result> => {
     const guest = host.guest();
     const allowed = guest?.allowedForms(action, forms) ?? forms;
-    const result = seal
-      ? within(host, endsAt, seal.load(), "its code to load").then(() => call(allowed))
-      : call(allowed);
+    const result = whenReady({ endsAt }, () => call(allowed));
     if (guest === undefined) return result;
     return result.catch((error: unknown) => {
       // A guest learns its role with the first denial, which may concern only one form, or the read before a write.
@@ -251,19 +252,27 @@ export function makeBucket<Value>(
       return drafts.during(asked.draft, () => put(forms, bytes, asked));
     });
 
+  const writable = (all: KeyForms): KeyForms => host.guest()?.allowedForms("write", all) ?? all;
+
+  const beginPut: BulkSteps<Value>["beginPut"] = (all, bytes, given) => {
+    const asked = begin(writable(all), bytes, given);
+    const write: BegunWrite["write"] = (own, turn) =>
+      start("write", all, own, (forms) => put(forms, bytes, { ...asked, ...own }, turn));
+    return { draft: asked.draft, write };
+  };
+
   const beginUpdate: BulkSteps<Value>["beginUpdate"] = (all, change, asked) => {
-    const forms = host.guest()?.allowedForms("write", all) ?? all;
+    const forms = writable(all);
     const call = new Update(steps, change, asked);
     const draft = drafts.begin(forms, asked, (address) => call.plannerOf(address));
     let address = forms.fresh;
     return {
       draft,
       async read(own) {
-        await host.inTurn(forms.fresh, own.endsAt, () => Promise.resolve());
         address = await addressOf(forms, own);
         return encode(address, await call.readAhead(address, draft, own));
       },
-      write: async (own) => (await host.inTurn(forms.fresh, own.endsAt, () => call.run(address, draft, own))).result,
+      write: async (own) => (await call.run(address, draft, own)).result,
     };
   };
 
@@ -274,14 +283,14 @@ export function makeBucket<Value>(
       lists,
       formsOf: (key) => formsOf(name, key, keys),
       encode,
-      check: (all, bytes, asked) =>
-        start("write", all, asked, async ({ fresh }) =>
-          host.prepare(fresh, bytes && sealed(fresh, bytes), { ...quorums, ...asked }, { at: host.wall() }),
-        ),
-      begin: (all, bytes, asked) => begin(host.guest()?.allowedForms("write", all) ?? all, bytes, asked),
+      whenReady,
+      check(all, bytes, asked) {
+        const { fresh } = writable(all);
+        host.prepare(fresh, bytes && sealed(fresh, bytes), { ...quorums, ...asked }, { at: host.wall() });
+      },
+      beginPut,
       beginUpdate,
-      end: (draft) => drafts.end(draft),
-      put: (all, bytes, asked) => start("write", all, asked, (forms) => put(forms, bytes, asked)),
+      end: (ended) => drafts.end(ended),
       get: (all, asked) => startGet(all, { ...asked, reportsError: true }),
     }),
     get: async (key, given) => startGet(formsOf(name, key, keys), optionsOf("get", given)),

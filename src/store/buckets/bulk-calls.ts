@@ -15,8 +15,8 @@ import type { BucketHost } from "./bucket-host.ts";
 import type { BucketLists } from "./bucket-lists.ts";
 import { endOf, pause } from "./kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
-import type { Change, Write as Begun } from "./read-modify-write.ts";
-import type { Timed, WriteOptions } from "./request-host.ts";
+import type { Change } from "./read-modify-write.ts";
+import type { Timed, Turn, WriteOptions } from "./request-host.ts";
 
 const REQUESTS_MAX = 32;
 const OVERLOADED_PAUSE_MS = 250;
@@ -28,19 +28,23 @@ const ITERABLE = kind("an array or another iterable", (given) => Symbol.iterator
 
 type Asked = RequestOptions & Timed;
 
-interface Write {
+interface Write<Value> {
   readonly key: string;
   readonly forms: KeyForms;
   readonly bytes: Uint8Array | null;
   readonly context?: Context | undefined;
+  /** Computes the value from the key's record, in place of `bytes`. */
+  readonly change?: Change<Value>;
 }
 
-/** An update whose draft is saved. */
-interface BegunUpdate {
+type Begun = BegunWrite & Pick<Write<never>, "key" | "forms"> & { readonly turn: Turn };
+
+/** A write whose draft is saved. */
+export interface BegunWrite {
   readonly draft: Draft | undefined;
-  /** Reads the key, and returns the unsealed bytes that `write` is going to store. */
-  readonly read: (asked: Asked) => Promise<Uint8Array>;
-  readonly write: (asked: Asked) => Promise<BucketPutResult>;
+  /** If the value depends on a read: reads the key, and returns the unsealed bytes that `write` is going to store. */
+  readonly read?: (asked: Asked) => Promise<Uint8Array>;
+  readonly write: (asked: Asked, turn: Turn) => Promise<BucketPutResult>;
 }
 
 /** A bucket's internal call for `record()`, whose `putMany` computes its values from a read. */
@@ -57,14 +61,13 @@ export interface BulkSteps<Value> {
   readonly lists: BucketLists<Value>;
   readonly formsOf: (key: unknown) => KeyForms;
   readonly encode: (address: Key, value: Value) => Uint8Array;
+  /** Starts a call once a sealed bucket has its cipher. */
+  readonly whenReady: <Result>(asked: Asked, call: () => Promise<Result>) => Promise<Result>;
   /** Throws if the write would be rejected without being sent. */
-  readonly check: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => Promise<unknown>;
-  /** Saves a write's draft. Returns the options for `put`, after which `end` must be called. */
-  readonly begin: (forms: KeyForms, bytes: Uint8Array | null, asked: WriteOptions) => Begun;
-  readonly put: (forms: KeyForms, bytes: Uint8Array | null, asked: Begun) => Promise<BucketPutResult>;
-  readonly end: (draft: Draft | undefined) => void;
-  /** Like `begin` and `put`, for a value that a change computes from the key's record. */
-  readonly beginUpdate: (forms: KeyForms, change: Change<Value>, asked: Asked) => BegunUpdate;
+  readonly check: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => void;
+  readonly beginPut: (forms: KeyForms, bytes: Uint8Array | null, asked: WriteOptions) => BegunWrite;
+  readonly beginUpdate: (forms: KeyForms, change: Change<Value>, asked: Asked) => BegunWrite;
+  readonly end: (drafts: readonly (Draft | undefined)[]) => Promise<void> | undefined;
   /** Returns an unreadable value's error in the result. */
   readonly get: (forms: KeyForms, asked: Asked) => ReturnType<Bucket<Value>["get"]>;
 }
@@ -129,45 +132,55 @@ export function bulkCalls<Value>(
     return errors;
   };
 
-  const writeAll = async (writes: readonly Write[], asked: Asked): Promise<BucketPutResult[]> => {
-    // The last write of a key wins. Writing the others too would leave siblings in a bucket that overwrites nothing.
-    const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
-    for (const { forms, bytes, context } of distinct.values()) await steps.check(forms, bytes, { ...asked, context });
-    const begun = new Map<Key, Begun>();
-    try {
-      for (const [address, { forms, bytes, context }] of distinct)
-        begun.set(address, steps.begin(forms, bytes, { ...asked, context }));
-      return await sendAll(writes, asked, ({ forms, bytes }, own) =>
-        steps.put(forms, bytes, { ...begun.get(forms.fresh)!, ...own }),
-      );
-    } finally {
-      for (const { draft } of begun.values()) steps.end(draft);
-    }
-  };
+  const writeAll = (writes: readonly Write<Value>[], asked: Asked): Promise<BucketPutResult[]> =>
+    steps.whenReady(asked, async () => {
+      // The last write of a key wins. Writing the others too would leave siblings in a bucket that overwrites nothing.
+      const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
+      for (const { forms, bytes, context } of distinct.values()) steps.check(forms, bytes, { ...asked, context });
+      const begun: Begun[] = [];
+      try {
+        // Every key takes its place in its queue now, so that a later call cannot overtake this one.
+        for (const { key, forms, bytes, context, change } of distinct.values()) {
+          const write = change
+            ? steps.beginUpdate(forms, change, asked)
+            : steps.beginPut(forms, bytes, { ...asked, context });
+          begun.push({ ...write, key, forms, turn: host.reserveTurn(forms.fresh) });
+        }
+        const reads = begun.filter(({ read }) => read !== undefined);
+        const errors = await inParallel(reads, asked, async ({ forms, read, turn }, own) =>
+          steps.check(forms, await turn.run(own.endsAt, () => read!(own)), own),
+        );
+        if (errors.length > 0) throw errors[0];
+        const results = await sendAll(begun, asked);
+        return writes.map(({ forms }) => results.get(forms.fresh)!);
+      } finally {
+        const ending = steps.end(begun.map(({ draft }) => draft));
+        for (const { turn } of begun) turn.release();
+        await ending;
+      }
+    });
 
-  const sendAll = async <One extends Pick<Write, "key" | "forms">>(
-    writes: readonly One[],
-    asked: Asked,
-    send: (write: One, asked: Asked) => Promise<BucketPutResult>,
-  ): Promise<BucketPutResult[]> => {
-    const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
+  const sendAll = async (begun: readonly Begun[], asked: Asked): Promise<Map<Key, BucketPutResult>> => {
     const results = new Map<Key, BucketPutResult>();
     const uncertain = new Set<Key>();
-    const errors = await inParallel(distinct.values(), asked, async (write, own) => {
-      const { forms } = write;
+    const errors = await inParallel(begun, asked, async ({ forms, write, turn }, own) => {
       try {
-        results.set(forms.fresh, await send(write, own));
+        results.set(forms.fresh, await write(own, turn));
+        turn.release();
       } catch (error) {
         const { code, mayTakeEffect = !UNWRITTEN.test(code!) } = Object(error) as Record<string, string | undefined>;
         if (mayTakeEffect) uncertain.add(forms.fresh);
         throw error;
       }
     });
-    if (errors.length === 0) return writes.map(({ forms }) => results.get(forms.fresh)!);
+    if (errors.length === 0) return results;
     const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };
     // A store that has closed cannot withdraw its drafts, so the next visit sends them.
     const isUncertain = (address: Key) => uncertain.has(address) || host.drafts.isAbandoned(address);
-    for (const [address, { key }] of distinct)
+    for (const {
+      key,
+      forms: { fresh: address },
+    } of begun)
       keys[results.has(address) ? "written" : isUncertain(address) ? "uncertain" : "unwritten"].push(key);
     throw new BulkWriteError(keys, errors[0]);
   };
@@ -189,7 +202,7 @@ export function bulkCalls<Value>(
     },
     async putMany(given, options) {
       const asked = optionsOf("putMany", options, putKinds);
-      const writes = entriesOf(given).map(({ key, value, context }): Write => {
+      const writes = entriesOf(given).map(({ key, value, context }): Write<Value> => {
         const forms = formsOf(key);
         const own = context instanceof Uint8Array ? new Uint8Array(context) : context;
         return { key: String(key), forms, bytes: steps.encode(forms.fresh, value), context: own };
@@ -198,21 +211,10 @@ export function bulkCalls<Value>(
     },
     async [PUT_CHANGES](puts, options) {
       const asked = optionsOf("putMany", options, putKinds);
-      const writes = puts.map(({ key, change }) => ({ key: String(key), forms: formsOf(key), change }));
-      const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
-      for (const { forms } of distinct.values()) await steps.check(forms, null, asked);
-      const begun = new Map<Key, BegunUpdate>();
-      try {
-        for (const [address, { forms, change }] of distinct)
-          begun.set(address, steps.beginUpdate(forms, change, asked));
-        const errors = await inParallel(distinct, asked, async ([address, { forms }], own) =>
-          steps.check(forms, await begun.get(address)!.read(own), own),
-        );
-        if (errors.length > 0) throw errors[0];
-        return await sendAll(writes, asked, ({ forms }, own) => begun.get(forms.fresh)!.write(own));
-      } finally {
-        for (const { draft } of begun.values()) steps.end(draft);
-      }
+      return writeAll(
+        puts.map(({ key, change }) => ({ key: String(key), forms: formsOf(key), bytes: null, change })),
+        asked,
+      );
     },
     async deleteMany(given, options) {
       const asked = optionsOf("deleteMany", options, deleteKinds);

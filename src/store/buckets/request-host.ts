@@ -23,6 +23,14 @@ export interface Timed {
   readonly endsAt?: Millis | undefined;
 }
 
+/** A place in a key's queue of calls; see `BucketHost.reserveTurn`. */
+export interface Turn {
+  /** Like `BucketHost.inTurn`. May be called several times. */
+  run<Result>(endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
+  /** Lets the next call go on. */
+  release(): void;
+}
+
 export interface ReadOptions extends GetOptions, Timed {
   /** A write is computed from the result; see `Device.baseOf`. */
   readonly isBase?: boolean;

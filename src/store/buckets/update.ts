@@ -2,7 +2,7 @@
 
 import type { BucketGetResult, BucketPutResult } from "../../api.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { clocksEqual, descends } from "../../core/replica/dvvset.ts";
+import { clocksEqual } from "../../core/replica/dvvset.ts";
 import type { Draft, Planner } from "../../offline/draft.ts";
 import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, type Runs } from "../change-traits.ts";
 import type { Found } from "./bucket-drafts.ts";
@@ -75,8 +75,7 @@ export class Update<Value> {
       const { read, endsAt } = steps.timesOfTry(given);
       const mayShortcut = tries === 1 && named === undefined;
       const merged = mayShortcut ? this.#mergeable(address, draft) : undefined;
-      const isAheadFresh = tries === 1 && descends(this.#ahead?.clock ?? [], host.seen.of(address)?.clock ?? []);
-      let got = isAheadFresh ? this.#ahead : undefined;
+      let got = tries === 1 ? this.#ahead : undefined;
       const maySkipRead = mayShortcut && !(merged ?? got) && !steps.isLastWriteWins(address, given);
       const followed = maySkipRead ? steps.drafts.followed(address, draft) : undefined;
       const found = merged ?? followed ?? (got ??= await this.#read(address, read));
