@@ -17,7 +17,7 @@ export interface DeviceListener {
 
 export interface DeviceDisk {
   open(listener: DeviceListener): void;
-  /** The entries whose names begin with the prefix. */
+  /** The entries whose names begin with the prefix, except those that continue with U+FFFF twice. */
   read(prefix: string): Promise<DeviceEntry[]>;
   /** Writes all entries or none, after all earlier writes. A strict write survives a power failure. */
   write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void>;
@@ -38,7 +38,8 @@ export class MemoryDevice {
     let own: DeviceListener | undefined;
     return {
       open: (listener) => void this.#listeners.add((own = listener)),
-      read: async (prefix) => structuredClone([...this.values].filter(([name]) => name.startsWith(prefix))),
+      read: async (prefix) =>
+        structuredClone([...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`)),
       write: async (entries) => {
         if (this.isFull && entries.some(([, value]) => value !== undefined))
           throw new StorageError("The disk is full.");

@@ -28,6 +28,7 @@ export interface Page extends Process {
   readonly visit: Visit;
   readonly isMember: boolean;
   hasCrashed: boolean;
+  database?: Database;
   store?: TabringStore;
   transport?: VirtualTransport;
   /** Set once the store has opened. */
@@ -166,7 +167,7 @@ export class Browser {
       clock,
       random,
       zone: member ? this.plan.name : "light",
-      device: this.#databaseOf(guest?.person ?? "").connect(page),
+      device: (page.database = this.#databaseOf(guest?.person ?? "")).connect(page),
       // Pages on plain HTTP have no Web Locks.
       ...(this.plan.hasLocks && { inTurnOfTabs: this.#locks.of(page) }),
     }));

@@ -11,6 +11,9 @@ const NOTICE_MS = 100;
 /** Release 0.3.0 does not keep people apart, so a browser has one person until its last old tab is gone. */
 const hasOldPages = ({ isOld, pages }: Browser): boolean => isOld || pages.some(({ visit }) => visit.isOldBuild);
 
+const hasBytes = (value: unknown): boolean =>
+  value instanceof Uint8Array || (typeof value === "object" && Object.values(value ?? {}).some(hasBytes));
+
 export function switchPerson({ history }: World, browser: Browser): Promise<void> | undefined {
   const { plan, person } = browser;
   const next = PERSONS[plan.type].find((other) => other !== person);
@@ -55,6 +58,9 @@ export async function signOut(world: World, browser: Browser): Promise<void> {
           address,
         });
   }
+  // Shared links have one database, in which the other link's data stays.
+  const left = plan.type === "link" ? undefined : [...pages[0]!.database!.values].find(([, value]) => hasBytes(value));
+  if (left !== undefined) history.fail("no-leak", `${plan.name} keeps ${JSON.stringify(left[0])} after the sign-out`);
   browser.closeAll("closed");
   browser.met.delete(person);
   browser.downloaded.clear();

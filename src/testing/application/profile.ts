@@ -41,7 +41,10 @@ export class Database {
       });
     return {
       open: (listener) => void this.#listeners.set((own = listener), page),
-      read: (prefix) => transact(() => structuredClone([...this.values].filter(([name]) => name.startsWith(prefix)))),
+      read: (prefix) =>
+        transact(() =>
+          structuredClone([...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`)),
+        ),
       write: (entries) => {
         const copies = structuredClone(entries);
         return transact(() => this.#apply(copies));
