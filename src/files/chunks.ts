@@ -36,7 +36,20 @@ export async function digestOf(hashes: Bytes): Promise<string> {
   return toHex(await hashOf(hashes));
 }
 
-const keyOf = ({ name, id }: Upload, index: number): string => `$chunks/${name}/${id}/${index}`;
+/** Whether a chunk matches the hash that it starts with. */
+export async function isIntact(chunk: Bytes): Promise<boolean> {
+  return bytesEqual(await hashOf(chunk.subarray(HASH_BYTES)), chunk.subarray(0, HASH_BYTES));
+}
+
+export function chunkOf(hash: Uint8Array, data: Uint8Array): Bytes {
+  const chunk = new Uint8Array(HASH_BYTES + data.length);
+  chunk.set(hash);
+  chunk.set(data, HASH_BYTES);
+  return chunk;
+}
+
+export const keyOf = ({ name, id }: Pick<Upload, "name" | "id">, index: number | ""): string =>
+  `$chunks/${name}/${id}/${index}`;
 
 export class Chunks {
   readonly #bucket: FileBucket;
@@ -53,7 +66,7 @@ export class Chunks {
     return found(this.#values.fail.get(keyOf(upload, index), options));
   }
 
-  /** Also finds a chunk that is still in this device's outbox. */
+  /** Also finds a chunk that Tabring 0.3.0 has put into this device's outbox. */
   readWithOutbox(upload: Upload, index: number, signal: AbortSignal | undefined): Promise<Found> {
     return found(this.#values.keep.get(keyOf(upload, index), { ...(signal && { signal }) }));
   }
@@ -64,16 +77,6 @@ export class Chunks {
     const options = { w, context, timeoutMs: CHUNK_TIMEOUT_MS };
     const { report } = await this.#values.fail.put(keyOf(upload, index), chunk, options);
     return report.answered.length >= wanted;
-  }
-
-  /** Stores a chunk in the outbox if no node replies. Returns whether it reached its quorum. */
-  async queue(upload: Upload, index: number, chunk: Uint8Array): Promise<boolean> {
-    return (await this.#values.keep.put(keyOf(upload, index), chunk)).reached;
-  }
-
-  /** Replaces a chunk in the outbox with its deletion, which frees the room. */
-  async unqueue(upload: Upload, index: number): Promise<void> {
-    await this.#values.keep.delete(keyOf(upload, index));
   }
 
   /** Deletes the chunks that reads find, and returns their size. It does not unseal them, so altered ones go too. */
@@ -99,9 +102,7 @@ export class Chunks {
 async function found(reading: Promise<{ values: readonly Uint8Array[]; context: Context }>): Promise<Found> {
   try {
     const { values, context } = await reading;
-    for (const chunk of values as Bytes[])
-      if (bytesEqual(await hashOf(chunk.subarray(HASH_BYTES)), chunk.subarray(0, HASH_BYTES)))
-        return { chunk, isCorrupt: false, context };
+    for (const chunk of values as Bytes[]) if (await isIntact(chunk)) return { chunk, isCorrupt: false, context };
     return { chunk: undefined, isCorrupt: values.length > 0, context };
   } catch (error) {
     // The manifest was unsealed with the same key, so the key is right and the chunk is not.

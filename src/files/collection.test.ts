@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../base/prng.ts";
 import { files } from "../files.ts";
 import { testCluster } from "../testing.ts";
-import { CHUNK, blobOf, printOf, suspendedAt } from "./testing/file-world.ts";
+import { CHUNK, blobOf, printOf, suspendedAt, withoutRoom } from "./testing/file-world.ts";
 
 const SEEDS = Array.from({ length: Number(process.env["TABRING_FILE_SEEDS"] ?? 3) }, (_, i) => i + 1);
 const NOW = { retainMs: 0, abandonedAfterMs: 0 };
@@ -14,6 +14,8 @@ test.each(SEEDS)("collection damages no acknowledged file (seed %i)", { timeout:
   const random = Prng.fromNumber(seed);
   await using cluster = await testCluster(3);
   await cluster.add({ light: true, cache: true });
+  // The other two stores send their files through the outbox.
+  cluster.stores.slice(0, 2).forEach(withoutRoom);
   const at = (index: number) => files(cluster.stores[index]!, "photos");
   const acknowledged = new Map<string, Blob>();
   const suspended: (() => void)[] = [];

@@ -64,10 +64,11 @@ export class Collector {
   }
 
   /** Removes an upload that this store has given up, in the background. */
-  discard(upload: Upload): void {
-    if (!this.#isAutomatic) return void this.#records.note(upload, () => ({}));
+  discard(upload: Upload, isQueued = false): void {
+    // Only its writer can publish an upload through the outbox, so the writer's word is proof.
+    const change = isQueued ? { retiredAt: Math.round(this.#bucket.host.wall()) } : {};
     // A note closes the record even offline, so that the next pass need not wait a day.
-    void this.#records.note(upload, () => ({})).then(() => this.#follow(upload, 0));
+    void this.#records.note(upload, () => change).then(() => (this.#isAutomatic ? this.#follow(upload, 0) : undefined));
   }
 
   /** Removes a version that this store has replaced or deleted, in the background. */

@@ -1,7 +1,8 @@
 /** The bucket of one `files` object: its keys, its manifests, and the quorums and retries of its requests. */
 
 import type { Bucket, BucketGetResult, BucketOptions, Codec, ReadSibling, Store } from "../api.ts";
-import type { Millis } from "../core/protocol/identifiers.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { type BucketSeal, sealOf } from "../store/buckets/bucket-seal.ts";
 import type { ExtensionHost } from "../store/extension-host.ts";
 import { MANIFEST, type Manifest, newestFirst } from "./formats.ts";
 import { TransferSlots } from "./transfer-slots.ts";
@@ -16,13 +17,16 @@ export type Sealing = Pick<BucketOptions<unknown>, "seal" | "sealedAs">;
 /** One of the manifests that a name has. */
 export interface Version {
   readonly manifest: Manifest;
-  readonly sibling: ReadSibling;
+  readonly sibling: Pick<ReadSibling, "dots" | "author">;
 }
 
 /** The result of reading a name. `versions` is sorted newest first, and omits values that are not manifests. */
 export type Current = BucketGetResult<Manifest | null> & { readonly versions: readonly Version[] };
 
-const slotsOfStores = new WeakMap<ExtensionHost, TransferSlots>();
+export type Cipher = Pick<NonNullable<BucketSeal["cipher"]>, "seal" | "open">;
+
+const PLAIN: Cipher = { seal: (_, bytes) => bytes, open: (_, bytes) => bytes };
+const slotsOfStores = new WeakMap<ExtensionHost, readonly [TransferSlots, TransferSlots]>();
 
 /** Errors are compared by code, because the store may come from another bundle. */
 export function codeOf(error: unknown): unknown {
@@ -40,17 +44,31 @@ export class FileBucket {
   readonly host: ExtensionHost;
   readonly name: string;
   readonly slots: TransferSlots;
+  /** For reading Blobs, which must not wait for the network. */
+  readonly readSlots: TransferSlots;
   readonly manifests: Record<"keep" | "fail", Bucket<Manifest | null>>;
   readonly #sealing: Sealing;
+  readonly #seal: BucketSeal | undefined;
 
   constructor(store: Store, host: ExtensionHost, name: string, sealing: Sealing) {
     this.store = store;
     this.host = host;
     this.name = name;
     this.#sealing = sealing;
-    this.slots = slotsOfStores.get(host) ?? new TransferSlots();
-    slotsOfStores.set(host, this.slots);
+    [this.slots, this.readSlots] = slotsOfStores.get(host) ?? [new TransferSlots(), new TransferSlots()];
+    slotsOfStores.set(host, [this.slots, this.readSlots]);
     this.manifests = this.open(MANIFEST, () => null);
+    this.#seal = sealOf(store.status.cluster, { ...sealing, codec: MANIFEST });
+  }
+
+  /** Converts values to and from their stored form, as the bucket does. Keys are full keys. */
+  async cipher(): Promise<Cipher> {
+    await this.#seal?.load();
+    return this.#seal?.cipher ?? PLAIN;
+  }
+
+  keyOf(name: string): Key {
+    return `${this.name}/files/${name}` as Key;
   }
 
   /** Opens the bucket twice: with and without the device's cache and outbox. */
@@ -82,7 +100,8 @@ export class FileBucket {
   quorum(kind: "r" | "w"): { readonly wanted: number; readonly possible: number } {
     const { parameters, reachable } = this.store.status;
     const settings = this.store.buckets().find(({ name }) => name === this.name)?.properties;
-    const wanted = settings?.[kind] ?? parameters?.[kind] ?? 1;
+    const { contact } = this.host.files().device;
+    const wanted = kind === "w" ? contact.writersOf(this.keyOf(""), undefined) : (settings?.r ?? parameters?.r ?? 1);
     return { wanted, possible: Math.max(1, Math.min(wanted, reachable)) };
   }
 

@@ -1,6 +1,6 @@
-/** The calls of a `Files` object: they validate arguments, order the writes to a name, and read and write manifests. */
+/** The calls of a `Files` object: they validate arguments and read files. `file-writes.ts` has the writes. */
 
-import type { Context, ListOptions } from "../api.ts";
+import type { ListOptions } from "../api.ts";
 import { utf8Length } from "../base/bytes.ts";
 import { InvalidKeyError } from "../base/errors.ts";
 import { ANY, FLAG, FUNCTION, MILLIS, SIGNAL, TEXT, kind, parseArgument, parseOptions } from "../driver/arguments.ts";
@@ -8,12 +8,13 @@ import { Chunks } from "./chunks.ts";
 import { Collector } from "./collector.ts";
 import { download } from "./download.ts";
 import type { CollectOptions, FileGetOptions, FileInfo, Files, StoredFile, TransferOptions } from "./file-api.ts";
-import { type Current, type FileBucket, type Version, codeOf } from "./file-bucket.ts";
+import { type Current, type FileBucket, codeOf } from "./file-bucket.ts";
 import { NotAFileError } from "./file-errors.ts";
 import { FileLists, infoOf } from "./file-lists.ts";
-import { type Manifest, TYPE_LENGTH_MAX, contentOf } from "./formats.ts";
+import { FileWrites } from "./file-writes.ts";
+import { type Manifest, TYPE_LENGTH_MAX } from "./formats.ts";
+import { LocalChunks, dropCopies } from "./local-chunks.ts";
 import { UploadRecords } from "./upload-records.ts";
-import { FileUpload } from "./upload.ts";
 
 /** With the bucket's name and the rest of a chunk's key, this stays within the 1,024 bytes of a key. */
 const NAME_BYTES_MAX = 768;
@@ -37,59 +38,20 @@ const COLLECT = { ...STOPPABLE, prefix: TEXT, retainMs: AGE, abandonedAfterMs: A
 type Stoppable = { readonly signal?: AbortSignal };
 
 export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
-  const { host } = bucket;
   const chunks = new Chunks(bucket);
   const records = new UploadRecords(bucket);
   const collector = new Collector(bucket, chunks, records, autoCollect);
-  const parts = { bucket, chunks, records, collector, queueing: new Map<string, number>() };
+  const writes = new FileWrites({ bucket, chunks, records, collector });
   const lists = new FileLists(bucket);
-  /** One entry for each name that is being written. */
-  const turns = new Map<string, Promise<unknown>>();
 
-  /**
-   * Runs this object's writes to a name in the order of their calls, so that they do not conflict with each other. An
-   * abort rejects immediately, unless `work` has passed its point of no return.
-   */
-  const inTurn = <Result>(name: string, { signal }: Stoppable, work: (decide: () => void) => Promise<Result>) =>
-    new Promise<Result>((resolve, reject) => {
-      signal?.throwIfAborted();
-      const abort = (): void => reject(signal!.reason as Error);
-      const ignoreSignal = (): void => signal?.removeEventListener("abort", abort);
-      const decide = (): void => {
-        signal?.throwIfAborted();
-        ignoreSignal();
-      };
-      signal?.addEventListener("abort", abort);
-      const turn = (turns.get(name) ?? Promise.resolve())
-        .then(() => work(decide))
-        .then(resolve, reject)
-        .finally(() => {
-          ignoreSignal();
-          if (turns.get(name) === turn) turns.delete(name);
-        });
-      turns.set(name, turn);
+  /** Downloads a version, or takes it from the device. */
+  const read = async (name: string, manifest: Manifest, options: TransferOptions) => {
+    const copy = new LocalChunks(bucket, await bucket.cipher(), { ...manifest, name });
+    return download(bucket, chunks, name, manifest, options, copy).catch(async (error: unknown) => {
+      // A chunk can match its own hash and yet belong to another file. A restore must be able to repair that.
+      if (codeOf(error) === "corrupt-chunk") await copy.drop();
+      throw error;
     });
-
-  /** Refuses a guest before anything is written, rather than after all chunks. */
-  const readForWrite = async (name: string, { signal }: Stoppable): Promise<Current> => {
-    const current = await bucket.current(name, "keep", signal);
-    const refusal = host.guest()?.refusal("write", `${bucket.name}/files/${name}`);
-    if (refusal !== undefined) throw refusal;
-    return current;
-  };
-
-  const writeManifest = (name: string, manifest: Manifest | null, context: Context) => {
-    const [key, { keep }] = [`files/${name}`, bucket.manifests];
-    const write = () => (manifest === null ? keep.delete(key, { context }) : keep.put(key, manifest, { context }));
-    return bucket.retrying(write, undefined, 0);
-  };
-
-  /** Noting the dots again covers a file from a restored backup, whose record has the dots of the original. */
-  const retire = async (name: string, versions: readonly Version[]): Promise<void> => {
-    for (const version of versions) {
-      await records.notePublished(name, version);
-      collector.onReplaced({ ...contentOf(version.manifest), name, id: version.manifest.id });
-    }
   };
 
   const infosOf = (name: string, { versions, values, local }: Current): FileInfo[] => {
@@ -103,26 +65,7 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
       const name = parseName(givenName);
       const blob = parseArgument<Blob>("The second argument of put", givenBlob, BLOB, NOTHING);
       const options = parseOptions<TransferOptions>("put", given, TRANSFER, NOTHING, "refused");
-      return inTurn(name, options, async (decide) => {
-        const before = await readForWrite(name, options);
-        // Only a store with an outbox answers a read while no node is reachable.
-        const hasOutbox = async () => (await bucket.current(name, "keep", options.signal)).local === true;
-        const { upload, reached, resumedBytes } = await new FileUpload(parts, name, blob, options).run(
-          hasOutbox,
-          decide,
-        );
-        const fields = { id: upload.id, type: blob.type, at: Math.round(host.wall()), offline: !reached };
-        const manifest: Manifest = { format: 1, ...contentOf(upload), ...fields };
-        const result = await writeManifest(name, manifest, before.context);
-        // The file is stored. What follows only helps collectors, so it must not fail the put.
-        const after = await bucket.current(name, "keep").catch(() => undefined);
-        const own = after?.versions.find((version) => version.manifest.id === upload.id);
-        if (own !== undefined) await records.notePublished(name, own);
-        await retire(name, before.versions);
-        const conflict = after === undefined ? result.siblings > 1 : after.versions.length > 1;
-        const info = infoOf(name, manifest, { author: host.guest()?.person, conflict, local: result.local });
-        return { ...info, reached: reached && result.reached, resumedBytes };
-      });
+      return writes.put(name, blob, options);
     },
 
     async get(givenName, given) {
@@ -133,11 +76,13 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
         const current = await bucket.current(name, "keep", options.signal);
         const infos = infosOf(name, current);
         const at = options.version === undefined ? 0 : infos.findIndex(({ version }) => version === options.version);
+        if (current.reached && !current.local)
+          void dropCopies(bucket, name, (id) => infos.every(({ version }) => version !== id));
         if (infos[at] === undefined) return undefined;
         const { name: _name, size: _size, type, ...rest } = infos[at];
         if (failed !== undefined && (failed.version === rest.version || restarts > RESTARTS_MAX)) throw failed.error;
         try {
-          const content = await download(bucket, chunks, name, current.versions[at]!.manifest, options);
+          const content = await read(name, current.versions[at]!.manifest, options);
           options.signal?.throwIfAborted();
           return Object.assign(new File(content, name, { type, lastModified: rest.at }), rest) as StoredFile;
         } catch (error) {
@@ -156,13 +101,7 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
     async delete(givenName, given) {
       const name = parseName(givenName);
       const options = parseOptions<Stoppable>("delete", given, STOPPABLE, NOTHING, "refused");
-      return inTurn(name, options, async (decide) => {
-        const before = await readForWrite(name, options);
-        decide();
-        const { reached, local } = await writeManifest(name, null, before.context);
-        await retire(name, before.versions);
-        return { reached: reached && before.reached, ...(local && { local }) };
-      });
+      return writes.delete(name, options.signal);
     },
 
     list: async (given) =>

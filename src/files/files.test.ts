@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import { files } from "../files.ts";
 import { newSealKey } from "../open/secret.ts";
 import { type TestCluster, testCluster } from "../testing.ts";
-import { CHUNK, blobOf, keysOf, printOf, suspendedAt } from "./testing/file-world.ts";
+import { CHUNK, blobOf, keysOf, printOf, suspendedAt, withoutRoom } from "./testing/file-world.ts";
 
 let cluster: TestCluster;
 afterEach(() => cluster.close());
@@ -16,6 +16,7 @@ const expectFile = async (got: Promise<Blob | undefined>, blob = BLOB) =>
   expect(await printOf(await got)).toBe(await printOf(blob));
 
 async function suspendedPut(options = {}) {
+  withoutRoom(cluster.stores[0]!);
   const { blob, stopped, resume } = suspendedAt(BLOB, 2 * CHUNK);
   const put = at(0).put("x", blob, options);
   put.catch(() => undefined);
@@ -50,7 +51,7 @@ test("a restarted writer resumes its upload", async () => {
   expect(await at(1).get("x")).toBeUndefined();
   // Chunks are read and hashed in real time, which the cluster's clock does not wait for.
   await expect.poll(chunkKeys, { timeout: 30_000 }).toHaveLength(2);
-  await cluster.restart(0);
+  withoutRoom(await cluster.restart(0));
   // An upload is resumed only if its witnesses are reachable.
   await cluster.pass(1_000);
   expect((await at(0).put("x", BLOB)).resumedBytes).toBe(2 * CHUNK);
@@ -85,6 +86,7 @@ test.each([false, true])("a suspended upload survives its collection (partitione
 test("a corrupt or missing chunk is a named error, and a restore repairs it", async () => {
   cluster = await testCluster(1);
   const store = cluster.stores[0]!;
+  withoutRoom(store);
   await at(0).put("x", BLOB);
   const parts: Uint8Array<ArrayBuffer>[] = [];
   for await (const part of store.export()) parts.push(new Uint8Array(part));

@@ -4,7 +4,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { Store } from "../api.ts";
 import { type FileProgress, files } from "../files.ts";
 import { type TestCluster, testCluster } from "../testing.ts";
-import { CHUNK, blobOf, keysOf, printOf, suspendedAt } from "./testing/file-world.ts";
+import { CHUNK, blobOf, keysOf, printOf, suspendedAt, withoutRoom } from "./testing/file-world.ts";
 
 let cluster: TestCluster;
 afterEach(async () => {
@@ -45,6 +45,7 @@ test.each([0, 1, 3 * CHUNK, 3 * CHUNK + 1])("progress rises from 0 to the size o
 
 test("progress returns to 0 when an upload has to start over", async () => {
   cluster = await testCluster(1);
+  withoutRoom(cluster.stores[0]!);
   const { blob, stopped, resume } = suspendedAt(BLOB, 2 * CHUNK);
   const { loaded, onProgress } = progress();
   const put = at(0).put("x", blob, { onProgress });
@@ -73,6 +74,7 @@ test("live values show a file only once it is complete, and follow its replaceme
     return [all.current.map(({ name }) => name).join(), one.current?.version];
   };
   await at(0).put("xy", blobOf(1));
+  withoutRoom(cluster.stores[0]!);
   const { blob, stopped, resume } = suspendedAt(BLOB, CHUNK);
   const put = at(0).put("x", blob);
   await stopped;
@@ -132,6 +134,7 @@ test.each([1, 3])("a put that fills all %i disks rejects, keeps the old file and
   cluster = await testCluster(size);
   const fill = (isFull: boolean) => cluster.stores.forEach(({ faults }) => faults.fillDisk(isFull));
   await at(0).put("x", blobOf(1));
+  withoutRoom(cluster.stores[0]!);
   const { blob, stopped, resume } = suspendedAt(BLOB, 2 * CHUNK);
   const put = at(0).put("x", blob);
   await stopped;
@@ -207,6 +210,7 @@ test.each([
 ])("force removes an undecided upload that was %s, and no file", async (how, options) => {
   cluster = await testCluster(3);
   await at(0).put("kept", blobOf(1));
+  withoutRoom(cluster.stores[0]!);
   const [{ blob, stopped, resume }, cancel] = [suspendedAt(BLOB, 2 * CHUNK), new AbortController()];
   at(0)
     .put("x", blob, { signal: cancel.signal })

@@ -12,8 +12,10 @@
  */
 
 import type { Bucket, BucketGetResult } from "../api.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import type { Dot } from "../core/replica/dvvset.ts";
 import type { Upload } from "./chunks.ts";
-import { type FileBucket, type Version, isAbsence } from "./file-bucket.ts";
+import { type Cipher, type FileBucket, type Version, isAbsence } from "./file-bucket.ts";
 import { RECORD, type UploadRecord, contentOf, isUploadId, mergeRecords } from "./formats.ts";
 
 const PREFIX = "uploads/";
@@ -22,7 +24,7 @@ const PAGE_KEYS = 500;
 const WITNESSES_MS = 5_000;
 const WITNESSES_PAUSE_MS = 250;
 
-export type Listed = Upload & { readonly record: UploadRecord; readonly isLocal: boolean };
+export type Listed = Upload & { readonly record: UploadRecord };
 type Got = BucketGetResult<UploadRecord | null>;
 
 const keyOf = ({ name, id }: Pick<Upload, "name" | "id">): string => `${PREFIX}${name}/${id}`;
@@ -52,11 +54,10 @@ export class UploadRecords {
     const options = { prefix: PREFIX + prefix, limit: PAGE_KEYS, ...(signal && { signal }) };
     for (let after: string | undefined; ;) {
       const page = await this.#records[offline].list({ ...options, ...(after !== undefined && { after }) });
-      for (const { key, value: record, local } of page) {
+      for (const { key, value: record } of page) {
         const cut = key.lastIndexOf("/");
         const [name, id] = [key.slice(PREFIX.length, cut), key.slice(cut + 1)];
-        if (record !== null && isUploadId(id))
-          yield { ...contentOf(record), name, id, record, isLocal: local === true };
+        if (record !== null && isUploadId(id)) yield { ...contentOf(record), name, id, record };
       }
       if (page.length < PAGE_KEYS) return;
       after = page.at(-1)!.key;
@@ -67,10 +68,19 @@ export class UploadRecords {
     return this.#bucket.retrying(() => this.#records.fail.get(keyOf(upload)), undefined, 0);
   }
 
-  /** Writes the record of a new upload. An upload through the outbox has no witnesses, so nobody else can decide it. */
-  async begin(upload: Upload, isQueued: boolean, signal: AbortSignal | undefined): Promise<void> {
+  /**
+   * The record of an upload through the outbox, whose manifest will have this dot. The device may publish it at any
+   * time, so it has no witnesses, and nobody can close it.
+   */
+  queued(upload: Upload, { actor, counter }: Dot, cipher: Cipher): { key: Key; value: Uint8Array } {
+    const key = `${this.#bucket.name}/${keyOf(upload)}` as Key;
+    const record = { ...this.#blank(upload, []), closed: true, dots: [[actor, counter] as const] };
+    return { key, value: cipher.seal(key, RECORD.encode(record)) };
+  }
+
+  /** Writes the record of a new upload. */
+  async begin(upload: Upload, signal: AbortSignal | undefined): Promise<void> {
     const bucket = this.#bucket;
-    if (isQueued) return void (await this.#records.keep.put(keyOf(upload), this.#blank(upload, [])));
     let record: UploadRecord | undefined;
     const write = () => {
       // A retry must name the same witnesses, unless there were none because the store was not connected yet.

@@ -12,10 +12,11 @@ import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 import { within } from "../driver/time-limit.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
+import { type DeviceFile, DeviceFiles } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import type { Base } from "./draft.ts";
 import type { HoldsHost } from "./holds.ts";
-import { type Row, rowsPrefix } from "./outbox-row.ts";
+import { type Row, fileRowsPrefix, rowsPrefix } from "./outbox-row.ts";
 import { Outbox } from "./outbox.ts";
 import { RecordCache, cachedName } from "./record-cache.ts";
 
@@ -44,6 +45,7 @@ export interface Overlaid {
 export class Device {
   readonly cache: RecordCache;
   readonly outbox: Outbox;
+  readonly files: DeviceFiles;
   readonly contact: ClusterContact;
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
@@ -62,6 +64,11 @@ export class Device {
     this.#writer = new DeviceWriter(clock, () => this.cache.clear(true));
     this.cache = new RecordCache(this.#writer, () => clock.wall());
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
+    this.files = new DeviceFiles(
+      () => clock.wall(),
+      // A tab that acts as a separate device does not learn of the other tabs' entries.
+      (file) => this.refresh(file.key).then(() => contact.playsDevice || this.hasEntryFor(file)),
+    );
   }
 
   /**
@@ -88,8 +95,9 @@ export class Device {
     this.#openedAt = this.contact.changedAt = this.#clock.now();
     if (disk === undefined) return;
     this.#disk = disk;
+    this.files.open(disk);
     this.#writer.open({
-      write: (...changes) => disk.write(...changes),
+      write: (...changes) => this.files.write(...changes),
       announce: (entries) => this.#announce(disk, entries),
     });
     disk.open({
@@ -99,6 +107,7 @@ export class Device {
       },
       forgotten: () => {
         this.#writer.abandon();
+        this.files.open(undefined);
         this.#disk = undefined;
         this.cache.clear();
       },
@@ -115,6 +124,7 @@ export class Device {
     this.outbox.close();
     this.#writer.close();
     this.#catchUp();
+    this.files.open(undefined);
     this.#disk?.close();
     this.#disk = undefined;
   }
@@ -193,6 +203,11 @@ export class Device {
     return [...new Set([...this.cache.keys(), ...this.outbox.keys()].filter((key) => key.startsWith(prefix)))];
   }
 
+  /** Whether the outbox has this file's manifest, even as a refused entry. */
+  hasEntryFor({ key, prefix }: DeviceFile): boolean {
+    return [...this.outbox.rowsOf(key), ...this.outbox.refused].some(({ file }) => file?.prefix === prefix);
+  }
+
   knows(key: Key): boolean {
     return this.outbox.over(key, this.cache.get(key), this.rowsToRead(key)) !== EMPTY;
   }
@@ -203,7 +218,9 @@ export class Device {
    */
   async refresh(key: Key): Promise<void> {
     if (this.contact.playsDevice) return;
-    const reads = [cachedName(key), rowsPrefix(key)].map(async (name) => (await this.#disk?.read(name)) ?? []);
+    const reads = [cachedName(key), rowsPrefix(key), fileRowsPrefix(key)].map(
+      async (name) => (await this.#disk?.read(name)) ?? [],
+    );
     this.#load((await Promise.all(reads).catch(() => [])).flat(), false);
   }
 

@@ -8,6 +8,7 @@
  */
 
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
+import { UNLISTED } from "./device-files.ts";
 import { ROW, type Row } from "./outbox.ts";
 
 export const LINK = "link/";
@@ -22,6 +23,8 @@ export const isLinkRow = (name: string): boolean => name.startsWith(ROW, name.in
 export function linkDisk(disk: DeviceDisk, terms: string | undefined, mayRead: (key: string) => boolean): DeviceDisk {
   const own = `${LINK}${terms ?? "login"}\0`;
   const adopted = new Set<string>();
+  /** An unlisted name stays unlisted. */
+  const placed = (name: string): string => (name.startsWith(UNLISTED) ? UNLISTED + own + name : own + name);
 
   const adopts = ([name, value]: DeviceEntry): boolean => {
     if (name === MET) return true;
@@ -44,13 +47,15 @@ export function linkDisk(disk: DeviceDisk, terms: string | undefined, mayRead: (
   ];
   const stored = (entries: readonly DeviceEntry[], unprefixed: readonly DeviceEntry[]): DeviceEntry[] => [
     ...unprefixed.flatMap(([name]): DeviceEntry[] => (adopted.has(name) ? [[name, undefined]] : [])),
-    ...entries.map(([name, value]): DeviceEntry => [own + name, value]),
+    ...entries.map(([name, value]): DeviceEntry => [placed(name), value]),
   ];
 
   return {
     open: (listener) =>
       disk.open({ changed: (entries) => listener.changed(visible(entries)), forgotten: () => listener.forgotten() }),
     async read(prefix) {
+      if (prefix.startsWith(UNLISTED))
+        return (await disk.read(placed(prefix))).map(([name, value]) => [name.slice((UNLISTED + own).length), value]);
       // The older names are read first, so that an entry that another tab moves in between is not missed.
       const prefixes = [...(prefix === "" ? [CACHED, ROW, MET] : [prefix]), own + prefix];
       return visible((await Promise.all(prefixes.map((each) => disk.read(each)))).flat());

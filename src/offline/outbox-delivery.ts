@@ -16,7 +16,7 @@ import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, descends } from "../core/replica/dvvset.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
-import { type Row, asStored, needsRead, recordOf } from "./outbox-row.ts";
+import { type Row, asStored, isUnsentFile, needsRead, recordOf } from "./outbox-row.ts";
 
 const SOON_MS: Millis = 50;
 const RETRY_MS: Millis = 1_000;
@@ -75,6 +75,11 @@ export class OutboxDelivery {
     return outbox.rowsOf(key).some((row) => !row.isStored && !outbox.holds.isInCall(row) && !this.#isSetAside(row));
   }
 
+  /** Makes one attempt to send an entry that is not otherwise sent from here. */
+  send(row: Row): Promise<void> {
+    return this.#send(row, this.#device.contact.count());
+  }
+
   /** Whether later writes of the key may overtake this entry. */
   #isSetAside(row: Row): boolean {
     return this.#refused.has(row) || (this.#host.guest()?.outbox.deferralOf(row) ?? 0) > 0;
@@ -121,7 +126,7 @@ export class OutboxDelivery {
   #waitOf(row: Row, reachable: number): Millis {
     const { outbox, contact } = this.#device;
     const guest = this.#host.guest()?.outbox;
-    if (outbox.holds.isOwn(row) && outbox.holds.isInCall(row)) return Infinity;
+    if (isUnsentFile(row) || (outbox.holds.isOwn(row) && outbox.holds.isInCall(row))) return Infinity;
     if (guest?.hasEnded !== true) {
       if (this.#copiesPossible(reachable) < (row.isStored ? contact.writersOf(row.key, row.w) : 1)) return Infinity;
       if (needsRead(row) && !contact.reachesRing) return Infinity;

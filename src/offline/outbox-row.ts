@@ -13,8 +13,10 @@ import type { AccessError } from "../base/errors.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY, counterOf, joinClocks, update } from "../core/replica/dvvset.ts";
+import type { DeviceFile } from "./device-files.ts";
 
-export const ROW = "outbox/";
+/** The names of all entries on the device's disk start with this. */
+export const ROW = "outbox";
 
 /** What has to be decided before an entry may be sent. */
 export interface Conditions {
@@ -48,6 +50,10 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
    */
   readonly reapAfterMs?: Millis;
   readonly sentAt?: Millis;
+  /** Set if the write is the manifest of a file, which `file-delivery.ts` sends after the file's chunks. */
+  readonly file?: Omit<DeviceFile, "key"> & {
+    readonly record: { readonly key: Key; readonly value: Uint8Array } | undefined;
+  };
   /** Set if a guest wrote the entry. */
   readonly origin?: Origin;
   /** Set once members have refused the entry. */
@@ -121,5 +127,9 @@ export function fromDisk({ guessedAt, ...row }: ReturnType<typeof toDisk>): Row 
 }
 
 /** The common prefix of the names of a key's entries on the device's disk. */
-export const rowsPrefix = (key: Key): string => `${ROW}${key}\0`;
-export const nameOf = ({ key, operation }: Row): string => rowsPrefix(key) + operation;
+export const rowsPrefix = (key: Key): string => `${ROW}/${key}\0`;
+/** Tabs of 0.3.0 do not load these names. They would send a manifest without its chunks. */
+export const fileRowsPrefix = (key: Key): string => `${ROW}-file/${key}\0`;
+export const nameOf = ({ key, operation, file }: Row): string => (file ? fileRowsPrefix : rowsPrefix)(key) + operation;
+
+export const isUnsentFile = ({ file, isStored }: Row): boolean => file !== undefined && !isStored;

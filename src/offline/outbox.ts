@@ -47,6 +47,7 @@ export class Outbox {
   /** The number of new entries that are being written to disk. They already count toward the limits. */
   #saving = 0;
   #bytes = 0;
+  #calls = 0;
 
   constructor(host: HoldsHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
     this.holds = new Holds(host, writer);
@@ -177,6 +178,18 @@ export class Outbox {
     this.holds.end();
   }
 
+  /** Counts a write that has no entry, such as a file that is still being read, until the result is called. */
+  countCall(): () => void {
+    let isCounted = true;
+    this.#calls++;
+    this.#recount();
+    return () => {
+      if (isCounted) this.#calls--;
+      isCounted = false;
+      this.#recount();
+    };
+  }
+
   /** Returns the device entries that would delete the whole outbox. */
   deletions(): DeviceEntry[] {
     return [...this.#rows.keys()].map((name) => [name, undefined]);
@@ -201,8 +214,12 @@ export class Outbox {
       const key = (row ?? before)?.key;
       if (key !== undefined) keys.add(key);
     }
-    this.count.set(this.#rows.size - this.refused.size);
+    this.#recount();
     if (keys.size > 0) this.#changed([...keys]);
+  }
+
+  #recount(): void {
+    this.count.set(this.#rows.size - this.refused.size + this.#calls);
   }
 
   #replacedBy(row: Row): Row[] {
@@ -227,7 +244,7 @@ export class Outbox {
       else this.#writer.set(name, { isAnnounced: true });
     }
     if (row !== undefined) this.#add(row);
-    this.count.set(this.#rows.size - this.refused.size);
+    this.#recount();
     this.#changed([key]);
   }
 

@@ -64,7 +64,7 @@ export class StoreChannels {
   readonly #live = new Set<NodeId>();
   #guestRates: { readonly limits: RoleLimits; readonly count: TokenBucket; readonly bytes: TokenBucket } | undefined;
 
-  constructor(host: StoreHost, over: AbortSignal, _buckets?: () => BucketHost) {
+  constructor(host: StoreHost, over: AbortSignal, buckets: () => BucketHost) {
     this.#host = host;
     this.extensionHost = {
       now: () => host.parts().clock.now(),
@@ -72,6 +72,7 @@ export class StoreChannels {
       after: (ms, callback) => host.parts().clock.after(ms, callback),
       randomHex: (bytes) => toHex(host.parts().random(bytes)),
       guest: () => host.guest(),
+      files: () => buckets().files,
       over,
       on: (event, listener, signal) => void this.#links.add(event, listener, signal),
     };

@@ -5,6 +5,7 @@
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 import { InvalidArgumentError, describeValue } from "../driver/invalid-argument.ts";
+import type { FileDelivery } from "../offline/file-delivery.ts";
 import type { GuestHost } from "./access/guest-host.ts";
 
 /** A registered symbol, because the store and the entry point may come from different bundles. */
@@ -20,6 +21,8 @@ export interface ExtensionHost {
   randomHex(bytes: number): string;
   /** Undefined unless the store is a guest. */
   guest(): GuestHost | undefined;
+  /** The unsent and cached files on the device. */
+  files(): FileDelivery;
   /** Aborts when the store is closed permanently. */
   readonly over: AbortSignal;
   /** "linked": a peer has become reachable. "doubted": this node or a member has lost its link to the given node. */

@@ -1,7 +1,9 @@
 /** What the tests of files share: Blobs with known content, and views of what a cluster's disks hold. */
 
+import { vi } from "vitest";
 import type { Store } from "../../api.ts";
 import { crc32 } from "../../base/crc32.ts";
+import { INTERNALS, type StoreInternals } from "../../store/internals.ts";
 
 export const CHUNK = 256 * 1_024;
 
@@ -26,7 +28,15 @@ export async function keysOf(store: Store, prefix: string): Promise<string[]> {
   return (await sizes.list({ prefix })).map(({ key }) => key);
 }
 
-/** A Blob whose reads stop at a chunk of the upload, like those of a suspended tab, until `resume` is called. */
+export const internalsOf = (store: Store): StoreInternals =>
+  (store as Store & { [INTERNALS]: StoreInternals })[INTERNALS];
+
+/** Leaves the store's device no room for files, so that it uploads them directly and caches none. */
+export function withoutRoom(store: Store): void {
+  vi.spyOn(internalsOf(store)[1].files, "admit").mockResolvedValue(-1);
+}
+
+/** A Blob whose reads stop at a chunk of a direct upload, like those of a suspended tab, until `resume` is called. */
 export function suspendedAt(blob: Blob, offset: number): { blob: Blob; stopped: Promise<void>; resume: () => void } {
   const read = new Set<number>();
   let [stop, resume] = [(): void => undefined, (): void => undefined];

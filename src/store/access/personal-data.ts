@@ -12,6 +12,7 @@ import { StorageError, UnsentWritesError } from "../../base/errors.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { FLAG, type Kinds, parseOptions } from "../../driver/arguments.ts";
 import type { DeviceDisk, DeviceEntry, DeviceListener } from "../../driver/device-disk.ts";
+import { namesOfFiles } from "../../offline/device-files.ts";
 import type { Device } from "../../offline/device.ts";
 import { ROW, type Row } from "../../offline/outbox.ts";
 import { pause } from "../buckets/kept-requests.ts";
@@ -107,20 +108,24 @@ export class PersonalData {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Follows `Device.close`. Closes the disk within this task, unless the person is signing out. Never rejects. */
-  async close(): Promise<void> {
+  /** Follows `Device.close`. Closes the disk within this task, unless there is data to delete. Never rejects. */
+  async close(hasDeparted = false): Promise<void> {
     const [disk, leaving] = [this.#disk, this.#leaving];
     this.#stopWaiting?.();
     this.#disk = this.#listener = undefined;
-    if (leaving === undefined) return disk?.close();
+    if (leaving === undefined && !hasDeparted) return disk?.close();
     try {
       // The grant goes first, so that nobody can start offline as this person if the page closes now.
       await this.#host.parts().guest?.credentials.forget();
+      const read = (prefix: string) => this.#read(disk, prefix);
       // A frozen tab may get the notice after the person has signed in again, so it deletes only its own entries.
-      const names = leaving.isCaller
-        ? (await this.#read(disk, "")).map(([name]) => name)
-        : [...this.#written].filter((name) => name !== MET);
-      const deleted = names.filter((name) => leaving.discards || !name.startsWith(ROW));
+      const names =
+        leaving?.isCaller === false ? [...this.#written].filter((name) => name !== MET) : await namesOfFiles(read);
+      // A departed member has only its cached files left to delete.
+      if (leaving?.isCaller) names.push(...(await read("")).map(([name]) => name));
+      const unsentFiles = (await read(ROW)).flatMap(([, row]) => (row as Row).file?.prefix ?? []);
+      const isUnsent = (name: string) => name.startsWith(ROW) || unsentFiles.some((prefix) => name.includes(prefix));
+      const deleted = names.filter((name) => leaving?.discards === true || !isUnsent(name));
       if (deleted.length > 0)
         await disk?.write(
           deleted.map((name) => [name, undefined]),

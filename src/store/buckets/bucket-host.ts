@@ -10,6 +10,7 @@ import { ClusterContact } from "../../offline/cluster-contact.ts";
 import { DeviceRequests } from "../../offline/device-requests.ts";
 import { Device } from "../../offline/device.ts";
 import { Drafts } from "../../offline/drafts.ts";
+import { FileDelivery } from "../../offline/file-delivery.ts";
 import { Guesses } from "../../offline/guesses.ts";
 import { type DeliveryHost, OutboxDelivery } from "../../offline/outbox-delivery.ts";
 import type { Guest } from "../access/guest.ts";
@@ -35,6 +36,7 @@ export interface BucketHost extends RequestHost, MergeRules {
   /** The requests of buckets with `offline: "keep"`. */
   readonly kept: DeviceRequests;
   readonly drafts: Drafts;
+  readonly files: FileDelivery;
   readonly followed: FollowedPrefixes;
   readonly expired: ExpiredKeys;
   readonly operations: OperationUses;
@@ -103,13 +105,20 @@ export function bucketHost(
   const inTurnOfTabs = <Result>(name: string, work: () => Promise<Result>, waitMs?: Millis) =>
     parts().inTurnOfTabs?.(`tabring/${parts().cluster}/${name}`, work, waitMs) ?? work();
   const device = new Device(new ClusterContact(store, storeHost), requests);
-  const drafts = new Drafts(requests, device, (key) => followed.recordOf(key)?.set ?? device.cache.get(key));
+  const storedOf = (key: Key) => followed.recordOf(key)?.set ?? device.cache.get(key);
+  const drafts = new Drafts(requests, device, storedOf);
   const guesses = new Guesses({ ...requests, undeliverable }, device, drafts);
   const delivery = new OutboxDelivery(
     { ...requests, undeliverable, inTurnOfTabs: (work) => inTurnOfTabs("outbox", work) },
     device,
     guesses,
   );
+  const newOperation = () => requests.ids().own(toHex(parts().random(16)));
+  const files = new FileDelivery({ ...requests, undeliverable, storedOf, newOperation }, storeHost, {
+    device,
+    drafts,
+    delivery,
+  });
   // Refused writes must be listed as soon as they are loaded, even if no call has been made.
   device.watch(guest);
   closed.addEventListener("abort", () => {
@@ -154,10 +163,12 @@ export function bucketHost(
     onStatus() {
       device.onStatus();
       delivery.onStatus();
+      files.onStatus();
       followed.review();
     },
     followed,
-    newOperation: () => requests.ids().own(toHex(parts().random(16))),
+    files,
+    newOperation,
     below: (bound) => random().below(bound),
     inTurn,
     reserveTurn(key) {

@@ -1,0 +1,322 @@
+/**
+ * The `put` and `delete` of a `Files` object. Both are saved on the device first, from what the device knows of the
+ * name. A read runs meanwhile, and the write then also replaces the versions that the read has found.
+ *
+ * A file that the device cannot keep is uploaded directly (`upload.ts`).
+ */
+
+import type { Context } from "../api.ts";
+import { withoutDeadline } from "../core/replica/deadline.ts";
+import { type Clock, type DvvSet, EMPTY, descends, joinClocks, sync } from "../core/replica/dvvset.ts";
+import type { FileSending } from "../offline/file-sending.ts";
+import { fastForward } from "../store/fast-forward.ts";
+import { decodeContext, encodeContext } from "../wire/context.ts";
+import { ChunkSource } from "./chunk-source.ts";
+import type { Upload } from "./chunks.ts";
+import type { FilePutResult, TransferOptions } from "./file-api.ts";
+import { type Cipher, type FileBucket, type Version, codeOf } from "./file-bucket.ts";
+import { infoOf } from "./file-lists.ts";
+import { MANIFEST, type Manifest, contentOf } from "./formats.ts";
+import { LocalChunks, deviceFileOf, dropCopies } from "./local-chunks.ts";
+import { NameTurns, type Turn } from "./name-turns.ts";
+import { FileUpload, type UploadParts } from "./upload.ts";
+
+/** The errors with which the device declines a file. */
+const NO_ROOM = new Set<unknown>(["storage", "outbox-full", "file-too-large"]);
+
+/** What a write starts from. */
+interface Start {
+  readonly cipher: Cipher;
+  /** What the device knows of the name. */
+  readonly known: DvvSet;
+  /** What the nodes have. Undefined if none replies. */
+  readonly reading: Promise<{ readonly set: DvvSet; readonly reached: boolean } | undefined>;
+}
+
+interface Put extends Turn, TransferOptions {
+  readonly source: ChunkSource;
+  readonly type: string;
+  /** Ends the call's own share of `unspread`, once its outbox entry counts. */
+  readonly uncount: () => void;
+}
+
+interface Written extends Pick<FilePutResult, "reached" | "resumedBytes" | "local"> {
+  readonly manifest: Manifest;
+  readonly replaced: readonly Version[];
+}
+
+export class FileWrites {
+  readonly #parts: UploadParts;
+  readonly #bucket: FileBucket;
+  readonly #turns = new NameTurns();
+  /** The last read in flight for each name. */
+  readonly #readings = new Map<string, Promise<unknown>>();
+
+  constructor(parts: UploadParts) {
+    this.#parts = parts;
+    this.#bucket = parts.bucket;
+  }
+
+  put(name: string, blob: Blob, options: TransferOptions): Promise<FilePutResult> {
+    const bucket = this.#bucket;
+    return this.#counted(name, options.signal, async (turn, uncount) => {
+      const source = new ChunkSource(bucket, name, blob, options);
+      const put = { ...options, ...turn, source, type: blob.type, uncount };
+      const queued = this.#isServed(name) ? await this.#putQueued(put) : undefined;
+      const { manifest, replaced, ...outcome } = queued ?? (await this.#putDirectly(put));
+      source.report(blob.size);
+      // The file is stored. What follows only helps collectors, so it must not fail the put.
+      const after = outcome.local ? undefined : await bucket.current(name, "keep").catch(() => undefined);
+      const own = after?.versions.find((version) => version.manifest.id === manifest.id);
+      if (own !== undefined && queued === undefined) await this.#parts.records.notePublished(name, own);
+      await this.#retire(name, replaced, manifest.id, outcome.local);
+      const conflict = (after?.versions.length ?? 0) > 1;
+      return { ...infoOf(name, manifest, { author: bucket.host.guest()?.person, conflict }), ...outcome };
+    });
+  }
+
+  delete(name: string, signal: AbortSignal | undefined): Promise<{ readonly reached: boolean; readonly local?: true }> {
+    const bucket = this.#bucket;
+    const key = bucket.keyOf(name);
+    return this.#counted(name, signal, async ({ decide, pass }, uncount) => {
+      if (!this.#isServed(name)) {
+        const before = await this.#readForWrite(name, signal);
+        decide();
+        const { reached, local } = await this.#writeManifest(name, null, before.context);
+        await this.#retire(name, before.versions, undefined, local);
+        return { reached: reached && before.reached, ...(local && { local }) };
+      }
+      const { cipher, known, reading } = await this.#start(name);
+      const contextOf = (clock: Clock) => encodeContext({ key, clock, first: bucket.store.status.node });
+      const isKnown = known.siblings.length > 0;
+      decide();
+      // Without a context, the bucket finds the name's versions by itself, even after a reload. It would also find the
+      // version of a later put, so that put has to wait.
+      const deleting = this.#writeManifest(name, null, isKnown ? contextOf(known.clock) : undefined);
+      uncount();
+      if (isKnown) pass();
+      let [result, found] = await Promise.all([deleting, reading]);
+      const replaced = this.#versionsOf(name, sync(known, found?.set ?? EMPTY), cipher);
+      const { clock } = decodeContext(key, result.context);
+      if (isKnown && found !== undefined && !descends(clock, found.set.clock))
+        result = await this.#writeManifest(name, null, contextOf(joinClocks(clock, found.set.clock)));
+      const { reached, local } = result;
+      await this.#retire(name, replaced, undefined, local);
+      return { reached: reached && found?.reached === true, ...(local && { local }) };
+    });
+  }
+
+  /** Runs a call in its turn, and counts it in `unspread` from now on. */
+  #counted<Result>(
+    name: string,
+    signal: AbortSignal | undefined,
+    work: (turn: Turn, uncount: () => void) => Promise<Result>,
+  ): Promise<Result> {
+    const uncount = this.#bucket.host.files().device.outbox.countCall();
+    return this.#turns.run(name, signal, (turn) => work(turn, uncount)).finally(uncount);
+  }
+
+  #isServed(name: string): boolean {
+    return this.#bucket.host.files().device.serves(this.#bucket.keyOf(name), {});
+  }
+
+  /** Throws if the write is not allowed, or the name has a value that this bucket cannot unseal. */
+  async #start(name: string): Promise<Start> {
+    const bucket = this.#bucket;
+    const [key, delivery] = [bucket.keyOf(name), bucket.host.files()];
+    const refusal = bucket.host.guest()?.refusal("read", key) ?? bucket.host.guest()?.refusal("write", key);
+    if (refusal !== undefined) throw refusal;
+    const [cipher, known] = await Promise.all([bucket.cipher(), delivery.known(key)]);
+    this.#versionsOf(name, known, cipher);
+    // An earlier call must not find, and then replace, what this call writes. So nothing is sent until its read ends.
+    const reading = Promise.all([this.#readings.get(name), fastForward(bucket.store, delivery.read(key))]);
+    const end = (): void => void (this.#readings.get(name) === ended && this.#readings.delete(name));
+    const ended = reading.then(end, end);
+    this.#readings.set(name, ended);
+    const own = reading.then(([, found]) => found);
+    own.catch(() => undefined);
+    return { cipher, known, reading: own };
+  }
+
+  /** Saves the file on the device, and then sends it. Undefined if the device has no room, but nodes are reachable. */
+  async #putQueued(put: Put): Promise<Written | undefined> {
+    const bucket = this.#bucket;
+    const { source } = put;
+    const start = await this.#start(source.name);
+    const resumed = await this.#unsentCopy(source, start);
+    const { name, size, chunkBytes } = source;
+    const named = { name, size, chunkBytes, id: resumed?.id ?? bucket.host.randomHex(16) };
+    const local = new LocalChunks(bucket, start.cipher, named);
+    const delivery = bucket.host.files();
+    let isSaved = false;
+    try {
+      return await delivery.sending(local.file, async (sending) => {
+        if (resumed === undefined) await local.admit();
+        const content = resumed ?? (await source.hash((index, chunk) => local.save(index, chunk)));
+        const upload = { ...named, ...contentOf(content) };
+        const send = await this.#save(put, start, sending, upload, resumed === undefined ? "queued" : "resumed");
+        isSaved = true;
+        return send();
+      });
+    } catch (error) {
+      if (!isSaved && NO_ROOM.has(codeOf(error)) && !bucket.isCutOff) return undefined;
+      throw error;
+    } finally {
+      // A later call may have replaced the file, and could not drop it while it was being sent.
+      const isCurrent = () =>
+        delivery
+          .known(local.file.key)
+          .then((set) => this.#versionsOf(name, set, start.cipher).some(({ manifest }) => manifest.id === named.id));
+      if (!(await isCurrent().catch(() => false))) await local.drop();
+    }
+  }
+
+  /** The unsent version of the name that has this content, if any. An application may put it again after a reload. */
+  async #unsentCopy(source: ChunkSource, { known, cipher }: Start): Promise<Manifest | undefined> {
+    const { name, size, chunkBytes } = source;
+    const { device } = this.#bucket.host.files();
+    const isUnsent = (manifest: Manifest) => device.hasEntryFor(deviceFileOf(this.#bucket, { ...manifest, name }));
+    const alike = this.#versionsOf(name, known, cipher)
+      .map(({ manifest }) => manifest)
+      .find((manifest) => manifest.size === size && manifest.chunkBytes === chunkBytes && isUnsent(manifest));
+    // Starting again costs a small file no more than the second reading would.
+    if (alike === undefined || size <= chunkBytes) return undefined;
+    return (await source.hash()).digest === alike.digest && isUnsent(alike) ? alike : undefined;
+  }
+
+  /** Saves the manifest in the outbox. Resolves with the rest of the put, which sends the file if it can. */
+  async #save(
+    put: Put,
+    { cipher, known, reading }: Start,
+    sending: FileSending,
+    upload: Upload,
+    kind: "queued" | "resumed" | "committed",
+  ): Promise<() => Promise<Written>> {
+    const { bucket, records, collector } = this.#parts;
+    const { source, signal } = put;
+    const { device } = bucket.host.files();
+    const [{ name }, key] = [upload, bucket.keyOf(upload.name)];
+    const manifest = this.#manifestOf(put, upload, true);
+    const bytesOf = (offline: boolean) => cipher.seal(key, MANIFEST.encode({ ...manifest, offline }));
+    const earlier = device.outbox.rowsOf(key).filter((row) => !device.outbox.holds.isInCall(row));
+    const resumedBytes = kind === "resumed" ? Math.min(upload.size, sending.sent * upload.chunkBytes) : 0;
+    signal?.throwIfAborted();
+    await sending.save(bytesOf(true), known.clock, (dot) =>
+      kind === "queued" ? records.queued(upload, dot, cipher) : undefined,
+    );
+    put.uncount();
+    put.pass();
+    const displaced = earlier.filter((row) => !device.outbox.has(row));
+    let replaced = this.#versionsOf(name, known, cipher);
+    let isFinal = false;
+    // A cancelled file must leave the outbox at once, or a reload would send it.
+    const withdraw = (): void => void (isFinal || sending.withdraw(displaced));
+    if (signal?.aborted === true) withdraw();
+    signal?.addEventListener("abort", withdraw);
+
+    const send = async (): Promise<boolean> => {
+      const found = await reading;
+      if (found === undefined) return false;
+      replaced = this.#versionsOf(name, sync(known, found.set), cipher);
+      sending.widen(found.set.clock);
+      const report = (chunks: number) => source.report(Math.min(upload.size, chunks * upload.chunkBytes));
+      const reached = await sending.sendChunks(report, signal);
+      put.decide();
+      isFinal = true;
+      // The turn keeps a later put from building on a manifest that is about to change.
+      if (reached) await this.#turns.run(name, undefined, () => sending.rewrite(bytesOf(false)));
+      await sending.publish();
+      return reached;
+    };
+    return async () => {
+      try {
+        const reached = await sending.unlessPaused(fastForward(bucket.store, send()));
+        put.decide();
+        if (!device.isUsable) bucket.host.files().assertOpen();
+        const row = sending.entry;
+        const local = row === undefined ? device.outbox.rowsOf(key).some(({ isStored }) => !isStored) : !row.isStored;
+        const outcome = { reached: reached !== false && row === undefined && !local, resumedBytes };
+        return { ...outcome, ...(local && { local }), manifest, replaced };
+      } catch (error) {
+        // A closed store has left the file to the next visit.
+        if (!device.isUsable) throw error;
+        await sending.withdraw(displaced);
+        if (!isFinal && kind !== "resumed" && sending.hasStarted) collector.discard(upload, true);
+        throw error;
+      } finally {
+        signal?.removeEventListener("abort", withdraw);
+      }
+    };
+  }
+
+  async #putDirectly(put: Put): Promise<Written> {
+    const bucket = this.#bucket;
+    const { name } = put.source;
+    const delivery = bucket.host.files();
+    const before = await this.#readForWrite(name, put.signal);
+    const { upload, reached, resumedBytes } = await new FileUpload(this.#parts, put.source, put).run(put.decide);
+    const file = deviceFileOf(bucket, upload);
+    // A member may have stored the chunks on its own node alone.
+    if (delivery.needsOtherNode && (!reached || bucket.quorum("w").wanted === 1))
+      if (!this.#isServed(name)) void delivery.countUntilSent(file);
+      else {
+        const known = { clock: before.clock as Clock, siblings: [] };
+        const start = { cipher: await bucket.cipher(), known, reading: Promise.resolve({ set: known, reached }) };
+        const final = { ...put, signal: new AbortController().signal, decide: () => undefined };
+        const written = await delivery.sending(file, async (sending) =>
+          (await this.#save(final, start, sending, upload, "committed"))(),
+        );
+        return { ...written, resumedBytes, replaced: before.versions };
+      }
+    const manifest = this.#manifestOf(put, upload, !reached);
+    const { local, ...result } = await this.#writeManifest(name, manifest, before.context);
+    return {
+      manifest,
+      replaced: before.versions,
+      reached: reached && result.reached,
+      resumedBytes,
+      ...(local && { local }),
+    };
+  }
+
+  /** Refuses a guest before anything is written, rather than after all chunks. */
+  async #readForWrite(name: string, signal: AbortSignal | undefined) {
+    const current = await this.#bucket.current(name, "keep", signal);
+    const refusal = this.#bucket.host.guest()?.refusal("write", this.#bucket.keyOf(name));
+    if (refusal !== undefined) throw refusal;
+    return current;
+  }
+
+  #manifestOf({ type }: Put, upload: Upload, offline: boolean): Manifest {
+    return { format: 1, ...contentOf(upload), id: upload.id, type, at: Math.round(this.#bucket.host.wall()), offline };
+  }
+
+  #writeManifest(name: string, manifest: Manifest | null, context: Context | undefined) {
+    const [key, { keep }] = [`files/${name}`, this.#bucket.manifests];
+    const write = () => (manifest === null ? keep.delete(key, { context }) : keep.put(key, manifest, { context }));
+    return this.#bucket.retrying(write, undefined, 0);
+  }
+
+  /** Throws if a value cannot be unsealed, so that a wrong key replaces nothing. */
+  #versionsOf(name: string, { siblings }: DvvSet, cipher: Cipher): Version[] {
+    return siblings.flatMap((sibling) => {
+      const { value } = sibling;
+      const manifest = value && MANIFEST.decode(cipher.open(this.#bucket.keyOf(name), withoutDeadline(value)));
+      return manifest === null ? [] : [{ manifest, sibling }];
+    });
+  }
+
+  /** Noting the dots again covers a file from a restored backup, whose record has the dots of the original. */
+  async #retire(name: string, versions: readonly Version[], keptId: string | undefined, isLocal?: true): Promise<void> {
+    const { bucket, records, collector } = this.#parts;
+    const replaced = versions.filter(({ manifest }) => manifest.id !== keptId);
+    const retire = async (version: Version): Promise<void> => {
+      await records.notePublished(name, version);
+      collector.onReplaced({ ...contentOf(version.manifest), name, id: version.manifest.id });
+    };
+    await dropCopies(bucket, name, (id) => replaced.some(({ manifest }) => manifest.id === id));
+    const retiring = Promise.all(replaced.map(retire));
+    // A note reads first, which takes long on a silent link.
+    if (isLocal !== true) await retiring;
+  }
+}

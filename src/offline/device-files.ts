@@ -1,0 +1,192 @@
+/**
+ * The chunks of `tabring/files` on the device's disk: those of unsent files, and a cache of the files that this browser
+ * has put or read. Chunks are kept in their stored form, so those of a sealed bucket stay sealed. Nothing is kept in
+ * memory, and the tabs of a browser coordinate through the disk alone.
+ *
+ * Limits: FILES_MAX files and FILES_BYTES_MAX bytes. The least recently used file is evicted, unless it is unsent.
+ */
+
+import type { Actor, Key, Millis, NodeId, OperationId } from "../core/protocol/identifiers.ts";
+import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
+
+const FILES_MAX = 1_000;
+const FILES_BYTES_MAX = 256 * 2 ** 20;
+/** Names with this prefix sort after the range of `read("")`, so no release loads them when a store opens. */
+export const UNLISTED = "\uffff\uffff";
+const FILE = `${UNLISTED}file/`;
+const CHUNK = `${UNLISTED}chunk/`;
+const PROGRESS = `${UNLISTED}progress/`;
+/** After the disk was full, nothing is cached for this long. */
+const FULL_MS: Millis = 600_000;
+/** A tab that is saving a file has no outbox entry yet, and may be suspended for much longer than its lease. */
+const SAVING_MS: Millis = 600_000;
+/** How long a tab's claim on an upload lasts unless the tab renews it. */
+export const LEASE_MS: Millis = 3_000;
+
+/** One version of a file. */
+export interface DeviceFile {
+  /** The key of the manifest. */
+  readonly key: Key;
+  /** The key of a chunk is this prefix and the chunk's index. */
+  readonly prefix: string;
+  readonly count: number;
+  readonly size: number;
+}
+
+/** The state of an unsent file's delivery; see `file-sending.ts`. */
+export interface Progress {
+  /** All chunks are written under this actor and operation id, so resending one creates no second version. */
+  readonly actor: Actor;
+  readonly operation: OperationId;
+  /** How many chunks, from the first, have left the device. */
+  readonly sent: number;
+  /** Whether all of them have reached their quorum. */
+  readonly reached: boolean;
+  /** Whether the manifest may have been sent. */
+  readonly isComplete: boolean;
+  readonly claim?: { readonly by: NodeId; readonly at: Millis } | undefined;
+}
+
+type Saved = DeviceFile & { readonly usedAt: Millis };
+
+const nameOf = (kind: string, { prefix }: DeviceFile, index: number | "" = ""): string => `${kind}${prefix}${index}\0`;
+
+export class DeviceFiles {
+  readonly #wall: () => Millis;
+  readonly #isInOutbox: (file: DeviceFile) => Promise<boolean>;
+  #disk: DeviceDisk | undefined;
+  #admitting: Promise<unknown> = Promise.resolve();
+  #makingRoom: Promise<undefined> | undefined;
+  #fullAt = -Infinity;
+
+  constructor(wall: () => Millis, isInOutbox: (file: DeviceFile) => Promise<boolean>) {
+    this.#wall = wall;
+    this.#isInOutbox = isInOutbox;
+  }
+
+  /** Without a disk, reads find nothing and writes reject. */
+  open(disk: DeviceDisk | undefined): void {
+    this.#disk = disk;
+  }
+
+  /** Whether it is worth caching a file that has been read. */
+  get isCaching(): boolean {
+    return this.#disk !== undefined && Math.abs(this.#wall() - this.#fullAt) >= FULL_MS;
+  }
+
+  /** Writes to the device's disk. If the disk rejects the entries, drops the cached files and tries again. */
+  async write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void> {
+    const disk = this.#disk;
+    // A write must not overtake an earlier one that is being retried.
+    if (this.#makingRoom !== undefined) await this.#makingRoom;
+    if (disk === undefined) throw new Error("the database is closed or was deleted");
+    try {
+      await disk.write(entries, isStrict);
+    } catch {
+      await (this.#makingRoom ??= this.onFullDisk().then(() => (this.#makingRoom = undefined)));
+      await disk.write(entries, isStrict);
+    }
+  }
+
+  /** Drops the cached files. Never rejects. */
+  onFullDisk(): Promise<void> {
+    this.#fullAt = this.#wall();
+    return this.drop("", () => true);
+  }
+
+  /** Evicts other files until this one fits. Resolves with the room in bytes, which unsent files can make too small. */
+  admit(file: DeviceFile): Promise<number> {
+    const admit = async (): Promise<number> => {
+      const others = (await this.#files("")).filter(({ prefix }) => prefix !== file.prefix);
+      let room = others.reduce((left, { size }) => left - size, FILES_BYTES_MAX);
+      const evicted: Saved[] = [];
+      const fits = () => others.length - evicted.length < FILES_MAX && file.size <= room;
+      for (const other of others.sort((a, b) => a.usedAt - b.usedAt)) {
+        if (fits()) break;
+        if (await this.#isUnsent(other)) continue;
+        evicted.push(other);
+        room += other.size;
+      }
+      if (!fits()) return file.size > room ? room : -1;
+      await this.write([...evicted.flatMap(deletionsOf), this.#entryOf(file)], false);
+      return room;
+    };
+    const admitted = this.#admitting.then(admit, admit);
+    this.#admitting = admitted;
+    return admitted;
+  }
+
+  /** Also rewrites the file's entry, so that a concurrent eviction cannot leave a chunk that nothing accounts for. */
+  put(file: DeviceFile, index: number, chunk: Uint8Array): Promise<void> {
+    return this.write([[nameOf(CHUNK, file, index), chunk], this.#entryOf(file)], false);
+  }
+
+  get(file: DeviceFile, index: number): Promise<Uint8Array | undefined> {
+    return this.#read(nameOf(CHUNK, file, index));
+  }
+
+  /** Marks a file as recently used. Never rejects. */
+  async touch(file: DeviceFile): Promise<void> {
+    await this.#disk?.write([this.#entryOf(file)], false).catch(() => undefined);
+  }
+
+  /** Deletes the cached files that match, but no unsent ones. Never rejects. */
+  async drop(prefix: string, matches: (file: DeviceFile) => boolean): Promise<void> {
+    const disk = this.#disk;
+    try {
+      const dropped: Saved[] = [];
+      for (const file of await this.#files(prefix))
+        if (matches(file) && !(await this.#isUnsent(file))) dropped.push(file);
+      if (dropped.length > 0) await disk!.write(dropped.flatMap(deletionsOf), false);
+    } catch {
+      // The files stay until they are evicted.
+    }
+  }
+
+  progressOf(file: DeviceFile): Promise<Progress | undefined> {
+    return this.#read(nameOf(PROGRESS, file));
+  }
+
+  /** Never rejects, because lost progress only causes chunks to be sent again. */
+  setProgress(file: DeviceFile, progress: Progress | undefined): Promise<void> {
+    return this.write([[nameOf(PROGRESS, file), progress]], false).catch(() => undefined);
+  }
+
+  /** The tab that is saving or sending the file. */
+  claimantOf(progress: Progress | undefined, leaseMs = LEASE_MS): NodeId | undefined {
+    const claim = progress?.claim;
+    return claim && Math.abs(this.#wall() - claim.at) < leaseMs ? claim.by : undefined;
+  }
+
+  async #isUnsent(file: DeviceFile): Promise<boolean> {
+    return this.claimantOf(await this.progressOf(file), SAVING_MS) !== undefined || this.#isInOutbox(file);
+  }
+
+  async #files(prefix: string): Promise<Saved[]> {
+    return ((await this.#disk?.read(FILE + prefix)) ?? []).map(([, file]) => file as Saved);
+  }
+
+  async #read<Value>(name: string): Promise<Value | undefined> {
+    return (await this.#disk?.read(name))?.[0]?.[1] as Value | undefined;
+  }
+
+  #entryOf({ key, prefix, count, size }: DeviceFile): DeviceEntry {
+    const saved: Saved = { key, prefix, count, size, usedAt: this.#wall() };
+    return [nameOf(FILE, saved), saved];
+  }
+}
+
+function namesOf(file: DeviceFile): string[] {
+  const chunks = Array.from({ length: file.count }, (_, index) => nameOf(CHUNK, file, index));
+  return [nameOf(FILE, file), nameOf(PROGRESS, file), ...chunks];
+}
+
+function deletionsOf(file: DeviceFile): DeviceEntry[] {
+  return namesOf(file).map((name) => [name, undefined]);
+}
+
+/** Lists the names that files take on a disk, without loading their chunks. */
+export async function namesOfFiles(read: DeviceDisk["read"]): Promise<string[]> {
+  const [files, progress] = await Promise.all([read(FILE), read(PROGRESS)]);
+  return [...files.flatMap(([, file]) => namesOf(file as Saved)), ...progress.map(([name]) => name)];
+}

@@ -1,0 +1,244 @@
+/**
+ * One tab's claim on an unsent file. The file is a single outbox entry, its manifest, which names the chunks on the
+ * device's disk (`device-files.ts`). The upload's record is sent first, then the chunks, and the manifest only after
+ * every chunk has left the device. So no other device lists a file that it cannot read.
+ *
+ * The claim is a lease on the disk, which only saves bandwidth: every write has a fixed dot, and may be sent twice.
+ */
+
+import { OverloadedError, StorageError } from "../base/errors.ts";
+import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../core/protocol/message.ts";
+import { type Clock, type Dot, descends } from "../core/replica/dvvset.ts";
+import { isAbsence, pause } from "../store/buckets/kept-requests.ts";
+import type { RequestHost } from "../store/buckets/request-host.ts";
+import { type DeviceFile, LEASE_MS, type Progress } from "./device-files.ts";
+import type { Device } from "./device.ts";
+import { type Row, dotOf, widened } from "./outbox-row.ts";
+
+const CHUNKS_IN_FLIGHT = 4;
+/** A chunk may wait behind the other chunks in flight, on a link as slow as a phone's. */
+const CHUNK_TIMEOUT_MS: Millis = 20_000;
+/** A request is retried for this long. Rate limits get longer, because they pass for certain. */
+const STALLED_MS: Millis = 30_000;
+const THROTTLED_MS: Millis = 300_000;
+const RETRY_MS: Millis = 250;
+
+export interface SendingHost extends RequestHost {
+  newOperation(): string;
+  bytesPerSecond(): number;
+  /** Returns an outbox entry for the write, with a new dot. */
+  rowOf(key: Key, write: ClientWrite): Row;
+  /** Makes one attempt to send an entry, and updates the outbox. */
+  deliver(row: Row): Promise<void>;
+  /** How many acknowledgements to ask for; see `FileDelivery`. Undefined while a chunk cannot leave the device. */
+  writersNow(key: Key, hasFailed: boolean): number | undefined;
+}
+
+type UploadRecord = NonNullable<Row["file"]>["record"];
+
+const PAUSED = new Error("The file is not being sent.");
+
+export class FileSending {
+  readonly file: DeviceFile;
+  /** Whether a node may have received a part of the file from this claim. */
+  hasStarted = false;
+  readonly #host: SendingHost;
+  readonly #device: Device;
+  readonly #ended = new AbortController();
+  #progress: Progress;
+  #cancelRenewal = (): void => undefined;
+  #hasFailed = false;
+
+  constructor(host: SendingHost, device: Device, file: DeviceFile, progress: Progress | undefined) {
+    this.file = file;
+    this.#host = host;
+    this.#device = device;
+    this.#progress = progress ?? this.#fresh();
+    const renew = (): void => {
+      void this.#note({});
+      if (!host.closed.aborted) this.#cancelRenewal = host.after(LEASE_MS / 3, renew);
+    };
+    renew();
+  }
+
+  /** The file's outbox entry, until it reaches its quorum, or is replaced or refused. */
+  get entry(): Row | undefined {
+    return this.#device.outbox.rowsOf(this.file.key).find(({ file }) => file?.prefix === this.file.prefix);
+  }
+
+  /** The entry, until a node has stored it. */
+  get #row(): Row | undefined {
+    return this.entry?.isStored === false ? this.entry : undefined;
+  }
+
+  /** Resolves with undefined if the work ends because the file cannot be sent now, or is no longer this claim's. */
+  unlessPaused<Result>(work: Promise<Result>): Promise<Result | undefined> {
+    return work.catch((error: unknown) => {
+      if (error !== PAUSED) throw error;
+      return undefined;
+    });
+  }
+
+  get sent(): number {
+    return this.#progress.sent;
+  }
+
+  /** Saves the manifest in the outbox, in place of the versions and entries that `seen` covers. */
+  async save(value: Uint8Array, seen: Clock, recordOf: (dot: Dot) => UploadRecord): Promise<void> {
+    const { prefix, count, size } = this.file;
+    const row = this.#rowOf(value, seen);
+    const record = this.entry?.file!.record ?? recordOf(dotOf(row));
+    await this.#device.outbox.queue({ ...row, file: { prefix, count, size, record } }, false);
+  }
+
+  /** Makes the manifest also replace the versions that a read has found. */
+  widen(seen: Clock): void {
+    const row = this.#row;
+    if (row === undefined || descends(row.clock, seen)) return;
+    const others = seen.filter(({ actor }) => actor !== row.write!.actor);
+    this.#device.outbox.amend(row, widened(row, others));
+  }
+
+  /** Changes the manifest. */
+  async rewrite(value: Uint8Array): Promise<void> {
+    const row = this.#row;
+    if (row === undefined) return;
+    this.#device.outbox.amend(row, { ...this.#rowOf(value, row.clock), file: row.file! });
+    await this.#device.flush();
+  }
+
+  /** Sends the record and the remaining chunks. Returns whether all of them have reached their quorum. */
+  async sendChunks(onSent: (chunks: number) => void, signal?: AbortSignal): Promise<boolean> {
+    const record = this.#row?.file!.record;
+    if (this.#progress.isComplete) return this.#progress.reached;
+    await this.#sendAll(record, onSent, signal);
+    // A collector with `force` may have removed the chunks that were sent before an interruption.
+    if (record !== undefined && this.file.count > 0) {
+      const { set } = await this.#retrying(record.key, (r) => this.#host.read(record.key, { r }), signal);
+      if (set.siblings.every(({ value }) => value === null)) {
+        await this.#note(this.#fresh());
+        await this.#sendAll(record, onSent, signal);
+      }
+    }
+    await this.#note({ isComplete: true });
+    return this.#progress.reached;
+  }
+
+  /** Sends the manifest until a node has stored it. If that is no quorum, the outbox keeps resending it. */
+  async publish(): Promise<void> {
+    while (this.#row !== undefined) await this.#retrying(this.file.key, () => this.#host.deliver(this.#row!));
+  }
+
+  /** Takes the file out of the outbox, and puts back the entries that it had replaced. */
+  async withdraw(replaced: readonly Row[]): Promise<void> {
+    const { outbox } = this.#device;
+    if (this.#row === undefined) return;
+    outbox.withdraw(this.#row);
+    await Promise.allSettled([...replaced.map((row) => outbox.queue(row, false)), this.#device.flush()]);
+  }
+
+  /** Stops sending, and lets another tab continue. Never rejects. */
+  async end(): Promise<void> {
+    if (this.#ended.signal.aborted) return;
+    this.#ended.abort();
+    this.#cancelRenewal();
+    const { files } = this.#device;
+    const isUnsent = this.#device.hasEntryFor(this.file);
+    await files.setProgress(this.file, isUnsent ? { ...this.#progress, claim: undefined } : undefined);
+  }
+
+  #rowOf(value: Uint8Array, context: Clock): Row {
+    const [host, { key }] = [this.#host, this.file];
+    const options = { operation: host.newOperation(), policy: "siblings" } as const;
+    return host.rowOf(key, { ...host.prepare(key, value, options, { at: host.wall() }).write, context });
+  }
+
+  #fresh(): Progress {
+    const operation = this.#host.newOperation() as OperationId;
+    const write = { value: null, context: [], operation, at: 0, w: undefined };
+    // A write that has seen nothing gets an actor that no other write uses.
+    const { actor } = this.#device.contact.dots().assign(this.file.prefix as Key, write, "siblings");
+    return { actor: actor!, operation, sent: 0, reached: true, isComplete: false };
+  }
+
+  async #note(change: Partial<Progress>): Promise<void> {
+    if (this.#ended.signal.aborted) return;
+    this.#progress = { ...this.#progress, ...change, claim: { by: this.#host.self(), at: this.#host.wall() } };
+    await this.#device.files.setProgress(this.file, this.#progress);
+  }
+
+  async #sendAll(record: UploadRecord, onSent: (chunks: number) => void, signal?: AbortSignal) {
+    if (record !== undefined && this.sent === 0) await this.#write(record.key, record.value, signal);
+    const inFlight: Promise<boolean>[] = [];
+    try {
+      for (let next = this.sent; this.sent < this.file.count && !this.#ended.signal.aborted;) {
+        onSent(this.sent);
+        while (inFlight.length < CHUNKS_IN_FLIGHT && next < this.file.count) {
+          inFlight.push(this.#sendChunk(next++, signal));
+          inFlight.at(-1)!.catch(() => undefined);
+        }
+        const reached = await inFlight.shift()!;
+        void this.#note({ sent: this.sent + 1, reached: reached && this.#progress.reached });
+      }
+    } finally {
+      // A chunk that arrived after its upload was removed would never be collected.
+      await Promise.allSettled(inFlight);
+    }
+    if (this.#ended.signal.aborted) throw PAUSED;
+    onSent(this.sent);
+  }
+
+  async #sendChunk(index: number, signal: AbortSignal | undefined): Promise<boolean> {
+    const key = `${this.file.prefix}${index}` as Key;
+    const value = await this.#device.files.get(this.file, index);
+    if (value !== undefined) return this.#write(key, value, signal);
+    // The device had no room for the file, so a member has stored the chunk in its own node.
+    return this.#retrying(key, (w) => replicate(this.#host, this.#device, key, w), signal);
+  }
+
+  async #write(key: Key, value: Uint8Array, signal: AbortSignal | undefined): Promise<boolean> {
+    const [host, { actor, operation }] = [this.#host, this.#progress];
+    const { write } = host.prepare(key, value, { operation, policy: "siblings" }, { at: this.#row?.at ?? 0 });
+    const send = (w: number) => host.send(key, { ...write, actor, w }, { timeoutMs: CHUNK_TIMEOUT_MS });
+    const { report } = await this.#retrying(key, send, signal);
+    return report.answered.length >= this.#device.contact.writersOf(key, undefined);
+  }
+
+  async #retrying<Result>(key: Key, request: (nodes: number) => Promise<Result>, signal?: AbortSignal) {
+    const host = this.#host;
+    for (const startedAt = host.now(); ;) {
+      signal?.throwIfAborted();
+      const nodes = host.writersNow(key, this.#hasFailed);
+      if (nodes === undefined || this.#row === undefined || this.#ended.signal.aborted) throw PAUSED;
+      this.hasStarted = true;
+      try {
+        return await request(nodes);
+      } catch (error) {
+        const isThrottled = error instanceof OverloadedError;
+        if (!isThrottled && !isAbsence(error)) throw error;
+        this.#hasFailed ||= !isThrottled;
+        if (host.closed.aborted || host.now() - startedAt >= (isThrottled ? THROTTLED_MS : STALLED_MS)) throw PAUSED;
+        // A rejected chunk has used the link all the same, so a guest waits until its rate allows those in flight.
+        const bytes = isThrottled ? (CHUNKS_IN_FLIGHT * this.file.size) / Math.max(1, this.file.count) : 0;
+        await pause(host, Math.max(RETRY_MS, (1_000 * bytes) / host.bytesPerSecond()), host.closed);
+      }
+    }
+  }
+}
+
+/** Gets `w` nodes to store a chunk that some node has, under its existing dot. Returns whether that is its quorum. */
+export async function replicate(host: RequestHost, device: Device, key: Key, w: number): Promise<boolean> {
+  const timed = { timeoutMs: CHUNK_TIMEOUT_MS };
+  const { set } = await host.read(key, { ...timed, r: w });
+  const stored = set.siblings.find(({ value }) => value !== null);
+  if (stored === undefined)
+    throw new StorageError(
+      `Neither this device nor a reachable node has the chunk ${JSON.stringify(key)}. The file was not published, and ` +
+        "its name keeps its earlier content. Put the file again, or delete it.",
+    );
+  const { value, operation, at } = stored;
+  const write = { value, operation, at, context: [], w, siblingsMax: 0 };
+  const { report } = await host.send(key, { ...write, policy: "siblings" }, timed);
+  return report.answered.length >= device.contact.writersOf(key, undefined);
+}
