@@ -72,6 +72,7 @@ export class StoreChannels {
       after: (ms, callback) => host.parts().clock.after(ms, callback),
       randomHex: (bytes) => toHex(host.parts().random(bytes)),
       guest: () => host.guest(),
+      drafts: () => buckets().drafts,
       files: () => buckets().files,
       over,
       on: (event, listener, signal) => void this.#links.add(event, listener, signal),

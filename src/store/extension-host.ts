@@ -5,6 +5,7 @@
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 import { InvalidArgumentError, describeValue } from "../driver/invalid-argument.ts";
+import type { Drafts } from "../offline/drafts.ts";
 import type { FileDelivery } from "../offline/file-delivery.ts";
 import type { GuestHost } from "./access/guest-host.ts";
 
@@ -21,6 +22,8 @@ export interface ExtensionHost {
   randomHex(bytes: number): string;
   /** Undefined unless the store is a guest. */
   guest(): GuestHost | undefined;
+  /** Keeps writes on the device that are sent only if the page closes before it ends them. */
+  drafts(): Pick<Drafts, "begin" | "end">;
   /** The unsent and cached files on the device. */
   files(): FileDelivery;
   /** Aborts when the store is closed permanently. */
