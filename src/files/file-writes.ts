@@ -95,12 +95,13 @@ export class FileWrites {
       const deleting = this.#writeManifest(name, null, isKnown ? contextOf(known.clock) : undefined);
       uncount();
       if (isKnown) pass();
-      let [result, found] = await Promise.all([deleting, reading]);
+      const [first, found] = await Promise.all([deleting, reading]);
       const replaced = this.#versionsOf(name, sync(known, found?.set ?? EMPTY), cipher);
-      const { clock } = decodeContext(key, result.context);
-      if (isKnown && found !== undefined && !descends(clock, found.set.clock))
-        result = await this.#writeManifest(name, null, contextOf(joinClocks(clock, found.set.clock)));
-      const { reached, local } = result;
+      const { clock } = decodeContext(key, first.context);
+      const hasMissed = isKnown && found !== undefined && !descends(clock, found.set.clock);
+      const { reached, local } = hasMissed
+        ? await this.#writeManifest(name, null, contextOf(joinClocks(clock, found.set.clock)))
+        : first;
       await this.#retire(name, replaced, undefined, local);
       return { reached: reached && found?.reached === true, ...(local && { local }) };
     });
@@ -260,7 +261,7 @@ export class FileWrites {
     if (delivery.needsOtherNode && (!reached || bucket.quorum("w").wanted === 1))
       if (!this.#isServed(name)) void delivery.countUntilSent(file);
       else {
-        const known = { clock: before.clock as Clock, siblings: [] };
+        const known = { clock: before.clock, siblings: [] };
         const start = { cipher: await bucket.cipher(), known, reading: Promise.resolve({ set: known, reached }) };
         const final = { ...put, signal: new AbortController().signal, decide: () => undefined };
         const written = await delivery.sending(file, async (sending) =>
