@@ -157,6 +157,14 @@ describe("a record that the device does not know", () => {
     expect([value, conflictsOf(value)]).toEqual([CARD, { title: ["Tent", "Stove"], column: ["done", "todo"] }]);
   });
 
+  test.each(["A", "B", "C", "D"])("keeps its created fields above those of a guessed create (%s)", async (title) => {
+    const { during, server, phone, reconnect } = await lightPhone((tab) => cards(tab).create("a", CARD));
+    await during(cards(phone).create("a", { title, column: title }));
+    await during(cards(phone).update("a", (card) => ({ ...card!, urgent: true })));
+    await reconnect(true);
+    expect((await during(cards(server).get("a"))).value).toEqual({ ...CARD, urgent: true });
+  });
+
   test("shows what a form or a put has chosen, but not the form's other fields or a schema's defaults", async () => {
     const schema = z.object({ title: z.string(), column: z.string().default("todo") });
     const typed = (store: Store) => store.bucket("cards", { ...record(), schema });

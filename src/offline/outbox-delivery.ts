@@ -98,11 +98,13 @@ export class OutboxDelivery {
 
   async #run(): Promise<void> {
     const { outbox, contact } = this.#device;
-    const reachable = (this.#reachable = contact.count());
-    const waitOf = (key: Key) => Math.min(...outbox.rowsOf(key).map((row) => this.#waitOf(row, reachable)));
-    const due = [...this.#keys].filter((key) => waitOf(key) <= 0);
     this.#timer = undefined;
     this.#isRunning = true;
+    // The status may report a new link only later, and would then find no change to wake the waiting keys for.
+    this.onStatus();
+    const reachable = this.#reachable;
+    const waitOf = (key: Key) => Math.min(...outbox.rowsOf(key).map((row) => this.#waitOf(row, reachable)));
+    const due = [...this.#keys].filter((key) => waitOf(key) <= 0);
     const work = async (): Promise<void> => {
       for (let key = due.shift(); key !== undefined && !this.#host.closed.aborted; key = due.shift())
         await this.#deliverKey(key, reachable);

@@ -172,7 +172,9 @@ export function recordBucket(
           isGuess ? guessRank() : IMPLIED,
         );
         // Only a form says which fields its user has chosen. Any other field of a guess may come from a default.
-        const guessed = isGuess ? without(names, change[FIELD_EDIT]?.names ?? []) : [];
+        // That includes the fields of a guessed `create`, which would otherwise tie with those of a real one.
+        const created = [...record.fields].flatMap(([name, [shown]]) => (shown!.at === IMPLIED ? [name] : []));
+        const guessed = isGuess ? without([...new Set([...names, ...created])], change[FIELD_EDIT]?.names ?? []) : [];
         const filled = written(upgraded, view, texts, guessed, guessRank());
         const next = written(filled, view, texts, without(names, guessed));
         // A put that is called next replaces this result, as it would once the update has resolved.
