@@ -13,7 +13,9 @@ const FORM_LENGTH_MAX = 1_024;
 const sessions = new Map<string, (typeof USERS)[number]>();
 const sessionOf = (request: IncomingMessage) => /\bsession=([\w-]+)/.exec(request.headers.cookie ?? "")?.[1] ?? "";
 
-export const userOf = (request: IncomingMessage) => sessions.get(sessionOf(request));
+/** A session needs a second cookie, which scripts can delete, so that a page can sign out while it is offline. */
+export const userOf = (request: IncomingMessage) =>
+  /\bsigned-in=yes/.test(request.headers.cookie ?? "") ? sessions.get(sessionOf(request)) : undefined;
 
 export async function signIn(request: IncomingMessage, response: ServerResponse): Promise<ServerResponse> {
   let body = "";
@@ -24,10 +26,11 @@ export async function signIn(request: IncomingMessage, response: ServerResponse)
   const session = randomUUID();
   sessions.set(session, user);
   // Add "Secure" when you serve HTTPS.
-  return response.writeHead(303, { Location: "/", "Set-Cookie": `session=${session}; HttpOnly; SameSite=Lax` }).end();
+  const cookies = [`session=${session}; HttpOnly; SameSite=Lax`, "signed-in=yes; SameSite=Lax"];
+  return response.writeHead(303, { Location: "/", "Set-Cookie": cookies }).end();
 }
 
 export function signOut(request: IncomingMessage, response: ServerResponse): ServerResponse {
   sessions.delete(sessionOf(request));
-  return response.writeHead(303, { Location: "/" }).end();
+  return response.writeHead(204).end();
 }

@@ -1,5 +1,6 @@
-import { AccessError, openStore, type Store } from "tabring";
+import { AccessError, openStore, type Store, TabringError, UnsentWritesError } from "tabring";
 import "../page.ts";
+import serviceWorker from "./service-worker.ts?worker&url";
 
 async function fetchJson<Result>(path: string): Promise<Result> {
   const response = await fetch(path, { signal: AbortSignal.timeout(5_000) });
@@ -14,6 +15,26 @@ async function open(): Promise<Store> {
     // Called now, before the grant expires, and after a refusal. Null means signed out; an error means offline.
     grant: () => fetchJson<string | null>("/grant"),
   });
+}
+
+async function signOut(store: Store): Promise<void> {
+  try {
+    await store.signOut();
+  } catch (error) {
+    if (!(error instanceof UnsentWritesError)) throw error;
+    if (!confirm("Your plan is only on this device. Sign out and lose it?")) return;
+    await store.signOut({ discardUnsent: true });
+  }
+  // The session needs this cookie, so it ends even if the server cannot be told now.
+  document.cookie = "signed-in=; Max-Age=0";
+  await fetch("/sign-out", { method: "POST" }).catch(() => undefined);
+}
+
+function showSignIn(): void {
+  document.querySelector<HTMLElement>("#team")!.hidden = true;
+  document.querySelector<HTMLInputElement>("#team input")!.value = "";
+  document.querySelector("footer small")!.textContent = "";
+  document.querySelector<HTMLElement>("#sign-in")!.hidden = false;
 }
 
 function show(store: Store): void {
@@ -35,15 +56,26 @@ function show(store: Store): void {
   };
   for (const live of [team, names]) live.subscribe(render);
 
-  const showState = () => (document.querySelector("footer small")!.textContent = store.status.reason);
-  showState();
+  // The store also closes when the user signs out in another tab, or the session ends.
+  const showState = ({ signedOut, reason }: Store["status"]) => {
+    if (signedOut) showSignIn();
+    else document.querySelector("footer small")!.textContent = reason;
+  };
+  document.querySelector<HTMLElement>("#team")!.hidden = false;
+  document.querySelector<HTMLElement>("#sign-out")!.onclick = () => signOut(store);
+  showState(store.status);
   store.on("status", showState);
 }
 
+// Browsers run service workers only on HTTPS and on localhost.
+if (isSecureContext) void navigator.serviceWorker.register(serviceWorker, { scope: "/" });
+
 const store = await open().catch((error: unknown) => {
+  showSignIn();
   if (error instanceof AccessError) return undefined; // Nobody is signed in.
-  throw error;
+  if (error instanceof TabringError) throw error;
+  document.querySelector("footer small")!.textContent = "Offline. You can sign in when the server can be reached.";
+  return undefined;
 });
-document.querySelector<HTMLElement>(store ? "#team" : "#sign-in")!.hidden = false;
 if (store) show(store);
 Object.assign(window, { store }); // Try `await store.bucket("plans").list()` in the console.

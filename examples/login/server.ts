@@ -1,7 +1,7 @@
 /** The application's server. It alone has the cluster's secret, and issues a grant to each signed-in user. */
 
 import { once } from "node:events";
-import { readFile } from "node:fs/promises";
+import { readFile, readdir } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { parseArgs } from "node:util";
 import { startServer } from "tabring/server";
@@ -29,14 +29,19 @@ async function grantFor(request: IncomingMessage): Promise<string | null> {
   return grant;
 }
 
+/** What the service worker stores, so that the page can start offline. */
+const offlineFiles = async () => ["/", "/cluster", ...(await readdir("dist/assets")).map((name) => `/assets/${name}`)];
+
 async function answer(request: IncomingMessage, response: ServerResponse): Promise<ServerResponse> {
+  const headers = { "Cache-Control": "no-store", "Service-Worker-Allowed": "/" };
   const send = (type: string, body: string | Buffer) =>
-    response.writeHead(200, { "Content-Type": type, "Cache-Control": "no-store" }).end(body);
+    response.writeHead(200, { ...headers, "Content-Type": type }).end(body);
   const route = `${request.method} ${request.url?.split("?")[0]}`;
   if (route === "POST /sign-in") return signIn(request, response);
   if (route === "POST /sign-out") return signOut(request, response);
   if (route === "GET /cluster") return send("application/json", JSON.stringify(server.invite.cluster));
   if (route === "GET /grant") return send("application/json", JSON.stringify(await grantFor(request)));
+  if (route === "GET /files") return send("application/json", JSON.stringify(await offlineFiles()));
   // Serve only the built page. The data folder next to it contains the secret.
   if (route === "GET /") return send("text/html", await readFile("dist/index.html"));
   const [, name, type] = /^GET \/assets\/([\w.-]+\.(js|css))$/.exec(route) ?? [];
