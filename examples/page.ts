@@ -26,17 +26,15 @@ export function showFooter(store: Store): () => void {
 }
 
 /** Tabring's errors say what happened and what to do, so the page shows them verbatim until the next click. */
-function showErrors(): void {
-  const alert = document.querySelector("[role=alert]")!;
-  const show = (error: unknown) => (alert.textContent = error instanceof Error ? error.message : String(error));
-  addEventListener("error", (event) => show(event.error ?? event.message));
-  addEventListener("unhandledrejection", (event) => show(event.reason));
-  addEventListener("click", () => show(""));
+export function showError(error: unknown): void {
+  document.querySelector("[role=alert]")!.textContent = error instanceof Error ? error.message : String(error);
 }
 
 // This file is also imported during server-side rendering, where there is no document.
 if (typeof document !== "undefined") {
-  showErrors();
+  addEventListener("error", (event) => showError(event.error ?? event.message));
+  addEventListener("unhandledrejection", (event) => showError(event.reason));
+  addEventListener("click", () => showError(""));
   // Browsers do not reload the page when a pasted invite link differs only after the "#".
   addEventListener("hashchange", () => location.reload());
 }

@@ -165,7 +165,7 @@ test("login: the page starts offline, keeps an unsent plan, and signs out in all
     await expect(tab.locator("li")).toHaveCount(0);
   }
   await page.reload();
-  await expect(page.getByRole("status")).toContainText("You can sign in when");
+  await expect(page.getByRole("alert")).toContainText("You can sign in when");
   await setOffline(false);
   await page.reload();
   await signIn(phone, "Bob", "bridge");

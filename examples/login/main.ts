@@ -1,5 +1,5 @@
 import { AccessError, openStore, type Store, TabringError, UnsentWritesError } from "tabring";
-import "../page.ts";
+import { showError } from "../page.ts";
 import serviceWorker from "./service-worker.ts?worker&url";
 
 async function fetchJson<Result>(path: string): Promise<Result> {
@@ -72,9 +72,9 @@ if (isSecureContext) void navigator.serviceWorker.register(serviceWorker, { scop
 
 const store = await open().catch((error: unknown) => {
   showSignIn();
-  if (error instanceof AccessError) return undefined; // Nobody is signed in.
-  if (error instanceof TabringError) throw error;
-  document.querySelector("footer small")!.textContent = "Offline. You can sign in when the server can be reached.";
+  // An AccessError means that nobody is signed in.
+  if (!(error instanceof TabringError)) showError("The server cannot be reached. You can sign in when you are online.");
+  else if (!(error instanceof AccessError)) showError(error);
   return undefined;
 });
 if (store) show(store);
