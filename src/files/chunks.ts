@@ -3,6 +3,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import type { Bucket, Context } from "../api.ts";
 import { bytesEqual, toHex } from "../base/bytes.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
 import { type FileBucket, codeOf } from "./file-bucket.ts";
 import { type Content, chunkCount } from "./formats.ts";
 import { forEachChunk } from "./transfer-slots.ts";
@@ -66,7 +67,12 @@ export class Chunks {
     return found(this.#values.fail.get(keyOf(upload, index), options));
   }
 
-  /** Also finds a chunk that Tabring 0.3.0 has put into this device's outbox. */
+  /** Tabring 0.3.0 put the chunks of an offline file into the outbox. */
+  isInOutbox(upload: Upload, index: number): boolean {
+    const { host, name } = this.#bucket;
+    return host.files().device.outbox.rowsOf(`${name}/${keyOf(upload, index)}` as Key).length > 0;
+  }
+
   readWithOutbox(upload: Upload, index: number, signal: AbortSignal | undefined): Promise<Found> {
     return found(this.#values.keep.get(keyOf(upload, index), { ...(signal && { signal }) }));
   }

@@ -79,7 +79,8 @@ describe.each(KINDS)("a %s", (kind) => {
     ];
     for (const call of calls) call.catch(ignore);
     expect(unspread()).toBe(4);
-    await until(() => all.current.map(({ name, size }) => name + size).join() === `new${NEW.size},replaced${NEW.size}`);
+    await until(() => all.current.map(({ name, local }) => name + local).join() === "newtrue,replacedtrue");
+    await until(() => all.current.every(({ size }) => size === NEW.size));
     frozen.mockRestore();
     await cluster.restart(WRITER);
     await cluster.pass(DORMANT_MS);
@@ -128,6 +129,20 @@ describe.each(KINDS)("a %s", (kind) => {
     await expectFile(at(WRITER).get("own"), NEW);
     await expectFile(at(WRITER).get("read"), OLD);
   });
+});
+
+test("a small file is listed before its Blob has been read, and a get then waits for it", async () => {
+  await open("guest");
+  const shown = at(WRITER).live("x");
+  const got = new Promise<Blob | undefined>((resolve) => {
+    const stop = shown.subscribe((file) => file && (resolve(at(WRITER).get("x")), stop()));
+  });
+  const reading = vi.spyOn(NEW, "slice");
+  const put = at(WRITER).put("x", NEW);
+  let isEarly = false;
+  shown.subscribe((file) => file && reading.mock.calls.length === 0 && (isEarly = true));
+  await expectFile(got, NEW);
+  expect([isEarly, (await put).version]).toEqual([true, shown.current?.version]);
 });
 
 test("an online put or delete replaces versions that the device has never seen", async () => {
@@ -285,6 +300,15 @@ test.each([true, false])(
     await expectFile(at(0).get("x"), LONG);
   },
 );
+
+test("the last member publishes its files if it reaches its server, and so is not in a tunnel", async () => {
+  await open("light client");
+  Object.assign(internalsOf(cluster.stores[0]!)[0].parts().transport, { seedState: "connected" });
+  await cluster.stores[1]!.close();
+  expect(await at(0).put("x", NEW)).toMatchObject({ local: true });
+  await cluster.pass(2 * DORMANT_MS);
+  await expectFile(at(WRITER).get("x"), NEW);
+});
 
 describe("the cache", () => {
   test("keeps sealed files sealed, gives a guest only what its role allows, and goes with signOut", async () => {

@@ -33,7 +33,7 @@ export type StoredFile = File & FileInfo;
 
 /** The result of {@link Files.put}. */
 export interface FilePutResult extends FileInfo {
-  /** False if some of the file has not reached its write quorum yet. It is replicated when other nodes respond. */
+  /** False if some of the file has not reached its write quorum yet. `unspread` counts it until then. */
   readonly reached: boolean;
   /** The number of bytes that an interrupted put had already stored, and that were not sent again. */
   readonly resumedBytes: number;
@@ -49,7 +49,7 @@ export interface FileProgress {
 
 /** Options for {@link Files.put}. */
 export interface TransferOptions {
-  /** Called when the transfer starts, and after each chunk. */
+  /** Called when the transfer starts, and after each chunk. A put that resolves with `local` skips to the end. */
   readonly onProgress?: (progress: FileProgress) => void;
   /** Cancels the transfer. The call then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
@@ -115,8 +115,9 @@ export interface CollectReport {
  */
 export interface Files {
   /**
-   * Stores a Blob or File of up to 100 MiB. It replaces the versions that the name had when the put started, and
-   * becomes visible only once all its chunks are stored. Putting the same content again resumes an interrupted put.
+   * Stores a Blob or File of up to 100 MiB. It replaces the versions that the name had when the put started. The file
+   * is saved on the device first, and other devices see it only once all its chunks are stored. If no node replies, the
+   * result has `local: true`, and the file is sent later.
    *
    * Rejects with a `FileTooLargeError`, an `UploadInterruptedError`, or the errors of a bucket's `put`.
    *
@@ -126,7 +127,7 @@ export interface Files {
    */
   put(name: string, blob: Blob, options?: TransferOptions): Promise<FilePutResult>;
   /**
-   * Downloads and verifies a file. Resolves with undefined if there is no such file or version. Rejects with a
+   * Reads a file from the device or from nodes, and verifies it. Resolves with undefined if there is no such file or version. Rejects with a
    * `MissingChunkError` or a `CorruptChunkError` rather than return anything but the complete content of one put.
    *
    * ```ts

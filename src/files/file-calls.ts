@@ -71,6 +71,7 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
     async get(givenName, given) {
       const name = parseName(givenName);
       const options = parseOptions<FileGetOptions>("get", given, { ...TRANSFER, version: TEXT }, NOTHING, "refused");
+      await writes.saving(name);
       let failed: { readonly version: string; readonly error: unknown } | undefined;
       for (let restarts = 0; ; restarts++) {
         const current = await bucket.current(name, "keep", options.signal);
@@ -95,6 +96,7 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
     async versions(givenName, given) {
       const name = parseName(givenName);
       const { signal } = parseOptions<Stoppable>("versions", given, STOPPABLE, NOTHING, "refused");
+      await writes.saving(name);
       return infosOf(name, await bucket.current(name, "keep", signal));
     },
 

@@ -23,6 +23,8 @@ import { FileUpload, type UploadParts } from "./upload.ts";
 
 /** The errors with which the device declines a file. */
 const NO_ROOM = new Set<unknown>(["storage", "outbox-full", "file-too-large"]);
+/** A larger file is listed only once it is saved, because that takes long enough for the page to be closed meanwhile. */
+const PREVIEW_BYTES_MAX = 2 ** 20;
 
 /** What a write starts from. */
 interface Start {
@@ -36,8 +38,8 @@ interface Start {
 interface Put extends Turn, TransferOptions {
   readonly source: ChunkSource;
   readonly type: string;
-  /** Ends the call's own share of `unspread`, once its outbox entry counts. */
-  readonly uncount: () => void;
+  /** Called once the outbox counts and shows the write. */
+  readonly onSaved: () => void;
 }
 
 interface Written extends Pick<FilePutResult, "reached" | "resumedBytes" | "local"> {
@@ -51,18 +53,25 @@ export class FileWrites {
   readonly #turns = new NameTurns();
   /** The last read in flight for each name. */
   readonly #readings = new Map<string, Promise<unknown>>();
+  /** For each name whose write is listed but not saved yet: resolves when it is, or has failed. */
+  readonly #previews = new Map<string, Promise<void>>();
 
   constructor(parts: UploadParts) {
     this.#parts = parts;
     this.#bucket = parts.bucket;
   }
 
+  /** A read waits for this, so that it finds what the page's lists show. */
+  saving(name: string): Promise<void> | undefined {
+    return this.#previews.get(name);
+  }
+
   put(name: string, blob: Blob, options: TransferOptions): Promise<FilePutResult> {
     const bucket = this.#bucket;
     return this.#counted(name, options.signal, async (turn, uncount) => {
       const source = new ChunkSource(bucket, name, blob, options);
-      const put = { ...options, ...turn, source, type: blob.type, uncount };
-      const queued = this.#isServed(name) ? await this.#putQueued(put) : undefined;
+      const put = { ...options, ...turn, source, type: blob.type, onSaved: uncount };
+      const queued = this.#isServed(name) ? await this.#putShown(put) : undefined;
       const { manifest, replaced, ...outcome } = queued ?? (await this.#putDirectly(put));
       source.report(blob.size);
       // The file is stored. What follows only helps collectors, so it must not fail the put.
@@ -125,8 +134,7 @@ export class FileWrites {
   async #start(name: string): Promise<Start> {
     const bucket = this.#bucket;
     const [key, delivery] = [bucket.keyOf(name), bucket.host.files()];
-    const refusal = bucket.host.guest()?.refusal("read", key) ?? bucket.host.guest()?.refusal("write", key);
-    if (refusal !== undefined) throw refusal;
+    this.#assertAllowed(name);
     const [cipher, known] = await Promise.all([bucket.cipher(), delivery.known(key)]);
     this.#versionsOf(name, known, cipher);
     // An earlier call must not find, and then replace, what this call writes. So nothing is sent until its read ends.
@@ -139,14 +147,35 @@ export class FileWrites {
     return { cipher, known, reading: own };
   }
 
+  /** Lists a small file at once, because reading and saving it takes several tasks. */
+  async #putShown(put: Put): Promise<Written | undefined> {
+    const bucket = this.#bucket;
+    const { name, size, chunkBytes } = put.source;
+    const [key, id] = [bucket.keyOf(name), bucket.host.randomHex(16)];
+    if (size > PREVIEW_BYTES_MAX) return this.#putQueued(put, id);
+    this.#assertAllowed(name);
+    const manifest = this.#manifestOf(put, { name, id, size, chunkBytes, digest: "" }, true);
+    const value = (await bucket.cipher()).seal(key, MANIFEST.encode(manifest));
+    let resolve = (): void => undefined;
+    const saving = new Promise<void>((settle) => (resolve = settle));
+    this.#previews.set(name, saving);
+    const hide = bucket.host.preview(key, value);
+    const end = (): void => {
+      hide();
+      resolve();
+      if (this.#previews.get(name) === saving) this.#previews.delete(name);
+    };
+    return this.#putQueued({ ...put, onSaved: () => (put.onSaved(), end()) }, id).finally(end);
+  }
+
   /** Saves the file on the device, and then sends it. Undefined if the device has no room, but nodes are reachable. */
-  async #putQueued(put: Put): Promise<Written | undefined> {
+  async #putQueued(put: Put, id: string): Promise<Written | undefined> {
     const bucket = this.#bucket;
     const { source } = put;
     const start = await this.#start(source.name);
     const resumed = await this.#unsentCopy(source, start);
     const { name, size, chunkBytes } = source;
-    const named = { name, size, chunkBytes, id: resumed?.id ?? bucket.host.randomHex(16) };
+    const named = { name, size, chunkBytes, id: resumed?.id ?? id };
     const local = new LocalChunks(bucket, start.cipher, named);
     const delivery = bucket.host.files();
     let isSaved = false;
@@ -205,7 +234,7 @@ export class FileWrites {
     await sending.save(bytesOf(true), known.clock, (dot) =>
       kind === "queued" ? records.queued(upload, dot, cipher) : undefined,
     );
-    put.uncount();
+    put.onSaved();
     put.pass();
     const displaced = earlier.filter((row) => !device.outbox.has(row));
     let replaced = this.#versionsOf(name, known, cipher);
@@ -283,9 +312,14 @@ export class FileWrites {
   /** Refuses a guest before anything is written, rather than after all chunks. */
   async #readForWrite(name: string, signal: AbortSignal | undefined) {
     const current = await this.#bucket.current(name, "keep", signal);
-    const refusal = this.#bucket.host.guest()?.refusal("write", this.#bucket.keyOf(name));
-    if (refusal !== undefined) throw refusal;
+    this.#assertAllowed(name);
     return current;
+  }
+
+  #assertAllowed(name: string): void {
+    const [guest, key] = [this.#bucket.host.guest(), this.#bucket.keyOf(name)];
+    const refusal = guest?.refusal("read", key) ?? guest?.refusal("write", key);
+    if (refusal !== undefined) throw refusal;
   }
 
   #manifestOf({ type }: Put, upload: Upload, offline: boolean): Manifest {

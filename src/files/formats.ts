@@ -30,7 +30,7 @@ export interface Manifest extends Content {
   readonly id: string;
   readonly type: string;
   readonly at: number;
-  /** The chunks were written without a quorum, so the manifest may reach other nodes before they do. */
+  /** The chunks may have been written without a quorum, so the manifest may reach other nodes before they do. */
   readonly offline: boolean;
 }
 
@@ -46,7 +46,7 @@ export interface UploadRecord extends Content {
   readonly withdrawn: readonly string[];
   /** No further attempt may commit. */
   readonly closed: boolean;
-  /** The dots that the manifest was last seen with, as `[actor, counter]`. Empty until it has been seen. */
+  /** The dots that the manifest was last seen with, as `[actor, counter]`. Empty while they are not known. */
   readonly dots: readonly (readonly [string, number])[];
   /** When the chunks were found to be unused, by the finder's clock; otherwise 0. */
   readonly retiredAt: number;

@@ -65,7 +65,7 @@ export class RecordCache {
   /** Replaces the key's record. An empty record removes the key. */
   set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false } = {}): void {
     const before = this.#records.get(key);
-    // A few photos from `tabring/files` would evict everything else.
+    // A few photos would evict everything else, so chunks have their own cache (`device-files.ts`).
     if (set.siblings.length === 0 || isFileChunk(key)) return this.#remove(key);
     const wall = this.#wall();
     const isSaved = before !== undefined && equal(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;

@@ -74,6 +74,16 @@ export class StoreChannels {
       guest: () => host.guest(),
       drafts: () => buckets().drafts,
       files: () => buckets().files,
+      preview(key, value) {
+        const [{ followed, newOperation }, author] = [buckets(), host.guest()?.person];
+        const end = followed.writes(key, {
+          value,
+          operation: newOperation(),
+          at: host.wall(),
+          ...(author && { author }),
+        });
+        return () => end?.(undefined);
+      },
       over,
       on: (event, listener, signal) => void this.#links.add(event, listener, signal),
     };

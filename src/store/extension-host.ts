@@ -3,7 +3,7 @@
  * they follow the virtual clock of a test cluster.
  */
 
-import type { Millis } from "../core/protocol/identifiers.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { InvalidArgumentError, describeValue } from "../driver/invalid-argument.ts";
 import type { Drafts } from "../offline/drafts.ts";
 import type { FileDelivery } from "../offline/file-delivery.ts";
@@ -26,6 +26,8 @@ export interface ExtensionHost {
   drafts(): Pick<Drafts, "begin" | "end">;
   /** The unsent and cached files on the device. */
   files(): FileDelivery;
+  /** Shows a stored value in this page's live values and lists, until the result is called. */
+  preview(key: Key, value: Uint8Array): () => void;
   /** Aborts when the store is closed permanently. */
   readonly over: AbortSignal;
   /** "linked": a peer has become reachable. "doubted": this node or a member has lost its link to the given node. */
