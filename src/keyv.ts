@@ -11,6 +11,7 @@ import type { KeyvStoreAdapter } from "keyv";
 import type { Bucket, Store } from "./api.ts";
 import { INCOMPLETE, NO_ADAPTER, adaptedBucket, allEntries, deleteAll } from "./bindings/adapted-bucket.ts";
 import { TEXT, parseOptions } from "./driver/arguments.ts";
+import { DELETE_FINDS, type DeleteFinds } from "./store/change-traits.ts";
 
 /** Options for {@link keyvTabring}. */
 export interface KeyvOptions {
@@ -46,15 +47,12 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
   // With `useKeyPrefix: false`, keys do not include their namespace, but `clear` must still find them.
   const prefixOf = (namespace = "") => `${encodeURIComponent(namespace)}/`;
   const addressOf = (key: string) => prefixOf(adapter.namespace) + key;
-  /** Deletes in flight. A delete reads first, so later calls for the same key wait for it to preserve their order. */
-  const deletes = new Map<string, Promise<unknown>>();
-  const inOrder = async <Result>(key: string, call: (open: Bucket<unknown>, address: string) => Promise<Result>) => {
+  const atKey = async <Result>(key: string, call: (open: Bucket<unknown>, address: string) => Promise<Result>) => {
     const address = addressOf(key);
-    await deletes.get(key)?.catch(() => undefined);
     return call(await bucket, address);
   };
   // Each version of Keyv has its own name for the type of a stored entry.
-  const get = async (key: string) => (await inOrder(key, (open, address) => open.get(address))).value as never;
+  const get = async (key: string) => (await atKey(key, (open, address) => open.get(address))).value as never;
   const adapter: KeyvStoreAdapter = {
     // Keyv 5 offers `iterator` only if the adapter names a database that Keyv knows. The name has no other effect.
     opts: { ...taken, dialect: "redis" },
@@ -67,13 +65,9 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
     hasMany: (keys) => Promise.all(keys.map(async (key) => (await get(key)) !== undefined)),
     async set(key, value: unknown, ttl) {
       const expiry = typeof ttl === "number" && ttl !== 0 ? { expiresMs: Math.max(0, ttl) } : {};
-      await inOrder(key, (open, address) => open.put(address, value, expiry));
+      await atKey(key, (open, address) => open.put(address, value, expiry));
     },
-    delete(key) {
-      const deleted = inOrder(key, deleteKey);
-      deletes.set(key, deleted);
-      return deleted.finally(() => deletes.get(key) === deleted && deletes.delete(key));
-    },
+    delete: (key) => atKey(key, deleteKey),
     clear: async () => deleteAll(await bucket, prefixOf(adapter.namespace), taken.incomplete),
     async *iterator<Value>(namespace?: string) {
       const prefix = prefixOf(adapter.namespace);
@@ -90,8 +84,16 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
 
 /** Deletes the key, and returns whether it had a value. */
 async function deleteKey(bucket: Bucket<unknown>, key: string): Promise<boolean> {
-  const { value, values, reached } = await bucket.get(key);
-  // A key that is known to be missing needs no tombstone.
-  if (values.length > 0 || !reached) await bucket.delete(key);
-  return value !== undefined;
+  const needless = new AbortController();
+  let hadValue = false;
+  const finds: DeleteFinds = ({ hasValue, isMissing }) => {
+    hadValue = hasValue;
+    // A key that is known to be missing needs no tombstone.
+    if (isMissing) needless.abort();
+  };
+  const options = { signal: needless.signal, [DELETE_FINDS]: finds };
+  await bucket.delete(key, options).catch((error: unknown) => {
+    if (!needless.signal.aborted) throw error;
+  });
+  return hadValue;
 }

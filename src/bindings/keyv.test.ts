@@ -60,3 +60,26 @@ test("a store that cannot open fails the calls, and invalid arguments throw imme
   expect(() => keyvTabring({ store: cluster.stores[0] } as never)).toThrow(InvalidArgumentError);
   expect(() => keyvTabring(cluster.stores[0]!, { name: "cache" } as never)).toThrow(InvalidArgumentError);
 });
+
+test.each([true, false])("a delete of a missing key leaves no tombstone (cache: %s)", async (cache) => {
+  await using own = await testCluster(2);
+  const phone = await own.add({ light: true, cache });
+  expect(await keyvTabring(phone).delete("missing")).toBe(false);
+  await own.pass(1_000);
+  expect([phone.unspread.current, (await phone.get("keyv//missing")).siblings]).toEqual([0, []]);
+});
+
+test("calls on a silent link are on the device at once, and survive a reload in their order", async () => {
+  await using own = await testCluster(2);
+  const phone = await own.add({ light: true, cache: true });
+  const store = keyvTabring(phone);
+  await Promise.all([store.set("gone", "old"), store.set("again", "old")]);
+  own.cut([2]);
+  const calls = Promise.allSettled([store.delete("gone"), store.delete("again"), store.set("again", "new")]);
+  await Promise.resolve();
+  expect(phone.unspread.current).toBe(3);
+  await Promise.all([own.restart(2), calls]);
+  own.heal();
+  await own.pass(20_000);
+  expect(await keyvTabring(own.stores[0]!).getMany!(["gone", "again"])).toEqual([undefined, "new"]);
+});
