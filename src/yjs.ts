@@ -7,7 +7,7 @@
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import type { Live, Person, Store } from "./api.ts";
-import { AccessError, NotReadyError, type TabringError } from "./base/errors.ts";
+import { AccessError, NotReadyError, OutboxFullError, type TabringError } from "./base/errors.ts";
 import { FLAG, FUNCTION, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import { callAside } from "./driver/request-errors.ts";
 import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
@@ -128,7 +128,11 @@ export class TabringProvider {
         },
         onDeleted: (error) => this.#onDeleted(error),
         onOrphans: (orphans) => this.#onOrphans(orphans),
-        onStuck: this.#report,
+        onStuck: (error) => {
+          // The drafts may take the room that the save needs.
+          if (error instanceof OutboxFullError) this.#pending.drafts.withdrawTaken();
+          this.#report(error);
+        },
       },
     );
     this.#pending = new PendingChanges(store, host, {
@@ -290,10 +294,10 @@ export class TabringProvider {
   };
 
   /**
-   * Resolves when all changes so far are stored on at least one node, so that they survive a reload. Changes are also
-   * saved automatically, at most five times per second. Rejects with a `NotReadyError` if the store closes first or
-   * changes wait for `connect()`, with an `AccessError` while the document has changes that this guest may not save,
-   * and with a `DocumentDeletedError` if the document was deleted.
+   * Resolves when all changes so far are stored on at least one node or, offline, in the outbox. Without this call, a
+   * change goes to the device's disk at once, and to the nodes at most five times per second. Rejects with a
+   * `NotReadyError` if the store closes first or changes wait for `connect()`, with an `AccessError` while the document
+   * has changes that this guest may not save, and with a `DocumentDeletedError` if the document was deleted.
    *
    * ```ts
    * import * as Y from "yjs";
@@ -400,6 +404,7 @@ export class TabringProvider {
   #onDeleted(error: DocumentDeletedError): void {
     this.#firstLoad.reject(error);
     this.disconnect();
+    this.#pending.drafts.withdrawWaiting();
     // The application is told here and has these edits in its Y.Doc, so they need not stay in the store as orphans.
     void this.#pending
       .settled()

@@ -1,6 +1,7 @@
 /**
  * Decides when the changes of a document are saved. A change goes through four states: unsaved, being saved, saved
  * below quorum, and saved on a quorum. While the provider is disconnected, new changes are held before the first state.
+ * In the first two states, a draft (`drafts.ts`) keeps the change on the device.
  *
  * A guest's change can also be refused. Yjs cannot take a change back, and later changes depend on it, so it stays in
  * the page's document as unsaved. If the guest gains the right to edit, the whole document is saved.
@@ -14,6 +15,7 @@ import type { ExtensionHost } from "../../store/extension-host.ts";
 import { LiveSource } from "../../store/live.ts";
 import { intervalMs } from "../guest-traffic.ts";
 import { throttle } from "../throttle.ts";
+import { Drafts } from "./drafts.ts";
 import { reportUnexpected } from "./retries.ts";
 import type { StoredDocument } from "./stored-document.ts";
 import { Twins } from "./twins.ts";
@@ -45,6 +47,7 @@ interface Subject {
 
 export class PendingChanges {
   readonly count = new LiveSource(0, "live");
+  readonly drafts: Drafts;
   readonly #store: Store;
   readonly #host: ExtensionHost;
   readonly #subject: Subject;
@@ -53,6 +56,7 @@ export class PendingChanges {
   readonly #edits: Uint8Array[] = [];
   /** Updates that were made elsewhere, until the store has them. */
   readonly #foreign = new Map<Uint8Array, Source>();
+  readonly #drafted = new WeakSet<Uint8Array>();
   readonly #held = new Map<Source, { updates: Uint8Array[]; count: number }>();
   readonly #changes = { unsaved: 0, saving: 0, belowQuorum: 0 };
   #saving: Promise<void> = Promise.resolve();
@@ -67,6 +71,7 @@ export class PendingChanges {
     this.#store = store;
     this.#host = host;
     this.#subject = subject;
+    this.drafts = new Drafts((update, until) => subject.stored.draft(update, until));
     this.#twins = Twins.join(host, subject.name, subject.doc, subject.stored);
     this.#saveSoon = throttle(
       host,
@@ -130,6 +135,7 @@ export class PendingChanges {
         this.#foreign.delete(update);
         if (source === "import") this.#changes.unsaved--;
       }
+    if (this.#changes.unsaved === 0) this.drafts.withdrawWaiting();
     this.#show();
   }
 
@@ -171,7 +177,17 @@ export class PendingChanges {
     else return;
     if (source === "relayed" || source === "heard") return this.#adoptLater();
     this.#changes.unsaved += count;
+    this.#draft(source === "edit" ? [update] : []);
     this.#saveSoon();
+  }
+
+  /** The draft includes the foreign updates that the store lacks, because the edits may depend on them. */
+  #draft(edits: readonly Uint8Array[]): void {
+    const { name, stored } = this.#subject;
+    if (this.#host.guest()?.refusal("write-document", name) !== undefined) return;
+    const foreign = [...this.#foreign.keys()].filter((update) => !this.#drafted.has(update));
+    for (const update of foreign) this.#drafted.add(update);
+    this.drafts.add([...stored.lacking(foreign), ...edits]);
   }
 
   /** Saves the foreign updates later if the store still lacks them, because their author may close its page first. */
@@ -205,6 +221,7 @@ export class PendingChanges {
       changes.saving = changes.unsaved + this.#relayed;
       changes.unsaved = 0;
       this.#foreign.clear();
+      this.drafts.take();
       const reached = await this.#write(updates);
       stored.assertExists();
       if (!reached) changes.belowQuorum += changes.saving;
@@ -214,6 +231,7 @@ export class PendingChanges {
       throw error;
     } finally {
       changes.saving = 0;
+      this.drafts.withdrawTaken();
       this.#show();
     }
   }

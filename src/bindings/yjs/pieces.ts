@@ -13,6 +13,9 @@ import { kind } from "../../driver/arguments.ts";
 
 export type Part = Pick<Entry<Uint8Array>, "key" | "value" | "author" | "local"> & { readonly conflict?: boolean };
 
+/** A writer appends to its piece until the piece has this size. */
+export const PIECE_BYTES = 8_192;
+
 export const NAME = kind(
   "a string of 1 to 128 characters",
   (name) => typeof name === "string" && /^.{1,128}$/s.test(name),
@@ -29,6 +32,12 @@ export const PIECES: BucketOptions<Uint8Array> = {
 export const prefixOf = (name: string): string => `${JSON.stringify(name)}/`;
 export const suffixOf = (generation: number): string => (generation === 0 ? "" : `@${generation}`);
 export const generationOf = (key: string): number => Number(/@([1-9]\d{0,14})$/.exec(key)?.[1] ?? 0);
+
+/** Ends the id of a piece that was written as a draft (`drafts.ts`). */
+export const DRAFT = "-draft";
+
+/** Whether the part belongs to a draft that has not left this device, and that its writer may still withdraw. */
+export const isUnsentDraft = ({ key, local }: Part): boolean => local === true && /-draft\/\d+\/[\d@]+$/.test(key);
 
 /** Any key proves that its generation has begun, so a partial list that lacks the marker is still read correctly. */
 export function latestGeneration(entries: readonly { readonly key: string }[]): number {

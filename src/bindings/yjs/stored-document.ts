@@ -13,17 +13,20 @@ import * as Y from "yjs";
 import type { Bucket, BucketPutResult, Context, Store } from "../../api.ts";
 import type { TabringError } from "../../base/errors.ts";
 import { pause } from "../../store/buckets/kept-requests.ts";
-import { SINGLE_USE } from "../../core/protocol/identifiers.ts";
+import { type Key, SINGLE_USE } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
 import { reportAside, warnAside } from "../../store/live.ts";
 import { DocumentDeletedError, removeKeys } from "./deletion.ts";
 import { missingFrom } from "./missing-content.ts";
 import { type OrphanedUpdates, Orphans } from "./orphans.ts";
 import {
+  DRAFT,
   PIECES,
+  PIECE_BYTES,
   type Part,
   bytesOf,
   generationOf,
+  isUnsentDraft,
   joined,
   latestGeneration,
   mayBeFromGuest,
@@ -34,7 +37,6 @@ import {
 import { reportUnexpected, retry } from "./retries.ts";
 import { applyUntrusted, assertValidUpdate, mergeAll } from "./updates.ts";
 
-const PIECE_BYTES = 8_192;
 const PART_BYTES = 262_144;
 /** For a guest that has not learned its role yet. */
 const CAUTIOUS_PART_BYTES = 8_192;
@@ -200,13 +202,42 @@ export class StoredDocument {
     const id = open?.id ?? this.#newId();
     const update = open === undefined ? added : merged;
     const canGrow = update.length < Math.min(PIECE_BYTES, this.#partBytes);
-    const { context, siblings, reached } = await this.#write(id, update, open?.context);
+    const result = await this.#write(id, update, open?.context);
+    const { context, siblings, reached } = result;
     this.#open = siblings === 1 && canGrow ? { id, update, context } : undefined;
-    if (this.#compacting === undefined && this.#isWorthCompacting() && this.#isSafe(reached))
+    if (this.#compacting === undefined && this.#isWorthCompacting() && this.#isSafe(result))
       this.#compacting = this.#compact()
         .catch(reportUnexpected)
         .finally(() => (this.#compacting = undefined));
     return reached;
+  }
+
+  /**
+   * Keeps an update in the outbox, unsent, until the signal aborts. Before the load, the generation is a guess: if the
+   * page closes and the guess was wrong, the draft becomes an orphan.
+   */
+  draft(update: Uint8Array, signal: AbortSignal): void {
+    const drafts = this.#host.drafts();
+    const begun = this.#partsOf(this.#newId() + DRAFT, update).map(([key, bytes]) => {
+      // A view would take its whole buffer to the disk.
+      const plan = { value: bytes.slice(), options: { operation: this.#newOperation() } };
+      // If the device cannot keep the draft, the save still follows, and reports any problem.
+      return drafts.begin(`$yjs/${key}` as Key, () => plan);
+    });
+    signal.addEventListener("abort", () => {
+      // A save also ends when the store closes, and the draft is then all that is left of it.
+      if (!this.#host.over.aborted) for (const draft of begun) drafts.end(draft);
+    });
+  }
+
+  #partsOf(id: string, update: Uint8Array): [key: string, bytes: Uint8Array][] {
+    // An update that needs too many parts gets larger ones, which the bucket then refuses with the role's limit.
+    const partBytes = Math.max(this.#partBytes, Math.ceil(update.length / PARTS_MAX));
+    const parts = Math.ceil(update.length / partBytes);
+    return Array.from({ length: parts }, (_, part) => [
+      `${this.#prefix}${id}/${part}/${parts}${suffixOf(this.generation ?? 0)}`,
+      update.subarray(part * partBytes, (part + 1) * partBytes),
+    ]);
   }
 
   get #partBytes(): number {
@@ -217,6 +248,10 @@ export class StoredDocument {
   #noteUnconfirmed(key: string, source: "own" | "loaded"): void {
     if (this.#host.guest() !== undefined && this.#unconfirmed.get(`$yjs/${key}`) !== "own")
       this.#unconfirmed.set(`$yjs/${key}`, source);
+  }
+
+  #newOperation(): string {
+    return this.#host.randomHex(12) + SINGLE_USE;
   }
 
   #newId(): string {
@@ -230,7 +265,8 @@ export class StoredDocument {
 
   /** `isAll` means that the reachable nodes have nothing else. */
   #take(parts: readonly Part[], isAll: boolean): void {
-    if (this.deleted !== undefined || (parts.length === 0 && !isAll)) return;
+    // Drafts alone do not tell the generation, because their writers may have guessed it.
+    if (this.deleted !== undefined || (!isAll && parts.every(isUnsentDraft))) return;
     const latest = latestGeneration(parts);
     this.generation ??= latest;
     if (latest > this.generation) {
@@ -238,8 +274,10 @@ export class StoredDocument {
       return this.#listener.onDeleted(this.deleted);
     }
     this.isLoaded ||= isAll;
-    this.#pieces = wholePieces(parts.filter(({ key }) => generationOf(key) === this.generation));
-    const fresh = this.#pieces.filter((piece) => !piece.every((part) => this.#applied.has(part)));
+    const isOwnDraft = (part: Part) => isUnsentDraft(part) && part.key.startsWith(this.#prefix + this.#writer);
+    const pieces = wholePieces(parts.filter((part) => generationOf(part.key) === this.generation && !isOwnDraft(part)));
+    this.#pieces = pieces.filter((piece) => !piece.some(isUnsentDraft));
+    const fresh = pieces.filter((piece) => !piece.every((part) => this.#applied.has(part)));
     for (const part of fresh.flat()) this.#applied.add(part);
     for (const { key, local } of fresh.flat()) if (local) this.#noteUnconfirmed(key, "loaded");
     this.#apply(fresh);
@@ -248,6 +286,8 @@ export class StoredDocument {
   /** Returns the pieces that could be decoded. The others are reported and remain in the store. */
   #apply<Piece extends readonly Part[]>(pieces: readonly Piece[]): Piece[] {
     const updates: Uint8Array[] = [];
+    // A draft is shown but does not count as stored. Otherwise two writers could each rely on the other's draft.
+    const drafts: Uint8Array[] = [];
     const valid = pieces.filter((piece) => {
       const update = joined(piece);
       try {
@@ -259,27 +299,22 @@ export class StoredDocument {
         else reportAside(error);
         return false;
       }
-      updates.push(update);
+      (piece.some(isUnsentDraft) ? drafts : updates).push(update);
       return true;
     });
-    if (updates.length === 0) return valid;
+    if (valid.length === 0) return valid;
     const isUntrusted = valid.some((piece) => piece.some(mayBeFromGuest));
     const batch = isUntrusted ? updates : [mergeAll(updates)];
     if (!isUntrusted) Y.applyUpdate(this.#stored, batch[0]!);
     else if (!applyUntrusted(this.#stored, batch, `$yjs/${this.#prefix}`)) this.#isIncomplete = true;
-    this.#listener.onUpdates(batch, isUntrusted);
+    this.#listener.onUpdates([...batch, ...drafts], isUntrusted);
     return valid;
   }
 
   async #write(id: string, update: Uint8Array, context?: Context): Promise<BucketPutResult> {
-    // An update that needs too many parts gets larger ones, which the bucket then refuses with the role's limit.
-    const partBytes = Math.max(this.#partBytes, Math.ceil(update.length / PARTS_MAX));
-    const parts = Math.ceil(update.length / partBytes);
     const results: BucketPutResult[] = [];
-    for (let part = 0; part < parts; part++) {
-      const bytes = update.subarray(part * partBytes, (part + 1) * partBytes);
-      const options = { context, operation: this.#host.randomHex(12) + SINGLE_USE };
-      const key = `${this.#prefix}${id}/${part}/${parts}${suffixOf(this.generation!)}`;
+    for (const [key, bytes] of this.#partsOf(id, update)) {
+      const options = { context, operation: this.#newOperation() };
       this.#hasWritten = true;
       this.#noteUnconfirmed(key, "own");
       this.assertExists();
@@ -287,7 +322,8 @@ export class StoredDocument {
       if (result.reached) this.#unconfirmed.delete(`$yjs/${key}`);
       results.push(result);
     }
-    return { ...results[0]!, reached: results.every(({ reached }) => reached) };
+    const isLocal = results.some(({ local }) => local);
+    return { ...results[0]!, reached: results.every(({ reached }) => reached), ...(isLocal && { local: true }) };
   }
 
   /** A large document is rewritten only when enough has been added to justify the cost. */
@@ -300,8 +336,8 @@ export class StoredDocument {
   }
 
   /** Whether a new piece has as many copies as the pieces that it replaces were guaranteed. */
-  #isSafe(reached: boolean): boolean {
-    return reached || this.#store.preferenceList("$yjs/").length === 1;
+  #isSafe({ reached, local }: BucketPutResult): boolean {
+    return reached || (local !== true && this.#store.preferenceList("$yjs/").length === 1);
   }
 
   async #compact(): Promise<void> {
@@ -317,8 +353,7 @@ export class StoredDocument {
     }
     const replaced = this.#apply(wholePieces(read));
     if (replaced.length < 2 || this.#isIncomplete) return;
-    const { reached } = await this.#write(this.#newId(), Y.encodeStateAsUpdate(this.#stored));
-    if (!this.#isSafe(reached)) return;
+    if (!this.#isSafe(await this.#write(this.#newId(), Y.encodeStateAsUpdate(this.#stored)))) return;
     for (const { key, context } of replaced.flat()) await this.#retry(() => this.#bucket.delete(key, { context }));
   }
 
