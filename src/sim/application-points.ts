@@ -6,6 +6,7 @@ export const applicationPoints = [
   "guess is kept beside the real value",
   "guess runs again",
   "key is written after its eviction",
+  "member is dormant",
   "old outbox has an entry that one server stored",
   "old tab runs beside a new tab",
   "page asks for another person's key",

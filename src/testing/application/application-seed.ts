@@ -20,6 +20,8 @@ import { World } from "./world.ts";
 
 /** Short pauses let a fault strike in the middle of a write, and long ones let links time out. */
 const PAUSES_MS = [0, 0, 1, 3, 10, 30, 30, 100, 200, 200, 500, 1_500, 4_000];
+/** The ring continues without a member that it misses for this long. */
+const DORMANT_MS = 25_000;
 const TIMELINE_LINES = 120;
 
 export async function runOrder({ seed, options, twice }: SeedOrder): Promise<SeedReport> {
@@ -72,7 +74,9 @@ async function run(world: World): Promise<void> {
     // Staying with one browser makes its faults follow its writes closely.
     if (prng.chance(0.4)) browser = prng.pick(browsers)!;
     if (!browser.isBusy) Promise.resolve(step(browser)).catch(history.onError);
-    await clock.pass(prng.pick(PAUSES_MS)!);
+    const isLong = browser.plan.type === "member" && prng.chance(0.06);
+    await clock.pass(isLong ? DORMANT_MS : prng.pick(PAUSES_MS)!);
+    if (isLong && world.servers[0]!.store.status.dormant > 0) history.reached("member is dormant");
     for (const app of browsers.flatMap(({ apps }) => apps)) app.checkUnspread();
     history.throwIfFailed();
   }
