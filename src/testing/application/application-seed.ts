@@ -4,6 +4,7 @@
  * settle (`ending.ts`). The model is `history.ts` with the files in `checkers`.
  */
 
+import { setMaxListeners } from "node:events";
 import { Prng } from "../../base/prng.ts";
 import type { SeedOrder, SeedReport } from "../../sim/seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../sim/swarm.ts";
@@ -23,6 +24,9 @@ const PAUSES_MS = [0, 0, 1, 3, 10, 30, 30, 100, 200, 200, 500, 1_500, 4_000];
 /** The ring continues without a member that it misses for this long. */
 const DORMANT_MS = 25_000;
 const TIMELINE_LINES = 120;
+
+// Node warns of a page with more than ten documents, because each listens for the store to close.
+setMaxListeners(0);
 
 export async function runOrder({ seed, options, twice }: SeedOrder): Promise<SeedReport> {
   const outcome = await runSeed(seed, options);

@@ -4,7 +4,14 @@ import type { Store } from "../../api.ts";
 import type { Clock } from "../../driver/ports.ts";
 import { extensionHost } from "../../store/extension-host.ts";
 import { checkReading } from "./checkers/effects.ts";
-import { SHOWN_MS, checkPrivacy, checkShown, checkUncounted, waitingWrites } from "./checkers/pages.ts";
+import {
+  REPORTED_MS,
+  checkPrivacy,
+  checkShown,
+  checkUncounted,
+  shownWithinMs,
+  waitingWrites,
+} from "./checkers/pages.ts";
 import { hasToken } from "./checkers/promises.ts";
 import {
   type History,
@@ -67,6 +74,8 @@ export class Application {
       this.checkUnspread();
     });
     store.refusedWrites.subscribe((refused) => {
+      if (refused.length > 0)
+        history.note(`${visit.name} lists as refused: ${refused.map(({ key }) => key).join(" ")}`);
       for (const { key, at } of this.isOver ? [] : refused)
         this.#onRefused(key, at - (this.#around.clock.wall() - history.now()));
     });
@@ -79,7 +88,8 @@ export class Application {
   checkUnspread(): void {
     if (!this.#hasStatusLine || this.store.unspread.current > 0 || this.isOver) return;
     const writes = waitingWrites(this.#history, this.visit);
-    if (writes.length > 0) this.#around.clock.after(0, () => checkUncounted(this.#history, this.visit, writes));
+    if (writes.length > 0)
+      this.#around.clock.after(REPORTED_MS, () => checkUncounted(this.#history, this.visit, writes));
   }
 
   follows({ address, kind }: Subject): boolean {
@@ -158,7 +168,8 @@ export class Application {
     // An initial value may give way to a value that the page has not seen.
     if (hasToken(write) && verb !== "create") this.#seenOf(subject).add(write.token);
     clock.after(1, () => this.checkUnspread());
-    if (this.follows(subject)) clock.after(SHOWN_MS, () => void (this.isOver || checkShown(history, write)));
+    if (this.follows(subject))
+      clock.after(shownWithinMs(subject), () => void (this.isOver || checkShown(history, write)));
     return write;
   }
 

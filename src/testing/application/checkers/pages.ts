@@ -4,8 +4,11 @@ import type { Millis } from "../../../core/protocol/identifiers.ts";
 import { type History, SAVED_MS, type Subject, type Tokens, type Visit, type Write, formatWrite } from "../history.ts";
 import { hasToken, isPromised, isSuperseded, mayYield } from "./promises.ts";
 
-/** Two frames. */
-export const SHOWN_MS: Millis = 34;
+/** A call that is refused leaves the count at once, but rejects only when the disk has dropped its write. */
+export const REPORTED_MS: Millis = 100;
+
+/** Two frames. A file is listed once its content is on the device's disk. */
+export const shownWithinMs = ({ kind }: Subject): Millis => (kind === "file" ? SAVED_MS : 34);
 
 /** The writes that the page's `unspread` must count now: its own, and those that other tabs have saved. */
 export function waitingWrites(history: History, page: Visit): Write[] {
@@ -19,7 +22,7 @@ export function waitingWrites(history: History, page: Visit): Write[] {
   });
 }
 
-/** Runs just after `unspread` was 0 despite these writes, because the page may learn of a refusal a moment later. */
+/** Runs REPORTED_MS after `unspread` was 0 despite these writes. */
 export function checkUncounted(history: History, page: Visit, writes: readonly Write[]): void {
   const write = writes.find((each) => !isReported(each));
   if (write !== undefined)
@@ -28,14 +31,14 @@ export function checkUncounted(history: History, page: Visit, writes: readonly W
 
 const isReported = ({ outcome, isGivenUp }: Write): boolean => outcome === "rejected" || isGivenUp === true;
 
-/** Runs SHOWN_MS after a write to a key that its page follows. */
+/** Runs `shownWithinMs` after a write to a key that its page follows. */
 export function checkShown(history: History, write: Write): void {
   const { subject, visit, outcome, shownAt } = write;
   if (!write.isKept || !hasToken(write) || visit.end !== undefined || outcome === "rejected") return;
   if (shownAt !== undefined) return history.reached("write is shown at once");
   const isOvertaken = history.writesOf(subject).some((other) => other.token > write.token || isRival(other, write));
   if (!isOvertaken && !mayYield(history, write) && write.isGivenUp !== true)
-    history.fail("shown", `${formatWrite(write)} is not in its page's live value after ${SHOWN_MS} ms`, subject);
+    history.fail("shown", `${formatWrite(write)} is not in its page's live value in time`, subject);
 }
 
 /** Either of two writes of the same millisecond may count as the newer. */
