@@ -131,6 +131,7 @@ export class Device {
 
   /** Resolves when the disk has stored or rejected the changes so far. */
   flush(): Promise<void> {
+    this.outbox.deferred.saveAll();
     return this.#writer.flush().catch(() => undefined);
   }
 

@@ -16,6 +16,7 @@ import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, clocksEqual, descends, sync } from "../core/replica/dvvset.ts";
 import type { DeviceEntry } from "../driver/device-disk.ts";
 import { LiveSource } from "../store/live.ts";
+import { DeferredDrafts } from "./deferred-drafts.ts";
 import type { DeviceWriter } from "./device-writer.ts";
 import { Holds, type HoldsHost } from "./holds.ts";
 import { ROW, type Row, asStored, fromDisk, nameOf, recordOf, released, toDisk } from "./outbox-row.ts";
@@ -33,6 +34,7 @@ export class Outbox {
   readonly count = new LiveSource(0, "live");
   readonly refused = new Set<Row>();
   readonly holds: Holds;
+  readonly deferred: DeferredDrafts;
   readonly #host: HoldsHost;
   readonly #writer: DeviceWriter;
   readonly #changed: (keys: readonly Key[]) => void;
@@ -51,6 +53,7 @@ export class Outbox {
 
   constructor(host: HoldsHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
     this.holds = new Holds(host, writer);
+    this.deferred = new DeferredDrafts(host, (row) => this.#saveDraft(row, false));
     this.#host = host;
     this.#writer = writer;
     this.#changed = changed;
@@ -76,7 +79,7 @@ export class Outbox {
 
   /** Whether other tabs may be showing this entry. */
   isAnnounced(row: Row): boolean {
-    return !this.#unannounced.has(row);
+    return !this.#unannounced.has(row) && !this.deferred.has(row);
   }
 
   /** Returns the record as it will be once the key's entries, or the given ones, have been delivered. */
@@ -101,12 +104,9 @@ export class Outbox {
     if (this.#rows.get(name)?.refusal !== undefined || !this.#makeRoom(row, () => replaced)) return false;
     const isAnnounced = former !== undefined && this.isAnnounced(former);
     if (!this.#rows.has(name) && !this.#writer.isPending(name)) this.#unwritten.add(name);
-    this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });
+    if (!this.#unwritten.has(name) || !this.deferred.defer(row, former)) this.#saveDraft(row, isAnnounced);
     this.holds.add(row);
-    if (!isAnnounced) this.#unannounced.add(row);
-    this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
     this.#replace(row.key, replaced, row);
-    this.#writer.flushSoon();
     return true;
   }
 
@@ -151,6 +151,7 @@ export class Outbox {
 
   /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
   settle(row: Row): void {
+    this.deferred.onAcknowledged(row);
     if (this.#byKey.has(row.key) || this.has(row)) this.#replace(row.key, this.#replacedBy(row));
   }
 
@@ -169,11 +170,14 @@ export class Outbox {
   /** Removes the entry of a call that has failed. The disk follows at once, or the next visit would send the write. */
   withdraw(row: Row): void {
     this.remove(row);
+    // A deferred draft may be the successor of this one.
+    this.deferred.saveAll();
     this.#writer.flushSoon();
   }
 
   /** Leaves the entries that this tab holds to the other tabs, and to the next visit. */
   close(): void {
+    this.deferred.saveAll();
     this.#announce();
     this.holds.end();
   }
@@ -266,8 +270,17 @@ export class Outbox {
     return over === undefined;
   }
 
+  #saveDraft(row: Row, isAnnounced: boolean): void {
+    const name = nameOf(row);
+    this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });
+    if (!isAnnounced) this.#unannounced.add(row);
+    this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
+    this.#writer.flushSoon();
+  }
+
   #save(row: Row, isOptional = false): void {
     const name = nameOf(row);
+    this.deferred.delete(this.#rows.get(name)!);
     this.#unwritten.delete(name);
     // The earlier form of the entry must not be announced after this one.
     this.#unannounced.delete(this.#rows.get(name)!);
@@ -298,6 +311,7 @@ export class Outbox {
     else this.#byKey.set(row.key, others);
     this.refused.delete(row);
     this.holds.delete(row);
+    this.deferred.delete(row);
     this.#unannounced.delete(row);
     this.#rows.delete(nameOf(row));
     this.#bytes -= bytesOf(row);
