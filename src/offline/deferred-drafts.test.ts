@@ -3,11 +3,11 @@
 import { expect, test, vi } from "vitest";
 import { OfflineCluster } from "./testing/offline-cluster.ts";
 
-async function busyPhone() {
+async function busyPhone(writes = 32) {
   const cluster = await OfflineCluster.withServers(1, 0);
   const phone = await cluster.light();
   const notes = phone.store.bucket<number>("notes");
-  await Promise.all([notes.put("first", 0), cluster.pass(10)]);
+  for (let i = 0; i < writes; i++) await Promise.all([notes.put("first", i), cluster.pass(10)]);
   return { cluster, phone, notes };
 }
 
@@ -20,15 +20,19 @@ test("writes that follow each other on a fast link do not save their drafts", as
 });
 
 test.each([
-  ["reload", 0],
-  ["crash", 100],
-] as const)("a busy page whose link goes silent keeps its write in a %s after %i ms", async (end, waitMs) => {
-  const { cluster, phone, notes } = await busyPhone();
-  await cluster.setOffline(phone, true, 0);
-  notes.put("last", 1).catch(() => undefined);
-  expect(phone.store.unspread.current).toBe(1);
-  await cluster.pass(waitMs);
-  await cluster[end](phone);
-  await cluster.setOffline(phone, false);
-  expect((await cluster.during(cluster.tabs[0]!.store.bucket("notes").get("last"))).value).toBe(1);
-});
+  [32, "reload", 0],
+  [32, "crash", 100],
+  [10, "crash", 1],
+] as const)(
+  "after %i quick writes, a write on a silent link survives a %s after %i ms",
+  async (writes, end, waitMs) => {
+    const { cluster, phone, notes } = await busyPhone(writes);
+    await cluster.setOffline(phone, true, 0);
+    notes.put("last", 1).catch(() => undefined);
+    expect(phone.store.unspread.current).toBe(1);
+    await cluster.pass(waitMs);
+    await cluster[end](phone);
+    await cluster.setOffline(phone, false);
+    expect((await cluster.during(cluster.tabs[0]!.store.bucket("notes").get("last"))).value).toBe(1);
+  },
+);

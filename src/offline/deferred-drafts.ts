@@ -1,7 +1,7 @@
 /**
  * Spares the disk the drafts of a busy page on a fast link. Saving a draft and deleting it a moment later costs as much
- * as the write itself. So while acknowledgements arrive quickly, a new draft is saved only if its call is still in
- * flight after one or two ticks. The first write after a pause, and every write on a slow link, is saved at once.
+ * as the write itself. So during a stream of quick acknowledgements, such as an import, a new draft is saved only if its
+ * call is still in flight after one or two ticks. Writes at a person's pace, and on a slow link, are saved at once.
  */
 
 import type { Millis } from "../core/protocol/identifiers.ts";
@@ -11,6 +11,8 @@ import type { Row } from "./outbox-row.ts";
 const TICK_MS: Millis = 50;
 /** An acknowledgement within this time is quick, and defers the drafts of the same time after it. */
 const QUICK_MS: Millis = 2 * TICK_MS;
+/** This many quick acknowledgements without a pause make a stream. */
+const STREAM_LENGTH = 32;
 
 export class DeferredDrafts {
   readonly #host: HoldsHost;
@@ -20,6 +22,7 @@ export class DeferredDrafts {
   #tick = 0;
   #cancelTick: (() => void) | undefined;
   #quickAt: Millis = -Infinity;
+  #streak = 0;
 
   constructor(host: HoldsHost, save: (row: Row) => void) {
     this.#host = host;
@@ -32,12 +35,14 @@ export class DeferredDrafts {
 
   onAcknowledged({ at }: Row): void {
     const wall = this.#host.wall();
-    if (wall - at < QUICK_MS) this.#quickAt = wall;
+    if (wall - at >= QUICK_MS) return;
+    this.#streak = Math.abs(wall - this.#quickAt) < QUICK_MS ? this.#streak + 1 : 1;
+    this.#quickAt = wall;
   }
 
   /** Returns false if the entry must be saved now. `former` is an earlier draft of the same call. */
   defer(row: Row, former: Row | undefined): boolean {
-    const isBusy = Math.abs(this.#host.wall() - this.#quickAt) < QUICK_MS;
+    const isBusy = this.#streak >= STREAM_LENGTH && Math.abs(this.#host.wall() - this.#quickAt) < QUICK_MS;
     const tick = former === undefined ? this.#tick : this.#rows.get(former);
     if (!isBusy || tick === undefined) return false;
     this.#rows.set(row, tick);
@@ -49,7 +54,7 @@ export class DeferredDrafts {
     this.#rows.delete(row);
   }
 
-  /** Also saves the next drafts at once, until another acknowledgement arrives. */
+  /** Also saves the next drafts at once, until another stream begins. */
   saveAll(): void {
     this.#quickAt = -Infinity;
     this.#cancelTick?.();

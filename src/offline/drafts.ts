@@ -42,21 +42,20 @@ export class Drafts {
     return draft;
   }
 
-  /** Ends a call. If the call has not finished its write, the write is withdrawn, and the result is true. */
-  end(draft: Draft): boolean {
+  /** Ends a call. If the call has not finished its write, the write is withdrawn. */
+  end(draft: Draft): void {
     const calls = this.#calls.get(draft.key) ?? [];
     if (calls.includes(draft)) calls.splice(calls.indexOf(draft), 1);
     if (calls.length === 0) this.#calls.delete(draft.key);
-    return this.withdraw(draft);
+    this.withdraw(draft);
   }
 
-  withdraw(draft: Draft): boolean {
+  withdraw(draft: Draft): void {
     const row = this.#heldRow(draft);
-    if (row === undefined) return false;
+    if (row === undefined) return;
     draft.row = undefined;
     this.#device.outbox.withdraw(row);
     this.planAgain(draft.key);
-    return true;
   }
 
   /** Leaves the write of a call that has run out of time in the outbox. */

@@ -65,8 +65,14 @@ export class BucketDrafts {
    */
   end(ended: readonly (Draft | undefined)[]): Promise<void> | undefined {
     const host = this.#host;
-    if (ended.filter((draft) => draft !== undefined && host.drafts.end(draft)).length === 0) return undefined;
-    return within(host, host.now() + WITHDRAWAL_MS, host.device.flush(), "the device's disk").catch(() => undefined);
+    const { device, drafts } = host;
+    // The write stays counted until the call ends, so that `unspread` does not report it as saved before its error.
+    const isHeld = ended.some((draft) => draft?.row !== undefined && device.outbox.holds.isOwn(draft.row));
+    const uncount = isHeld ? device.outbox.countCall() : undefined;
+    for (const draft of ended) if (draft !== undefined) drafts.end(draft);
+    return (
+      uncount && within(host, host.now() + WITHDRAWAL_MS, device.flush(), "the device's disk").then(uncount, uncount)
+    );
   }
 
   found(address: Key, { set, standing }: Base): Found {
