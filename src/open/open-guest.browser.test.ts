@@ -2,7 +2,10 @@
 
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { GuestStoreOptions } from "../api.ts";
+import { DeviceDatabase } from "../browser/device-database.ts";
+import { linkDisk } from "../offline/link-disk.ts";
 import { issueGrant, personOfUser } from "../wire/grant.ts";
+import { takeCouriers } from "./couriers.ts";
 import { forgetCluster } from "./forget-cluster.ts";
 import { updateKeyring } from "./guest-database.ts";
 import { openStore } from "./open-store.ts";
@@ -121,4 +124,13 @@ test("a page whose user signs out while it is away is signed out when it is rest
   await (await open(grant, { shared: false })).signOut();
   transition("pageshow");
   await expect.poll(() => away.status).toMatchObject({ state: "closed", signedOut: true });
+});
+
+test("forgetCluster reports a link's unsent write as lost", async () => {
+  const grant = grantOf("a");
+  const person = (await open(grant)).status.person!;
+  const disk = linkDisk(new DeviceDatabase(cluster, person), "terms", () => false);
+  await disk.write([["outbox/notes/a", { write: {}, isStored: false }]], false).finally(() => disk.close());
+  takeCouriers(cluster);
+  expect(await forgetCluster(cluster)).toMatchObject({ handedOver: false });
 });
