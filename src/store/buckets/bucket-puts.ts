@@ -121,6 +121,8 @@ export function bucketPuts<Value>(steps: PutSteps<Value>) {
 
   const put = (forms: KeyForms, plain: Uint8Array | null, asked: Write, turn?: Turn): Promise<BucketPutResult> => {
     const writeTo = async (address: Key, value: Uint8Array | null, own: Write) => {
+      // A guest may have lost its right, and with it its draft, while the call waited for its turn.
+      host.guest()?.assertAllowed("write", address);
       if (own.context !== undefined) return write(address, value, own);
       const result = own.draft && (await writeFollowed(address, value, own));
       if (result !== undefined) return result;

@@ -56,6 +56,8 @@ export class Creation<Value> {
   async #write(address: Key, value: Uint8Array, draft: Draft | undefined, named: NamedCreation | undefined) {
     const [steps, given] = [this.#steps, this.#given];
     const { host } = steps;
+    // A guest may have lost its right, and with it its draft, while the call waited for its turn.
+    host.guest()?.assertAllowed("write", address);
     const ownId = named && host.ids().common(named.operation);
     for (let tries = 1; ; tries++) {
       const { read, endsAt } = steps.timesOfTry(given);

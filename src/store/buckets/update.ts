@@ -71,6 +71,8 @@ export class Update<Value> {
   ): Promise<{ value: Value; result: BucketPutResult }> {
     const [steps, named] = [this.#steps, this.#named(address)];
     const { host, versions } = steps;
+    // A guest may have lost its right, and with it its draft, while the call waited for its turn.
+    host.guest()?.assertAllowed("write", address);
     for (let tries = 1; ; tries++) {
       const { read, endsAt } = steps.timesOfTry(given);
       const mayShortcut = tries === 1 && named === undefined;
