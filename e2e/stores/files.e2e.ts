@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { expect, test } from "../../playwright/index.ts";
-import type * as filesModule from "../../src/files.ts";
+import * as filesModule from "../../src/files.ts";
 import { briefLaunch } from "../support/browser.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
@@ -20,9 +20,12 @@ test.use({
   launchOptions: briefLaunch(`--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1`),
 });
 
-test("a file goes from a member to a page on plain HTTP and back, and survives a reload", async ({ tabring }) => {
+test.beforeAll(async () => {
   const entryPoints = [fileURLToPath(new URL("../../src/files.ts", import.meta.url))];
   await build({ entryPoints, bundle: true, globalName: "bundle", outfile: join(TEST_PAGES, "files.js") });
+});
+
+test("a file goes from a member to a page on plain HTTP and back, and survives a reload", async ({ tabring }) => {
   const link = Object.assign(new URL(tabring.link), { hostname: PLAIN_HOST }).href;
   const [ada, phone] = [await tabring.device("ada"), await tabring.device("phone", { link })];
   await tabring.online();
@@ -46,4 +49,39 @@ test("a file goes from a member to a page on plain HTTP and back, and survives a
   const text = await ada.evaluate(async (store) => (await bundle.files(store, "photos").get("copy"))?.text());
   expect(text === TEXT).toBe(true);
   expect([...ada.errors, ...phone.errors]).toEqual([]);
+});
+
+test("a guest reads its files after an offline reload, and a page without `files` sends its replacement", async ({
+  tabring,
+}) => {
+  const { store: server } = tabring.server;
+  await server.setRole("writer", { write: ["/"] });
+  const photos = filesModule.files(server, "photos");
+  await photos.put("shown", new Blob([TEXT]));
+  const phone = await tabring.device("phone", { link: await tabring.guestLink({ role: "writer" }) });
+  const reload = async () => {
+    await phone.page.reload();
+    await phone.page.addScriptTag({ url: "/files.js" });
+  };
+  const put = (text: string) =>
+    phone.evaluate((store, content) => bundle.files(store, "photos").put("own", new Blob([content])), text);
+  const read = (name: string) =>
+    phone.evaluate(async (store, file) => (await bundle.files(store, "photos").get(file))?.text(), name);
+  await reload();
+  await tabring.online();
+  await read("shown");
+  expect(await put("first")).toMatchObject({ reached: true });
+  expect(await phone.evaluate((store) => store.unspread.current)).toBe(0);
+
+  await phone.setOffline(true);
+  expect(await put(`${TEXT}!`)).toMatchObject({ reached: false, local: true });
+  await reload();
+  expect([(await read("shown")) === TEXT, (await read("own")) === `${TEXT}!`]).toEqual([true, true]);
+  expect(await (await photos.get("own"))?.text()).toBe("first");
+
+  await phone.page.reload();
+  await phone.setOffline(false);
+  await expect.poll(() => phone.evaluate((store) => store.unspread.current), { timeout: 60_000 }).toBe(0);
+  expect((await (await photos.get("own"))?.text()) === `${TEXT}!`).toBe(true);
+  expect([(await photos.versions("own")).length, phone.errors]).toEqual([1, []]);
 });
