@@ -11,6 +11,7 @@ export const applicationPoints = [
   "old tab runs beside a new tab",
   "page asks for another person's key",
   "page crashes with a write in flight",
+  "page imports a stream of writes",
   "page is closed with a write in flight",
   "person follows another with unsent writes",
   "sign-out discards writes",

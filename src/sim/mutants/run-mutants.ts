@@ -1,12 +1,13 @@
 /**
  * `npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10]`
- * `[--tables] [--guests] [--splits] [--archive] [--budget SECONDS] [--changed-since REF]`
+ * `[--tables] [--guests] [--splits] [--archive] [--application] [--budget SECONDS] [--changed-since REF]`
  *
  * Tests the checkers: runs each mutant until a seed fails, `jobs` mutants at a time (by default one for each
  * core), each in its own copy of the source. The exit code is 1 if a mutant is not caught. Most mutants run
  * with all seeds from `first`, some only with the seeds of their theme (`focused-faults.ts`) or with one
  * scenario. `seeds-max` limits the number of seeds for each; quick ones come first (`quick-first.ts`).
- * `--tables`, `--guests`, `--splits` and `--archive` run only that topic's mutants. Each names its scenario or seed.
+ * `--tables`, `--guests`, `--splits`, `--archive` and `--application` run only that topic's mutants. Each names its
+ * scenario or seed.
  *
  * `--budget` stops after that time, and gives no mutant more than a tenth of it or a minute, whichever is longer. A
  * mutant whose time runs out is reported as unsettled, which is not a failure. `--changed-since` runs the mutants of
@@ -18,6 +19,7 @@
 
 import { availableParallelism } from "node:os";
 import { type ThemeName, seedsOfTheme } from "../faults/focused-faults.ts";
+import { applicationMutants } from "./application-mutants.ts";
 import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
@@ -52,10 +54,10 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
 
 const line = new CommandLine(
   "npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10] " +
-    "[--tables] [--guests] [--splits] [--archive] [--budget SECONDS] [--changed-since REF]",
+    "[--tables] [--guests] [--splits] [--archive] [--application] [--budget SECONDS] [--changed-since REF]",
   process.argv.slice(2),
   {
-    flags: ["json", "tables", "guests", "splits", "archive"],
+    flags: ["json", "tables", "guests", "splits", "archive", "application"],
     values: ["first", "seeds-max", "jobs", "control", "only", "budget", "changed-since"],
   },
 );
@@ -183,6 +185,7 @@ const ofTopics = [
   ...(line.has("guests") ? guestMutants : []),
   ...(line.has("splits") ? splitMutants : []),
   ...(line.has("archive") ? archiveMutants : []),
+  ...(line.has("application") ? applicationMutants : []),
 ];
 // Each seed that catches a mutant is run on the unchanged source anyway, so a short run saves the time of these.
 const control = ofTopics.length > 0 || budgetMs < Infinity ? [] : quickFirst(firstSeed, controlSeeds);

@@ -11,6 +11,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
+import { applicationMutants } from "./application-mutants.ts";
 import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { combinedMutants } from "./combined-mutants.ts";
@@ -56,6 +57,7 @@ export const mutants = [
   ...splitMutants,
   ...combinedMutants,
   ...archiveMutants,
+  ...applicationMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */

@@ -6,6 +6,9 @@ import { WRITES_PER_KEY_MAX } from "./kinds.ts";
 import { type KeyPlan, keyOf } from "./plan.ts";
 import type { World } from "./world.ts";
 
+const IMPORT_WRITES = 60;
+const IMPORT_MS = 1_000;
+
 type Action = (world: World, browser: Browser, app: Application) => void | Promise<void>;
 
 export const ACTIONS: readonly Action[] = [
@@ -15,6 +18,7 @@ export const ACTIONS: readonly Action[] = [
   writeInARow,
   writeInARow,
   writeMany,
+  importSometimes,
   read,
   read,
   follow,
@@ -40,9 +44,25 @@ function write(world: World, browser: Browser, app: Application): Promise<void> 
   const key = pickKey(world, app);
   if (key === undefined || key.owner !== undefined || !world.prng.chance(0.3))
     return key && writeKey(world, browser, app, key);
-  const fresh = keyOf(key.kind, `fresh-${world.keys.length}`);
-  world.keys.push(fresh);
-  return writeKey(world, browser, app, fresh);
+  return writeKey(world, browser, app, freshKey(world, key));
+}
+
+function freshKey({ keys }: World, { kind }: KeyPlan): KeyPlan {
+  keys.push(keyOf(kind, `fresh-${keys.length}`));
+  return keys.at(-1)!;
+}
+
+/** A page whose writes are acknowledged in a steady stream saves them later than other pages do. */
+async function importSometimes(world: World, browser: Browser, app: Application): Promise<void> {
+  const like = pickKey(world, app);
+  if (like === undefined || !["plain", "record", "counter"].includes(like.kind) || !world.prng.chance(0.15)) return;
+  const keys = [0, 1, 2, 3].map(() => freshKey(world, like));
+  const startedAt = world.clock.now();
+  for (let n = 0; n < IMPORT_WRITES; n++) {
+    if (app.isOver || world.clock.now() - startedAt > IMPORT_MS) return;
+    await writeKey(world, browser, app, keys[n % keys.length]!);
+  }
+  world.history.reached("page imports a stream of writes");
 }
 
 async function writeKey(world: World, browser: Browser, app: Application, key: KeyPlan): Promise<void> {

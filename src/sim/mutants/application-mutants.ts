@@ -1,0 +1,74 @@
+/** Deliberate bugs in the cache, the outbox, files and sign-outs. Each names a seed of the workload "application". */
+
+import { type Mutant, mutantsIn } from "./mutants.ts";
+
+const by = (seed: number, ...caughtBy: Mutant["caughtBy"]) => ({
+  caughtBy,
+  combination: { workloads: "application", seed },
+});
+
+export const applicationMutants = mutantsIn<Mutant>({
+  "offline/outbox.ts": {
+    "draft-stays-in-memory": {
+      trap: "A write that the page has shown is lost in a reload on a silent link.",
+      bug: "A write reaches the device's disk only when its call gives up on the network.",
+      ...by(1, "no-lost-write", "unspread"),
+      find: "this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });",
+    },
+  },
+  "store/buckets/update.ts": {
+    "unknown-key-counts-as-empty": {
+      trap: "A phone that never read a list hides its items.",
+      bug: "An update of a key that the device does not know is an ordinary write.",
+      ...by(1, "no-guess"),
+      find: 'found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true)',
+      replace: "false",
+    },
+  },
+  "offline/cluster-contact.ts": {
+    "one-server-is-no-quorum": {
+      trap: "With one server and guests, nothing is ever saved.",
+      bug: "The outbox waits for W copies although only one node stores data.",
+      ...by(1, "drained"),
+      find: "Math.min(view.parameters.w, this.presentHolders)",
+      replace: "view.parameters.w",
+    },
+  },
+  "offline/outbox-delivery.ts": {
+    "client-waits-for-its-own-links": {
+      trap: "An outbox never drains behind a firewall.",
+      bug: "A light client counts its own links, although its server can reach the quorum.",
+      ...by(1, "drained"),
+      find: "Math.max(reachable, contact.presentHolders)",
+      replace: "reachable",
+    },
+  },
+  "offline/file-sending.ts": {
+    "manifest-overtakes-its-chunks": {
+      trap: "A file is listed and counts as saved, but neither version can be read.",
+      bug: "The manifest is sent without waiting for the chunks.",
+      ...by(1, "files"),
+      find: "await this.#sendAll(record, onSent, signal);\n    // A collector",
+      replace: "this.#sendAll(record, onSent, signal).catch(() => undefined);\n    // A collector",
+    },
+  },
+  "store/access/guest.ts": {
+    "links-share-one-cache": {
+      trap: "A pupil's link shows what a teacher's link has read.",
+      bug: "All shared links of a browser use one cache and outbox, even before their rights are known.",
+      ...by(1, "no-leak", "guest-rights"),
+      find: "if (grant.person !== undefined) return disk;",
+      replace: "if (grant.text !== undefined) return disk;",
+      also: [{ file: "store/access/guest.ts", find: 'this.credentials.kind === "user-login"', replace: "true" }],
+    },
+  },
+  "store/access/personal-data.ts": {
+    "sign-out-discards-unsent-writes": {
+      trap: "Signing out in a tunnel loses writes.",
+      bug: "A sign-out always behaves as with `discardUnsent`.",
+      ...by(1, "no-lost-write", "unspread"),
+      find: "const { discardUnsent = false,",
+      replace: "const discardUnsent = true;\n    const {",
+    },
+  },
+});
