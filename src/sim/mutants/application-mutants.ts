@@ -59,7 +59,13 @@ export const applicationMutants = mutantsIn<Mutant>({
       ...by(1, "no-leak", "guest-rights"),
       find: "if (grant.person !== undefined) return disk;",
       replace: "if (grant.text !== undefined) return disk;",
-      also: [{ file: "store/access/guest.ts", find: 'this.credentials.kind === "user-login"', replace: "true" }],
+      also: [
+        {
+          file: "store/access/guest.ts",
+          find: "get mayUseDevice(): boolean {",
+          replace: "get mayUseDevice(): boolean {\n    if (this.person) return true;",
+        },
+      ],
     },
   },
   "store/access/personal-data.ts": {

@@ -23,6 +23,7 @@ import { World } from "./world.ts";
 const PAUSES_MS = [0, 0, 1, 3, 10, 30, 30, 100, 200, 200, 500, 1_500, 4_000];
 /** The ring continues without a member that it misses for this long. */
 const DORMANT_MS = 25_000;
+const FILE_READ_MS = 250;
 const TIMELINE_LINES = 120;
 
 // Node warns of a page with more than ten documents, because each listens for the store to close.
@@ -120,9 +121,13 @@ async function setUp(world: World): Promise<Browser[]> {
 }
 
 /** Whenever a server lists a file, its content must be complete. */
-async function checkFile({ keys, history }: World, server: Application, address: string): Promise<void> {
+async function checkFile({ keys, history, plan }: World, server: Application, address: string): Promise<void> {
   const key = keys.find((each) => each.address === address && each.kind === "file");
+  const startedAt = history.now();
   const reading = key && (await server.read(key));
+  // A read waits for missing chunks. Only an absent member gives it another reason to be slow.
+  if (history.now() - startedAt > FILE_READ_MS && plan.browsers.every(({ type }) => type !== "member"))
+    history.fail("files", `${server.visit.name} has listed ${address} before its content arrived`, key);
   if (reading instanceof Error)
     history.fail("files", `${server.visit.name} lists ${address}, but: ${String(reading)}`, key);
 }
