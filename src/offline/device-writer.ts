@@ -24,6 +24,8 @@ export class DeviceWriter {
   readonly #clock: Pick<Clock, "after">;
   readonly #makeRoom: () => void;
   readonly #changes = new Map<string, Change>();
+  /** The changes of the transactions in flight. */
+  readonly #writing = new Set<[string, Change][]>();
   #disk: Disk | undefined;
   #cancelTimer: (() => void) | undefined;
   #next: Promise<void> | undefined;
@@ -91,6 +93,8 @@ export class DeviceWriter {
 
   /** Starts writing the pending changes within the current task, because the page may be gone afterwards. */
   close(): void {
+    // These complete after the page has gone, and the other tabs would never hear of them.
+    for (const changes of this.#writing) this.#announce(changes);
     const changes = this.#take();
     if (changes.length > 0) {
       const writing = this.#disk?.write(changes.map(entryOf), false);
@@ -112,10 +116,13 @@ export class DeviceWriter {
     this.#isStrict = false;
     if (disk === undefined) throw new Error("the database is closed or was deleted");
     if (changes.length === 0) return;
+    this.#writing.add(changes);
     try {
       await disk.write(changes.map(entryOf), isStrict);
     } catch {
       await this.#commitNeeded(disk, changes, isStrict);
+    } finally {
+      this.#writing.delete(changes);
     }
     this.#announce(changes);
   }

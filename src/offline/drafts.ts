@@ -48,6 +48,7 @@ export class Drafts {
     if (calls.includes(draft)) calls.splice(calls.indexOf(draft), 1);
     if (calls.length === 0) this.#calls.delete(draft.key);
     this.withdraw(draft);
+    draft.uncount?.();
   }
 
   withdraw(draft: Draft): void {
@@ -200,7 +201,9 @@ export class Drafts {
       earlier.flatMap((call) => this.#heldRow(call) ?? []),
     );
     draft.row = row !== undefined && outbox.hold(row, former) ? row : undefined;
-    if (draft.row === undefined && former !== undefined) outbox.withdraw(former);
+    if (draft.row !== undefined || former === undefined) return;
+    draft.uncount ??= outbox.countCall();
+    outbox.withdraw(former);
   }
 
   #planned({ key, planner, at, row: former }: Draft, earlier: readonly Row[]): Row | undefined {

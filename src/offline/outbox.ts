@@ -240,6 +240,7 @@ export class Outbox {
   }
 
   #replace(key: Key, old: readonly Row[], row?: Row): void {
+    const wasAnnounced = old.some((each) => each.operation !== row?.operation && this.isAnnounced(each));
     for (const each of old) {
       const name = nameOf(each);
       this.#drop(each);
@@ -248,6 +249,8 @@ export class Outbox {
       else this.#writer.set(name, { isAnnounced: true });
     }
     if (row !== undefined) this.#add(row);
+    // Other tabs must hear of the entries that remain before they hear of the removal, or they would count none.
+    if (wasAnnounced && this.#unannounced.size > 0) this.#announce();
     this.#recount();
     this.#changed([key]);
   }
