@@ -18,6 +18,7 @@ import type { Environment } from "./protocol/environment.ts";
 import type { Millis, NodeId } from "./protocol/identifiers.ts";
 import type { Message } from "./protocol/message.ts";
 import type { ClientRequests } from "./requests/client-requests.ts";
+import type { ProtocolRange } from "./protocol/protocol-versions.ts";
 
 interface NodeParts {
   readonly detector: FailureDetector;
@@ -58,8 +59,8 @@ export class MemberAccess {
     this.sessions = new GuestSessions(env, this.lists, detector, {
       wall,
       // The overlay is not told, because transports count guests' links separately from those that members need.
-      link: (node) => {
-        detector.onConnected(node);
+      link: (node, protocol) => {
+        detector.onConnected(node, protocol);
         detector.onLightHello(node);
       },
       changed: (node, rights) => this.#follows.onRights(node, rights),
@@ -92,13 +93,13 @@ export class MemberAccess {
   }
 
   /** A link to a peer with a guest's id has come up. */
-  onConnected(node: NodeId, pass: GuestPass | undefined): void {
+  onConnected(node: NodeId, pass: GuestPass | undefined, protocol?: ProtocolRange): void {
     // The new link may present another grant, so nothing of an earlier link carries over.
     this.#parts.detector.onLost(node);
     this.sessions.onLost(node);
     if (pass === undefined || pass.person !== personIn(node)) return this.#env.emit({ kind: "disconnect", peer: node });
     this.lists.activate();
-    this.sessions.onConnected(node, pass);
+    this.sessions.onConnected(node, pass, protocol);
   }
 
   onTick(): void {

@@ -17,6 +17,7 @@ import { type GuestPass, type GuestRefusal, type LinkedGuest, expiryOfGrant } fr
 import type { ListReplication } from "./list-replication.ts";
 import { Rights } from "./rights.ts";
 import { limitsOf } from "./role.ts";
+import type { ProtocolRange } from "../protocol/protocol-versions.ts";
 
 /** Closing a link drops its queued messages, so a refusal needs this time to reach the guest. */
 const REFUSED_MS: Millis = 1_000;
@@ -29,7 +30,7 @@ export interface Guest {
 }
 
 type Session = { readonly node: NodeId; readonly pass: GuestPass } & (
-  | { readonly state: "waiting" }
+  | { readonly state: "waiting"; readonly protocol: ProtocolRange | undefined }
   | { readonly state: "admitted"; readonly rights: Rights; readonly entry: RoleEntry }
   | { readonly state: "refused"; readonly why: GuestRefusal; readonly at: Millis }
 );
@@ -37,7 +38,7 @@ type Session = { readonly node: NodeId; readonly pass: GuestPass } & (
 export interface SessionActions {
   wall(): Millis;
   /** Introduces the guest's link to the rest of the node, as that of a light client. */
-  link(node: NodeId): void;
+  link(node: NodeId, protocol: ProtocolRange | undefined): void;
   /** The guest's rights have changed or, if undefined, ended. */
   changed(node: NodeId, rights: Rights | undefined): void;
 }
@@ -75,8 +76,8 @@ export class GuestSessions {
       .map(({ node, pass: { person, role, scopes, grant } }) => ({ node, person, role, scopes, grant }));
   }
 
-  onConnected(node: NodeId, pass: GuestPass): void {
-    const session = { node, pass, state: "waiting" } as const;
+  onConnected(node: NodeId, pass: GuestPass, protocol?: ProtocolRange): void {
+    const session = { node, pass, protocol, state: "waiting" } as const;
     this.#sessions.set(node, session);
     this.#decide(session);
   }
@@ -124,7 +125,7 @@ export class GuestSessions {
       this.#sessions.set(node, { node, pass, state: "admitted", rights, entry: verdict });
     }
     this.#env.note({ what: "guest", peer: node, verdict: typeof verdict === "string" ? verdict : "admitted" });
-    if (session.state === "waiting") return this.#node.link(node);
+    if (session.state === "waiting") return this.#node.link(node, session.protocol);
     this.sendStanding(node);
     this.#node.changed(node, this.admitted(node)?.rights);
   }

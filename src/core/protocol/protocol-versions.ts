@@ -17,10 +17,11 @@
  *       knows of tables (`membership/acquaintance.ts`); dormant members (`membership/dormant-entries.ts`); `label` and
  *       `dormantAfterMs` in a member's entry; routing and liveness gossip in large rings (`overlay/overlay.ts`);
  *       guests, roles and revocations (`access/`)
+ *   5   messages with one large record may exceed 16 MiB; roles match every Unicode spelling of a name
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
- * nodes send each other, including the JSON inside table and access messages, belongs to version 5. The first such
- * change raises PROTOCOL_VERSION and adds its line above. `sim/older-builds` has a recorded build of each version.
+ * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
+ * to its line above. `sim/older-builds` has a recorded build of each frozen version.
  */
 
 import type { NodeId } from "./identifiers.ts";
@@ -28,7 +29,7 @@ import { type View, isGone, memberOf } from "../membership/membership.ts";
 import type { Message, RoutableMessage } from "./message.ts";
 
 /** The newest version that this build reads and writes. */
-export const PROTOCOL_VERSION = 4;
+export const PROTOCOL_VERSION = 5;
 /** The oldest version that this build reads. Older peers are rejected with an error that names both ranges. */
 export const PROTOCOL_MIN = 1;
 
@@ -93,7 +94,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "follow-renewed": [4],
   "follow-version": [4],
   "follow-end": [4],
-  "access-message": [4],
+  "access-message": [4, 5],
   "channel-message": [3],
   "table-message": [3],
   "light-hello": [2],
