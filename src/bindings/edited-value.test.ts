@@ -1,7 +1,8 @@
-/** Tests the value behind `useValue` on a link that has gone silent. */
+/** Tests the value behind `useValue` on a link that has gone silent, and with callers that mutate it. */
 
-import { expect, test } from "vitest";
-import { guestRoom, notes, subscribed } from "../store/buckets/testing/guest-room.ts";
+import { expect, onTestFinished, test } from "vitest";
+import { record } from "../crdt.ts";
+import { READER, guestRoom, notes, subscribed } from "../store/buckets/testing/guest-room.ts";
 import { type Edit, EditedValue } from "./edited-value.ts";
 
 const EDITS: Record<string, Edit<string>[]> = {
@@ -48,4 +49,53 @@ test("typing on a slow link sends few writes, and every edit resolves", async ()
   expect([(await notes(member).get("a")).values, ada.unspread.current]).toEqual([[text], 0]);
   expect(others).toEqual(others.toSorted());
   expect(sent).toBeLessThan(15);
+});
+
+type List = { items: string[] };
+
+async function shownList() {
+  const room = await guestRoom();
+  await room.member.bucket("notes").put("a", { items: ["tea"] });
+  const edited = new EditedValue<List>(room.ada, "notes", "a", new Set(), undefined);
+  const rendered: string[] = [];
+  onTestFinished(edited.shown.subscribe((list) => rendered.push(String(list?.items))));
+  await room.cluster.pass(500);
+  return { ...room, ...edited, rendered, list: edited.shown.current! };
+}
+
+test.each([
+  ["a copy of it", (list: List) => ({ ...list })],
+  ["the same object", (list: List) => list],
+])("a shown value that is mutated and saved as %s is rendered", async (_, copy) => {
+  const { shown, edit, rendered, list } = await shownList();
+  list.items.push("milk");
+  const saving = edit(copy(list));
+  expect([rendered.at(-1), shown.current === list]).toEqual(["tea,milk", false]);
+  await saving;
+});
+
+test("a mutation reaches neither other live values, nor an updater, nor the value shown after a refusal", async () => {
+  const { ada, shown, edit, list, setRole } = await shownList();
+  list.items.push("milk");
+  expect(ada.bucket("notes").live("a").current).toEqual({ items: ["tea"] });
+  const saving = edit((old) => ({ items: [...old!.items, "jam"] }));
+  expect(shown.current).toEqual({ items: ["tea", "jam"] });
+  await saving;
+  await setRole(READER);
+  shown.current!.items.push("milk");
+  await expect(edit({ ...shown.current! })).rejects.toMatchObject({ name: "AccessError" });
+  expect(shown.current).toEqual({ items: ["tea", "jam"] });
+});
+
+test("the live values and lists behind the other hooks render a mutated value that is saved", async () => {
+  const { ada, cluster } = await shownList();
+  for (const bucket of [ada.bucket<List>("notes"), ada.bucket("notes", record<List>())]) {
+    const [value, all] = [subscribed(bucket.live("a")), subscribed(bucket.live())];
+    await cluster.pass(500);
+    const [list, entries] = [value.current!, all.current];
+    for (const each of [list, entries[0]!.value]) each.items.push("milk");
+    await bucket.put("a", { ...list });
+    expect([value.current, all.current[0]!.value]).toEqual([list, list]);
+    expect([value.current === list, all.current === entries, all.current[0] === entries[0]]).not.toContain(true);
+  }
 });

@@ -28,6 +28,8 @@ export class EditedValue<Value> {
   readonly #stored: Live<Value | undefined>;
   readonly #writes: Set<Promise<void>>;
   readonly #login: LoginWatch | undefined;
+  /** The shown value as JSON. The page gets a copy, which it may mutate before it saves it. */
+  #text: string | undefined;
   /** The number of edits whose writes have not settled. */
   #edits = 0;
   #unsaved: { readonly value: Value | undefined } | undefined;
@@ -41,14 +43,16 @@ export class EditedValue<Value> {
     this.#key = key;
     this.#writes = writes;
     const stored = (this.#stored = this.#bucket.live(key));
-    this.shown = new LiveSource(stored.current, stored.state, () => stored.subscribe(() => this.#show()));
+    this.#text = JSON.stringify(stored.current);
+    this.shown = new LiveSource(this.#copyOfShown(), stored.state, () => stored.subscribe(() => this.#show()));
     this.shown.emptyOnSignOut(extensionHost(store, "useValue").over, undefined);
   }
 
   readonly edit = async (edit: Edit<Value>): Promise<BucketPutResult> => {
     const change = typeof edit === "function" ? (edit as (value: Value | undefined) => Value) : undefined;
     // Reject a value that cannot be stored here, so that it is never shown and replaces no other edit.
-    const value = edit === undefined ? undefined : copyOf(change ? change(this.#copyOfShown()) : (edit as Value));
+    const before = change && this.shown.current !== undefined ? this.#copyOfShown() : undefined;
+    const value = edit === undefined ? undefined : copyOf(change ? change(before) : (edit as Value));
     this.#edits++;
     this.#unsaved = { value };
     this.#show();
@@ -89,15 +93,25 @@ export class EditedValue<Value> {
   }
 
   #copyOfShown(): Value | undefined {
-    const { current } = this.shown;
-    return current === undefined ? undefined : copyOf(current);
+    return this.#text === undefined ? undefined : (JSON.parse(this.#text) as Value);
   }
 
   #show(): void {
     const value = this.#unsaved === undefined ? this.#stored.current : this.#unsaved.value;
-    const { current } = this.shown;
+    const [{ current }, text] = [this.shown, JSON.stringify(value)];
     // An equal value keeps its identity. Otherwise an effect that saves its own dependency would loop forever.
-    this.shown.set(JSON.stringify(value) === JSON.stringify(current) ? current : value, this.#stored.state);
+    const isSame = text === this.#text && isUnchanged(current, text);
+    this.#text = text;
+    this.shown.set(isSame ? current : this.#copyOfShown(), this.#stored.state);
+  }
+}
+
+function isUnchanged(shown: unknown, text: string | undefined): boolean {
+  try {
+    return JSON.stringify(shown) === text;
+  } catch {
+    // The page has added a cycle or a BigInt.
+    return false;
   }
 }
 

@@ -191,3 +191,21 @@ test("a query of an index follows items that enter, move and leave, and is empti
   expect(await sell("hamlet", 2, "bob")).toBe("live 1");
   expect([await after(store.dropTable("seats")), live.error]).toEqual(["offline", expect.any(NoTableError)]);
 });
+
+test("an item or a result that the page has mutated is rendered anew when the change is saved", async () => {
+  const { cluster, store, sell } = await open();
+  await sell(1);
+  const live = hamlet(store);
+  follow(live);
+  await cluster.pass(500);
+  const [seat] = live.current as [Seat];
+  seat.by = "Ada";
+  await store.table<Seat>("seats").put(seat);
+  await cluster.pass(500);
+  const items = live.current as Seat[];
+  expect([items, items[0] === seat]).toEqual([[seat], false]);
+  items.push({ show: "hamlet", seat: 2 });
+  await sell(2);
+  await cluster.pass(500);
+  expect([live.current, live.current === items]).toEqual([items, false]);
+});

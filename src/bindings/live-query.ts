@@ -52,6 +52,7 @@ interface Queries {
 }
 
 const queriesOfTables = new WeakMap<object, Queries>();
+const textsWhenRead = new WeakMap<object, string>();
 
 /**
  * Returns the items that have this partition key as a live value, in sort key order. While it has listeners, it follows
@@ -101,16 +102,17 @@ function newQuery(store: Store, range: QueryRange, name: string, running: Querie
   const known = other?.current.slice(0, range.limit) ?? [];
   const hasMore = other !== undefined && (other.hasMore || other.current.length > range.limit);
   let rest: Omit<QueryResult, "items"> = { hasMore, unreadable: other?.unreadable ?? [] };
+  // The page may mutate the array that it gets, so results are compared with a copy.
+  let before: readonly unknown[] = [...known];
   const show = (state: Live<unknown>["state"], result?: QueryResult, failure?: Error): void => {
     const error = failure?.message === source.error?.message ? source.error : failure;
     if (error !== undefined && error !== source.error) warnAside(range.table.name, error);
     const isGone = error instanceof AccessError || error instanceof NoTableError;
     const next = isGone ? { items: [], hasMore: false, unreadable: [] } : result;
-    const before = source.current;
     const items = next === undefined ? before : reusing(before, next.items);
     const isSame = summaryOf(next ?? rest) === summaryOf(rest) && areSame(items, before);
-    if (!isSame) rest = next ?? rest;
-    source.set(isSame ? before : items, state, false, error);
+    if (!isSame) [before, rest] = [items, next ?? rest];
+    source.set(isSame ? source.current : [...items], state, false, error);
   };
   const source: LiveSource<readonly unknown[]> = new LiveSource<readonly unknown[]>(known, "loading", () => {
     const stopped = new AbortController();
@@ -134,11 +136,18 @@ function summaryOf({ hasMore, unreadable }: Omit<QueryResult, "items">): string 
   return JSON.stringify([hasMore, unreadable.map(({ value }) => value)]);
 }
 
-/** Replaces each item with an equal one from `before`, so that frameworks need not render it again. */
+/**
+ * Replaces each item with an equal one from `before`, so that frameworks need not render it again. An item that the
+ * page has mutated is never reused, because it was rendered with another content.
+ */
 function reusing(before: readonly unknown[], items: readonly unknown[]): unknown[] {
-  const known = new Map(before.map((item) => [textOf(item), item]));
-  known.delete(undefined);
-  return items.map((item) => known.get(textOf(item)) ?? item);
+  const known = new Map(before.map((item) => [textsWhenRead.get(item as object), item]));
+  return items.map((item) => {
+    const text = isPlain(item) ? textOf(item) : undefined;
+    if (text === undefined) return item;
+    textsWhenRead.set(item as object, text);
+    return known.has(text) && textOf(known.get(text)) === text ? known.get(text) : item;
+  });
 }
 
 /** Undefined unless the item is plain JSON. A schema may return other objects, which their JSON does not identify. */
