@@ -101,7 +101,7 @@ import { INTERNALS, type StoreInternals } from "./store/internals.ts";
 import { StoreMembership } from "./store/membership/membership.ts";
 import { type Spares, type StoreHost, type StoreParts, configOf } from "./store/parts.ts";
 import { copyOfDot, copyOfSibling } from "./store/sibling-copies.ts";
-import type { Validator } from "./store/schema.ts";
+import { type Validator, validatorIn } from "./store/schema.ts";
 import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store/status.ts";
 import { StoreTables } from "./store/tables/store-tables.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
@@ -162,7 +162,12 @@ export class TabringStore implements Store {
   readonly #backups = backupCalls(this.#host);
   readonly #over = new AbortController();
   readonly #channels: StoreChannels = new StoreChannels(this.#host, this.#over.signal, () => this.#buckets);
-  readonly #tables = new StoreTables(this.#host, this.#over.signal);
+  #outdated: Pick<StoreStatus, "outdated"> | undefined;
+  readonly #onNewerValue = (): void => {
+    if (this.#outdated === undefined) this.#queueStatus();
+    this.#outdated = { outdated: true };
+  };
+  readonly #tables = new StoreTables(this.#host, this.#over.signal, this.#onNewerValue);
   readonly [EXTENSION_HOST] = this.#channels.extensionHost;
   readonly #buckets = bucketHost(
     this,
@@ -292,12 +297,14 @@ export class TabringStore implements Store {
     name: string,
     options?: TypedBucketOptions<Value, Output, Input>,
   ): Bucket<Output, Input> {
-    const open = (given: object, validator?: Validator) => makeBucket(this.#buckets, name, given, validator);
+    const open = (given: object, validator: Validator | undefined = validatorIn(given, this.#onNewerValue)) =>
+      makeBucket(this.#buckets, name, given, validator);
     // A value type with its own write path, such as `record()`, wraps the bucket, so only its users load that code.
     const wrap = (options as Record<symbol, (...given: unknown[]) => unknown> | undefined)?.[
       Symbol.for("tabring.wrap-bucket")
     ];
-    if (options !== undefined) return (wrap?.(this, open, options, name) ?? open(options)) as Bucket<Output, Input>;
+    if (options !== undefined)
+      return (wrap?.(this, open, options, name, this.#onNewerValue) ?? open(options)) as Bucket<Output, Input>;
     if (!this.#plainBuckets.has(name)) this.#plainBuckets.set(name, makeBucket(this.#buckets, name, undefined));
     return this.#plainBuckets.get(name) as Bucket<Output, Input>;
   }
@@ -486,7 +493,7 @@ export class TabringStore implements Store {
       this.#driver.tables?.status,
     );
     const backlog = { waiting: this.unspread.current, refused: this.refusedWrites.current.length };
-    return plainCopy(this.#parts.guest?.status(status, backlog, closure?.why) ?? status);
+    return plainCopy({ ...(this.#parts.guest?.status(status, backlog, closure?.why) ?? status), ...this.#outdated });
   }
 
   on<Name extends keyof StoreEvents>(

@@ -41,6 +41,11 @@ export interface StoreStatus {
    * nobody or another user, or `forgetCluster` deleted the guest. The store's live values are then empty.
    */
   readonly signedOut?: true;
+  /**
+   * True once this store has met a value that a newer version of the application wrote, and that its schema cannot
+   * read. Ask the user to reload the page. See `docs/schemas.md`.
+   */
+  readonly outdated?: true;
   /** Why this node's disk rejected the most recent record or hint. Undefined if that write succeeded. */
   readonly diskRefusal?: string | undefined;
   /** Why the browser rejected a STUN or TURN server, or WebRTC altogether. Undefined if it did not. */

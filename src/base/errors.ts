@@ -402,18 +402,27 @@ export class SchemaError extends TabringError {
   declare readonly during: "read" | "write";
   /** The invalid value. */
   declare readonly value: unknown;
-  constructor(subject: string, issues: readonly SchemaIssue[], during: "read" | "write", value: unknown) {
+  /** True if the stored value has a newer version than the schema. The page should ask for a reload. */
+  declare readonly newer: boolean;
+  constructor(
+    subject: string,
+    issues: readonly SchemaIssue[],
+    during: "read" | "write",
+    value: unknown,
+    newer = false,
+  ) {
     const shown = issues.slice(0, 3).map(({ path = [], message }) => {
       const place = Array.from(path, (step) => String(typeof step === "object" ? step.key : step)).join(".");
       return (place && `${place}: `) + message;
     });
+    const repair = during === "read" ? "Convert it with `upgrade`, overwrite it or delete it." : "Correct the value.";
     super(
       "schema",
-      `The ${during === "read" ? "stored" : "new"} value of ${subject} does not match the schema ` +
-        `(${shown.join("; ")}). Nothing was changed. ` +
-        (during === "read" ? "Convert it with `upgrade`, overwrite it or delete it." : "Correct the value."),
+      `The ${during === "read" ? "stored" : "new"} value of ${subject} ` +
+        `${newer ? "is from a newer version of the application" : "does not match the schema"} ` +
+        `(${shown.join("; ")}). Nothing was changed. ${newer ? "Reload the page to get the current schema." : repair}`,
     );
-    Object.assign(this, { issues, during, value });
+    Object.assign(this, { issues, during, value, newer });
   }
 }
 

@@ -3,15 +3,18 @@
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import type { Bucket, Store, Table } from "../api.ts";
+import type { Bucket, Schema, Store, Table } from "../api.ts";
 import { add, counter, including, record, setOf } from "../crdt.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import { newSealKey } from "../open/secret.ts";
+import { VersionReader, mergeOf } from "./buckets/versions.ts";
+import { bucketOptions } from "./call-options.ts";
 import { json } from "./json.ts";
 
 let cluster: MemoryCluster;
 let store: Store;
 let other: Store;
+let nodes = 2;
 beforeAll(async () => {
   cluster = await MemoryCluster.of(2);
   [store, other] = [cluster.stores[0]!, cluster.stores[1]!];
@@ -182,4 +185,47 @@ test("asynchronous validators, other objects, and `upgrade` without a schema are
   expect(() => store.bucket("a", { schema: {} as never })).toThrow("must be a Standard Schema");
   expect(() => store.bucket("a", { upgrade })).toThrow("The `schema` for `upgrade` is undefined");
   expect(() => store.table("a", { shema: ZOD } as never)).toThrow("Did you mean `schema`?");
+});
+
+describe.each([
+  ["no version", z.object({ price: z.number() })],
+  ["no version, in Valibot", v.object({ price: v.number() })],
+  ["no version, strictly", z.strictObject({ price: z.number() })],
+  ["no version, strictly in Valibot", v.strictObject({ price: v.number() })],
+  ["version 1", z.object({ version: z.literal(1), price: z.number() })],
+  ["version 2", v.object({ version: v.literal(2), price: v.number() })],
+] as const)("a schema with %s", (name, given) => {
+  const schema = given as Schema<object>;
+
+  test("neither shows, upgrades nor updates a value of version 3, and the store reports it", async () => {
+    const old = await cluster.open(++nodes, true);
+    const prices = old.bucket(name, { schema, upgrade: (stored) => ({ ...(stored as object), version: 2 }) });
+    await run(other.bucket(name).putMany(Object.entries({ bad: { price: "" }, tea: { version: 3, price: 1_000 } })));
+    expect([await failure(prices.get("bad")), old.status.outdated]).toMatchObject([{ newer: false }, undefined]);
+    for (const call of [() => prices.get("tea"), () => prices.update("tea", (tea) => ({ ...tea, price: 12 }))])
+      expect(await failure(call())).toMatchObject({ ...invalid("read"), newer: true });
+    expect(await failure(prices.put("new", { version: 3, price: 1 }))).toMatchObject(invalid("write"));
+    expect(old.status.outdated).toBe(true);
+  });
+});
+
+test("a `version` that the schema accepts, and a number over its maximum, do not mean a newer release", async () => {
+  await run(other.bucket("counted").put("a", { version: 7, votes: 4 }));
+  for (const schema of [z.object({ version: z.number() }), z.looseObject({}), z.record(z.string(), z.unknown())])
+    expect((await run(store.bucket("counted", { schema: schema as Schema }).get("a"))).value).toHaveProperty("version");
+  const few = store.bucket("counted", { schema: z.object({ version: z.number(), votes: z.number().min(0).max(3) }) });
+  expect(await failure(few.get("a"))).toMatchObject({ newer: false });
+});
+
+test("a named merge receives siblings of different ages in the current shape", () => {
+  const most = mergeOf(json<{ title: string }>(), (all) => ({ title: all.map(({ title }) => title).join() }));
+  const rules = { policyOf: () => "merge:most" as const, mergeNamed: () => most };
+  const options = bucketOptions({ schema: ZOD, upgrade } as object);
+  const versions = [{ name: "old" }, { title: "new" }].map((card, at) => ({
+    value: json().encode(card),
+    at,
+    operation: `${at}`,
+  }));
+  const { value } = new VersionReader(rules, "cards", options, undefined).read("cards/a", versions);
+  expect(value).toEqual({ title: "old,new", votes: 0 });
 });

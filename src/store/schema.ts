@@ -4,9 +4,18 @@
  */
 
 import type { Schema, SchemaOptions } from "../api.ts";
-import { SchemaError } from "../base/errors.ts";
-import { FUNCTION, InvalidArgumentError, type Kinds, isPlain, kind, parseArgument } from "../driver/arguments.ts";
+import { SchemaError, type SchemaIssue } from "../base/errors.ts";
+import {
+  FUNCTION,
+  InvalidArgumentError,
+  type Kinds,
+  isPlain,
+  kind,
+  parseArgument,
+  parseOptions,
+} from "../driver/arguments.ts";
 import { isJson } from "./json.ts";
+import { type Accepts, type Fields, hasHigherVersion, unnamedVersion, versionsIn } from "./schema-version.ts";
 
 export const SCHEMA_OPTIONS: Kinds<SchemaOptions> = {
   schema: kind(
@@ -22,37 +31,94 @@ export interface Validator {
   write(subject: string, value: unknown): unknown;
   /** Returns the value to show for a stored one. */
   read(subject: string, stored: unknown): unknown;
+  /**
+   * Returns the function that gives a stored value the current shape, or undefined if it needs none. The function does
+   * not validate, so `read` the value first.
+   */
+  conversionOf?(stored: unknown): ((stored: unknown) => unknown) | undefined;
 }
 
-/** Returns undefined if the options, which are already parsed, have no schema. */
-export function validatorOf({ schema, upgrade }: Partial<SchemaOptions>): Validator | undefined {
+export interface SchemaValidator extends Required<Validator> {
+  readonly accepts: Accepts;
+}
+
+/**
+ * Returns undefined if the options, which are already parsed, have no schema. `onNewer` is called for each stored
+ * value that a newer version of the application has written.
+ */
+export function validatorOf(
+  { schema, upgrade }: Partial<SchemaOptions>,
+  onNewer?: () => void,
+): SchemaValidator | undefined {
   if (upgrade) parseArgument("The `schema` for `upgrade`", schema, SCHEMA_OPTIONS.schema, "Nothing was sent.");
   if (schema === undefined) return undefined;
   const validate = (value: unknown) => synchronous(schema["~standard"].validate(value));
+  const accepts: Accepts = (value, name, field) => {
+    const { [name]: _, ...others } = value;
+    try {
+      const { issues = [] } = validate(field === undefined ? others : { ...others, [name]: field });
+      return !issues.some(({ path: [step = name] = [] }) => (typeof step === "object" ? step.key : step) === name);
+    } catch {
+      // A check in the schema has thrown.
+      return false;
+    }
+  };
+  // Storing the output fixes generated defaults, such as ids. But each read applies the schema again, so an output
+  // that the schema would reject or transform a second time is stored as its input.
+  const storable = (value: unknown, validated: unknown): unknown => {
+    const output = withUnknownFields(value, validated);
+    if (output === value) return value;
+    const again = validate(output);
+    return !again.issues && withUnknownFields(output, again.value) === output ? output : value;
+  };
+  const transformed = (value: unknown): unknown => {
+    const result = validate(value);
+    return result.issues ? undefined : storable(value, result.value);
+  };
   return {
+    accepts,
     write(subject, value) {
       const result = validate(value);
-      if (result.issues) throw new SchemaError(subject, result.issues, "write", value);
-      // Storing the output fixes generated defaults, such as ids. But each read applies the schema again, so an output
-      // that the schema would reject or transform a second time is stored as its input.
-      const output = withUnknownFields(value, result.value);
-      const again = output === value ? result : validate(output);
-      return !again.issues && withUnknownFields(output, again.value) === output ? output : value;
+      const issues = result.issues ?? unnamedVersion(accepts, value, result.value);
+      if (issues) throw new SchemaError(subject, issues, "write", value);
+      return storable(value, (result as { value: unknown }).value);
     },
     read(subject, stored) {
+      const invalid = (issues: readonly SchemaIssue[], isNewer: boolean) => {
+        if (isNewer) onNewer?.();
+        return new SchemaError(subject, issues, "read", stored, isNewer);
+      };
       let [value, result] = [stored, validate(stored)];
+      // An upgrade expects older values, and would convert a newer one a second time.
+      if (result.issues && hasHigherVersion(accepts, stored)) throw invalid(result.issues, true);
+      const isNewer = result.issues !== undefined && unnamedVersion(accepts, stored) !== undefined;
       if (result.issues && upgrade) {
         try {
           value = upgrade(stored);
         } catch (cause) {
-          throw Object.assign(new SchemaError(subject, result.issues, "read", stored), { cause });
+          throw Object.assign(invalid(result.issues, isNewer), { cause });
         }
         result = validate(synchronous(value));
       }
-      if (result.issues) throw new SchemaError(subject, result.issues, "read", stored);
+      if (result.issues) throw invalid(result.issues, isNewer);
+      const unnamed = unnamedVersion(accepts, value, result.value);
+      if (unnamed) throw invalid(unnamed, true);
       return withUnknownFields(value, result.value);
     },
+    conversionOf(stored) {
+      const result = validate(stored);
+      if (result.issues) return upgrade;
+      // A union or a preprocessor can accept an older version, and convert it without `upgrade`.
+      const isRaised = versionsIn(result.value).some(([name, version]) => (stored as Fields)[name] !== version);
+      return isRaised && transformed(stored) !== stored ? transformed : undefined;
+    },
   };
+}
+
+/** Like `validatorOf`, for the options of a bucket as the caller gave them. */
+export function validatorIn(given: Partial<SchemaOptions> | null, onNewer?: () => void): SchemaValidator | undefined {
+  const { schema, upgrade } = given ?? {};
+  return validatorOf(parseOptions("bucket", { schema, upgrade }, SCHEMA_OPTIONS), onNewer);
 }
 
 function synchronous<Result>(result: Result | Promise<Result>): Result {

@@ -6,6 +6,7 @@
 
 import { LatestMap } from "../../base/bounded-map.ts";
 import type { FieldRecord, Seen } from "../../reconcile/field-record.ts";
+import { isWriter } from "./record-upgrade.ts";
 import { type View, viewOf } from "./record-values.ts";
 
 const RECORDS_MAX = 20_000;
@@ -60,7 +61,9 @@ export class LastViews {
           const before = this.#byAddress.get(name);
           this.#calls.set(name, [...callsOf(), (own = { before, ifFailed: before })]);
         }
-        const isRelated = [...(own.before?.seen.keys() ?? [])].some((actor) => record.seen.has(actor));
+        const isRelated = [...(own.before?.seen.keys() ?? [])].some(
+          (actor) => isWriter(actor) && record.seen.has(actor),
+        );
         return isRelated ? withoutFailedWrites(own.before!.view, earlier, record) : undefined;
       },
       wrote: ({ seen }, view) => {

@@ -4,17 +4,18 @@
  */
 
 import type { Bucket, BucketOptions, Codec, SchemaOptions } from "../../api.ts";
-import { FUNCTION, InvalidArgumentError, parseArgument, parseOptions } from "../../driver/arguments.ts";
+import { FUNCTION, InvalidArgumentError, parseArgument } from "../../driver/arguments.ts";
 import { decodeJson } from "../../reconcile/canonical-json.ts";
-import { EMPTY_RECORD, type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
+import { type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
 import { PUT_CHANGES, type PutChanges, entriesOf } from "../../store/buckets/bulk-calls.ts";
 import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CODEC_RUNS } from "../../store/change-traits.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json } from "../../store/json.ts";
-import { SCHEMA_OPTIONS, type Validator, validatorOf } from "../../store/schema.ts";
+import { type Validator, validatorIn } from "../../store/schema.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
 import { LastViews, type ViewCall } from "./last-views.ts";
+import { RecordSchema } from "./record-schema.ts";
 import {
   IMPLIED,
   NOTHING,
@@ -48,6 +49,18 @@ const viewsOfStores = new WeakMap<object, LastViews>();
 
 const showRecord = (record: FieldRecord): Fields => withHistory(shownFields(record), record, () => shownFields(record));
 
+/** The siblings behind each value of `showSiblings`. A write merges them again, once each has the current shape. */
+const siblingsOfValues = new WeakMap<Fields, readonly FieldRecord[]>();
+
+function showSiblings(siblings: readonly FieldRecord[]): Fields {
+  const value = showRecord(siblings.reduce(mergeRecords));
+  siblingsOfValues.set(value, siblings);
+  return value;
+}
+
+const siblingsOf = (stored: Fields | undefined): readonly FieldRecord[] =>
+  stored === undefined ? [] : (siblingsOfValues.get(stored) ?? [historyOf(stored)!]);
+
 export const RECORD_OPTIONS: BucketOptions<Fields> = {
   ...codecOf(plainJson),
   // Override any last-write-wins policy from `setBucket`, which would drop concurrent changes.
@@ -63,7 +76,7 @@ function plainJson(value: unknown): unknown {
   return value;
 }
 
-function codecOf(toJson: (value: Fields) => unknown, showMerged = showRecord) {
+function codecOf(toJson: (value: Fields) => unknown, showMerged = showSiblings) {
   const codec: Codec<Fields> = {
     ...{ [CODEC_RUNS]: actors.newRuns },
     encode: (value) => json().encode(toJson(value)),
@@ -75,16 +88,17 @@ function codecOf(toJson: (value: Fields) => unknown, showMerged = showRecord) {
   };
   return {
     codec,
-    reconcile: (values: readonly Fields[]) => showMerged(values.map((one) => historyOf(one)!).reduce(mergeRecords)),
+    reconcile: (values: readonly Fields[]) => showMerged(values.map((one) => historyOf(one)!)),
   };
 }
 
-/** `open` makes an ordinary bucket of this name in `store`. */
+/** `open` makes an ordinary bucket of this name in `store`. `onNewer` tells the store that its application is outdated. */
 export function recordBucket(
   store: object,
   open: (options: Options, validator?: Validator) => Bucket<Fields>,
   given: Options,
   bucket: string,
+  onNewer?: () => void,
 ): Bucket<Fields> {
   for (const name of ["codec", "reconcile", "policy"] as const)
     if (given[name] !== RECORD_OPTIONS[name])
@@ -93,7 +107,8 @@ export function recordBucket(
   viewsOfStores.set(store, views);
   // The schema is applied here, because the bucket would hand out its results without their history.
   const { schema, upgrade, ...rest } = given as Options & Partial<SchemaOptions>;
-  const validator = validatorOf(parseOptions("bucket", { schema, upgrade }, SCHEMA_OPTIONS));
+  const validator = validatorIn({ schema, upgrade } as Partial<SchemaOptions>, onNewer);
+  const shapes = new RecordSchema(validator, upgrade !== undefined, onNewer);
   const plain: Options = { ...(validator && { unreadable: "report" }), ...rest };
   const addressOf = (key: string): string => `${bucket}/${String(key)}`;
   const toStore = (address: string, value: unknown) => (validator ? validator.write(address, value) : value);
@@ -104,12 +119,22 @@ export function recordBucket(
   };
   // Only a validator is told the key. Siblings are reconciled right after it has seen them, so this is their key too.
   let lastRead = "";
-  const remember = (address: string, record: FieldRecord): Fields => {
-    views.add((lastRead = address), record, viewOf(record));
-    return toShow(address, record);
+  const remember = (address: string, stored: FieldRecord): Fields => {
+    let record = stored;
+    try {
+      return toShow(address, (record = shapes.current(address, stored)));
+    } finally {
+      // The caller also learns of an invalid record, which its next put replaces.
+      views.add((lastRead = address), record, viewOf(record));
+    }
+  };
+  const createdJson = (value: Fields): unknown => {
+    const record = recordFromJson(JSON.parse(JSON.stringify(plainJson(value))))!;
+    const marked = shapes.marked(record);
+    return marked === record ? value : recordToJson(marked);
   };
   const reader = open(
-    { ...plain, ...codecOf(plainJson, (record) => remember(lastRead, record)) },
+    { ...plain, ...codecOf(createdJson, (siblings) => remember(lastRead, shapes.merged(siblings))) },
     { write: toStore, read: (address, value) => remember(address, historyOf(value)!) },
   );
   // A write reads through its own bucket, because the caller has not seen what that read finds.
@@ -125,13 +150,17 @@ export function recordBucket(
     const texts = textsOf("The record", toStore(address, value));
     const call = views.call(address);
     const apply = (stored: Fields | undefined): Fields => {
-      const record = historyOf(stored) ?? EMPTY_RECORD;
+      const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
       const view = call.viewBefore(record) ?? viewOf(record);
-      const names = namesChanged(view, texts);
+      // A put repairs an invalid record as a whole. Fields that it would leave in place may belong to another shape.
+      if (invalid?.names.some((name) => !texts.has(name) && !view.digests.has(name))) throw invalid.error;
+      const names = [
+        ...new Set((invalid ? [view, viewOf(record)] : [view]).flatMap((each) => namesChanged(each, texts))),
+      ];
       // The record may exist although the device does not know it, and a schema's defaults must not hide its fields.
       const defaults = stored === undefined ? names.filter((name) => (value as Fields)[name] === undefined) : [];
       const filled = written(record, view, texts, defaults, guessRank());
-      const next = written(filled, view, texts, without(names, defaults));
+      const next = shapes.marked(written(filled, view, texts, without(names, defaults)));
       // The caller knows its own value, but still not the writes of others that were merged with it.
       const own = new Set([...(view.own ?? []), ...names].filter((name) => texts.has(name)));
       call.wrote(next, { ...viewOfTexts(texts, view.seen), own });
@@ -141,7 +170,7 @@ export function recordBucket(
     return { key, change, call };
   };
 
-  /** What storing the shown value unchanged would write. It differs from the record after an upgrade or a default. */
+  /** What storing the shown value unchanged would write. It differs from the record where a default applies. */
   const unchangedView = (address: string, record: FieldRecord): View | undefined => {
     try {
       return validator && viewOfTexts(textsOf("The record", toStore(address, toShow(address, record))), undefined);
@@ -157,14 +186,15 @@ export function recordBucket(
       const address = addressOf(key);
       const call = views.call(address);
       const apply = (stored: Fields | undefined, isGuess = false): Fields => {
-        const record = historyOf(stored) ?? EMPTY_RECORD;
+        const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
+        if (invalid) throw invalid.error;
         call.viewBefore(record);
         const texts = textsOf("The result of `change`", toStore(address, change(stored && toShow(address, record))));
         const current = viewOf(record);
         const before = (stored && unchangedView(address, record)) ?? current;
         const { names = namesChanged(before, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
         const implied = without(namesChanged(current, texts), names);
-        const upgraded = written(
+        const withDefaults = written(
           record,
           { digests: current.digests, seen: undefined },
           texts,
@@ -175,8 +205,8 @@ export function recordBucket(
         // That includes the fields of a guessed `create`, which would otherwise tie with those of a real one.
         const created = [...record.fields].flatMap(([name, [shown]]) => (shown!.at === IMPLIED ? [name] : []));
         const guessed = isGuess ? without([...new Set([...names, ...created])], change[FIELD_EDIT]?.names ?? []) : [];
-        const filled = written(upgraded, view, texts, guessed, guessRank());
-        const next = written(filled, view, texts, without(names, guessed));
+        const filled = written(withDefaults, view, texts, guessed, guessRank());
+        const next = shapes.marked(written(filled, view, texts, without(names, guessed)));
         // A put that is called next replaces this result, as it would once the update has resolved.
         call.wrote(next, viewOf(next));
         return showRecord(next);

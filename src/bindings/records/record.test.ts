@@ -178,7 +178,7 @@ test("a schema validates and upgrades records, and its upgrade never hides a con
     () => cards(1).update("tent", set({ column: "done" })),
   );
   expect(await card()).toEqual({ title: "New", column: "done", later: 1 });
-  expect(conflictsOf(await card())).toEqual({ title: ["New", "Tent"], column: ["done", "todo"] });
+  expect(conflictsOf(await card())).toEqual({ column: ["done", "todo"] });
   await expect(cards(0).update("tent", set({ title: 1 }))).rejects.toThrow(SchemaError);
   await expect(cards(0).put("tent", { title: 1 })).rejects.toThrow(SchemaError);
   await expect(cards(0).putMany([["tent", { title: 1 }]])).rejects.toThrow(SchemaError);

@@ -159,6 +159,17 @@ export class VersionReader<Value> {
     return validator ? (validator.read(address, value) as Value) : value;
   }
 
+  /** The bytes of each sibling in the current shape, for a named merge. */
+  #upgraded(address: string, live: readonly Version[]): Uint8Array[] {
+    const { codec, validator } = this.#options;
+    return this.unsealed(address, live).map((bytes) => {
+      if (validator?.conversionOf === undefined) return bytes;
+      const stored = codec.decode(bytes.slice());
+      const upgrade = validator.conversionOf(stored);
+      return upgrade === undefined ? bytes : codec.encode(upgrade(stored) as Value).slice();
+    });
+  }
+
   /** The bucket's own options take precedence over the policy from `setBucket`. */
   #merging(address: string): ((live: readonly Version[]) => Value) | "newest" | "last-write-wins" {
     const { policy, reconcile, conflicts } = this.#options;
@@ -170,7 +181,7 @@ export class VersionReader<Value> {
     const name = mergeNameOf(set);
     const merge = name === undefined ? undefined : this.#rules.mergeNamed(name);
     if (merge !== undefined)
-      return (live) => this.#decode(address, merge(withAuthors(this.unsealed(address, live), authorsOf(live))));
+      return (live) => this.#decode(address, merge(withAuthors(this.#upgraded(address, live), authorsOf(live))));
     // Other stores rely on the named merge. Writing on top of the newest value alone would undo their changes.
     if (conflicts === "newest" && name === undefined) return "newest";
     return (live) => {

@@ -1,6 +1,6 @@
 /**
- * Writes that update an item under a schema. The leader does not know the schema, so the caller reads the item,
- * validates the result of the change, and sends the change on condition that the item still has the version that was
+ * Writes that update or test an item under a schema. The leader does not know the schema, so the caller reads the item,
+ * evaluates the write (`shown-item.ts`), and sends it on condition that the item still has the version that was
  * read. If another write came between, it starts again. What is stored is therefore what was validated.
  *
  * A batch starts again as a whole too, so that an error on a later attempt still means that nothing was written.
@@ -21,7 +21,8 @@ import { digestOf } from "../../core/tables/operations.ts";
 import type { FoundItem, ItemWrite, TableResult } from "../../core/tables/table-request.ts";
 import { parseOperation } from "../../driver/request.ts";
 import { successorOf } from "./operation-ids.ts";
-import { type TableHandle, itemToStore, predicted } from "./table-schema.ts";
+import { writeOnShown } from "./shown-item.ts";
+import type { TableHandle } from "./table-schema.ts";
 
 const ATTEMPTS_MAX = 50;
 /** The tables remember no more operations than this either. */
@@ -52,9 +53,12 @@ interface Attempt {
   readonly digest: number;
   /** For each write, the version that was added to it as a condition. */
   readonly versions: readonly (number | undefined)[];
+  /** For each write, what is sent in its place because the stored item differs from the one that reads show. */
+  readonly substitutes: readonly (ItemWrite | undefined)[];
 }
 
-export const isChecked = ({ table, write }: Step): boolean => table.validator !== undefined && write.kind === "update";
+export const isChecked = ({ table, write }: Step): boolean =>
+  table.validator !== undefined && (write.kind === "update" || typeof write.condition === "object");
 
 export class CheckedWrites {
   readonly #attempts = new BoundedMap<string, Attempt>(REMEMBERED_MAX);
@@ -65,15 +69,16 @@ export class CheckedWrites {
     let operation: string | undefined = given === undefined ? undefined : parseOperation(given);
     for (let tries = 1; ; tries++) {
       const earlier = operation === undefined ? undefined : this.#attempts.get(operation);
-      const versions = earlier?.digest === digest ? earlier.versions : await validatedVersions(steps, requests);
+      const { versions, substitutes } = earlier?.digest === digest ? earlier : await evaluated(steps, requests);
       // A generated id contains the latest known log index, which the read has just brought up to date.
       const id: string = (operation ??= requests.newOperation());
-      this.#attempts.set(id, { digest, versions });
-      const writes = steps.map(({ write }, at) =>
-        requests.isBatch
+      this.#attempts.set(id, { digest, versions, substitutes });
+      const writes = steps.map((step, at) => {
+        const write = substitutes[at] ?? step.write;
+        return requests.isBatch
           ? { ...write, readVersion: versions[at] }
-          : { ...write, version: versions[at] ?? write.version },
-      );
+          : { ...write, version: versions[at] ?? write.version };
+      });
       const outcome = await requests.write(writes, id).catch((error: unknown) => {
         if (!(error instanceof OperationReusedError) || earlier?.digest === digest) throw error;
         // The id belongs to another attempt, which a retry must still find here.
@@ -93,24 +98,26 @@ export class CheckedWrites {
   }
 }
 
-/** Returns the version that each update was validated against, unless the caller has named a version itself. */
-async function validatedVersions(steps: readonly Step[], requests: WriteRequests): Promise<Attempt["versions"]> {
-  const updates = steps.filter(isChecked);
-  const items = await requests.read(updates.map(({ write }) => write));
-  return steps.map((step) => {
-    if (!isChecked(step)) return undefined;
+/** A write gets the version that it was evaluated against, unless the caller has named a version itself. */
+async function evaluated(steps: readonly Step[], requests: WriteRequests): Promise<Omit<Attempt, "digest">> {
+  const checked = steps.filter(isChecked);
+  const items = await requests.read(checked.map(({ write }) => write));
+  const results = steps.map((step) => {
+    if (!isChecked(step)) return {};
     const { table, write } = step;
     // Version 0 is the only one that an item can have again, because the item may be deleted after the read.
-    const found = write.version === 0 ? ABSENT : (items[updates.indexOf(step)] ?? ABSENT);
-    const item = predicted(write, found);
-    if (item !== undefined) itemToStore(table, item);
-    return write.version === undefined ? found.version : undefined;
+    const found = write.version === 0 ? ABSENT : (items[checked.indexOf(step)] ?? ABSENT);
+    return {
+      version: write.version === undefined ? found.version : undefined,
+      substitute: (write.version ?? found.version) === found.version ? writeOnShown(table, write, found) : undefined,
+    };
   });
+  return { versions: results.map(({ version }) => version), substitutes: results.map(({ substitute }) => substitute) };
 }
 
 function unknownOutcome(operation: string): OutcomeUnknownError {
   return new OutcomeUnknownError(
-    "This `operation` was used before, and only the store that sent an update under a schema can repeat it. It was " +
+    "This `operation` was used before, and only the store that sent a write under a schema can repeat it. It was " +
       "not applied again. Read the item, and repeat the write with a new `operation` only if it is missing.",
     operation,
   );

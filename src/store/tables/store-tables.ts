@@ -10,7 +10,7 @@ import { onDemand } from "../../driver/on-demand.ts";
 import { loadedWithin } from "../../driver/time-limit.ts";
 import { isJson } from "../json.ts";
 import type { StoreHost } from "../parts.ts";
-import { SCHEMA_OPTIONS, type Validator, validatorOf } from "../schema.ts";
+import { SCHEMA_OPTIONS, type SchemaValidator, validatorOf } from "../schema.ts";
 import type { TableCalls } from "./table-calls.ts";
 
 const tableCode = onDemand("tables", () => import("./table-calls.ts"));
@@ -33,9 +33,11 @@ export class StoreTables {
   readonly opened = new Map<string, unknown>();
   readonly #host: StoreHost;
   readonly #over: AbortSignal;
+  readonly #onNewerValue: () => void;
   #calls: Promise<TableCalls> | undefined;
 
-  constructor(host: StoreHost, over: AbortSignal) {
+  constructor(host: StoreHost, over: AbortSignal, onNewerValue: () => void) {
+    this.#onNewerValue = onNewerValue;
     this.#host = host;
     this.#over = over;
   }
@@ -61,7 +63,7 @@ export class StoreTables {
     parseArgument("The name of a table", name, NAME, "Nothing was sent.");
     // `names.map(store.table)` passes the index as the second argument.
     const options = parseOptions("table", typeof given === "number" ? undefined : given, SCHEMA_OPTIONS);
-    const validator = validatorOf(options);
+    const validator = validatorOf(options, this.#onNewerValue);
     if (!this.opened.has(name)) this.opened.set(name, new StoreTable(name, this));
     return (validator ? new StoreTable(name, this, validator) : this.opened.get(name)) as never;
   }
@@ -71,9 +73,9 @@ export class StoreTables {
 class StoreTable {
   readonly name: string;
   readonly owner: StoreTables;
-  readonly validator: Validator | undefined;
+  readonly validator: SchemaValidator | undefined;
 
-  constructor(name: string, owner: StoreTables, validator?: Validator) {
+  constructor(name: string, owner: StoreTables, validator?: SchemaValidator) {
     this.validator = validator;
     this.name = name;
     this.owner = owner;

@@ -1,0 +1,108 @@
+/** Table writes and conditions on items that are stored in an older shape than reads show. */
+
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { z } from "zod";
+import type { Store } from "../../api.ts";
+import { type TestCluster, testCluster } from "../../testing.ts";
+
+type Item = Record<string, unknown>;
+const CREDITS = z.object({ id: z.string(), credits: z.number().default(100) });
+const EUROS = z.object({ id: z.string(), price: z.number() });
+const CENTS = {
+  schema: z.object({ id: z.string(), version: z.literal(2), cents: z.number(), note: z.string().optional() }),
+  upgrade: (old: unknown) => {
+    const { price, ...rest } = old as Item;
+    return { ...rest, version: 2, cents: Number(price) * 100 };
+  },
+};
+
+let cluster: TestCluster;
+let store: Store;
+let count = 0;
+beforeAll(async () => {
+  cluster = await testCluster(3);
+  store = cluster.stores[0]!;
+  await store.setTable("users", { partition: "id" });
+}, 120_000);
+afterAll(() => cluster.close());
+
+async function stored(fields: Item) {
+  const key = { id: `User ${++count}` };
+  await store.table("users").put({ ...key, ...fields });
+  return key;
+}
+const raw = async (key: { id: string }) => (await store.table("users").get(key)).item;
+
+test("add starts from the default in an update, a transaction and a batch, and once for a retry", async () => {
+  const table = store.table("users", { schema: CREDITS });
+  const [change, keys] = [
+    { add: { credits: 5 } },
+    [await stored({}), await stored({}), await stored({}), { id: "new" }],
+  ];
+  for (const _ of [1, 2]) await table.update(keys[0]!, change, { operation: "a".repeat(32) });
+  await store.transact([{ table, update: keys[1]!, change }]);
+  await store.batch(keys.slice(2).map((update) => ({ table, update, change })));
+  for (const key of keys) expect(await raw(key)).toEqual({ ...key, credits: 105 });
+});
+
+test("racing updates apply a default once, and their conditions hold", async () => {
+  const key = await stored({});
+  const spend = (each: Store) =>
+    each
+      .table("users", { schema: CREDITS })
+      .update(key, { add: { credits: -40 } }, { if: { credits: { atLeast: 40 } } });
+  const results = await Promise.all(cluster.stores.map(spend));
+  expect([results.filter(({ written }) => written).length, await raw(key)]).toEqual([2, { ...key, credits: 20 }]);
+});
+
+test.each([
+  [{ credits: 100 }, true],
+  [{ credits: { exists: false } }, false],
+  [{ credits: { not: 100 } }, false],
+])("the condition %o sees the default in every kind of write", async (condition, written) => {
+  const [table, options] = [store.table("users", { schema: CREDITS }), { if: condition }];
+  const results = [
+    await table.put(await stored({}), options),
+    await table.update(await stored({}), { set: { credits: 1 } }, options),
+    await table.delete(await stored({}), options),
+    (await store.transact([{ table, check: await stored({}), ...options }]))[0]!,
+    (await store.batch([{ table, delete: await stored({}), ...options }]))[0]!,
+  ];
+  expect(results.map((result) => result.written)).toEqual(results.map(() => written));
+});
+
+test("an update stores the upgraded item, and its conditions and version refer to that item", async () => {
+  const [table, key] = [store.table("users", CENTS), await stored({ price: 10, "a.b": 1 })];
+  const { version } = await table.get(key);
+  expect((await table.update(key, { add: { cents: 5 } }, { if: { cents: 10 } })).written).toBe(false);
+  expect((await table.update(key, { add: { cents: 5 } }, { version: version + 1 })).written).toBe(false);
+  await expect(table.update(key, { set: { id: "other" } })).rejects.toThrow("key attribute");
+  await expect(table.update(key, { set: { "cents.x": 1 } } as never)).rejects.toThrow("neither an object");
+  await table.update(key, { add: { cents: 5 } }, { if: { cents: 1_000 }, version });
+  expect(await raw(key)).toEqual({ ...key, version: 2, cents: 1_005, "a.b": 1 });
+});
+
+test("nested defaults are seen beside a transform and a normalized key", async () => {
+  const schema = z.object({
+    id: z.string().toLowerCase(),
+    since: z.string().transform((text) => new Date(text)),
+    wallet: z.object({ credits: z.number().default(100) }),
+  });
+  for (const each of [schema, schema.omit({ since: true })]) {
+    const key = await stored({ since: "2026-01-01", wallet: {} });
+    await store.table("users", { schema: each as z.ZodType<Item, Item> }).update(key, { add: { "wallet.credits": 5 } });
+    expect(await raw(key)).toEqual({ ...key, since: "2026-01-01", wallet: { credits: 105 } });
+  }
+});
+
+test("an old tab is told of a newer item, and can neither update it nor test it", async () => {
+  const [old, key] = [cluster.stores[1]!, await stored({ version: 2, price: 1_000 })];
+  const table = old.table("users", { schema: EUROS });
+  for (const call of [
+    () => table.update(key, { set: { price: 12 } }),
+    () => table.delete(key, { if: { price: { atLeast: 500 } } }),
+    () => table.get(key),
+  ])
+    await expect(call()).rejects.toMatchObject({ name: "SchemaError", newer: true });
+  expect([old.status.outdated, await raw(key)]).toEqual([true, { ...key, version: 2, price: 1_000 }]);
+});
