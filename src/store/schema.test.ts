@@ -212,7 +212,7 @@ describe.each([
 test("a `version` that the schema accepts, and a number over its maximum, do not mean a newer release", async () => {
   await run(other.bucket("counted").put("a", { version: 7, votes: 4 }));
   for (const schema of [z.object({ version: z.number() }), z.looseObject({}), z.record(z.string(), z.unknown())])
-    expect((await run(store.bucket("counted", { schema: schema as Schema }).get("a"))).value).toHaveProperty("version");
+    expect((await run(store.bucket("counted", { schema }).get("a"))).value).toHaveProperty("version");
   const few = store.bucket("counted", { schema: z.object({ version: z.number(), votes: z.number().min(0).max(3) }) });
   expect(await failure(few.get("a"))).toMatchObject({ newer: false });
 });

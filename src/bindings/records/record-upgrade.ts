@@ -89,7 +89,7 @@ export function mergeUpgraded(siblings: readonly FieldRecord[]): FieldRecord {
   const converted = [...actors].filter((actor) => actor.startsWith(CONVERTED)).sort((a, b) => a.length - b.length);
   if (converted.length === 0) return siblings.reduce(mergeRecords);
   // A sibling that has seen a write also accounts for its conversion, even if an older build has upgraded it.
-  const informed = siblings.map((sibling) => {
+  const informed = siblings.map((sibling): FieldRecord => {
     const seen = new Map(sibling.seen);
     for (const actor of converted) raise(seen, [actor, seen.get(actor.slice(CONVERTED.length)) ?? 0]);
     return { ...sibling, seen };

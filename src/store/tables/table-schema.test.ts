@@ -65,8 +65,8 @@ test.each([
     await table.put(await stored({}), options),
     await table.update(await stored({}), { set: { credits: 1 } }, options),
     await table.delete(await stored({}), options),
-    (await store.transact([{ table, check: await stored({}), ...options }]))[0]!,
-    (await store.batch([{ table, delete: await stored({}), ...options }]))[0]!,
+    (await store.transact([{ table, check: await stored({}), ...options }]))[0],
+    (await store.batch([{ table, delete: await stored({}), ...options }]))[0],
   ];
   expect(results.map((result) => result.written)).toEqual(results.map(() => written));
 });
@@ -90,7 +90,7 @@ test("nested defaults are seen beside a transform and a normalized key", async (
   });
   for (const each of [schema, schema.omit({ since: true })]) {
     const key = await stored({ since: "2026-01-01", wallet: {} });
-    await store.table("users", { schema: each as z.ZodType<Item, Item> }).update(key, { add: { "wallet.credits": 5 } });
+    await store.table("users", { schema: each }).update(key, { add: { "wallet.credits": 5 } });
     expect(await raw(key)).toEqual({ ...key, since: "2026-01-01", wallet: { credits: 105 } });
   }
 });
