@@ -148,6 +148,14 @@ export function recordBucket(
       );
     const address = addressOf(key);
     const texts = textsOf("The record", toStore(address, value));
+    const isDefault = (name: string): boolean => {
+      const others = [...texts].flatMap(([each, text]) => (each === name ? [] : [[each, JSON.parse(text)] as const]));
+      try {
+        return textsOf("The record", toStore(address, Object.fromEntries(others))).get(name) === texts.get(name);
+      } catch {
+        return false;
+      }
+    };
     const call = views.call(address);
     const apply = (stored: Fields | undefined): Fields => {
       const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
@@ -159,8 +167,10 @@ export function recordBucket(
       ];
       // The record may exist although the device does not know it, and a schema's defaults must not hide its fields.
       const defaults = stored === undefined ? names.filter((name) => (value as Fields)[name] === undefined) : [];
-      const filled = written(record, view, texts, defaults, guessRank());
-      const next = shapes.marked(written(filled, view, texts, without(names, defaults)));
+      // The caller has not chosen the defaults that it was shown either.
+      const implied = names.filter((name) => validator && stored && !view.digests.has(name) && isDefault(name));
+      const filled = written(written(record, view, texts, defaults, guessRank()), view, texts, implied, IMPLIED);
+      const next = shapes.marked(written(filled, view, texts, without(names, [...defaults, ...implied])));
       // The caller knows its own value, but still not the writes of others that were merged with it.
       const own = new Set([...(view.own ?? []), ...names].filter((name) => texts.has(name)));
       call.wrote(next, { ...viewOfTexts(texts, view.seen), own });

@@ -214,3 +214,15 @@ test.each([true, false])("an old guest's offline edit arrives converted (record 
   expect(value).toEqual({ version: 2, title: "Green tea", price: isCached ? 1_200 : 1_000 });
   expect(conflicts).toEqual(isCached ? {} : { title: ["Green tea", "Tea"], price: [1_000, 1_200] });
 });
+
+test("a put that carries a schema's default does not hide a concurrent edit of that field", async () => {
+  const { at, read, apart } = await open();
+  const newer = { schema: EUROS.schema.extend({ stock: z.number().default(0) }) };
+  await at(0, EUROS).put("tea", TEA);
+  const shown = (await at(1, newer).get("tea")).value!;
+  await apart(
+    () => at(0, newer).update("tea", set({ stock: 5 })),
+    () => at(1, newer).put("tea", { ...shown, title: "Green tea" }),
+  );
+  expect((await read(newer))[0]).toEqual({ ...TEA, title: "Green tea", stock: 5 });
+});
