@@ -26,11 +26,13 @@ export interface SchemaOptions<Input = unknown, Output = Input> {
   /**
    * Validates each value before it is written and after it is read. An invalid value causes a `SchemaError`. Fields
    * that the schema does not name are kept, so that an older version of your application does not erase newer fields.
+   * The exception is `version`: a value with a higher version than the schema knows is invalid; see `docs/schemas.md`.
    */
   readonly schema: Schema<Input, Output>;
   /**
-   * Converts a stored value that does not match `schema`. The result is validated, and is not written back. The
-   * function must be synchronous, and must return the same result on every device.
+   * Converts a stored value that does not match `schema`, unless it has a newer version. The result is validated, and
+   * is stored by the next write. The function must be synchronous, must return the same result on every device, and
+   * must have no side effects: for a record, it also runs on variants of the value.
    */
   upgrade?(this: void, stored: unknown): unknown;
 }
