@@ -16,6 +16,7 @@ import {
   OverloadedError,
 } from "../base/errors.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
+import { tagsIn } from "../core/tables/cursor-tags.ts";
 import { PAGE_ITEMS_MAX } from "../core/tables/table-request.ts";
 import { type ExtensionHost, extensionHost } from "../store/extension-host.ts";
 
@@ -146,7 +147,10 @@ class QueryFollower {
         shown = await this.#refresh();
       } else {
         await this.#sleep(PROBE_MS);
-        if (changedAt <= shown.index && ended === undefined && !this.#over.aborted) await this.#probe();
+        if (changedAt <= shown.index && ended === undefined && !this.#over.aborted) {
+          // The result can be ahead of the feed, which then does not notice a restore to a moment between the two.
+          if (tagsIn(await this.#probe()) !== tagsIn(shown.cursor)) return;
+        }
       }
     this.#isWoken = false;
     if (ended?.error instanceof AccessError) await this.#sleep(POLL_MS);
@@ -162,10 +166,10 @@ class QueryFollower {
     return result;
   }
 
-  /** Reads one item, valid or not. It throws if the table is unavailable. */
-  async #probe(): Promise<void> {
+  /** Reads one item, valid or not, and returns the cursor. It throws if the table is unavailable. */
+  async #probe(): Promise<string> {
     const { table, index, partition, from, to } = this.#range;
-    await table.query(partition, { index, from, to, limit: 1, signal: this.#over });
+    return (await table.query(partition, { index, from, to, limit: 1, signal: this.#over })).cursor;
   }
 
   /** A copy of the tables may be older than a result that was already shown, so it provides only the first result. */

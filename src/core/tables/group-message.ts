@@ -435,7 +435,7 @@ const unroutedAsk = union<TableAsk>("kind", {
     isReverse: flag,
   },
   scan: paging,
-  changes: { table: tableName, since: maybe(anyText) },
+  changes: { table: tableName, since: maybe(anyText), tagged: maybe(anyText) },
   "dynamodb-read": { ...dynamoDbCall, isEventual: flag, atLeast: count },
   "dynamodb-write": { ...dynamoDbCall, operation, since: count },
   export: { id: operation, from: maybe(count), group: maybe(count) },
@@ -483,7 +483,14 @@ const report = object({
 });
 const result = union<TableResult>("outcome", {
   written: { failed: maybe(count), refused: maybe(positions), transaction: maybe(transaction), items, report },
-  read: { items, next: maybe(anyText), cursors: maybe(list(PAGE_ITEMS_MAX, anyText)), cursor: maybe(anyText), report },
+  read: {
+    items,
+    next: maybe(anyText),
+    cursors: maybe(list(PAGE_ITEMS_MAX, anyText)),
+    cursor: maybe(anyText),
+    tagged: maybe(anyText),
+    report,
+  },
   tables: { tables: list(LIST_MAX, object({ name: anyText, typed: flag, settings: maybe(settings) })), report },
   changes: { changes: list(LIST_MAX, object({ ...found, key: item, cursor: anyText })), cursor: anyText },
   dynamodb: { isError: flag, body: maybe(dynamoDbBody), report },

@@ -172,6 +172,21 @@ export class Leader {
     );
   }
 
+  /**
+   * Whether a committed entry would outlive a restore of this node's disk. A leader that is a quorum by itself needs
+   * the other servers to have it, or else one tab. Followers that are absent or still get a snapshot are not waited for.
+   */
+  isCopied(index: number): boolean {
+    const { host, log } = this.#replica;
+    if (!isQuorum(log.config, (node) => node === host.self)) return true;
+    const copies = host.members().filter(({ node }) => {
+      return this.#followers.get(node)?.matchIndex !== undefined && host.reachable(node) && !this.isUnresponsive(node);
+    });
+    const servers = copies.filter(({ isServer }) => isServer);
+    const hasIt = ({ node }: { readonly node: NodeId }): boolean => this.has(node, index);
+    return servers.length > 0 || copies.length === 0 ? servers.every(hasIt) : copies.some(hasIt);
+  }
+
   hasCaughtUp(node: NodeId): boolean {
     return this.has(node, Math.max(this.#noOpIndex, this.#replica.log.commitIndex - LAG_MAX));
   }

@@ -24,6 +24,7 @@ import { settingsAddress } from "./item.ts";
 import { typesAddress } from "./key-checker.ts";
 import type { Log } from "./log.ts";
 import { DESCRIPTOR, covers } from "./partitions/descriptor.ts";
+import { INTENTS, finishRows } from "./partitions/transaction-rows.ts";
 import { historyAddress, historyIn } from "./point-in-time/history-setting.ts";
 import { isRestoreMarker } from "./point-in-time/restore-marker.ts";
 import type { RowView } from "./row-view.ts";
@@ -45,6 +46,11 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
   for (let index = log.base.index + 1; index <= log.last.index; index++)
     for (const row of log.entry(index)!.rows) if (row[2] === index) rows.set(row[0], row);
   const rowAt: RowAt = (address) => rows.get(address);
+  // Another group may have committed a transaction that is only prepared here.
+  for (const [address, text, version] of [...rows.values()]) {
+    if (text === null || version <= after || !address.startsWith(INTENTS)) continue;
+    for (const row of finishRows(address.slice(INTENTS.length), true, version, { at: rowAt })) rows.set(row[0], row);
+  }
   const redefined = new Set<string>();
   const range = DESCRIPTOR.in(rows);
   const items = [...rows.values()].flatMap(([address, text, version]): LeftItem | LeftItem[] => {

@@ -13,6 +13,7 @@ import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import { Admission, DRAW_POLL_MS } from "./capacity/admission.ts";
 import type { Meter } from "./capacity/meter.ts";
+import { readWithTags } from "./cursor-tags.ts";
 import type { Election } from "./election.ts";
 import { isBegunBy } from "./era.ts";
 import type { MessageOf } from "./group-message.ts";
@@ -323,7 +324,7 @@ export class Requests {
     const [report, wall] = [this.#copyReport(), host.wall + clockOffsetMs];
     // An error may only mean that this replica does not have the table or the index yet.
     if (ask.kind !== "dynamodb-read") {
-      const result = read(ask, log, report, wall);
+      const result = readWithTags(ask, log, () => read(ask, log, report, wall));
       const usesIndex = "index" in ask && ask.index !== undefined;
       return result.outcome === "failed" && (usesIndex || result.failure.code === "no-table") ? undefined : result;
     }

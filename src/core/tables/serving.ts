@@ -15,6 +15,7 @@ import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { type Admission, DRAW_POLL_MS } from "./capacity/admission.ts";
 import type { Refusal } from "./capacity/meter.ts";
 import { TokenBuckets } from "./capacity/token-buckets.ts";
+import { readWithTags } from "./cursor-tags.ts";
 import type { Entry } from "./entry.ts";
 import { ExportSnapshots } from "./export-snapshots.ts";
 import type { Leader } from "./leader.ts";
@@ -65,6 +66,10 @@ const REUSED: TableResult = {
 
 const isRead = (ask: ServedAsk): ask is AnyReadAsk =>
   "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind" || ask.kind === "export";
+
+/** Other groups act on the reply to such a request, so its entry must outlive a restore of this server. */
+const isStepOfTransaction = (ask: ServedAsk): boolean =>
+  ask.kind === "partition" ? ["finish", "resolve"].includes(ask.step.type) : ask.route?.transaction?.isRead === false;
 
 export class Service {
   readonly buckets: TokenBuckets;
@@ -190,7 +195,7 @@ export class Service {
   #openGate(isNeeded = false): void {
     const { group, log } = this.#replica;
     if (this.#gate === undefined && (isNeeded || group !== 0 || CATALOG.in(log.rows, this.#pending.rows) !== undefined))
-      this.#gate = new Gate(this.#replica, this.#pending);
+      this.#gate = new Gate(this.#replica, this.#pending, (index) => this.#leader.isCopied(index));
   }
 
   #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
@@ -204,7 +209,7 @@ export class Service {
     const result = this.#admission.read(ask, (meter): TableResult =>
       ask.kind === "dynamodb-read"
         ? { outcome: "dynamodb", ...host.dynamoDb!()!.read(ask, { rows: log.rows, wall: host.wall, meter }), report }
-        : read(ask, log, report, 0),
+        : readWithTags(ask, log, () => read(ask, log, report, 0)),
     );
     if (result === "waiting") return void (this.#nextSliceAt = host.now + DRAW_POLL_MS);
     if (result === "building") return void (this.#nextSliceAt = host.now + SLICE_PAUSE_MS);
@@ -274,6 +279,7 @@ export class Service {
     const done = this.#pending.takeCommitted();
     for (const [request, { ask, digest, units, index = Infinity }] of this.#served)
       if (index <= log.commitIndex && !isRead(ask)) {
+        if (isStepOfTransaction(ask) && !this.#leader.isCopied(index)) continue;
         const entry = done.get(index) ?? log.entry(index);
         const first = entry?.digest ?? ("operation" in ask ? log.rows.digestOf(ask.operation) : 0);
         this.#end(request, first !== 0 && first !== digest ? REUSED : this.#resultOf(ask, index, entry, units));

@@ -296,9 +296,15 @@ type UnroutedAsk =
     }
   /**
    * Answered by "changes". Without `since`, the reply is immediate and has the current cursor. With `since`, it comes
-   * as soon as there are changes, or empty shortly before the timeout.
+   * as soon as there are changes, or empty shortly before the timeout. `tagged` is `since` with its tags, and asks for
+   * tagged cursors; see `cursor-tags.ts`.
    */
-  | { readonly kind: "changes"; readonly table: string; readonly since?: string | undefined }
+  | {
+      readonly kind: "changes";
+      readonly table: string;
+      readonly since?: string | undefined;
+      readonly tagged?: string | undefined;
+    }
   /** Answered by "dynamodb". Only a replica that has reached the index `atLeast` may serve an eventual read. */
   | ({ readonly kind: "dynamodb-read"; readonly isEventual: boolean; readonly atLeast: number } & DynamoDbCall)
   /** Answered by "dynamodb". `operation` and `since` are those of "write". */
@@ -521,6 +527,8 @@ export type TableResult =
       readonly cursors?: readonly string[] | undefined;
       /** The change cursor of a partitioned table's page. That of any other page follows from `report`. */
       readonly cursor?: string | undefined;
+      /** The change cursor of any page, with tags. Absent if an older build has served or forwarded the request. */
+      readonly tagged?: string | undefined;
       readonly report: TableReport;
     }
   /** `body` is undefined if the operation was retried after its log entry had been compacted. */

@@ -49,10 +49,10 @@ export class Gate {
   #isPaused = false;
 
   /** All entries of earlier leaders must be committed. */
-  constructor(replica: Replica, pending: PendingEntries) {
+  constructor(replica: Replica, pending: PendingEntries, isCopied: (index: number) => boolean) {
     this.#replica = replica;
     this.#pending = pending;
-    this.#open = new OpenTransactions(replica, pending, this.#tasks);
+    this.#open = new OpenTransactions(replica, pending, this.#tasks, isCopied);
     this.#splitter = replica.group === 0 ? undefined : new Splitter(replica, pending, this.#open);
     this.#tasks.start(this.#splitter?.run() ?? manageTables(replica, pending, this.#tasks));
   }

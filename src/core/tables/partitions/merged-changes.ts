@@ -6,6 +6,7 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
+import { continuing } from "../cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { type ItemChanged, type TableAsk, cursorAt } from "../table-request.ts";
 import { type Target, routed } from "./routes.ts";
@@ -18,9 +19,9 @@ export type Positions = Map<number, string>;
 const KEPT_MS = 5_000;
 /** Below the share that a leader waits, so that the reply reaches a light client in time. */
 const WAIT_SHARE = 0.7;
-const POSITION = /^(\d{1,16})=(?:([\d.a-f]*)(:\d{1,16}:\d{1,6}))?$/;
+const POSITION = /^(\d{1,16})=(?:([\d.a-f]*)(:\d{1,16}:\d{1,6}(?:@\w{1,16})?))?$/;
 
-/** Has the form `group=era:index:row,…`, without an era that equals the previous one. */
+/** Has the form `group=era:index:row@tag,…`, without an era that equals the previous one. */
 export function cursorOf(positions: Positions): string {
   let previous = "";
   const parts = [...positions].map(([group, cursor]) => {
@@ -78,7 +79,8 @@ export class MergedChanges {
     isFresh: boolean,
   ): Task<ResultOf<"changes">> {
     const host = this.#host;
-    const given = ask.since === undefined ? new Map(targets.map(({ group }) => [group, ""])) : positionsIn(ask.since);
+    const since = ask.tagged || ask.since;
+    const given = since === undefined ? new Map(targets.map(({ group }) => [group, ""])) : positionsIn(since);
     if (given === undefined) return unusable(ask.since!);
     const positions: Positions = new Map();
     for (const target of targets) {
@@ -89,7 +91,7 @@ export class MergedChanges {
       return isFresh ? failed({ code: "changes-gone" }) : ELSEWHERE;
     const starting = targets.filter(({ group }) => positions.get(group) === "");
     if (starting.length > 0) {
-      const requests = starting.map((target) => routed(target, { kind: "changes", table: ask.table }));
+      const requests = starting.map((target) => routed(target, askFrom(ask, undefined)));
       const starts = allOrFailure(yield* callAll<"changes">(host, requests, deadline));
       if (!Array.isArray(starts)) return starts;
       for (const [i, { cursor }] of starts.entries()) positions.set(starting[i]!.group, cursor);
@@ -97,9 +99,7 @@ export class MergedChanges {
     }
     for (const [key, { endedAt }] of this.#polls) if (host.now > endedAt + KEPT_MS) this.#polls.delete(key);
     for (const at = host.now + WAIT_SHARE * (deadline - host.now); ;) {
-      const polls = targets.map((target) =>
-        this.#poll(target, { ...ask, since: positions.get(target.group) }, deadline),
-      );
+      const polls = targets.map((target) => this.#poll(target, askFrom(ask, positions.get(target.group)), deadline));
       yield { at, until: () => polls.some(({ poll }) => poll.result !== undefined) };
       // The earliest result goes first, so that a busy group cannot starve the others.
       const { group, key, poll } = polls.reduce((a, b) => (b.poll.endedAt < a.poll.endedAt ? b : a));
@@ -126,6 +126,11 @@ export class MergedChanges {
     this.#polls.set(key, poll);
     return { group: target.group, key, poll };
   }
+}
+
+/** The request for one group's changes. */
+function askFrom(ask: Extract<TableAsk, { kind: "changes" }>, position: string | undefined): TableAsk {
+  return { ...ask, ...(ask.tagged === undefined ? { since: position } : continuing(position)) };
 }
 
 /** A cursor with a single position is from an earlier table of this name that was not partitioned. */

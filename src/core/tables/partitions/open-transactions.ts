@@ -32,9 +32,11 @@ export class OpenTransactions {
   readonly #replica: Replica;
   readonly #pending: PendingEntries;
   readonly #tasks: Tasks;
+  readonly #isCopied: (index: number) => boolean;
 
   /** All entries of earlier leaders must be committed. */
-  constructor(replica: Replica, pending: PendingEntries, tasks: Tasks) {
+  constructor(replica: Replica, pending: PendingEntries, tasks: Tasks, isCopied: (index: number) => boolean) {
+    this.#isCopied = isCopied;
     this.#replica = replica;
     this.#pending = pending;
     this.#tasks = tasks;
@@ -88,6 +90,7 @@ export class OpenTransactions {
     yield { until: () => log.commitIndex >= row[2] };
     for (let groups = participantsIn(row); groups.length > 0;) {
       yield { at: host.now + RETRY_MS };
+      if (!this.#isCopied(row[2])) continue;
       const results = yield* callAll(
         host,
         groups.map((group) => [group, ask]),

@@ -90,7 +90,7 @@ export function transactionEntry(ask: WritesAsk, group: number, index: number, v
   return { rows: [...own.rows, [DECISIONS + id, participants, index, 0], reply], failed };
 }
 
-const unchanged = (address: string, view: RowView): Row => view.at(address) ?? [address, null, 0, 0];
+const unchanged = (address: string, view: Pick<RowView, "at">): Row => view.at(address) ?? [address, null, 0, 0];
 
 /** Items are locked even if a condition has failed, so that the caller gets all of them as of one moment. */
 function intentRows({ route, since = 0 }: WritesAsk, rows: readonly Row[], index: number): Row[] {
@@ -105,7 +105,7 @@ function intentRows({ route, since = 0 }: WritesAsk, rows: readonly Row[], index
 }
 
 /** The resulting items, followed by the deletes of the intent's own rows. */
-export function finishRows(id: string, isCommitted: boolean, index: number, view: RowView): Row[] {
+export function finishRows(id: string, isCommitted: boolean, index: number, view: Pick<RowView, "at">): Row[] {
   const items = intentIn(view.at(INTENTS + id))?.items;
   if (items === undefined) return [];
   const results = items.map(({ address, action, expiresAt }, i): Row => {
