@@ -126,6 +126,7 @@ export class TabringProvider {
           this.#pending.review();
           this.#announceSoon();
         },
+        onLost: (update) => this.#pending.add(update, "heard"),
         onDeleted: (error) => this.#onDeleted(error),
         onOrphans: (orphans) => this.#onOrphans(orphans),
         onStuck: (error) => {

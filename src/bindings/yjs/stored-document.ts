@@ -17,6 +17,7 @@ import { type Key, SINGLE_USE } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
 import { reportAside, warnAside } from "../../store/live.ts";
 import { DocumentDeletedError, removeKeys } from "./deletion.ts";
+import { LostPieces } from "./lost-pieces.ts";
 import { missingFrom } from "./missing-content.ts";
 import { type OrphanedUpdates, Orphans } from "./orphans.ts";
 import {
@@ -43,12 +44,16 @@ const CAUTIOUS_PART_BYTES = 8_192;
 /** Readers, including released builds, accept part counts of up to four digits. */
 const PARTS_MAX = 9_999;
 const COMPACT_FROM_PIECES = 32;
+/** A compaction deletes many pieces, which are then compared with the remaining ones only once. */
+const COMPARE_AFTER_MS = 1_000;
 
 interface StoredDocumentListener {
   /** Receives the stored content, and anything that others store later. */
   onUpdates(updates: readonly Uint8Array[], isUntrusted: boolean): void;
   /** `isCurrent` or the result of `lacking` may have changed. */
   onProgress(): void;
+  /** The store has lost this content, which the document contains. */
+  onLost(update: Uint8Array): void;
   onDeleted(error: DocumentDeletedError): void;
   onOrphans(orphans: OrphanedUpdates): void;
   /** A request has failed for a reason other than being offline, and is being retried. */
@@ -78,7 +83,9 @@ export class StoredDocument {
   #compacting: Promise<void> | undefined;
   #hasWritten = false;
   /** The content that the store is known to have. */
-  readonly #stored: Y.Doc;
+  #stored: Y.Doc;
+  readonly #lost = new LostPieces();
+  #isComparing = false;
   #applied = new WeakSet<Part>();
   /** The full keys of a guest's parts that the document contains, and that were last seen only on this device. */
   readonly #unconfirmed = new Map<string, "own" | "loaded">();
@@ -125,6 +132,7 @@ export class StoredDocument {
       this.isCurrent = isComplete;
       if (isComplete) this.#orphans.review(parts, this.generation!);
       else this.#orphans.pause();
+      if (isComplete && !this.#isComparing) void this.#findLost().catch(reportUnexpected);
       this.#listener.onProgress();
     });
     // The first call of the subscriber can already end the connection.
@@ -280,7 +288,34 @@ export class StoredDocument {
     const fresh = pieces.filter((piece) => !piece.every((part) => this.#applied.has(part)));
     for (const part of fresh.flat()) this.#applied.add(part);
     for (const { key, local } of fresh.flat()) if (local) this.#noteUnconfirmed(key, "loaded");
-    this.#apply(fresh);
+    const applied = this.#apply(fresh).filter((piece) => !piece.some(isUnsentDraft));
+    this.#lost.update(this.#pieces, applied);
+  }
+
+  /** Reports the content of pieces that have disappeared without a compaction or a delete. */
+  async #findLost(): Promise<void> {
+    const { suspects } = this.#lost;
+    this.#isComparing = true;
+    try {
+      while (suspects.size > 0) {
+        await pause(this.#host, COMPARE_AFTER_MS, this.#unfollowed);
+        if (!this.isCurrent || this.deleted !== undefined) return;
+        const updates: Uint8Array[] = [];
+        for (const piece of this.#lost.compare(this.#pieces, new Y.Doc(), `$yjs/${this.#prefix}`)) {
+          const { key } = piece[0]!;
+          const { value, siblings } = await this.#retry(() => this.#bucket.get(key));
+          const isDeleted = value === undefined && siblings.length > 0;
+          if (!isDeleted && !this.#refused.has(`$yjs/${key}`)) updates.push(joined(piece));
+          suspects.delete(piece);
+        }
+        if (updates.length === 0) continue;
+        this.#stored = new Y.Doc({ gc: this.#stored.gc });
+        applyUntrusted(this.#stored, this.#pieces.map(joined), `$yjs/${this.#prefix}`);
+        this.#listener.onLost(mergeAll(updates));
+      }
+    } finally {
+      this.#isComparing = false;
+    }
   }
 
   /** Returns the pieces that could be decoded. The others are reported and remain in the store. */

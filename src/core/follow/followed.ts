@@ -45,6 +45,11 @@ export interface Followed {
   readonly unreached?: readonly NodeId[] | undefined;
   /** True if the result is incomplete because this node, or a member it needs, has reached `followedMax`. */
   readonly limited?: boolean | undefined;
+  /**
+   * On a light client, the number of times that a member has begun to list the keys. Each listing sends every record
+   * again, and supersedes the earlier ones once it is complete, because a restored server has lost records.
+   */
+  readonly listing?: number | undefined;
 }
 
 /** Whether `key` comes after `bound` in the window's order. Always false if `bound` is undefined. */

@@ -98,6 +98,7 @@ class Following extends WindowRecords {
    */
   unreached: readonly NodeId[] = [];
   wasRefused = false;
+  listing: number | undefined;
 }
 
 const NO_PARTITIONS: readonly Partition[] = [];
@@ -448,6 +449,10 @@ export class Follower {
       this.#requestPage(following, from, source);
       return;
     }
+    if (this.#isLight && source.log === undefined && source.begunAt === undefined) {
+      following.forget();
+      following.listing = (following.listing ?? 0) + 1;
+    }
     following.endAt(page.until);
     following.unreached = page.unreached;
     for (const { key, set } of page.records) following.merge(key, set);
@@ -523,10 +528,14 @@ export class Follower {
 
   #notifyCaller(following: Following): void {
     if (!following.waits) return;
-    const state = { ...(following.state ??= this.#stateOf(following)), until: following.until };
+    const state = {
+      ...(following.state ??= this.#stateOf(following)),
+      until: following.until,
+      listing: following.listing,
+    };
     const { told, news } = following;
     const isUnchanged =
-      (["complete", "waits", "answered", "older", "limited", "until"] as const).every(
+      (["complete", "waits", "answered", "older", "limited", "until", "listing"] as const).every(
         (name) => told?.[name] === state[name],
       ) && told?.unreached?.join() === state.unreached?.join();
     if (news.size === 0 && isUnchanged) return;

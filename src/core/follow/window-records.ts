@@ -63,6 +63,12 @@ export class WindowRecords implements KeyWindow {
     }
   }
 
+  forget(): void {
+    this.known.clear();
+    this.news.clear();
+    this.present = 0;
+  }
+
   takeNews(countMax: number): Followed["records"] {
     const some: Key[] = [];
     for (const key of this.news) if (some.push(key) === countMax) break;

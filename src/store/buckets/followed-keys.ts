@@ -56,6 +56,13 @@ export interface Stored {
   readonly isAlone: boolean;
 }
 
+/** See `Followed.listing`. Its records are collected until it is complete. */
+interface Listing {
+  readonly number: number | undefined;
+  readonly since: CompleteSince;
+  records: Map<Key, DvvSet> | undefined;
+}
+
 export class FollowedKeys {
   readonly shown = new Map<Key, Shown>();
   state: State = "loading";
@@ -231,11 +238,15 @@ export class FollowedKeys {
     // a page never has gaps.
     let held: Followed["records"][] | undefined = isFirst || this.#wanted.limit === undefined ? undefined : [];
     let isSettled = false;
+    let listing: Listing | undefined;
     for await (const followed of this.#host.follow(this.#wanted, attempt)) {
       const { records, complete, waits, answered, older, until, unreached = [], limited = false } = followed;
       if (attempt.aborted) return;
       // Older builds are read in full, so a limit saves nothing.
       if (older && this.#wanted.limit !== undefined) return this.#restartFollowing(undefined);
+      if (followed.listing !== listing?.number)
+        listing = { number: followed.listing, since: this.#host.device.cache.tick, records: new Map() };
+      for (const { key, set } of records) listing?.records?.set(key, set);
       held?.push(records);
       if (held !== undefined && waits) continue;
       this.#older = older;
@@ -246,7 +257,10 @@ export class FollowedKeys {
       if (!waits) [this.unreached, this.isLimited] = [unreached, limited];
       const hasGrown = this.until !== undefined && (until === undefined || isBeyond(this.#wanted, until, this.until));
       this.#endAt(until);
-      this.#merge(held?.flat() ?? records, complete ? "live" : waits || older ? this.state : "offline");
+      if (complete && listing?.records !== undefined) {
+        this.#merge([], "live", this.#replace(listing.records, listing.since));
+        listing.records = undefined;
+      } else this.#merge(held?.flat() ?? records, complete ? "live" : waits || older ? this.state : "offline");
       if (hasGrown) this.showAgain(this.#host.device.keys(this.prefix));
       held = undefined;
       if (becomesLimited) this.#show([]);
@@ -291,7 +305,20 @@ export class FollowedKeys {
     this.#isPolling = false;
   }
 
-  #merge(records: Followed["records"], state: State): void {
+  /** Drops what a complete listing lacks, from the cache too. Returns the keys that must be shown again. */
+  #replace(records: ReadonlyMap<Key, DvvSet>, since: CompleteSince): Key[] {
+    const { device } = this.#host;
+    const changed = [...new Set([...this.shown.keys(), ...records.keys()])].filter((key) => {
+      const known = [this.#records.get(key) ?? EMPTY, ...(device.isOpen ? [device.cache.get(key)] : [])];
+      return known.some((set) => !equal(set, records.get(key) ?? EMPTY));
+    });
+    this.#records.clear();
+    for (const [key, set] of records) if (this.has(key)) this.#records.set(key, set);
+    this.#liveSince = since;
+    return changed;
+  }
+
+  #merge(records: Followed["records"], state: State, replaced: readonly Key[] = []): void {
     if (this.#stop.signal.aborted) return;
     const changed = records.flatMap(({ key, set }) => {
       const before = this.#records.get(key) ?? EMPTY;
@@ -300,6 +327,7 @@ export class FollowedKeys {
       this.#records.set(key, merged);
       return [key];
     });
+    for (const key of replaced) changed.push(key);
     if (changed.length === 0 && state === this.state) return;
     if (state !== this.state) {
       this.#liveSince = state === "live" ? this.#host.device.cache.tick : undefined;
