@@ -154,13 +154,13 @@ describe.each(["shop", "without-a-seed"])("ids in the room %s", (cluster) => {
 
   test("a node replaces its own connection without waiting, and the room is told", async () => {
     const { enter } = await world();
-    const first = await enter(guestOf(1), cluster, { key: keyOf(1) });
+    const first = await enter(idOf(7), cluster, { key: keyOf(1) });
     const watcher = await enter(idOf(2), cluster);
-    const second = await enter(guestOf(1), cluster, { key: keyOf(1) });
+    const second = await enter(idOf(7), cluster, { key: keyOf(1) });
     expect(await first.standing()).toBe("duplicate-node");
     expect(await first.next()).toMatchObject({ type: "closed" });
-    for (const type of ["absent", "present"]) expect(await watcher.next()).toEqual({ type, node: guestOf(1) });
-    watcher.say({ type: "signal", to: guestOf(1), session: "1", payload: "hello" });
+    for (const type of ["absent", "present"]) expect(await watcher.next()).toEqual({ type, node: idOf(7) });
+    watcher.say({ type: "signal", to: idOf(7), session: "1", payload: "hello" });
     expect(await second.next()).toMatchObject({ type: "signal", from: idOf(2) });
   });
 

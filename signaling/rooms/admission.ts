@@ -128,10 +128,10 @@ export class Admission {
     const { cluster, node, ticket } = place;
     const space = this.#provedSpaceFor(place);
     if (space === "none") return this.#rooms.evict(place, "room-full", this.#reportRoomFull(cluster));
-    place.rank = isGuestId(node) ? "guest" : "member";
-    if (place.rank === "guest" && ticket !== undefined) this.#guestKeys.set(node, ticket.key);
+    const rank = isGuestId(node) ? "guest" : "member";
+    if (rank === "guest" && ticket !== undefined) this.#guestKeys.set(node, ticket.key);
     const sends = space === "free" ? [] : this.#rooms.evict(space, "room-full", this.#reportRoomFull(cluster));
-    return [...sends, ...this.#rooms.list(place)];
+    return [...sends, ...this.#rooms.promote(place, rank)];
   }
 
   #strangersIn(cluster: string): Place[] {

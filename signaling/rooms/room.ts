@@ -4,12 +4,16 @@
  *
  * `admission.ts` decides who enters a room. A socket stays there until it leaves, closes, or is evicted or replaced. A
  * cluster may have a seed, the server's own node, which needs no socket. An empty room is deleted unless it has a seed.
+ *
+ * A guest's id names its person, so a guest is known only to members and to the sockets that it has addressed. In a room
+ * with a seed, a guest in turn knows only members. Elsewhere nobody can prove anything, so it may dial any node.
  */
 
 import type { Millis, NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { JoinTicket } from "../../src/wire/join-ticket.ts";
 import type { ServerMessage, SignalingErrorCode } from "../../src/wire/signaling.ts";
 import { ROOM_MEMBERS_MAX } from "../../src/wire/signaling.ts";
+import { isGuestId } from "../../src/core/access/person.ts";
 
 /** The id that the server assigns to a socket. */
 export type SocketId = number;
@@ -56,6 +60,8 @@ interface Room {
 export class Rooms {
   readonly #rooms = new Map<string, Room>();
   readonly #places = new Map<SocketId, Place>();
+  /** The sockets that each guest has addressed, unless they knew of it already. */
+  readonly #addressed = new WeakMap<Place, WeakSet<Place>>();
 
   get size(): number {
     return this.#rooms.size;
@@ -88,18 +94,19 @@ export class Rooms {
     room.members.set(node, socket);
     this.#places.set(socket, place);
     sends.push(...this.#joined(room, node, socket));
-    for (const other of this.#others(place)) sends.push(messageTo(other.socket, { type: "present", node }));
+    for (const other of this.#watchersOf(place)) sends.push(present(other, place));
     return sends;
   }
 
-  /** Introduces an unlisted socket and the rest of its room to each other. */
-  list(place: Place): RoomSend[] {
-    if (place.isListed) return [];
+  /** Records what a socket has proved, lists it, and makes the introductions that follow. */
+  promote(place: Place, rank: Place["rank"]): RoomSend[] {
+    const [watchers, known] = [new Set(this.#watchersOf(place)), new Set(this.#knownTo(place))];
+    place.rank = rank;
     place.isListed = true;
-    return this.#others(place).flatMap((other) => [
-      messageTo(other.socket, { type: "present", node: place.node }),
-      messageTo(place.socket, { type: "present", node: other.node }),
-    ]);
+    return [
+      ...this.#watchersOf(place).flatMap((other) => (watchers.has(other) ? [] : present(other, place))),
+      ...this.#knownTo(place).flatMap((other) => (known.has(other) ? [] : present(place, other))),
+    ];
   }
 
   evict({ socket }: Place, code: SignalingErrorCode, message: string): RoomSend[] {
@@ -110,9 +117,12 @@ export class Rooms {
   signal(socket: SocketId, to: NodeId, session: string, payload: string): RoomSend[] {
     const place = this.#places.get(socket);
     if (place === undefined) return [notJoined(socket)];
-    const target = this.socketOf(place.cluster, to);
+    const target = this.#target(place, to);
     if (target === undefined) return [messageTo(socket, { type: "undeliverable", to, session })];
-    return [messageTo(target, { type: "signal", from: place.node, session, payload })];
+    return [
+      ...this.#introduce(place, target),
+      messageTo(target.socket, { type: "signal", from: place.node, session, payload }),
+    ];
   }
 
   relay(socket: SocketId, to: NodeId, bytes: Uint8Array): RoomSend[] {
@@ -121,9 +131,9 @@ export class Rooms {
     const { cluster, node: from } = place;
     const room = this.#rooms.get(cluster)!;
     if (to === room.seed) return [{ kind: "relay-to-seed", cluster, from, bytes }];
-    const target = room.members.get(to);
+    const target = this.#target(place, to);
     if (target === undefined) return [messageTo(socket, { type: "undeliverable", to, session: RELAY_SESSION })];
-    return [{ kind: "relay", socket: target, from, bytes }];
+    return [...this.#introduce(place, target), { kind: "relay", socket: target.socket, from, bytes }];
   }
 
   /** Removes a socket that has left or closed. Does nothing if the socket is not in a room. */
@@ -135,7 +145,7 @@ export class Rooms {
     this.#places.delete(socket);
     room.members.delete(node);
     if (room.members.size === 0 && room.seed === undefined) this.#rooms.delete(room.cluster);
-    const sends = this.#others(place).map((other) => messageTo(other.socket, { type: "absent", node }));
+    const sends = this.#watchersOf(place).map((other) => messageTo(other.socket, { type: "absent", node }));
     if (room.seed !== undefined) sends.push({ kind: "seed-absent", cluster: room.cluster, node });
     return sends;
   }
@@ -174,12 +184,39 @@ export class Rooms {
   }
 
   #joined(room: Room, node: NodeId, socket: SocketId): RoomSend[] {
-    const members = this.#others(this.#places.get(socket)!).map((other) => other.node);
+    const members = this.#knownTo(this.#places.get(socket)!).map((other) => other.node);
     // Tabs of every version reject a longer list, so the remaining members are announced one by one.
     const further = members
       .splice(ROOM_MEMBERS_MAX)
       .map((other) => messageTo(socket, { type: "present", node: other }));
     return [messageTo(socket, { type: "joined", node, members, seed: room.seed ?? null }), ...further];
+  }
+
+  /** The recipient of a signal or a relayed frame. A guest is absent for those who do not know it. */
+  #target(from: Place, to: NodeId): Place | undefined {
+    const target = this.holderOf(from.cluster, to);
+    return target && isGuestId(to) && !this.#mayKnow(from, target) ? undefined : target;
+  }
+
+  /** Announces a guest to a socket that it addresses, because a tab replies through a server that lists the peer. */
+  #introduce(from: Place, target: Place): RoomSend[] {
+    if (!isGuestId(from.node) || this.#mayKnow(target, from)) return [];
+    this.#addressed.set(from, (this.#addressed.get(from) ?? new WeakSet()).add(target));
+    return from.isListed && target.isListed ? [present(target, from)] : [];
+  }
+
+  #mayKnow(watcher: Place, subject: Place): boolean {
+    if (isGuestId(subject.node))
+      return watcher.rank === "member" || this.#addressed.get(subject)?.has(watcher) === true;
+    return !isGuestId(watcher.node) || subject.rank === "member" || this.seedOf(subject.cluster) === undefined;
+  }
+
+  #watchersOf(place: Place): Place[] {
+    return this.#others(place).filter((other) => this.#mayKnow(other, place));
+  }
+
+  #knownTo(place: Place): Place[] {
+    return this.#others(place).filter((other) => this.#mayKnow(place, other));
   }
 
   #others(place: Place): Place[] {
@@ -188,6 +225,7 @@ export class Rooms {
 }
 
 const messageTo = (socket: SocketId, message: ServerMessage): RoomSend => ({ kind: "message", socket, message });
+const present = ({ socket }: Place, { node }: Place): RoomSend => messageTo(socket, { type: "present", node });
 
 export function refusal(socket: SocketId, code: SignalingErrorCode, message: string): RoomSend[] {
   return [messageTo(socket, { type: "error", code, message }), { kind: "close", socket }];
