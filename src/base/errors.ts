@@ -3,7 +3,7 @@
  * anything was written, and what to do. Nodes send each other only the code and the details, never the message.
  */
 
-import { SIBLINGS_MAX } from "./limits.ts";
+import { SIBLINGS_MAX, SIBLING_BYTES_MAX } from "./limits.ts";
 
 /** The base class of Tabring's errors. `code` is stable; the message is meant for people and may change. */
 export class TabringError extends Error {
@@ -304,12 +304,14 @@ export class UnknownMergeError extends TabringError {
   }
 }
 
-/** The key already has the maximum number of siblings. The write was rejected, and stored data is safe. */
+/** The key's siblings are already too many or too large. The write was rejected, and stored data is safe. */
 export class TooManySiblingsError extends TabringError {
-  constructor(siblings: number) {
+  constructor(siblings: number, key?: string) {
+    const [member, guest] = [SIBLING_BYTES_MAX.member / 2 ** 20, SIBLING_BYTES_MAX.guest / 2 ** 20];
     super(
       "too-many-siblings",
-      `The key has ${siblings} siblings, and the limit is ${SIBLINGS_MAX}. ` +
+      `The key ${key === undefined ? "" : `${JSON.stringify(key)} `}has ${siblings} siblings, and the limit is ` +
+        `${SIBLINGS_MAX}, or ${member} MiB of values together (${guest} MiB for a guest). ` +
         "Nothing was written and nothing is lost. " +
         "Read the key, reconcile the siblings, and put the result with the context of that read.",
     );

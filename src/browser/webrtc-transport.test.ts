@@ -7,7 +7,7 @@ import { describe, expect, test } from "vitest";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8Encode } from "../base/bytes.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { MESSAGE_BYTES_MAX } from "../wire/frame.ts";
+import { LARGE_MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { type Tab, World } from "./testing/transport-world.ts";
 import { formatSignalPayload, type RtcSignal } from "./signal-payload.ts";
 import type { WebRtcTransportOptions } from "./webrtc-transport.ts";
@@ -263,7 +263,7 @@ describe("a link is refused", () => {
 test("an oversized message is refused with an OversizedError, and the link stays up", async () => {
   const [world, a, b] = (await worldOf(2)) as Two;
   await world.linked([a, b]);
-  a.transport.send(b.id, new Uint8Array(MESSAGE_BYTES_MAX), "foreground");
+  a.transport.send(b.id, new Uint8Array(LARGE_MESSAGE_BYTES_MAX), "foreground");
   await world.time.run();
   expect(a.story).toEqual(["refused 2: OversizedError"]);
   world.say(a, b, "still up");

@@ -2,7 +2,8 @@ import { describe, expect, test } from "vitest";
 import { Prng } from "../base/prng.ts";
 import { OversizedError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { MESSAGE_BYTES_MAX, QUEUE_BYTES_MAX } from "../wire/frame.ts";
+import { QUEUE_BYTES_MAX } from "../wire/frame.ts";
+import { LARGE_MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { ANSWER_MS_MAX, HANDSHAKE_MS_MAX, PING_AFTER_MS } from "../wire/link.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
 import type { Clock, TransportHandlers } from "./ports.ts";
@@ -204,7 +205,7 @@ describe("step by step", () => {
     const [a, b] = [await world.join(ada), await world.join(bob)];
     a.transport.connect(bob);
     world.run();
-    a.transport.send(bob, new Uint8Array(MESSAGE_BYTES_MAX + 1), "foreground");
+    a.transport.send(bob, new Uint8Array(LARGE_MESSAGE_BYTES_MAX + 1), "foreground");
     a.transport.send(bob, new Uint8Array([1]), "foreground");
     world.run();
     expect(a.errors).toEqual([expect.any(OversizedError)]);

@@ -12,7 +12,8 @@ import { isGuestId } from "../core/access/person.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { OversizedError } from "../base/errors.ts";
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
-import { FRAME_BYTES_MAX, MESSAGE_BYTES_MAX } from "../wire/frame.ts";
+import { FRAME_BYTES_MAX } from "../wire/frame.ts";
+import { LARGE_MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { NONCE_BYTES, type Role } from "../wire/handshake.ts";
 import type { LinkOptions } from "../wire/link.ts";
 import { type Credentials, GuestLinks } from "./guest-links.ts";
@@ -156,9 +157,9 @@ export class MemoryTransport implements Transport {
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
     const session = this.#sessions.get(peer);
     if (session?.isUp !== true) return;
-    if (bytes.length > MESSAGE_BYTES_MAX) {
+    if (bytes.length > LARGE_MESSAGE_BYTES_MAX) {
       const error = new OversizedError(
-        `A message of ${bytes.length} bytes is over the limit of ${MESSAGE_BYTES_MAX}. It was not sent; ` +
+        `A message of ${bytes.length} bytes is over the limit of ${LARGE_MESSAGE_BYTES_MAX}. It was not sent; ` +
           "the link and the stored data are unchanged. Reconcile siblings, or split the value.",
       );
       this.#hub.schedule(() => this.#handlers?.refused(error, peer));

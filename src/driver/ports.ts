@@ -161,7 +161,7 @@ export interface Transport {
   /** Closes the link; `lost` follows if it was up. Messages in transit are not delivered afterwards. */
   disconnect(peer: NodeId): void;
   /**
-   * Queues one message of at most `MESSAGE_BYTES_MAX` bytes, to be sent at the end of the turn. Drops it silently
+   * Queues one message of at most `LARGE_MESSAGE_BYTES_MAX`, to be sent at the end of the turn. Drops it silently
    * if there is no link.
    */
   send(peer: NodeId, bytes: Uint8Array, lane: Lane): void;

@@ -58,7 +58,7 @@ export function requestError(
       // An older build that forwarded the request sends no report.
       return quorumError(what, timeoutMs, report ?? unansweredReport(node.id, view, what, []), view, node);
     case "too-many-siblings":
-      return new TooManySiblingsError(failure.siblings);
+      return new TooManySiblingsError(failure.siblings, what.key);
     case "not-ready":
       if (view === undefined) return new NotReadyError(NOT_JOINED);
       return new NotReadyError(node.inspect()?.phase === "starting" ? STARTING : MOVING);

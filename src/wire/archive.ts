@@ -40,7 +40,7 @@ import {
   type Partition,
 } from "../core/protocol/identifiers.ts";
 import { type Digest, addDigests, recordDigest } from "../core/repair/merkle-forest.ts";
-import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
+import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import {
   ascends,
   checked,
@@ -78,7 +78,7 @@ const CHECK_BYTES = 16;
 const HEADER_BYTES = 4 + CHECK_BYTES;
 /** The target size of a chunk. A single record may make a chunk larger. */
 const CHUNK_BYTES = 65_536;
-export const CHUNK_BYTES_MAX = 4 * MESSAGE_BYTES_MAX;
+export const CHUNK_BYTES_MAX = LARGE_MESSAGE_BYTES_MAX + MESSAGE_BYTES_MAX;
 
 const KIND = { head: 0, records: 1, manifest: 2, table: 3, items: 4 } as const;
 

@@ -19,7 +19,7 @@ import type { GossipNews, Message, ReplicaPut } from "../core/protocol/message.t
 import { FORMS, PROTOCOL_VERSION, formOf, reads } from "../core/protocol/protocol-versions.ts";
 import { HOPS_MAX } from "../core/requests/forwarded-request.ts";
 import { decodeMessage, encodeMessage } from "./codec.ts";
-import { MESSAGE_BYTES_MAX } from "./frame.ts";
+import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { message, messageOfKind, mutated } from "./testing/message-arbitraries.ts";
 import { finishEncoding, startEncoding, writeByte, writeRaw, writeUint } from "./primitives.ts";
 import { clusterParameters, nodeId, view } from "./values.ts";
@@ -197,10 +197,13 @@ describe("round trip", () => {
     expect(equalBytes(decoded.set.siblings[0]!.value!, value)).toBe(true);
   });
 
-  test("a message over the limit is refused with a typed error when it is encoded", () => {
+  test("a message over its receiver's limit is refused with a typed error when it is encoded", () => {
     const value = new Uint8Array(1_048_576);
     const siblings = Array.from("0123456789abcdef", (digit) => sibling({ operation: operation(digit), value }));
-    expect(() => encodeMessage(putOf([dot("1", 2)], ...siblings), 1)).toThrow(OversizedError);
+    const put = putOf([dot("1", 2)], ...siblings);
+    expect(() => encodeMessage(put, 1, 4)).toThrow(OversizedError);
+    expect(() => encodeMessage(put, 1, 4)).toThrow(/siblings of the key ".*reload/);
+    expect(encodeMessage(put, 1).length).toBeGreaterThan(MESSAGE_BYTES_MAX);
   });
 });
 
@@ -323,7 +326,7 @@ describe("refused", () => {
   test("a length over its limit has its own error", () => {
     expect(refusal(encodeMessage({ ...get, key: long }, 1))).toBeInstanceOf(OversizedError);
     expect(refusal(encodeMessage({ ...get, key: "" as Key }, 1))).not.toBeInstanceOf(OversizedError);
-    expect(refusal(new Uint8Array(MESSAGE_BYTES_MAX + 1))).toBeInstanceOf(OversizedError);
+    expect(refusal(new Uint8Array(LARGE_MESSAGE_BYTES_MAX + 1))).toBeInstanceOf(OversizedError);
   });
 
   // Paper: E11.

@@ -11,7 +11,6 @@ import {
   goodbyeFrame,
   LaneReceiver,
   LaneSender,
-  MESSAGE_BYTES_MAX,
   NO_NOTES,
   type Notes,
   QUEUE_BYTES_MAX,
@@ -21,6 +20,7 @@ import {
   WINDOW_BYTES,
   writeUint,
 } from "./frame.ts";
+import { LARGE_MESSAGE_BYTES_MAX } from "../base/limits.ts";
 
 function pattern(length: number, seed = 0): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => (i * 31 + (i >> 8) * 7 + seed) & 0xff);
@@ -149,10 +149,14 @@ describe("a lane", () => {
     );
   });
 
-  test("the largest message is accepted, one byte more is not", () => {
+  test("a message over the limit is not accepted", () => {
     const sender = new LaneSender("background");
-    expect(sender.enqueue(new Uint8Array(MESSAGE_BYTES_MAX + 1))).toBe(false);
-    expect(sender.enqueue(new Uint8Array(MESSAGE_BYTES_MAX))).toBe(true);
+    expect(sender.enqueue(new Uint8Array(LARGE_MESSAGE_BYTES_MAX + 1))).toBe(false);
+  });
+
+  test("large messages leave the queue open for small ones", () => {
+    const sender = new LaneSender("background");
+    for (const length of [1, 9_000_000, 9_000_000, 1]) expect(sender.enqueue(new Uint8Array(length))).toBe(true);
   });
 
   test.each(["foreground", "background"] as const)("the %s queue is limited, also for empty messages", (lane) => {
@@ -199,7 +203,7 @@ describe("a lane", () => {
   });
 
   test("an oversized message is refused when it is announced, before memory is allocated", () => {
-    for (const total of [MESSAGE_BYTES_MAX + 1, 2 ** 40, Number.MAX_SAFE_INTEGER]) {
+    for (const total of [LARGE_MESSAGE_BYTES_MAX + 1, 2 ** 40, Number.MAX_SAFE_INTEGER]) {
       const frame = dataFrame(0, [4 + 1, ...uintOf(total), 7]);
       expect(() => take(new LaneReceiver("foreground"), frame)).toThrow(OversizedError);
     }

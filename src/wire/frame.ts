@@ -16,11 +16,9 @@
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { MalformedMessageError, OversizedError } from "../base/errors.ts";
-import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
+import { LARGE_MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { Slab } from "../base/slab.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
-
-export { MESSAGE_BYTES_MAX };
 
 /** Every node accepts frames of this size. Background frames are no larger, so they never delay a request long. */
 export const FRAME_BYTES_MIN = 16_384;
@@ -32,6 +30,8 @@ export const QUEUE_BYTES_MAX: Readonly<Record<Lane, number>> = {
   foreground: 32 * 1_048_576,
   background: 8 * 1_048_576,
 };
+/** A message above this size carries a key with large siblings. Such messages have a separate allowance in a queue. */
+const LARGE_ABOVE_BYTES = 4 * 1_048_576;
 /** The largest message from a guest: a value of 1 MiB with its key and a context of 4,096 entries, and a margin. */
 export const GUEST_MESSAGE_BYTES_MAX = 1.5 * 1_048_576;
 /** The overhead charged for each queued message, so that the number of empty messages is bounded too. */
@@ -213,9 +213,13 @@ export class LaneSender {
   /** How many bytes of the first message were sent. */
   #sentOfFirst = 0;
   #queuedBytes = 0;
+  /** The part of `#queuedBytes` that large messages take. */
+  #largeBytes = 0;
   #sequence = 0;
   #sentBytes = 0;
   #grantedBytes: number;
+  /** The allowance for large messages. Without it, one large key would close the link for all other keys. */
+  largeBytesMax = LARGE_MESSAGE_BYTES_MAX;
 
   constructor(lane: Lane) {
     this.#lane = lane;
@@ -228,9 +232,12 @@ export class LaneSender {
 
   /** Copies the message. False if the queue is full or the message is too large. */
   enqueue(message: Uint8Array): boolean {
-    if (message.length > MESSAGE_BYTES_MAX) return false;
+    if (message.length > LARGE_MESSAGE_BYTES_MAX) return false;
     const bytes = message.length + QUEUE_ENTRY_BYTES;
-    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > QUEUE_BYTES_MAX[this.#lane]) return false;
+    const isLarge = message.length > LARGE_ABOVE_BYTES;
+    const queued = isLarge ? this.#largeBytes : this.#queuedBytes - this.#largeBytes;
+    if (queued > 0 && queued + bytes > (isLarge ? this.largeBytesMax : QUEUE_BYTES_MAX[this.#lane])) return false;
+    if (isLarge) this.#largeBytes += bytes;
     if (this.#queuedBytes === 0) this.#slab.reuse();
     this.#queue.push(this.#slab.copy(message));
     this.#queuedBytes += bytes;
@@ -242,6 +249,7 @@ export class LaneSender {
     this.#first = 0;
     this.#sentOfFirst = 0;
     this.#queuedBytes = 0;
+    this.#largeBytes = 0;
   }
 
   /** Applies the peer's grant, which must never shrink or exceed the bytes sent by more than one window. */
@@ -300,7 +308,9 @@ export class LaneSender {
   }
 
   #shift(): void {
-    this.#queuedBytes -= this.#queue[this.#first]!.length + QUEUE_ENTRY_BYTES;
+    const { length } = this.#queue[this.#first]!;
+    this.#queuedBytes -= length + QUEUE_ENTRY_BYTES;
+    if (length > LARGE_ABOVE_BYTES) this.#largeBytes -= length + QUEUE_ENTRY_BYTES;
     this.#first++;
     this.#sentOfFirst = 0;
     // Remove sent messages once they are half of the queue, so that a long queue is not moved for each message.
@@ -326,7 +336,7 @@ export class LaneReceiver {
   #grantedBytes: number;
   #partial: PartialMessage | undefined;
   #progressAt: Millis = 0;
-  messageBytesMax = MESSAGE_BYTES_MAX;
+  messageBytesMax = LARGE_MESSAGE_BYTES_MAX;
 
   constructor(lane: Lane) {
     this.#lane = lane;

@@ -18,7 +18,7 @@
 import { OversizedError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { struct, text, uint } from "./fields.ts";
-import { MESSAGE_BYTES_MAX } from "./frame.ts";
+import { LARGE_MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import {
   finishDecoding,
   finishEncoding,
@@ -73,9 +73,9 @@ let wrapping = new Uint8Array(16_384);
  * @throws OversizedError if it does not fit into one link message.
  */
 export function wrapNodeMessage(bytes: Uint8Array): Uint8Array {
-  if (bytes.length >= MESSAGE_BYTES_MAX)
+  if (bytes.length >= LARGE_MESSAGE_BYTES_MAX)
     throw new OversizedError(
-      `A message of ${bytes.length} bytes is over the limit of ${MESSAGE_BYTES_MAX - 1}. It was not sent; the ` +
+      `A message of ${bytes.length} bytes is over the limit of ${LARGE_MESSAGE_BYTES_MAX - 1}. It was not sent; the ` +
         "link and stored data are unaffected. Reconcile siblings, or split the value.",
     );
   if (bytes.length >= wrapping.length && bytes.length < WRAPPING_BYTES_MAX)

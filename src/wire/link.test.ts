@@ -5,14 +5,8 @@ import type { Lane } from "../core/protocol/effect.ts";
 import { PROTOCOL } from "../core/protocol/protocol-versions.ts";
 import { MalformedMessageError, OversizedError, ProtocolVersionError, WrongSecretError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import {
-  controlFrame,
-  FRAME_BYTES_MIN,
-  FRAME_KIND,
-  MESSAGE_BYTES_MAX,
-  QUEUE_BYTES_MAX,
-  WINDOW_BYTES,
-} from "./frame.ts";
+import { controlFrame, FRAME_BYTES_MIN, FRAME_KIND, QUEUE_BYTES_MAX, WINDOW_BYTES } from "./frame.ts";
+import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import {
   BACKGROUND_WATER_BYTES,
   HANDSHAKE_MS_MAX,
@@ -272,7 +266,7 @@ describe("messages", () => {
 
   test("of the largest size are accepted in both lanes, one byte more is refused", () => {
     const { a, b } = upPair();
-    expect(a.link.send(new Uint8Array(MESSAGE_BYTES_MAX + 1), "foreground")).toBe(false);
+    expect(a.link.send(new Uint8Array(LARGE_MESSAGE_BYTES_MAX + 1), "foreground")).toBe(false);
     for (const lane of ["foreground", "background"] as const)
       expect(a.link.send(new Uint8Array(MESSAGE_BYTES_MAX), lane)).toBe(true);
     settle(a, b);

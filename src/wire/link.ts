@@ -24,6 +24,7 @@ import {
   FrameReader,
   goodbyeFrame,
   GUEST_MESSAGE_BYTES_MAX,
+  QUEUE_BYTES_MAX,
   LaneReceiver,
   LaneSender,
   malformedFrame,
@@ -174,8 +175,8 @@ export class Link {
 
   /**
    * Queues a copy of one message. Returns false and queues nothing if the link is not up, the message exceeds
-   * MESSAGE_BYTES_MAX, or the lane's queue is full because the peer is not reading. The host must then drop the link,
-   * because a transport either delivers everything or loses the link.
+   * LARGE_MESSAGE_BYTES_MAX, or the lane's queue is full because the peer is not reading. The host must then drop the
+   * link, because a transport either delivers everything or loses the link.
    */
   send(bytes: Uint8Array, lane: Lane): boolean {
     return this.#state === "up" && this.#senders[lane].enqueue(bytes);
@@ -265,8 +266,11 @@ export class Link {
           this.#sealer = new FrameSealer(step.keys.send, step.keys.sent);
           this.#opener = new FrameOpener(step.keys.receive, step.keys.received);
         }
-        if (step.guest !== undefined)
+        if (step.guest !== undefined) {
           for (const receiver of Object.values(this.#receivers)) receiver.messageBytesMax = GUEST_MESSAGE_BYTES_MAX;
+          for (const lane of ["foreground", "background"] as const)
+            this.#senders[lane].largeBytesMax = QUEUE_BYTES_MAX[lane];
+        }
         return [{ kind: "up", peer: step.peer, protocol: step.protocol, guest: step.guest }];
       case "refused":
         return this.#closed(step.error, `refused: ${step.error.code}`, undefined);

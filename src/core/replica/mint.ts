@@ -9,6 +9,7 @@
  * applies this rule; if it returns no actor, the node generates a new one.
  */
 
+import { SIBLING_BYTES_MAX } from "../../base/limits.ts";
 import { isGuestId } from "../access/person.ts";
 import { isSameValue } from "./deadline.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks, update } from "./dvvset.ts";
@@ -16,9 +17,6 @@ import type { StoredRecord } from "../protocol/effect.ts";
 import type { Actor, Millis } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
 import { CLOCKS_DIFFER_MS } from "./write-clock.ts";
-
-/** A quarter of the largest message, which leaves room for what several coordinators accept at the same time. */
-const GUEST_RECORD_BYTES_MAX = 4 * 1_048_576;
 
 export interface Minted {
   /** The record with the new version in it. */
@@ -79,10 +77,11 @@ export function mint(all: DvvSet, write: ClientWrite, actor: Actor, checksum: nu
   return { set: latest(all, set, write), dot, aheadMs };
 }
 
-/** Whether a guest's write adds a sibling to a record that could become too large to send, and thus unreadable. */
+/** Whether a put leaves too many bytes in the record. A put that replaces all siblings never does. */
 export function isBloatedByGuest({ siblings }: DvvSet, { actor, value }: ClientWrite): boolean {
-  if (actor === undefined || value === null || !isGuestId(actor)) return false;
-  return siblings.reduce((bytes, sibling) => bytes + (sibling.value?.length ?? 0), 0) > GUEST_RECORD_BYTES_MAX;
+  if (value === null) return false;
+  const bytesMax = SIBLING_BYTES_MAX[actor !== undefined && isGuestId(actor) ? "guest" : "member"];
+  return siblings.reduce((bytes, sibling) => bytes + (sibling.value?.length ?? 0), 0) > bytesMax;
 }
 
 /** The clock of what the write replaces: what its caller has read or, under last-write-wins, all known versions. */
