@@ -8,6 +8,7 @@ import type { Call, Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
 import { harmless, shownName, shownTime } from "./printable.ts";
 import { type Version, cipherOf, isJson, recordOf, shownValue, textOf, unsealed, versionsOf } from "./values.ts";
+import { composed, spellingsOf } from "../src/base/spellings.ts";
 
 export const get: Command = {
   summary: "print a key's value",
@@ -52,17 +53,18 @@ Exits with 3 if the key has no value. After a conflict, prints each sibling on a
  */
 export async function readKey(store: Store, call: Call): Promise<{ key: string; got: GetResult }> {
   const typed = call.operands[0]!;
-  const name = typed.slice(typed.indexOf("/") + 1);
-  const inForm = (form: string) => typed.slice(0, typed.length - name.length) + name.normalize(form);
+  const cut = typed.indexOf("/") + 1;
+  const [bucket, name] = [typed.slice(0, cut), typed.slice(cut)];
+  const fresh = bucket + composed(name);
   const reads = new Map<string, GetResult>();
-  for (const key of new Set([typed, inForm("NFC"), inForm("NFD")])) {
-    // The decomposed form may be too long for a key, or outside a guest's rights.
-    if (key !== typed && key !== inForm("NFC") && (Buffer.byteLength(key) > 1_024 || !store.can("read", key))) break;
+  for (const key of spellingsOf(bucket).flatMap((first) => spellingsOf(name).map((rest) => first + rest))) {
+    // Another form may be too long for a key, or outside a guest's rights.
+    if (key !== typed && key !== fresh && (Buffer.byteLength(key) > 1_024 || !store.can("read", key))) continue;
     const got = await retrying(call, (limits) => store.get(key, limits));
     if (got.clock.length > 0) return { key, got };
     reads.set(key, got);
   }
-  return { key: inForm("NFC"), got: reads.get(inForm("NFC"))! };
+  return { key: fresh, got: reads.get(fresh)! };
 }
 
 export function notFound(key: string): CommandFailure {

@@ -88,8 +88,8 @@ export interface BucketOptions<Value> {
    */
   readonly offline?: "fail" | "keep";
   /**
-   * Unicode normalization of keys. With "composed", "café" is the same key however its accent was typed. With "exact",
-   * each encoding is a separate key.
+   * Unicode normalization of keys and of the bucket's name. With "composed", "café" is the same key however its accent
+   * was typed. With "exact", each encoding is a separate key.
    */
   readonly keys?: "exact" | "composed";
   /**

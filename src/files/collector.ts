@@ -53,6 +53,9 @@ export class Collector {
       const outcome = await this.#review(upload, options).catch((error: unknown) => {
         // One guest's value under another key must not stop the collection of all later names.
         if (codeOf(error) === "seal") return "undecided" as const;
+        // A guest's folder `a/` also lists the records of the file `a`, which is not the guest's.
+        if (codeOf(error) === "access" && !this.#bucket.store.can("write", this.#bucket.keyOf(upload.name)))
+          return "used" as const;
         throw error;
       });
       if (typeof outcome === "object") {

@@ -8,6 +8,7 @@ import type { Channel } from "../api.ts";
 import { toHex, utf8Length } from "../base/bytes.ts";
 import { type AccessError, NotReadyError, TabringError } from "../base/errors.ts";
 import { CHANNEL_BYTES_MAX } from "../base/limits.ts";
+import { composed } from "../base/spellings.ts";
 import { TokenBucket } from "../base/token-bucket.ts";
 import { personIn } from "../core/access/person.ts";
 import type { RoleLimits } from "../core/access/role.ts";
@@ -122,7 +123,7 @@ export class StoreChannels {
         parseArgument("The listener of a channel", listener, FUNCTION, NO_LISTENER);
         const unwatch = this.#watchRight(channel, onError, closed.signal);
         const off = this.#messages.add(
-          channel,
+          composed(channel),
           ({ text, author }) => {
             const message = parse(text);
             if (message === undefined) return;
@@ -192,7 +193,8 @@ export class StoreChannels {
   onHeard(channel: string, author: NodeId, text: string): void {
     if (channel === LOST_LINKS) return this.#links.tell("doubted", text);
     if (this.#host.driver().linkOf(author) !== undefined) this.#senders.add(author);
-    this.#messages.tell(channel, { text, author });
+    // A name is sent as it was typed and composed on arrival, because older tabs compare it exactly.
+    this.#messages.tell(composed(channel), { text, author });
   }
 
   onNote(note: Note): void {

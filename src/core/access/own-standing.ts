@@ -12,18 +12,20 @@ import type { GuestStanding } from "./guest-protocol.ts";
 
 /** The delay before redialling a member that has refused this guest. */
 const REDIAL_MS: Millis = 3_000;
+/** The first protocol version whose members match every Unicode spelling of a name. */
+const SPELLINGS_SINCE = 5;
 
 type Admitted = Extract<GuestStanding, { type: "admitted" }>;
 
 export class OwnStanding {
   readonly #env: Environment;
-  readonly #detector: Pick<FailureDetector, "turnAway">;
+  readonly #detector: Pick<FailureDetector, "turnAway" | "readsOf">;
   /** The reachable members that admit this guest, most recently heard last. */
   readonly #admitting = new Map<NodeId, { readonly standing: Admitted; readonly at: Millis }>();
   /** Undefined until a member has decided. The last decision stays while no member is reachable. */
   standing: GuestStanding | undefined;
 
-  constructor(env: Environment, detector: Pick<FailureDetector, "turnAway">) {
+  constructor(env: Environment, detector: Pick<FailureDetector, "turnAway" | "readsOf">) {
     this.#env = env;
     this.#detector = detector;
   }
@@ -39,8 +41,10 @@ export class OwnStanding {
     this.#admitting.delete(from);
     if (told.type === "admitted") this.#admitting.set(from, { standing: told, at: now });
     const newest = [...this.#admitting.values()].sort((a, b) => a.standing.version - b.standing.version).at(-1);
+    const isOlder = (node: NodeId) => (this.#detector.readsOf(node) ?? SPELLINGS_SINCE) < SPELLINGS_SINCE;
+    const matching = [...this.#admitting.keys()].some(isOlder) ? { isExact: true as const } : {};
     this.standing = newest
-      ? { ...newest.standing, expiresInMs: newest.standing.expiresInMs - (now - newest.at) }
+      ? { ...newest.standing, ...matching, expiresInMs: newest.standing.expiresInMs - (now - newest.at) }
       : told;
     this.#env.note({ what: "guest", peer: from, verdict: told.type === "admitted" ? "admitted" : told.why });
     if (told.type === "refused") this.#detector.turnAway(from, REDIAL_MS);

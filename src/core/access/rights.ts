@@ -3,6 +3,8 @@
  * store makes the same ones, so that it can refuse a call immediately, even offline.
  */
 
+import { composed } from "../../base/spellings.ts";
+import { filesOfChunk, filesOfPrefix, filesOfUpload } from "./file-parts.ts";
 import type { Person } from "./person.ts";
 import { type Role, type RoleLimits, limitsOf } from "./role.ts";
 
@@ -30,6 +32,8 @@ export interface GuestTerms {
   readonly role: string;
   readonly scopes: readonly string[];
   readonly definition: Role;
+  /** Set by a guest that is linked to a member of protocol 4, which matches only one Unicode spelling of a name. */
+  readonly isExact?: true | undefined;
 }
 
 const DOCUMENTS = "$yjs/";
@@ -63,7 +67,9 @@ export class Rights {
     const [action, target] = underlying(asked, name);
     // Wildcards never reach the library's own buckets and channels. The empty prefix would include them.
     if ((target === "" && action !== "presence") || target.startsWith("$")) return false;
-    const segments = target.split("/");
+    const segments = this.#spelled(target).split("/");
+    if (!this.#filesBehind(action, target).every((file) => this.can(action === "write" ? action : "read", file)))
+      return false;
     const isTable = action === "read-table" || action === "write-table";
     return this.#patterns[action].some(
       (pattern) =>
@@ -83,16 +89,33 @@ export class Rights {
     return [...new Set(filled)];
   }
 
+  #spelled(name: string): string {
+    return this.terms.isExact ? name : composed(name);
+  }
+
+  /** The files whose content this action would read or change. */
+  #filesBehind(action: AccessAction, target: string): string[] {
+    if (action === "list") return filesOfPrefix(target);
+    if (action !== "read" && action !== "write") return [];
+    // An upload's record decides when its chunks are collected. A role that names "uploads" means ordinary keys.
+    const isOrdinary = (pattern: string) => pattern.split("/")[1] === "uploads";
+    const uploads = action === "write" ? filesOfUpload(target) : [];
+    return uploads.length === 0 || this.#patterns.write.some(isOrdinary) ? filesOfChunk(target) : uploads;
+  }
+
   /** Compares segment by segment instead of substituting text, so that a scope such as "*" is never a wildcard. */
   #matches(pattern: string, segments: readonly string[]): boolean {
     if (pattern === "/") return true;
     const isTree = pattern.endsWith("/");
-    const wanted = (isTree ? pattern.slice(0, -1) : pattern).split("/");
+    const wanted = this.#spelled(isTree ? pattern.slice(0, -1) : pattern).split("/");
     if (isTree ? segments.length <= wanted.length : segments.length !== wanted.length) return false;
     return wanted.every((part, i) => {
       const segment = segments[i]!;
       if (part === "{self}") return segment === this.terms.person;
-      if (part === "{scope}") return this.terms.scopes.includes(segment);
+      if (part === "{scope}")
+        return (
+          this.terms.scopes.includes(segment) || this.terms.scopes.some((scope) => this.#spelled(scope) === segment)
+        );
       return part === "*" || part === segment;
     });
   }

@@ -13,6 +13,7 @@
 import { LoneSurrogateError, utf8Encode, utf8Length } from "../../base/bytes.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
+import { composed } from "../../base/spellings.ts";
 
 export const BUCKETS_MAX = 256;
 export const BUCKET_NAME_CHARACTERS_MAX = 64;
@@ -147,7 +148,14 @@ export function bucketNamed(buckets: readonly BucketEntry[], name: string): Buck
 export function bucketOf(buckets: readonly BucketEntry[], key: Key): BucketEntry | undefined {
   if (buckets.length === 0) return undefined;
   const name = bucketNameOf(key);
-  return name === undefined ? undefined : bucketNamed(buckets, name);
+  return name === undefined ? undefined : bucketSpelled(buckets, name);
+}
+
+/** Like `bucketNamed`, but also finds the entry under another Unicode spelling of the name. */
+export function bucketSpelled(buckets: readonly BucketEntry[], name: string): BucketEntry | undefined {
+  const exact = bucketNamed(buckets, name);
+  if (exact !== undefined || /^[ -~]*$/.test(name)) return exact;
+  return buckets.find((entry) => composed(entry.name) === composed(name));
 }
 
 /** Merges the newer entries of `news` into an array sorted by name. Returns the same array if none is newer. */

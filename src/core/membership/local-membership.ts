@@ -22,6 +22,7 @@ import {
   MERGE_MARK,
   validateBucket,
   bucketNamed,
+  bucketSpelled,
   nextMergeMark,
   sameProperties,
 } from "./buckets.ts";
@@ -291,10 +292,10 @@ export class LocalMembership {
         ? "it is buffered, which not all members support yet: upgrade them first"
         : undefined);
     if (fault !== undefined) return refuse({ code: "invalid", fault });
-    const known = bucketNamed(view.buckets, name);
+    const known = bucketSpelled(view.buckets, name);
     const { r, w, pr, pw, dw, buffered = false, policy } = properties;
     const entry: BucketEntry = {
-      name,
+      name: known?.name ?? name,
       version: (known?.version ?? 0) + 1,
       setBy: this.#env.self,
       properties: { r, w, pr, pw, dw, buffered, policy },
@@ -697,7 +698,7 @@ export class LocalMembership {
 
 /** Returns an error message if the bucket cannot be set because of a limit; otherwise undefined. */
 function validateRoom(buckets: readonly BucketEntry[], name: string): string | undefined {
-  const known = bucketNamed(buckets, name);
+  const known = bucketSpelled(buckets, name);
   if (known === undefined && buckets.length >= BUCKETS_MAX)
     return `the cluster already has ${BUCKETS_MAX} buckets, the maximum`;
   if (known !== undefined && known.version >= BUCKET_VERSION_MAX)

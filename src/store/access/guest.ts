@@ -209,8 +209,8 @@ export class Guest implements StoreGuest {
   #onAdmitted(standing: GuestStanding & { type: "admitted" }): void {
     const { credentials } = this;
     const { entry } = credentials;
-    const { person, role, scopes, definition, personalGrant = entry.personalGrant } = standing;
-    const terms = { person, role, scopes, definition };
+    const { person, role, scopes, definition, isExact, personalGrant = entry.personalGrant } = standing;
+    const terms = { person, role, scopes, definition, ...(isExact && { isExact }) };
     const isSame = JSON.stringify(terms) === JSON.stringify(this.rights?.terms);
     this.#renewal?.onAdmitted(credentials.grant.text, standing.expiresInMs);
     this.#store?.refusals.clear();

@@ -5,6 +5,7 @@ import { unreachable } from "../../base/assert.ts";
 import { toHex } from "../../base/bytes.ts";
 import { AccessError, NotReadyError, OverloadedError, StorageError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
+import { spellingsOf } from "../../base/spellings.ts";
 import { type AccessList, REVOCATIONS_MAX, ROLES_MAX } from "../../core/access/access-list.ts";
 import { type AccessChange, expiryOfGrant } from "../../core/access/guest-protocol.ts";
 import { isPerson } from "../../core/access/person.ts";
@@ -83,7 +84,7 @@ export async function grant(host: StoreHost, given: unknown, extra: unknown): Pr
   const list = await currentList(host);
   const { cluster, invite, secretBytes, random } = host.parts();
   const person = user === undefined ? undefined : personOfUser(cluster, user);
-  assertGrantable(list, role, person);
+  assertGrantable(list, role, user === undefined ? [] : personsOf(cluster, user));
   const seconds = Math.min(EXPIRY_SECONDS_MAX, Math.ceil((host.wall() + expiresMs) / 1_000));
   const id = toHex(random(6)) + seconds.toString(16).padStart(8, "0");
   if (!issuers.has(host)) issuers.set(host, { cluster, secret: secretBytes ?? parseSecret(invite!.secret)! });
@@ -104,7 +105,12 @@ function grantOptions(given: unknown): GrantOptions {
   return { ...options, scope };
 }
 
-function assertGrantable(list: AccessList, role: string, person: string | undefined): void {
+/** Stored keys contain persons, so each spelling of a user's id keeps its own. A revocation covers them all. */
+function personsOf(cluster: string, user: string): string[] {
+  return spellingsOf(user).map((spelling) => personOfUser(cluster, spelling));
+}
+
+function assertGrantable(list: AccessList, role: string, persons: readonly string[]): void {
   const names = list.roles.map(({ name }) => name);
   if (!names.includes(role))
     throw new AccessError(
@@ -112,7 +118,7 @@ function assertGrantable(list: AccessList, role: string, person: string | undefi
         `${NO_GRANT} Define the role with \`setRole\` first.`,
       { reason: "unknown-role", role },
     );
-  if (person !== undefined && list.persons.includes(person))
+  if (persons.some((person) => list.persons.includes(person)))
     throw new AccessError(
       `This user's access has been revoked, which is permanent. ${NO_GRANT} Only a new user id can be admitted.`,
       { reason: "revoked", role },
@@ -129,7 +135,10 @@ export function revoke(host: StoreHost, given: unknown, extra: unknown): Promise
     throw new InvalidArgumentError(`The option \`keepGuests\` applies only to a grant without a user. ${NOTHING}`);
   if (whom.grant !== undefined)
     return apply(host, { kind: "revoke-grant", grant: contents?.id ?? whom.grant, keepGuests });
-  return apply(host, { kind: "revoke-person", person: whom.person ?? personOfUser(host.parts().cluster, whom.user!) });
+  const persons = whom.person === undefined ? personsOf(host.parts().cluster, whom.user!) : [whom.person];
+  return Promise.all(persons.map((person) => apply(host, { kind: "revoke-person", person }))).then((reports) => ({
+    unconfirmed: [...new Set(reports.flatMap(({ unconfirmed }) => unconfirmed))],
+  }));
 }
 
 /** The access list, once this member has had the chance to learn of the changes that it missed. */

@@ -2,7 +2,7 @@
 
 import type { Live, RefusedWrite, Store } from "../../api.ts";
 import { toHex } from "../../base/bytes.ts";
-import { bucketNamed } from "../../core/membership/buckets.ts";
+import { bucketSpelled } from "../../core/membership/buckets.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { timeLeft, within } from "../../driver/time-limit.ts";
@@ -45,7 +45,7 @@ export interface BucketHost extends RequestHost, MergeRules {
   /** Called when the store's status may have changed. */
   onStatus(): void;
   firstOwner(key: Key): NodeId;
-  newOperation(): string;
+  readonly newOperation: () => string;
   /** A random whole number from 0 to `bound` - 1. */
   below(bound: number): number;
   /**
@@ -180,7 +180,7 @@ export function bucketHost(
     hasTurns: (key) => turns.has(key),
     inTurnOfTabs: (key, endsAt, work) =>
       inTurnOfTabs(`update/${key}`, work, endsAt === undefined ? undefined : timeLeft(requests, endsAt) / 2),
-    policyOf: (bucket) => bucketNamed(driver().view?.buckets ?? [], bucket)?.properties.policy,
+    policyOf: (bucket) => bucketSpelled(driver().view?.buckets ?? [], bucket)?.properties.policy,
     mergeNamed(merge) {
       const { merges = {} } = parts();
       return Object.hasOwn(merges, merge) ? merges[merge] : undefined;

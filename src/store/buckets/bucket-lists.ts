@@ -20,8 +20,8 @@ import { LiveSource, isSignedOut, reportAside, warnAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { Shown } from "./followed-keys.ts";
 import { limitReporter } from "./followed-prefixes.ts";
-import { formsOf } from "./key-forms.ts";
-import { ListedKeys } from "./listed-keys.ts";
+import { formsOf, keyWithin } from "./key-forms.ts";
+import { ListedKeys, listOrder } from "./listed-keys.ts";
 import { SealError } from "./seal-error.ts";
 import { type VersionReader, hasGuestValue } from "./versions.ts";
 import { WeakValues } from "./weak-values.ts";
@@ -54,7 +54,7 @@ export class BucketLists<Value> {
   stored(prefix: string, signal: AbortSignal | undefined): Promise<Listing<Shown>> {
     return this.#list({ prefix, ...(signal && { signal }) }, (shown) =>
       shown.versions.some(({ value }) => value !== null)
-        ? { key: shown.address.slice(this.#name.length + 1), value: shown, at: 0, conflict: false }
+        ? { key: keyWithin(this.#name, shown.address), value: shown, at: 0, conflict: false }
         : undefined,
     );
   }
@@ -216,9 +216,9 @@ export class BucketLists<Value> {
   /** Returns the addresses that belong to the list, in list order. */
   #wanted(addresses: Iterable<Key>, { prefix = "", after, reverse }: ListOptions): Key[] {
     const { all } = formsOf(this.#name, prefix, this.#options.keys);
-    const isAfter = (key: Key) => after === undefined || precedes(`${this.#name}/${after}`, key, reverse);
-    const wanted = [...addresses].filter((key) => isAfter(key) && all.some((form) => key.startsWith(form))).sort();
-    return reverse === true ? wanted.reverse() : wanted;
+    const isAfter = (key: Key) => after === undefined || precedes(after, keyWithin(this.#name, key), reverse);
+    const wanted = [...addresses].filter((key) => isAfter(key) && all.some((form) => key.startsWith(form)));
+    return wanted.sort(listOrder(this.#name, reverse));
   }
 
   #page<Listed>(keys: ListedKeys, options: ListOptions, entryOf: (shown: Shown) => Listed | undefined): Listed[] {
@@ -245,7 +245,7 @@ export class BucketLists<Value> {
     const entries: Entry<Value>[] = [];
     let at = 0;
     for (const address of this.#wanted(changed, options)) {
-      const key = address.slice(this.#name.length + 1);
+      const key = keyWithin(this.#name, address);
       while (at < before.length && precedes(before[at]!.key, key, reverse)) entries.push(before[at++]!);
       // An entry beyond the page must not be read: it would count as seen, and the next put would replace it.
       if (entries.length >= limit) break;
@@ -293,7 +293,7 @@ export class BucketLists<Value> {
   #unreadable({ address, clock }: Shown, error: unknown): UnreadableEntry {
     // The caller learns of this value, so its next put must replace it. A sealed bucket's put checks the seal first.
     if (this.#options.unreadable === "report" && clock.length > 0) this.#host.seen.add(address, clock);
-    return { key: address.slice(this.#name.length + 1), error: error as Error };
+    return { key: keyWithin(this.#name, address), error: error as Error };
   }
 
   /** Undefined if the key is deleted. */
@@ -303,7 +303,7 @@ export class BucketLists<Value> {
     if (value === undefined) return undefined;
     const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
     return {
-      key: address.slice(this.#name.length + 1),
+      key: keyWithin(this.#name, address),
       value,
       at,
       conflict: values.length > 1,

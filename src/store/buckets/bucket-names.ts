@@ -9,6 +9,7 @@
 
 import type { BucketListing, ListBucketsOptions } from "../../api.ts";
 import { IncompleteListError, TimedOutError } from "../../base/errors.ts";
+import { composed } from "../../base/spellings.ts";
 import { TokenBucket } from "../../base/token-bucket.ts";
 import type { Rights } from "../../core/access/rights.ts";
 import type { WantedKeys } from "../../core/follow/followed.ts";
@@ -51,7 +52,9 @@ export async function listBuckets(
     cancel?.();
     stop.abort();
   });
-  const names = [...search.names].filter((name) => reserved === true || !name.startsWith("$")).sort();
+  const found = [...search.names].filter((name) => reserved === true || !name.startsWith("$")).sort();
+  // Two spellings of a name are one bucket.
+  const names = [...new Map(found.map((name) => [composed(name), name])).values()].sort();
   // The properties are not enumerable, so that the listing equals a plain array of its entries.
   return Object.defineProperties(
     names.map((name) => ({ name })),

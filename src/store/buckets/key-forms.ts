@@ -1,11 +1,11 @@
 /**
- * Unicode normalization of keys. Devices encode "é" as either one or two code points, and users cannot see the
- * difference. New keys are stored in the composed form (NFC). A key that already exists in another form keeps that
- * form.
+ * The Unicode forms of a bucket's key (`base/spellings.ts`). A new key is composed, but gets the bucket's name as the
+ * caller spelled it, because options such as `history` and an export's `prefix` refer to the bucket by that name.
  */
 
 import type { BucketOptions } from "../../api.ts";
 import { InvalidKeyError } from "../../base/errors.ts";
+import { composed, spellingsOf } from "../../base/spellings.ts";
 import { clientKey } from "../canary.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { describeValue } from "../../driver/invalid-argument.ts";
@@ -22,10 +22,21 @@ export function formsOf(bucket: string, key: unknown, keys: BucketOptions<unknow
   if (typeof key !== "string" && !(typeof key === "number" && Number.isFinite(key)))
     throw new InvalidKeyError(`A bucket key must be a string, but this is ${describeValue(key)}. Nothing was sent.`);
   const text = String(key);
-  const fresh = clientKey(`${bucket}/${keys === "composed" ? text.normalize("NFC") : text}`);
+  const fresh = clientKey(`${bucket}/${keys === "composed" ? composed(text) : text}`);
   if (keys !== "composed") return { all: [fresh], fresh };
-  const all = new Set([`${bucket}/${text}`, fresh, `${bucket}/${text.normalize("NFD")}`]);
-  return { all: [...all].filter(isKey), fresh };
+  const all = spellingsOf(bucket).flatMap((name) => spellingsOf(text).map((spelling) => `${name}/${spelling}`));
+  return { all: all.filter(isKey), fresh };
+}
+
+/** The key without the name of its bucket, which may be spelled differently from `bucket`. */
+export function keyWithin(bucket: string, address: string): string {
+  return address.slice(spellingIn(bucket, address).length + 1);
+}
+
+/** The bucket's name as this address spells it. */
+export function spellingIn(bucket: string, address: string): string {
+  if (address.startsWith(bucket) && address[bucket.length] === "/") return bucket;
+  return spellingsOf(bucket).find((name) => address.startsWith(`${name}/`)) ?? bucket;
 }
 
 /** Whether the string is a valid key. The decomposed form is longer, and may exceed the length limit. */

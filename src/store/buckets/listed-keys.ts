@@ -7,10 +7,20 @@ import type { BucketOptions, ListOptions, Live } from "../../api.ts";
 import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
 import type { FollowedKeys, Shown } from "./followed-keys.ts";
 import type { FollowedPrefixes, Watched } from "./followed-prefixes.ts";
-import { formsOf, isKey } from "./key-forms.ts";
+import { formsOf, isKey, keyWithin, spellingIn } from "./key-forms.ts";
+
+/** Compares addresses by their keys, however they spell the bucket's name. */
+export function listOrder(bucket: string, reverse: boolean | undefined): (a: string, b: string) => number {
+  return (a, b) => {
+    const [first, second] = [keyWithin(bucket, a), keyWithin(bucket, b)];
+    return (reverse === true ? -1 : 1) * (Number(first > second) - Number(first < second));
+  };
+}
 
 export class ListedKeys {
   readonly watched: Watched;
+  /** Negative if the first address comes first in the list. */
+  readonly #compare: (a: Key, b: Key) => number;
 
   /** Calls `changed` with the keys of each change, until `watched.stop` is called. */
   constructor(
@@ -23,20 +33,22 @@ export class ListedKeys {
     const { all } = formsOf(bucket, options.prefix ?? "", keys);
     const prefixes = all.filter((form) => !all.some((other) => other !== form && form.startsWith(other))).sort();
     const { reverse = false } = options;
-    const start = options.after === undefined ? "" : `${bucket}/${options.after}`;
-    // A string that is not a valid key cannot be sent to the members. The page is still filtered by it locally.
-    const after = isKey(start) ? start : undefined;
     // Fetch a few extra keys, so that a live page need not be refetched after each delete.
     const limit = options.limit && options.limit + Math.max(4, options.limit >> 2);
-    const order = after === undefined && limit === undefined ? {} : { after, reverse, limit };
-    const ordered = reverse ? prefixes.reverse() : prefixes;
-    this.watched = followed.watch(
-      ordered.map((prefix) => ({ prefix, isOneKey: false, ...order })),
-      changed,
-    );
+    const windows = prefixes.map((prefix) => {
+      const start = options.after === undefined ? "" : `${spellingIn(bucket, prefix)}/${options.after}`;
+      // A string that is not a valid key cannot be sent to the members. The page is still filtered by it locally.
+      const after = isKey(start) ? start : undefined;
+      return {
+        prefix,
+        isOneKey: false,
+        ...(after === undefined && limit === undefined ? {} : { after, reverse, limit }),
+      };
+    });
+    this.#compare = listOrder(bucket, reverse);
+    this.watched = followed.watch(reverse ? windows.reverse() : windows, changed);
   }
 
-  /** In the order of the list. */
   get windows(): readonly FollowedKeys[] {
     return this.watched.windows;
   }
@@ -57,15 +69,18 @@ export class ListedKeys {
 
   /** The first window that may have more keys beyond its end. */
   get cutShort(): FollowedKeys | undefined {
-    return this.windows.find(({ until }) => until !== undefined);
+    return this.windows.filter(({ until }) => until !== undefined).sort((a, b) => this.#compare(a.until!, b.until!))[0];
   }
 
   /** The keys from the start of the list up to the first gap, in no particular order. */
   addresses(): Key[] {
     const { windows, cutShort } = this;
-    const gapless = cutShort === undefined ? windows : windows.slice(0, windows.indexOf(cutShort) + 1);
+    const gapless = (window: FollowedKeys): Key[] =>
+      cutShort === undefined || window === cutShort
+        ? [...window.shown.keys()]
+        : [...window.shown.keys()].filter((key) => this.#compare(key, cutShort.until!) <= 0);
     // A window shared with other lists may also contain the keys of other forms, so remove duplicates.
-    return [...new Set(gapless.flatMap(({ shown }) => [...shown.keys()]))];
+    return [...new Set(windows.flatMap(gapless))];
   }
 
   shown(address: Key): Shown | undefined {

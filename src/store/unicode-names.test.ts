@@ -1,0 +1,74 @@
+/** Every name that people type means the same in each of its Unicode spellings. */
+
+import { describe, expect, onTestFinished, test } from "vitest";
+import { files } from "../files.ts";
+import { testCluster } from "../testing.ts";
+import { guestRoom, subscribed } from "./buckets/testing/guest-room.ts";
+
+const [NFC, NFD] = ["Jos\u00e9", "Jose\u0301"];
+const ORDERS = [
+  [NFC, NFD],
+  [NFD, NFC],
+];
+
+async function members(size = 2) {
+  const cluster = await testCluster(size);
+  onTestFinished(() => cluster.close());
+  return { cluster, a: cluster.stores[0]!, b: cluster.stores.at(-1)! };
+}
+
+describe.each(ORDERS)("%j and %j", (one, other) => {
+  test("are one scope, whichever spelling a key is stored under", async () => {
+    const { cluster, member, issue } = await guestRoom({ write: ["teams/{scope}/", `${one}/`] });
+    const teamOf = async (scope: string) =>
+      (await cluster.add({ grant: await issue({ scope: [scope] }) })).bucket("teams");
+    const [first, second] = [await teamOf(one), await teamOf(other)];
+    await member.bucket("teams", { keys: "exact" }).put(`${one}/old`, "stored");
+    await first.put(`${one}/address`, "first");
+    await second.update(`${other}/address`, (old) => `${String(old)}, second`);
+    expect((await second.get(`${other}/old`)).value).toBe("stored");
+    expect((await member.bucket("teams").list()).map(({ value }) => value).sort()).toEqual(["first, second", "stored"]);
+    expect(cluster.stores.at(-1)!.can("write", `${other}/key`)).toBe(true);
+  });
+
+  test("are revoked together as users, and keep their persons", async () => {
+    const { member, issue } = await guestRoom();
+    expect((await issue({ user: one })).person).not.toBe((await issue({ user: other })).person);
+    await member.revoke({ user: one });
+    await expect(issue({ user: other })).rejects.toMatchObject({ reason: "revoked" });
+  });
+
+  test("are one bucket, with one set of settings", async () => {
+    const { cluster, a, b } = await members();
+    await a.setBucket(one, { policy: "siblings" });
+    await a.setBucket(other, { policy: "last-write-wins" });
+    await cluster.pass(3_000);
+    expect(a.buckets()).toHaveLength(1);
+    for (const value of ["1", "2"]) await a.put(`${one}/stored`, new TextEncoder().encode(value));
+    expect((await a.get(`${one}/stored`)).siblings).toHaveLength(1);
+    const live = subscribed(b.bucket(other).live());
+    await a.bucket(one).put("new", 3);
+    await b.bucket(other).update("new", (old) => Number(old) + 1);
+    await b.bucket(other).put("stored", 5);
+    await cluster.pass(1_000);
+    for (const entries of [live.current, await a.bucket(one).list()])
+      expect(entries.map(({ key, value }) => `${key} ${String(value)}`)).toEqual(["new 4", "stored 5"]);
+    expect((await b.bucket(other).list({ after: "new", limit: 1 })).map(({ key }) => key)).toEqual(["stored"]);
+    expect(await a.listBuckets()).toHaveLength(1);
+  });
+
+  test("are one channel", async () => {
+    const { cluster, a, b } = await members();
+    const heard: unknown[] = [];
+    b.channel(other).on((message) => heard.push(message));
+    a.channel(one).send("hello");
+    await cluster.pass(500);
+    expect(heard).toEqual(["hello"]);
+  });
+
+  test("are one file", async () => {
+    const { a, b } = await members();
+    await files(a, "photos").put(one, new Blob(["hello"]));
+    expect(await (await files(b, "photos").get(other))?.text()).toBe("hello");
+  });
+});
