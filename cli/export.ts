@@ -15,19 +15,19 @@ export const ARCHIVE_TIMEOUT_MS = 60_000;
 /** With `--allow-incomplete`, every partition would otherwise wait out the whole timeout for the same members. */
 const HURRIED_MS = 1_000;
 
-export const NOT_ARCHIVED = "An archive has no roles or bucket settings.";
+export const NOT_ARCHIVED = "An archive has no bucket settings.";
 
 export const exportArchive: Command = {
   summary: "write all buckets and tables to an archive",
   operands: ["FILE"],
-  details: `Writes all buckets and tables to FILE, or with "-" to standard output. FILE appears, or replaces an earlier
-archive, only when it is complete and verified. It is not encrypted, and only its owner can read it.
+  details: `Writes all buckets, tables and roles to FILE, or with "-" to standard output. FILE appears, or replaces an
+earlier archive, only when it is complete and verified. It is not encrypted, and only its owner can read it.
 All tables are from one moment. ${NOT_ARCHIVED}
 
   tabring export backup.tabring
   tabring export - | gzip > backup.tabring.gz`,
   flags: {
-    bucket: ["NAME", "export only this bucket, and no tables"],
+    bucket: ["NAME", "export only this bucket, and no tables or roles"],
     "no-tables": ["", "export only the buckets"],
     "allow-incomplete": ["", "keep the archive even if members or tables are missing; the exit code is then 7"],
   },
@@ -48,7 +48,10 @@ All tables are from one moment. ${NOT_ARCHIVED}
       const chunks = chunksOf(store, call, bucket, dormant);
       const archive = await (draft?.fill(chunks, signal) ?? verifyArchive(() => printed(call, chunks), signal));
       const ofBuckets = gapsIn(archive, dormant) ?? (isDataAway(store) ? DATA_AWAY : undefined);
-      const gaps = archive.lacksTables ? `The tables could not be read. ${ofBuckets ?? ""}`.trim() : ofBuckets;
+      const unread = [...(archive.lacksTables ? ["tables"] : []), ...(archive.lacksRoles ? ["roles"] : [])].join(
+        " and ",
+      );
+      const gaps = unread === "" ? ofBuckets : `The ${unread} could not be read. ${ofBuckets ?? ""}`.trim();
       if (gaps !== undefined && !("allow-incomplete" in call.flags)) throw noArchive(gaps);
       if (bucket !== undefined && archive.records === 0 && gaps === undefined)
         throw new CommandFailure("notFound", `The bucket ${shownName(bucket)} has no keys. No archive was saved.`);
@@ -86,8 +89,9 @@ async function* chunksOf(store: Store, call: Call, bucket: string | undefined, d
   } catch (error) {
     if (!(error instanceof IncompleteGatheringError)) throw error;
     const { reachable, seed, parameters } = store.status;
+    const cause = String(error.cause);
     if (error.partition === parameters?.partitions)
-      throw noArchive(String(error.cause), "--no-tables or --allow-incomplete");
+      throw noArchive(cause, cause.startsWith("The tables") ? "--no-tables or --allow-incomplete" : undefined);
     throw noArchive(reachable === 0 && seed === "connected" ? DATA_AWAY : unanswered(error.unread));
   } finally {
     clearInterval(timer);

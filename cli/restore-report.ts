@@ -6,12 +6,14 @@ import { NOT_ARCHIVED, contentsOf } from "./export.ts";
 import { counted, jsonLine, shownName, shownTable, shownTime } from "./printable.ts";
 
 const NAMED_KEYS_MAX = 20;
+const ROLE_OUTCOMES = { written: "restored", unchanged: "unchanged", kept: "skipped, because it was changed" };
 
 function summaryOf(archive: ArchiveManifestInfo) {
-  const { id, cluster, beganAt, prefix, records, bytes, parts, parameters, tables, lacksTables } = archive;
+  const { id, cluster, beganAt, prefix, records, bytes, parts, parameters, tables, lacksTables, roles, lacksRoles } =
+    archive;
   const unread = [...new Set(parts.slice(0, parameters.partitions).flatMap((part) => part.unread))];
   const bucket = prefix.slice(0, -1) || undefined;
-  return { id, cluster, beganAt, bucket, records, bytes, unread, tables, lacksTables };
+  return { id, cluster, beganAt, bucket, records, bytes, unread, tables, lacksTables, roles, lacksRoles };
 }
 
 export async function describe({ isJson, terminal }: Call, archive: ArchiveManifestInfo): Promise<void> {
@@ -21,6 +23,7 @@ export async function describe({ isJson, terminal }: Call, archive: ArchiveManif
     await terminal.lines([
       `The archive is intact: ${contentsOf(archive)} of the cluster ${shownName(cluster)}, from ${shownTime(beganAt)}.`,
       ...tables.map((table) => `Table ${shownTable(table)}: ${counted(table.items, "item")}`),
+      ...archive.roles.map((name) => `Role ${name}`),
     ]);
   noteLimits(terminal, archive);
 }
@@ -44,6 +47,7 @@ export async function report({ isJson, terminal, flags }: Call, result: RestoreR
       ...(unnamed > 0 ? [`Skipped ${unnamed} more; --json names up to 10,000.`] : []),
       ...("table" in flags ? [] : [ofBuckets]),
       ...tables.map(lineOf),
+      ...result.roles.map(({ name, outcome }) => `Role ${name}: ${ROLE_OUTCOMES[outcome]}`),
     ]);
   }
   if (tables.length < archive.tables.length && !("table" in flags))
@@ -65,5 +69,6 @@ function noteLimits(terminal: Call["terminal"], archive: ArchiveManifestInfo): v
   if (length > 0)
     terminal.note(`The export could not read ${counted(length, "member")}, and lacks what only they had.`);
   if (archive.lacksTables) terminal.note("The export could not read the cluster's tables, so the archive lacks them.");
+  if (archive.lacksRoles) terminal.note("The export could not read the cluster's roles, so the archive lacks them.");
   terminal.note(NOT_ARCHIVED);
 }

@@ -17,7 +17,7 @@ import { describe, report } from "./restore-report.ts";
 export const restore: Command = {
   summary: "write the keys and tables of an archive into the cluster",
   operands: ["FILE"],
-  details: `Verifies the archive in FILE, or with "-" on standard input, and then writes its keys and tables.
+  details: `Verifies the archive in FILE, or with "-" on standard input, and then writes its keys, tables and roles.
 Deleted keys, items and tables come back. A key or item that now has another value keeps it, and the exit code is 4
 unless --existing is given. If a table exists with other keys, nothing is restored. It is safe to run again.
 ${NOT_ARCHIVED}
@@ -29,7 +29,8 @@ ${NOT_ARCHIVED}
     bucket: ["NAME", "restore only this bucket"],
     table: ["NAME", "restore only this table"],
     into: ["NAME", "restore --bucket or --table under this name"],
-    "no-tables": ["", "restore only the buckets"],
+    "no-tables": ["", "leave out the tables"],
+    "no-roles": ["", "leave out the roles and revocations"],
     existing: ["keep|beside|replace", "for a key with another value: keep it, add a sibling, or overwrite it"],
     deleted: ["restore|keep", "for a deleted key: bring it back (default), or leave it deleted"],
     verify: ["", "only check the archive; this needs no link"],
@@ -37,7 +38,7 @@ ${NOT_ARCHIVED}
   timeoutMs: ARCHIVE_TIMEOUT_MS,
   async run(call) {
     const { flags, signal } = call;
-    for (const flag of ["bucket", "table", "into", "no-tables", "existing", "deleted"])
+    for (const flag of ["bucket", "table", "into", "no-tables", "no-roles", "existing", "deleted"])
       assertOneOf(flags, "verify", flag);
     for (const flag of ["bucket", "no-tables"]) assertOneOf(flags, "table", flag);
     const { table, existing, deleted } = flags;
@@ -45,7 +46,8 @@ ${NOT_ARCHIVED}
     if (into !== undefined && (bucket ?? table) === undefined)
       throw usageFailure("--into requires --bucket or --table", "Pass both");
     const tables = "no-tables" in flags ? false : undefined;
-    const options = { bucket, table, tables, into, existing, deleted } as RestoreOptions;
+    const roles = "no-roles" in flags ? false : undefined;
+    const options = { bucket, table, tables, roles, into, existing, deleted } as RestoreOptions;
     await withArchive(call, async (source) => {
       if ("verify" in flags) return describe(call, await verifyArchive(source, signal));
       const store = await call.connect();
@@ -56,9 +58,15 @@ ${NOT_ARCHIVED}
         throw new CommandFailure("notFound", `The archive has no bucket ${shownName(bucket)}. Nothing was changed.`);
       await report(call, result);
       const items = result.tables.reduce((sum, { keptBecause }) => sum + keptBecause.changed, 0);
-      const changed = [counted(result.keptBecause.changed, "key"), counted(items, "item")].filter(
-        (count) => !count.startsWith("0"),
-      );
+      const unfit = (result.keptBecause["too-long"] ?? 0) + (result.keptBecause["too-large"] ?? 0);
+      if (unfit > 0)
+        throw new CommandFailure("incomplete", `Skipped ${counted(unfit, "key")} that would be too long or too large.`);
+      const kept = result.roles.filter(({ outcome }) => outcome === "kept").length;
+      const changed = [
+        counted(result.keptBecause.changed, "key"),
+        counted(items, "item"),
+        counted(kept, "role"),
+      ].filter((count) => !count.startsWith("0"));
       if (changed.length > 0 && existing === undefined)
         throw new CommandFailure(
           "conflict",
@@ -113,7 +121,10 @@ async function restoreAll(
       if (error instanceof TablesFullError) throw error;
       if (signal.aborted || (earlier.written === 0 && !isPassing(error))) throw error;
       if (!isPassing(error) || performance.now() - furthest.at > timeoutMs)
-        throw new CommandFailure(exitOf(error), `The restore stopped: ${messageOf(error)} ${sofar}`);
+        throw new CommandFailure(
+          exitOf(error),
+          `The restore stopped: ${messageOf(error).replace(/ The restore is incomplete:.*/, "")} ${sofar}`,
+        );
       terminal.progress("Waiting for members that do not answer");
       await sleep(RETRY_MS, undefined, { signal });
     }

@@ -159,7 +159,7 @@ export class TabringStore implements Store {
   };
   readonly #membership = new StoreMembership(this.#host);
   readonly #access = accessCalls(this.#host);
-  readonly #backups = backupCalls(this.#host);
+  readonly #backups = backupCalls(this.#host, this);
   readonly #over = new AbortController();
   readonly #channels: StoreChannels = new StoreChannels(this.#host, this.#over.signal, () => this.#buckets);
   #outdated: Pick<StoreStatus, "outdated"> | undefined;

@@ -15,6 +15,7 @@ import { add, counter } from "../../src/crdt.ts";
 import * as inPage from "../../src/index.ts";
 import * as inNode from "../../src/node/index.ts";
 import { presence } from "../../src/presence.ts";
+import { archiveOf } from "../../src/store/backup/testing/archives.ts";
 import { TabringProvider } from "../../src/yjs.ts";
 import { holdsAll, linked, notes, until, world } from "../support/server-world.ts";
 
@@ -37,6 +38,31 @@ async function script(source: string, env: Record<string, string>): Promise<stri
 }
 
 describe.concurrent("a store in Node", () => {
+  test("rewinds a bucket whose history the server keeps, and refuses any other bucket", async (context) => {
+    const { expect, onTestFinished } = context;
+    const history = { notes: { keepMs: 3_600_000 } };
+    const server = await (await world(onTestFinished)).server("one", { history });
+    for (const options of [{}, { history: { ...history, other: { keepMs: 1_000 } } }]) {
+      const store = await opened(context, { ...server.invite, ...options });
+      for (const name of ["notes", "other"]) await store.bucket(name).put("today", "tea");
+      const moment = Date.now();
+      await until(() => Date.now() > moment);
+      for (const name of ["notes", "other"]) await store.bucket(name).put("today", "coffee");
+      expect(await store.rewind("notes", moment)).toMatchObject({ changed: 1, written: 1 });
+      await expect(store.rewind("other", moment)).rejects.toThrow("keeps no history");
+      const read = async (name: string) => (await server.store.bucket(name).get("today")).value;
+      expect([await read("notes"), await read("other")]).toEqual(["tea", "coffee"]);
+    }
+  });
+
+  test("carries roles from one server to another in an archive", async (context) => {
+    const { server } = await world(context.onTestFinished);
+    const [one, two] = [await server("one"), await server("two")];
+    await one.store.setRole("reader", { read: ["notes/"] });
+    await (await opened(context, two.invite)).restore(await archiveOf(await opened(context, one.invite)));
+    context.expect(await two.store.roles()).toEqual(await one.store.roles());
+  });
+
   test("has buckets, lists, live values, tables, channels, presence, counters and documents", async (context) => {
     const { expect, onTestFinished } = context;
     const server = await (await world(onTestFinished)).server("one");

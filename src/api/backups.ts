@@ -10,16 +10,18 @@ export interface ExportOptions {
   readonly bucket?: string;
   /** Whether to export the tables, all as of one moment. Defaults to true, or to false if `bucket` is given. */
   readonly tables?: boolean;
+  /** Whether to export the roles and revocations. Defaults to true, or to false if `bucket` is given. */
+  readonly roles?: boolean;
   /**
    * The archive includes every write that at least `w` nodes acknowledged. Defaults to the cluster's w. With 1, every
    * member must reply. With more, the export does not wait for dormant members, and omits writes that only they have.
    */
   readonly w?: number;
   /**
-   * What to do when too few members reply for a partition, or when the tables cannot be read.
+   * What to do when too few members reply for a partition, or when the tables or roles cannot be read.
    * - "refuse" (default): throw an `IncompleteGatheringError`.
    * - "tell": export what the other members have, and mark the partition as incomplete in the manifest, or set
-   *   its `lacksTables`.
+   *   its `lacksTables` or `lacksRoles`.
    */
   readonly incomplete?: "refuse" | "tell";
   /**
@@ -72,6 +74,10 @@ export interface ArchiveManifestInfo {
   readonly tables: readonly ArchivedTableInfo[];
   /** True if the export should have included the tables, but could not read them. */
   readonly lacksTables: boolean;
+  /** The names of the roles in the archive, sorted. Archives of 0.4.0 and earlier have none. */
+  readonly roles: readonly string[];
+  /** True if the export should have included the roles and revocations, but could not read them. */
+  readonly lacksRoles: boolean;
 }
 
 /** One table in an archive. */
@@ -91,6 +97,8 @@ export interface RestoreOptions {
   readonly table?: string;
   /** Whether to restore the archive's tables. Defaults to true, or to false if `bucket` is given. */
   readonly tables?: boolean;
+  /** Whether to restore the roles and revocations. Defaults to true, or to false if `bucket` or `table` is given. */
+  readonly roles?: boolean;
   /** Restores `bucket` or `table` under this name instead. */
   readonly into?: string;
   /**
@@ -99,8 +107,9 @@ export interface RestoreOptions {
    * - "beside": add the archived versions that the key has not seen, as siblings.
    * - "replace": replace the current versions with the archived versions.
    *
-   * Values written by an earlier restore of the same archive do not count as existing values. Items of tables have no
-   * siblings, so for them "beside" means "keep".
+   * Values written by an earlier restore of the same archive do not count as existing values. Items of tables and roles
+   * have no siblings, so for them "beside" means "keep". "replace" resets a changed Yjs document as a whole, and its
+   * open providers emit `deleted`.
    */
   readonly existing?: "keep" | "beside" | "replace";
   /**
@@ -128,11 +137,25 @@ export interface RestoreOptions {
  */
 export type SkipReason = "changed" | "deleted" | "expired";
 
+/**
+ * Why a restore could not write a key.
+ * - "too-long": with `into`, the key would exceed 1,024 bytes.
+ * - "too-large": the key would have too many siblings or bytes. Some of its versions may have been written.
+ */
+export type UnfitReason = "too-long" | "too-large";
+
+/** What a restore did with one role. */
+export interface RoleRestoreReport {
+  readonly name: string;
+  /** "kept" means that the cluster has another definition. Use `existing: "replace"` to overwrite it. */
+  readonly outcome: "written" | "unchanged" | "kept";
+}
+
 /** A key that a restore left unchanged although it differs from the archive. */
 export interface SkippedKey {
   /** The full key, including its bucket name, after `into` is applied. */
   readonly key: string;
-  readonly reason: SkipReason;
+  readonly reason: SkipReason | UnfitReason;
 }
 
 /** An item that a restore did not write although its table differs from the archive. */
@@ -174,8 +197,8 @@ export interface RestoreCounts {
   readonly unchanged: number;
   /** The number of keys that differ from the archive but were skipped. */
   readonly kept: number;
-  /** The number of skipped keys for each reason. */
-  readonly keptBecause: Readonly<Record<SkipReason, number>>;
+  /** The number of skipped keys for each reason. An {@link UnfitReason} is absent if no key has it. */
+  readonly keptBecause: Readonly<Record<SkipReason, number> & Partial<Record<UnfitReason, number>>>;
   /** The number of versions written. */
   readonly versions: number;
 }
@@ -186,6 +209,8 @@ export interface RestoreReport extends RestoreCounts {
   readonly skipped: readonly SkippedKey[];
   /** The restored tables. Their items are not part of the other counts. */
   readonly tables: readonly TableRestoreReport[];
+  /** The restored roles. Revocations are added to those of the cluster. */
+  readonly roles: readonly RoleRestoreReport[];
   /** The manifest of the restored archive. */
   readonly archive: ArchiveManifestInfo;
 }

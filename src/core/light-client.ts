@@ -21,6 +21,7 @@ import { crc32 } from "../base/crc32.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { dispatch, type Handlers } from "../base/dispatch.ts";
 import { Prng } from "../base/prng.ts";
+import type { ListClient } from "./access/list-client.ts";
 import type { OwnStanding } from "./access/own-standing.ts";
 import { isGuestId } from "./access/person.ts";
 import type { PartitionReader } from "./backup/partition-reader.ts";
@@ -91,6 +92,8 @@ export class LightClient {
   access: OwnStanding | undefined;
   /** Undefined until the host calls `addReader`. */
   #reader: PartitionReader | undefined;
+  /** Undefined until the host calls `addListClient`. */
+  #lists: ListClient | undefined;
   #now: Millis = 0;
   #phase: NodePhase = "starting";
   #effects: Effect[] = [];
@@ -161,6 +164,11 @@ export class LightClient {
       { onRequest: noDisk },
       { gathered: (request, what) => this.#answer(request, { kind: "gathered", what }) },
     );
+  }
+
+  /** The host calls this before the first `change-access`. Further calls have no effect. */
+  addListClient(Client: typeof ListClient): void {
+    this.#lists ??= new Client(this.#env);
   }
 
   /** A guest's host calls this before the first link comes up. */
@@ -251,6 +259,7 @@ export class LightClient {
       reader: this.#reader?.memory,
       tables: this.tables?.memory,
       access: this.access?.memory,
+      lists: this.#lists?.memory,
     };
   }
 
@@ -319,7 +328,8 @@ export class LightClient {
       this.#answer(request, { kind: "bucket-set", refusal: { code: "invalid", fault } });
     },
     "change-membership": ({ request }) => this.#answer(request, { kind: "report-change", refusal: NOT_READY }),
-    "change-access": ({ request }) => this.#answer(request, NO_ACCESS),
+    "change-access": ({ request, change }) =>
+      this.#lists ? this.#lists.onChange(request, change) : this.#answer(request, NO_ACCESS),
     "client-gather": ({ request, wanted }) =>
       this.#reader ? this.#reader.start(request, wanted) : this.#answer(request, NOTHING_GATHERED),
     "client-gather-more": ({ request }) =>
@@ -386,6 +396,8 @@ export class LightClient {
         return this.#collector.onTimeout(request);
       case "follow":
         return this.#follower.onTimer();
+      case "exchange":
+        return this.#lists?.onTimer();
       case "gather":
         return this.#reader?.onTimer();
       default:
@@ -428,6 +440,7 @@ export class LightClient {
         break;
       case "access-message":
         this.access?.onMessage(from, message);
+        this.#lists?.onMessage(from, message);
         break;
       case "probe":
         this.#detector.onProbe(from, message);

@@ -9,6 +9,7 @@
 import type { Seed } from "../base/prng.ts";
 import { unreachable } from "../base/assert.ts";
 import type { AccessChange, AccessChangeResult, GuestStanding } from "../core/access/guest-protocol.ts";
+import type { ListClient } from "../core/access/list-client.ts";
 import { isGuestId } from "../core/access/person.ts";
 import type { MemberAccess } from "../core/member-access.ts";
 import type { BucketProperties } from "../core/membership/buckets.ts";
@@ -269,11 +270,17 @@ export class Driver {
     return this.#submit({ kind: "set-bucket", name, properties }, read, { closedMessage: CLOSED_IN_BUCKET });
   }
 
-  /** Changes a role or revokes access. Rejects if the code for guests cannot be loaded. */
-  async changeAccess(change: AccessChange): Promise<AccessChangeResult> {
+  /** Changes a role or revokes access. Rejects if the code for guests cannot be loaded. A light client needs `Client`. */
+  async changeAccess(change: AccessChange, Client?: typeof ListClient): Promise<AccessChangeResult> {
+    if (Client !== undefined && !(this.#node instanceof MemberNode)) this.#node?.addListClient(Client);
     if (this.#lacksAccess()) await this.#startAccess();
     const read = ({ result }: AnswerOf<"access-changed">) => result;
     return this.#submit({ kind: "change-access", change }, read, { closedMessage: CLOSED_IN_ACCESS });
+  }
+
+  /** Whether this member has found a sign that the cluster has roles. */
+  get wantsAccess(): boolean {
+    return this.#accessStart !== undefined || this.#accessRetryAt > -Infinity;
   }
 
   /** A member's roles, revocations and guests; undefined until the code for them is loaded. */

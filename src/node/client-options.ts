@@ -15,7 +15,6 @@ const MEMBER_OPTIONS = [
   "dormantAfterMs",
   "removeAfterMs",
   "label",
-  "history",
   "writesProtocol",
   "canaryMs",
 ] as const;

@@ -6,6 +6,7 @@ import type { Actor } from "../core/protocol/identifiers.ts";
 import { withoutDeadline } from "../core/replica/deadline.ts";
 import { joinClocks } from "../core/replica/dvvset.ts";
 import { sealOf } from "../store/buckets/bucket-seal.ts";
+import { decoding } from "../store/buckets/decoding.ts";
 import { halfId } from "../store/buckets/versions.ts";
 import { bucketOptions } from "../store/call-options.ts";
 import { json } from "../store/json.ts";
@@ -49,7 +50,7 @@ function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox, row:
       if (bytes === null) return undefined;
       const seal = sealOf(store.parts().cluster, options);
       await seal?.load();
-      return options.codec.decode(seal?.cipher!.open(key, bytes) ?? new Uint8Array(bytes));
+      return decoding(key, () => options.codec.decode(seal?.cipher!.open(key, bytes) ?? new Uint8Array(bytes)));
     },
     async retry() {
       store.assertOpen();

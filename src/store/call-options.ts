@@ -109,12 +109,14 @@ export const EXPORT: Kinds<ExportOptions> = {
   ...GATHERING,
   bucket: TEXT,
   tables: FLAG,
+  roles: FLAG,
   incomplete: oneOf("refuse", "tell"),
 };
 export const REWIND: Kinds<RewindOptions> = GATHERING;
 export const RESTORE: Kinds<RestoreOptions> = {
   bucket: TEXT,
   tables: FLAG,
+  roles: FLAG,
   table: TEXT,
   into: TEXT,
   existing: oneOf("keep", "beside", "replace"),

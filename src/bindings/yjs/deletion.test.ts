@@ -168,24 +168,6 @@ test("a message of the deleted document does not enter the new one", async () =>
   expect(textOf(ada)).toBe("");
 });
 
-test("after a restore, the orphans bring back a deleted document", async () => {
-  const { cluster, a } = await twoMembers();
-  await write(a, "one", " two");
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of a.export()) chunks.push(chunk);
-  await deleteDocument(a, "notes");
-  await a.restore(async function* () {
-    yield* chunks;
-  });
-  const ada = await opened(a);
-  const reports = orphansOf(ada);
-  await cluster.pass(6_000);
-  for (const update of reports[0]!.updates) Y.applyUpdate(ada.doc, update);
-  await ada.flush();
-  await reports[0]!.discard();
-  expect([await storedText(a), (await storedKeys(a)).length]).toEqual(["one two", 3]);
-});
-
 test("an offline device and invalid arguments delete nothing", async () => {
   const { cluster, a } = await twoMembers();
   const phone = await cluster.add({ light: true, cache: true });

@@ -12,24 +12,23 @@ import { IncompleteListError, OverloadedError, TabringError } from "../../base/e
 import { parseArgument, rejectOptions } from "../../driver/arguments.ts";
 import { REQUEST_MS, pause } from "../../store/buckets/kept-requests.ts";
 import { extensionHost } from "../../store/extension-host.ts";
+import { MARKER } from "./document-keys.ts";
 import { NAME, PIECES, generationOf, latestGeneration, prefixOf, suffixOf } from "./pieces.ts";
 
 const NOTHING = "Nothing was deleted.";
 const DELETES_AT_ONCE = 8;
 const OVERLOADED_PAUSE_MS = 1_000;
-/** An empty update, because readers merge the siblings of every key of a document as updates. */
-const MARKER = Uint8Array.of(0, 0);
 
-/** The document of a provider was deleted. The provider has stopped, and its `Y.Doc` is unchanged. */
+/** The document of a provider was deleted, or reset by a restore or a rewind. The provider has stopped, and its `Y.Doc` is unchanged. */
 export class DocumentDeletedError extends TabringError {
   /** The name of the document. */
   readonly document: string;
   constructor(document: string) {
     super(
       "document-deleted",
-      `The document ${JSON.stringify(document)} was deleted, so this provider saves no more changes. Its Y.Doc still ` +
-        "has the content and all edits. To keep them, create a new provider for that Y.Doc; to start empty, use a " +
-        "new Y.Doc.",
+      `The document ${JSON.stringify(document)} was deleted or reset by a restore, so this provider saves no more ` +
+        "changes. Its Y.Doc still has the content and all edits. To keep them, create a new provider for that Y.Doc; " +
+        "to load only what is stored now, use a new Y.Doc.",
     );
     this.document = document;
   }

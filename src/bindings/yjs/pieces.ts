@@ -11,6 +11,8 @@ import type { BucketOptions, Entry } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
 import { kind } from "../../driver/arguments.ts";
 
+export { generationOf, latestGeneration, prefixOf, suffixOf } from "./document-keys.ts";
+
 export type Part = Pick<Entry<Uint8Array>, "key" | "value" | "author" | "local"> & { readonly conflict?: boolean };
 
 /** A writer appends to its piece until the piece has this size. */
@@ -29,20 +31,11 @@ export const PIECES: BucketOptions<Uint8Array> = {
   offline: "keep",
 };
 
-export const prefixOf = (name: string): string => `${JSON.stringify(name)}/`;
-export const suffixOf = (generation: number): string => (generation === 0 ? "" : `@${generation}`);
-export const generationOf = (key: string): number => Number(/@([1-9]\d{0,14})$/.exec(key)?.[1] ?? 0);
-
 /** Ends the id of a piece that was written as a draft (`drafts.ts`). */
 export const DRAFT = "-draft";
 
 /** Whether the part belongs to a draft that has not left this device, and that its writer may still withdraw. */
 export const isUnsentDraft = ({ key, local }: Part): boolean => local === true && /-draft\/\d+\/[\d@]+$/.test(key);
-
-/** Any key proves that its generation has begun, so a partial list that lacks the marker is still read correctly. */
-export function latestGeneration(entries: readonly { readonly key: string }[]): number {
-  return entries.reduce((latest, { key }) => Math.max(latest, generationOf(key)), 0);
-}
 
 /** A value that was merged from siblings has no single author. */
 export const mayBeFromGuest = ({ author, conflict }: Part): boolean => author !== undefined || conflict === true;

@@ -8,9 +8,15 @@
 
 import type { Millis } from "../protocol/identifiers.ts";
 import { type Shape, integer, list, object, text } from "../protocol/shapes.ts";
-import { type AccessChange, type GrantId, type GuestPass, expiryOfGrant } from "./guest-protocol.ts";
-import type { Person } from "./person.ts";
-import { ROLE_NAME, type Role, roleFault, roleShape } from "./role.ts";
+import {
+  type AccessChange,
+  type AccessList,
+  type GrantId,
+  type RoleEntry,
+  type GuestPass,
+  expiryOfGrant,
+} from "./guest-protocol.ts";
+import { ROLE_NAME, roleFault, roleShape } from "./role.ts";
 
 export const ROLES_MAX = 64;
 export const REVOCATIONS_MAX = 4_096;
@@ -18,27 +24,7 @@ export const REVOCATIONS_MAX = 4_096;
 const KEPT_AFTER_EXPIRY_MS = 30 * 86_400_000;
 const ID = /^[0-9a-f]{20}$/;
 
-export interface RoleEntry {
-  readonly name: string;
-  /** The wall-clock time of the change, or one more than the version before it if that is greater. */
-  readonly version: number;
-  readonly role: Role;
-}
-
-export interface AccessList {
-  readonly roles: readonly RoleEntry[];
-  /** Revoked persons. */
-  readonly persons: readonly Person[];
-  /** Revoked grants. */
-  readonly grants: readonly GrantId[];
-  /** Shared grants that admit no new person. */
-  readonly closedGrants: readonly GrantId[];
-  /**
-   * Grants that expire at or before this time are refused, whatever a member's clock says. Their revocations can
-   * therefore be dropped safely.
-   */
-  readonly expiredUpTo: Millis;
-}
+export type { AccessList, RoleEntry };
 
 export const EMPTY_LIST: AccessList = { roles: [], persons: [], grants: [], closedGrants: [], expiredUpTo: 0 };
 
@@ -73,6 +59,7 @@ export function mergeLists(a: AccessList, b: AccessList): AccessList {
 /** Applies a caller's change at wall-clock time `wall`, or says why it cannot be applied. */
 export function withChange(before: AccessList, change: AccessChange, wall: Millis): AccessList | "invalid" | "full" {
   if (change.kind === "compare") return before;
+  if (change.kind === "merge") return mergeLists(before, change.list);
   if (change.kind === "set-role") {
     const { name, role } = change;
     if (roleFault(name, role) !== undefined) return "invalid";

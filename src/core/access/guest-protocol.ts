@@ -44,17 +44,44 @@ export type GuestStanding =
     })
   | { readonly type: "refused"; readonly why: GuestRefusal };
 
+export interface RoleEntry {
+  readonly name: string;
+  /** The wall-clock time of the change, or one more than the version before it if that is greater. */
+  readonly version: number;
+  readonly role: Role;
+}
+
+export interface AccessList {
+  readonly roles: readonly RoleEntry[];
+  /** Revoked persons. */
+  readonly persons: readonly Person[];
+  /** Revoked grants. */
+  readonly grants: readonly GrantId[];
+  /** Shared grants that admit no new person. */
+  readonly closedGrants: readonly GrantId[];
+  /**
+   * Grants that expire at or before this time are refused, whatever a member's clock says. Their revocations can
+   * therefore be dropped safely.
+   */
+  readonly expiredUpTo: Millis;
+}
+
 export type AccessChange =
   | { readonly kind: "set-role"; readonly name: string; readonly role: Role }
   | { readonly kind: "revoke-person"; readonly person: Person }
   /** With `keepGuests`, only the shared grant is refused, and not the personal grants that were issued for it. */
   | { readonly kind: "revoke-grant"; readonly grant: GrantId; readonly keepGuests: boolean }
+  /** Adds the roles and revocations of an archive. */
+  | { readonly kind: "merge"; readonly list: AccessList }
   /** Changes nothing. It is answered once this member has compared its list with another, or has waited long enough. */
   | { readonly kind: "compare" };
 
 export type AccessChangeResult =
-  /** The change is durable here. `unconfirmed` lists the members that did not report it as durable in time. */
-  | { readonly outcome: "changed"; readonly unconfirmed: readonly NodeId[] }
+  /**
+   * The change is durable here, or for a light client on a member. `unconfirmed` lists the members that did not report
+   * it as durable in time. A light client keeps no list, so it gets the members' `list`.
+   */
+  | { readonly outcome: "changed"; readonly unconfirmed: readonly NodeId[]; readonly list?: AccessList }
   /** After "storage", the change is in force and spreads, but is not on this disk yet. Otherwise nothing changed. */
   | { readonly outcome: "failed"; readonly code: "not-ready" | "overloaded" | "full" | "invalid" | "storage" };
 

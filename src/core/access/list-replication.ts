@@ -22,7 +22,7 @@ import type { AccessChange, AccessChangeResult } from "./guest-protocol.ts";
 const WAIT_MS: Millis = 2_000;
 const CHANGES_MAX = 1_024;
 
-const messageShape: Shape<ListMessage> = variant({
+export const messageShape: Shape<ListMessage> = variant({
   digest: { digest: integer(0), durable: integer(0), wantsReply: oneOf(true, false) },
   list: { list: listShape },
 });

@@ -18,7 +18,7 @@ import { memberOf } from "../membership/membership.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type { ArchivePage, ArchiveRequest, ArchiveStore } from "../protocol/message.ts";
 import { type Environment, scan } from "../protocol/environment.ts";
-import type { HistoryLedger } from "./history-ledger.ts";
+import { type HistoryLedger, keepMsOf } from "./history-ledger.ts";
 
 const PAGES_MAX = 64;
 const RECORDS_PER_PAGE_MAX = 256;
@@ -126,7 +126,10 @@ export class PartitionReadServer {
     const digest = ring?.digest ?? 0;
     const sameRing = ring === undefined || digest === asked.ring || asked.partition >= ring.view.claims.length;
     const counted = sameRing ? [] : ring.preferenceList(asked.partition).counted;
-    const coveredFrom = asked.store === "history" ? (this.#history?.coveredFrom ?? Number.MAX_SAFE_INTEGER) : 0;
+    // The requester may not know which buckets keep history, and would take a lack of history for a lack of values.
+    const isKept = asked.prefix === "" || keepMsOf(this.#env.config, asked.prefix as Key) !== undefined;
+    const history = isKept ? this.#history : undefined;
+    const coveredFrom = asked.store === "history" ? (history?.coveredFrom ?? Number.MAX_SAFE_INTEGER) : 0;
     const { request } = asked;
     const page = { kind: "archive-page", request, ring: digest, ...found, counted, coveredFrom } as const;
     this.#node.reply(to, page, epoch);

@@ -471,7 +471,7 @@ export class PartitionReader {
         coversW,
         attempts,
         elapsedMs: this.#env.now - beganAt,
-        coveredFrom: late[spare] ?? 0,
+        coveredFrom: late[spare] ?? late.at(-1) ?? 0,
       },
     });
   }

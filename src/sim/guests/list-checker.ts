@@ -72,7 +72,7 @@ export class ListChecker {
   }
 
   #onChange(node: NodeId, request: RequestId, change: AccessChange): void {
-    if (change.kind === "compare") return;
+    if (change.kind === "compare" || change.kind === "merge") return;
     this.#requested.add(nameOf(change));
     if (change.kind === "set-role") return;
     const members = (this.#world.viewOf(node)?.members ?? []).filter((member) => !hasDeparted(member));
@@ -99,7 +99,7 @@ export class ListChecker {
   }
 }
 
-function nameOf(change: Exclude<AccessChange, { kind: "compare" }>): string {
+function nameOf(change: Exclude<AccessChange, { kind: "compare" | "merge" }>): string {
   if (change.kind === "set-role") return `the role ${change.name} as ${JSON.stringify(roleShape(change.role, []))}`;
   if (change.kind === "revoke-person") return `the revocation of person ${change.person}`;
   return `the ${change.keepGuests ? "closing" : "revocation"} of grant ${change.grant}`;

@@ -18,6 +18,7 @@ import { callAside } from "../../driver/request-errors.ts";
 import { ArchiveWriter, type TableContents } from "../../wire/archive.ts";
 import type { StoreHost } from "../parts.ts";
 import { tableCode } from "./archive-source.ts";
+import { exportedRoles, missingRoles } from "./archived-roles.ts";
 import { PART_TIMEOUT_MS, mergedByKey } from "./bulk-work.ts";
 import { type TablesGap, hasHeardOfTables, mayHaveTables } from "./table-signs.ts";
 
@@ -30,7 +31,9 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
   const { node, cluster, random } = host.parts();
   if (view === undefined)
     throw new NotReadyError("This node has not joined its cluster yet. Nothing was exported. Wait for `ready()`.");
-  const writer = new ArchiveWriter(toHex(random(16)));
+  const id = toHex(random(16));
+  const writer = new ArchiveWriter(id);
+  let roleRecords = 0;
   const prefix = options.bucket === undefined ? "" : `${options.bucket}/`;
   const partitions = view.claims.length;
   const w = options.w ?? view.parameters.w;
@@ -81,6 +84,7 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
         if (what.outcome === "page") yield* writer.recordsOf(partition, mergedByKey(what.records));
         else {
           const { part } = what;
+          const endedAt = host.wall();
           if (part.coversW > w && options.incomplete !== "tell")
             throw new IncompleteGatheringError(partition, w, part.unread);
           const { attempts, members } = part;
@@ -91,12 +95,18 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
           const unread = [...new Set([...part.unread, ...missed])].sort();
           // Each dormant member may have supplied one of a write's acknowledgements.
           const coversW = Math.min(part.coversW + dormant().length, MEMBERS_MAX + 1);
-          const endedAt = host.wall();
+          // The roles are read last, so that the archive has the revocations that were made during the export.
+          if (partition === partitions - 1 && (options.roles ?? options.bucket === undefined)) {
+            const roles = await exportedRoles(host, id);
+            if (roles === undefined && options.incomplete !== "tell") throw incompleteRoles(partitions);
+            roleRecords = roles?.length ?? 1;
+            yield* writer.recordsOf(partition, roles ?? [missingRoles(id)]);
+          }
           writer.part({ partition, beganAt: endedAt - part.elapsedMs, endedAt, coversW, attempts, members, unread });
         }
       }
       ahead.shift();
-      const { records, bytes } = writer;
+      const [records, bytes] = [writer.records - roleRecords, writer.bytes];
       callAside(() =>
         options.onProgress?.({ partitions: partition + 1, of: partitions, records, bytes, dormant: dormant() }),
       );
@@ -123,6 +133,14 @@ async function tablesOf(host: StoreHost, options: ExportOptions): Promise<TableC
   }
   // A cluster that uses only buckets must not fail its export because nobody could be asked about tables.
   return Array.isArray(found) || found?.areKnown === true || hasHeardOfTables(host) ? found : undefined;
+}
+
+function incompleteRoles(partition: number): IncompleteGatheringError {
+  const cause = "The roles could not be exported, because no member replied.";
+  const message =
+    `${cause} Stored data is safe, but the export is incomplete and cannot be restored. Retry, or export without ` +
+    'them with `roles: false`, or with `incomplete: "tell"` to record the gap in the manifest.';
+  return Object.assign(new IncompleteGatheringError(partition, 0, [], message), { cause });
 }
 
 function incompleteTables(partition: number, { why, unread }: TablesGap): IncompleteGatheringError {

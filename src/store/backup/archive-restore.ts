@@ -6,26 +6,27 @@
  * Tables (`table-restore.ts`) are created first and filled last, so that a conflicting table stops the restore at once,
  * and full tables do not hold back the buckets.
  *
- * Limits: one partition in memory, and SKIPPED_MAX skipped keys reported by name.
+ * Limits: one partition, and all Yjs documents, in memory.
  */
 
-import type { ArchiveManifestInfo, ArchiveSource, RestoreOptions, RestoreReport, SkippedKey } from "../../api.ts";
+import type { ArchiveManifestInfo, ArchiveSource, RestoreOptions, RestoreReport, Store } from "../../api.ts";
 import { ArchiveError, ChangedArchiveError, InvalidKeyError, NoTableError } from "../../base/errors.ts";
-import type { Key, OperationId, Partition } from "../../core/protocol/identifiers.ts";
-import type { DvvSet, Sibling } from "../../core/replica/dvvset.ts";
+import type { Key, Partition } from "../../core/protocol/identifiers.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { callAside } from "../../driver/request-errors.ts";
-import { type ArchiveRecord, restoredOperation } from "../../wire/archive.ts";
-import { CANARY_BUCKET, clientKey } from "../canary.ts";
+import type { ArchiveRecord } from "../../wire/archive.ts";
+import { CANARY_BUCKET } from "../canary.ts";
 import type { StoreHost } from "../parts.ts";
 import { piecesOf, tableCode, verify } from "./archive-source.ts";
-import { WRITE_CONCURRENCY, forEachConcurrently, mergedByKey } from "./bulk-work.ts";
-import { planRestore } from "./restored-key.ts";
-
-const SKIPPED_MAX = 10_000;
+import { restoreRoles } from "./archived-roles.ts";
+import { mergedByKey } from "./bulk-work.ts";
+import { KeyRestore, isClientKey } from "./key-restore.ts";
+import { addToDocument } from "./restored-document.ts";
+import { partway } from "./rewritten-versions.ts";
 
 export async function restoreArchive(
   host: StoreHost,
+  store: Pick<Store, "bucket">,
   source: ArchiveSource,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
@@ -34,7 +35,7 @@ export async function restoreArchive(
     throw new InvalidArgumentError(
       "The option `table` cannot be combined with `bucket` or `tables`. Nothing was restored. Make two calls.",
     );
-  const { info: archive, tables: all } = await verify(source, options.signal);
+  const { info: archive, access, tables: all } = await verify(source, options.signal);
   const rename = renamer(options);
   const isWanted = ({ name }: { readonly name: string }): boolean =>
     table === undefined ? (options.tables ?? bucket === undefined) : name === table;
@@ -45,10 +46,24 @@ export async function restoreArchive(
   const totals = { of: table === undefined ? archive.records : 0, ofItems: tables?.itemCount ?? 0 };
   const showProgress = (items = 0): void =>
     callAside(() => options.onProgress?.({ ...counts, keptBecause: { ...counts.keptBecause }, items, ...totals }));
-  const { counts, skipped, restore } = restorerOf(host, archive, options, showProgress);
+  const keys = new KeyRestore(host, store, archive, options, showProgress);
+  const { counts, skipped } = keys;
   await tables?.createTables();
-  if (table === undefined) await restoreBuckets(source, archive, { counts, restore, rename }, options.signal);
-  return { ...counts, skipped, tables: (await tables?.restoreItems(showProgress)) ?? [], archive };
+  let roles: RestoreReport["roles"] = [];
+  try {
+    if (table === undefined) await restoreBuckets(source, archive, keys, rename, options.signal);
+    if (access !== undefined && (options.roles ?? (bucket ?? table) === undefined)) {
+      keys.hasBegun = true;
+      roles = await restoreRoles(host, access, options);
+    }
+    return { ...counts, skipped, tables: (await tables?.restoreItems(showProgress)) ?? [], roles, archive };
+  } catch (error) {
+    // The errors of tables and of a changed archive already say how far the restore got.
+    const isTold = error instanceof ArchiveError || /The restore is incomplete/.test(String(error));
+    if (isTold || !(keys.hasBegun || tables !== undefined)) throw error;
+    const sofar = `at least ${counts.written} keys were written`;
+    throw partway(error, `The restore is incomplete: ${sofar}. It is safe to run again.`);
+  }
 }
 
 /**
@@ -58,21 +73,23 @@ export async function restoreArchive(
 async function restoreBuckets(
   source: ArchiveSource,
   verified: ArchiveManifestInfo,
-  { counts, restore, rename }: Omit<ReturnType<typeof restorerOf>, "skipped"> & { rename: ReturnType<typeof renamer> },
+  keys: KeyRestore,
+  rename: ReturnType<typeof renamer>,
   stop: AbortSignal | undefined,
 ): Promise<void> {
   // All entries for a key are in the same partition. Merge them before writing, because a later page may supersede a
   // version from an earlier page.
   let partition: Partition | undefined;
   let entries: ArchiveRecord[] = [];
+  const documents = new Map<string, ArchiveRecord[]>();
   const flush = async (): Promise<void> => {
-    const records = mergedByKey(entries);
+    const records = mergedByKey(entries).flatMap((record) => {
+      const target = rename(record.key);
+      const isOfDocument = target === record.key && addToDocument(documents, record);
+      return target === undefined || isOfDocument ? [] : [{ ...record, target }];
+    });
     entries = [];
-    const restoreOne = async ({ key, set }: (typeof records)[number], signal: AbortSignal): Promise<void> => {
-      const target = rename(key);
-      if (target !== undefined) await restore(key, clientKey(target), set, signal);
-    };
-    await forEachConcurrently(WRITE_CONCURRENCY, records, restoreOne, stop);
+    await keys.restoreKeys(records);
   };
   try {
     for await (const piece of piecesOf(source, stop)) {
@@ -83,9 +100,10 @@ async function restoreBuckets(
       entries.push(...piece.records);
     }
   } catch (error) {
-    throw error instanceof ArchiveError ? new ChangedArchiveError(counts.written) : error;
+    throw error instanceof ArchiveError ? new ChangedArchiveError(keys.counts.written) : error;
   }
   await flush();
+  for (const [document, records] of documents) await keys.restoreDocument(document, records);
 }
 
 /** Returns a function that maps an archived key to its target key, or to undefined if the key is to be skipped. */
@@ -94,44 +112,16 @@ function renamer({ bucket, table, into }: RestoreOptions): (key: Key) => string 
     throw new InvalidKeyError(
       "The option `into` requires `bucket` or `table`, which says what to restore. Nothing was restored. Pass both.",
     );
+  if (bucket !== undefined && into !== undefined && !isClientKey(`${into}/`))
+    throw new InvalidKeyError(
+      "The option `into` is a reserved name, too long for a key, or not valid Unicode. Nothing was restored. " +
+        "Choose another name.",
+    );
   return (key) => {
-    // Each node has its own canary key.
+    // Each node has its own canary key, and the archive's roles are restored separately.
     if (key.startsWith(`${CANARY_BUCKET}/`)) return undefined;
     if (bucket === undefined) return key;
     if (!key.startsWith(`${bucket}/`)) return undefined;
     return into === undefined ? key : `${into}${key.slice(bucket.length)}`;
   };
-}
-
-/** Restores one record at a time, and counts the outcomes. */
-function restorerOf(host: StoreHost, archive: ArchiveManifestInfo, options: RestoreOptions, onProgress: () => void) {
-  const { w } = options;
-  const keptBecause = { changed: 0, deleted: 0, expired: 0 };
-  const counts = { keys: 0, written: 0, broughtBack: 0, unchanged: 0, kept: 0, keptBecause, versions: 0 };
-  const skipped: SkippedKey[] = [];
-  const restore = async (key: Key, target: Key, archived: DvvSet, signal: AbortSignal): Promise<void> => {
-    const { set: present, first } = await host.driver().get(target, undefined, undefined, signal);
-    const isSameKey = archive.cluster === host.parts().cluster && target === key;
-    const restoredId = ({ operation }: Sibling) => restoredOperation(archive.id, target, operation);
-    const plan = planRestore({ ...options, archived, present, wall: host.wall(), isSameKey, restoredId });
-    if ("versions" in plan) {
-      // All versions are written with the same context, so that none of them replaces another.
-      for (const { value, operation, at } of plan.versions) {
-        host.assertOpen();
-        const write = { value, context: plan.context, operation: operation as OperationId, at, w };
-        await host.driver().put(target, write, first, undefined, signal);
-        counts.versions++;
-      }
-      counts.written++;
-      if (plan.outcome === "brought-back") counts.broughtBack++;
-    } else if (plan.outcome === "unchanged") counts.unchanged++;
-    else {
-      counts.kept++;
-      keptBecause[plan.outcome]++;
-      if (skipped.length < SKIPPED_MAX) skipped.push({ key: target, reason: plan.outcome });
-    }
-    counts.keys++;
-    onProgress();
-  };
-  return { counts, skipped, restore };
 }

@@ -5,7 +5,8 @@ import { DamagedArchiveError } from "../../base/errors.ts";
 import { InvalidArgumentError, describeValue } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { isBytes } from "../../driver/request.ts";
-import { type ArchivePiece, ArchiveReader, type TableContents } from "../../wire/archive.ts";
+import { type ArchivePiece, ArchiveReader, type ArchiveRecord, type TableContents } from "../../wire/archive.ts";
+import { listIn, rolesPrefix } from "./archived-roles.ts";
 
 export const tableCode = onDemand("the tables in archives", () => import("./archive-tables.ts"));
 
@@ -57,15 +58,20 @@ export async function verifyArchive(source: ArchiveSource, signal?: AbortSignal)
   return (await verify(source, signal)).info;
 }
 
-/** Also returns the tables, so that a restore writes exactly the items that were validated. */
+/** Also returns the tables and roles, so that a restore writes exactly what was validated. */
 export async function verify(source: ArchiveSource, signal: AbortSignal | undefined) {
   let read: Partial<ArchiveManifestInfo> = {};
   let [records, tableText] = [0, 0];
   const contents: (TableContents & { readonly items: string[] })[] = [];
+  const ofRoles: ArchiveRecord[] = [];
   for await (const piece of piecesOf(source, signal)) {
     if (piece.kind === "head") read = { ...piece.head };
-    else if (piece.kind === "records") records += piece.records.length;
-    else if (piece.kind === "manifest") read = { ...read, ...piece.manifest };
+    else if (piece.kind === "records") {
+      const prefix = rolesPrefix(read.id!);
+      for (const record of piece.records)
+        if (record.key.startsWith(prefix)) ofRoles.push(record);
+        else records++;
+    } else if (piece.kind === "manifest") read = { ...read, ...piece.manifest };
     else {
       if (piece.kind === "table") contents.push({ ...piece.table, items: [] });
       else for (const item of piece.items) contents.at(-1)!.items.push(item);
@@ -74,11 +80,14 @@ export async function verify(source: ArchiveSource, signal: AbortSignal | undefi
     }
   }
   const whole = read as ArchiveManifestInfo;
+  const access = listIn(ofRoles);
   const info: ArchiveManifestInfo = {
     ...whole,
     records,
     tables: contents.map(({ name, typed, items }) => ({ name, typed, items: items.length })),
     lacksTables: whole.parts.at(-1)?.partition === whole.parameters.partitions,
+    roles: access?.roles.map(({ name }) => name) ?? [],
+    lacksRoles: access === undefined,
   };
-  return { info, tables: contents.length === 0 ? [] : await (await tableCode()).checkTables(contents) };
+  return { info, access, tables: contents.length === 0 ? [] : await (await tableCode()).checkTables(contents) };
 }

@@ -13,7 +13,7 @@ type BackupCalls = Pick<Store, "export" | "verifyArchive" | "restore" | "preview
 const archives = onDemand("archives", () => import("./archive.ts"));
 const rewinding = onDemand("rewinding", () => import("./rewind.ts"));
 
-export function backupCalls(host: StoreHost): BackupCalls {
+export function backupCalls(host: StoreHost, store: Pick<Store, "bucket">): BackupCalls {
   /** Accepts a Date too, because it can be used like a number. */
   const rewindArguments = (call: string, bucket: string, at: number | Date, given: unknown) => {
     assertNotGuest(host, call);
@@ -47,7 +47,7 @@ export function backupCalls(host: StoreHost): BackupCalls {
       const options = parseOptions("restore", given, RESTORE, "Nothing was restored.", isNotShared);
       checkQuorum("w", options.w, host.n());
       host.assertOpen();
-      return (await archives()).restoreArchive(host, source, options);
+      return (await archives()).restoreArchive(host, store, source, options);
     },
     async previewRewind(bucket, at, given) {
       const taken = rewindArguments("previewRewind", bucket, at, given);

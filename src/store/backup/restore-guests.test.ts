@@ -19,7 +19,7 @@ async function emptyCluster(size = 1) {
 
 test("restored values keep their authors, so a guest's undecodable value still does not fail a list", async () => {
   const { cluster, teacher, issue } = await classroom(2);
-  const ada = await cluster.add({ grant: await issue({ scope: "red" }) });
+  const ada = await cluster.add({ grant: await issue({ scope: ["red"] }) });
   await ada.put("teams/red/bad", NOT_JSON);
   await ada.bucket("teams").put("red/good", "tea");
   await ada.bucket("teams").create("red/initial", "first");
@@ -43,12 +43,11 @@ test("restored values keep their authors, so a guest's undecodable value still d
 });
 
 test("a rewind keeps authors", async () => {
-  const secretBytes = new Uint8Array(32);
-  const cluster = await MemoryCluster.of(1, "test", {}, { history: { teams: { keepMs: 60_000 } }, secretBytes });
+  const cluster = await MemoryCluster.of(1, "test", {}, { history: { teams: { keepMs: 60_000 } } });
   onTestFinished(() => cluster.close());
   const [store, { clock }] = [cluster.stores[0]!, cluster];
   const guests = await classroom();
-  const ada = await guests.cluster.add({ grant: await guests.issue({ scope: "red" }) });
+  const ada = await guests.cluster.add({ grant: await guests.issue({ scope: ["red"] }) });
   await ada.bucket("teams").put("red/a", "tea");
   await clock.during(store.restore(await archiveOf(guests.teacher), { bucket: "teams" }));
   await clock.pass(Math.max(0, (await ada.bucket("teams").list())[0]!.at - clock.wall()) + 1_000);
@@ -110,15 +109,16 @@ test("a key that is too long for `into` is skipped and reported", async () => {
 });
 
 test("a key that cannot take another sibling does not stop the restore", async () => {
-  const [{ store }, { store: full }] = [await emptyCluster(), await emptyCluster()];
+  const { store } = await emptyCluster();
   await store.bucket("notes").putMany(keysOf(20));
   const fill = async () => {
-    for (let i = 0; ; i++) await full.put("notes/k1", Uint8Array.of(i));
+    for (let i = 0; ; i++) await store.put("copy/k1", Uint8Array.of(i));
   };
   await expect(fill()).rejects.toMatchObject({ code: "too-many-siblings" });
-  expect(await full.restore(await archiveOf(store), { existing: "beside" })).toMatchObject({
+  const options = { bucket: "notes", into: "copy", existing: "beside" } as const;
+  expect(await store.restore(await archiveOf(store), options)).toMatchObject({
     written: 19,
-    skipped: [{ key: "notes/k1", reason: "too-large" }],
+    skipped: [{ key: "copy/k1", reason: "too-large" }],
   });
 });
 

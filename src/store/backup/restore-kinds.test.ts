@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
 import type { Store } from "../../api.ts";
 import { opened, storedKeys, storedText, twoMembers, type } from "../../bindings/yjs/testing/editors.ts";
-import { add, counter, record, set } from "../../crdt.ts";
+import { add, counter, excluding, including, record, setOf } from "../../crdt.ts";
 import { files } from "../../files.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
 import { type TabringProvider, deleteDocument } from "../../yjs.ts";
@@ -102,7 +102,7 @@ test("a rewind of a document stops its open providers, whose edits would depend 
 test('"replace" resets counters, sets, records and files, also on a device that has cached them', async () => {
   const { cluster, a } = await twoMembers();
   const phone = await cluster.add({ light: true, cache: true });
-  const [votes, tags] = [phone.bucket("votes", counter()), phone.bucket("tags", set<string>())];
+  const [votes, tags] = [phone.bucket("votes", counter()), phone.bucket("tags", setOf<string>())];
   const [cards, photos] = [phone.bucket("cards", record<Record<string, string>>()), files(phone, "photos")];
   const shown = async () => [
     (await votes.get("k")).value?.total,
@@ -112,7 +112,8 @@ test('"replace" resets counters, sets, records and files, also on a device that 
   ];
   const write = async (word: string) => {
     await votes.update("k", add(1));
-    await tags.update("k", (before) => new Set([...(before ?? [])].filter((tag) => tag !== "old").concat(word)));
+    await tags.update("k", excluding("old"));
+    await tags.update("k", including(word));
     await cards.put("k", { title: word, [word]: "yes" });
     await photos.put("k", new Blob([word]));
   };

@@ -139,6 +139,20 @@ test("a rewind restores what readers saw at that time, and counts values that ha
   expect(await shown()).toEqual({ visible: "old", conflict: "h" });
 });
 
+test("a rewind undoes a restore", async () => {
+  await during(notes().put("a", "old"));
+  const restore = await backUp();
+  await cluster.clock.pass(1_000);
+  await during(notes().put("a", "new"));
+  await cluster.clock.pass(1_000);
+  const then = cluster.clock.wall();
+  await cluster.clock.pass(1_000);
+  await restore({ existing: "replace" });
+  await during(store().rewind("notes", then));
+  await cluster.clock.pass(1_000);
+  expect(await shown()).toEqual({ a: "new" });
+});
+
 test("concurrent writes share one listener on the caller's signal, which still aborts them", async () => {
   await during(notes().putMany(Array.from({ length: 400 }, (_, i) => [`k${i}`, "old"] as const)));
   const restore = await backUp();

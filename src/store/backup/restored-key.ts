@@ -2,10 +2,16 @@
 
 import type { RestoreOptions, SkipReason } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
-import { COMMON, halfId, isCommon, newestOf } from "../buckets/versions.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import { COMMON, GUEST_COMMON, halfId, isCommon, newestOf } from "../buckets/versions.ts";
+import { type Person, operationPrefix } from "../../core/access/person.ts";
+import type { Millis, OperationId } from "../../core/protocol/identifiers.ts";
 import { type Clock, type DvvSet, type Sibling, covers } from "../../core/replica/dvvset.ts";
-import { hasExpired, isLiveAt } from "../expiry.ts";
+import { hasExpired, isLiveAt, readableAt } from "../expiry.ts";
+
+/** The guest who wrote this value. */
+export function authorOf(version: Sibling): Person | undefined {
+  return version.value === null ? undefined : readableAt(Infinity, version).author;
+}
 
 /** The values of a record that have not expired. */
 export function liveValues(wall: Millis, { siblings }: DvvSet): Uint8Array[] {
@@ -50,21 +56,18 @@ export type RestorePlan =
   | {
       readonly outcome: "written" | "brought-back";
       readonly context: Clock;
-      readonly versions: readonly {
-        readonly operation: string;
-        readonly at: Millis;
-        readonly value: Uint8Array | null;
-      }[];
+      readonly versions: readonly Sibling[];
     };
 
 export function planRestore(key: KeyToRestore): RestorePlan {
   const { archived, present, wall, isSameKey, existing = "keep" } = key;
   if (hasExpired(wall, archived.siblings)) return { outcome: "expired" };
   if (readsTheSame(wall, archived, present)) return { outcome: "unchanged" };
-  // A restored id may differ from `restoredId` in its first 16 and its last 4 digits; see `asNewVersions`.
+  // The last 4 digits of a restored id may differ, and earlier releases gave a guest's version other first digits.
   const isCopy = (copy: Sibling, version: Sibling) =>
     (isSameKey && copy.operation === version.operation) ||
-    copy.operation.slice(16, 28) === key.restoredId(version).slice(16, 28);
+    copy.operation.slice(16, 28) === key.restoredId(version).slice(16, 28) ||
+    (copy.operation.startsWith(newId(key, version).slice(0, 28)) && copy.checksum === version.checksum);
   const missing = archived.siblings.filter((version) => !present.siblings.some((copy) => isCopy(copy, version)));
   const hasOthers = present.siblings.some((copy) => !archived.siblings.some((version) => isCopy(copy, version)));
   const wasSeen = ({ dots }: Sibling) => isSameKey && dots.every((dot) => covers(present.clock, dot));
@@ -92,12 +95,19 @@ export function planRestore(key: KeyToRestore): RestorePlan {
   };
 }
 
-function asNewVersions({ present, restoredId }: KeyToRestore, versions: readonly Sibling[]) {
+function asNewVersions(key: KeyToRestore, versions: readonly Sibling[]): Sibling[] {
+  const { siblings, clock } = key.present;
   return versions.map((version) => {
-    // An initial value (see `isCommon`) keeps its prefix, so that other writes still take precedence over it.
-    const id = isCommon(version) ? COMMON + restoredId(version).slice(16) : restoredId(version);
+    const id = newId(key, version);
     // If the key already has this id, the coordinator would treat the put as a retry and replace nothing.
-    const isTaken = present.siblings.some(({ operation }) => operation === id);
-    return { ...version, operation: isTaken ? id.slice(0, 28) + halfId(present.clock).slice(0, 4) : id };
+    const isTaken = siblings.some(({ operation }) => operation === id);
+    return { ...version, operation: (isTaken ? id.slice(0, 28) + halfId(clock).slice(0, 4) : id) as OperationId };
   });
+}
+
+/** A guest's value keeps its author's prefix, and an initial value its mark, so that other writes still precede it. */
+function newId({ restoredId }: KeyToRestore, version: Sibling): string {
+  const [author, id] = [authorOf(version), restoredId(version)];
+  if (author === undefined) return isCommon(version) ? COMMON + id.slice(16) : id;
+  return operationPrefix(author) + (isCommon(version) ? GUEST_COMMON + id.slice(24) : id.slice(16));
 }

@@ -5,22 +5,32 @@
  * The first pass only reads, so nothing is written if the history does not cover that time or too few members reply.
  * Keys that already have their old values are skipped, so a second run completes an interrupted rewind.
  *
- * Limits: one partition of the bucket and its history in memory, and WRITE_CONCURRENCY concurrent key writes.
+ * Limits: one partition of the bucket and its history in memory, or all of it for Yjs documents, and WRITE_CONCURRENCY
+ * concurrent key writes.
  */
 
 import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
 import type { RewindOptions, RewindPreview, RewindReport } from "../../api.ts";
-import { compareAge, isExpiry } from "../buckets/versions.ts";
+import { isExpiry } from "../buckets/versions.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
 import { IncompleteGatheringError, MomentNotCoveredError, NotReadyError, OverloadedError } from "../../base/errors.ts";
-import { toHex } from "../../base/bytes.ts";
-import type { Key, Millis, OperationId, Partition } from "../../core/protocol/identifiers.ts";
+import { isGone } from "../../core/membership/membership.ts";
+import type { Key, Millis, Partition } from "../../core/protocol/identifiers.ts";
 import { stateAt } from "../../core/backup/point-in-time.ts";
 import { callAside } from "../../driver/request-errors.ts";
-import { hasExpired, isLiveAt, readableAt } from "../expiry.ts";
+import { hasExpired, readableAt } from "../expiry.ts";
+import { addToDocument, planDocument } from "./restored-document.ts";
+import { overwrite, partway } from "./rewritten-versions.ts";
 import { liveValues, readsAsDeleted, readsTheSame } from "./restored-key.ts";
 import type { StoreHost } from "../parts.ts";
+
+/** From this protocol on, a member's reply says whether the requested bucket keeps history, not only any bucket. */
+const NAMES_HISTORY_SINCE = 5;
+const NO_HISTORY = "it keeps no history; set the option `history` for it on all members";
+const OLDER_MEMBER =
+  "a member runs an earlier release, which does not say which buckets keep history; if this one does, open this " +
+  "store with the members' option `history`";
 
 interface KeyStates {
   readonly key: Key;
@@ -62,13 +72,21 @@ export async function rewind(
   const preview = await previewRewind(host, bucket, at, options);
   let keys = 0;
   let written = 0;
-  const rewindOne = async (state: KeyStates, signal: AbortSignal): Promise<void> => {
-    if (await rewindKey(host, state, signal)) written++;
+  let hasBegun = false;
+  // `overwrite` rereads the key, which may have changed since the partition was read.
+  const rewindOne = async ({ key, then }: KeyStates, signal: AbortSignal): Promise<void> => {
+    hasBegun = true;
+    if ((await overwrite(host, key, then, { signal })) > 0) written++;
     keys++;
     callAside(() => options.onProgress?.({ keys, written }));
   };
-  for await (const { states } of statesOf(host, bucket, at, options))
-    await forEachConcurrently(WRITE_CONCURRENCY, states, rewindOne, options.signal);
+  try {
+    for await (const { states } of statesOf(host, bucket, at, options))
+      await forEachConcurrently(WRITE_CONCURRENCY, states, rewindOne, options.signal);
+  } catch (error) {
+    const state = `The rewind is incomplete: at least ${written} keys were written. It is safe to run again.`;
+    throw hasBegun ? partway(error, state) : error;
+  }
   return { ...preview, written };
 }
 
@@ -89,25 +107,6 @@ function hasExpiredSince(moment: Millis, wall: Millis, { siblings }: DvvSet): bo
   );
 }
 
-/** Rereads the key, which may have changed since the partition was read. Returns whether anything was written. */
-async function rewindKey(host: StoreHost, { key, then }: KeyStates, signal: AbortSignal | undefined): Promise<boolean> {
-  const { set, first } = await host.driver().get(key, undefined, undefined, signal);
-  const wall = host.wall();
-  if (readsTheSame(wall, then, set)) return false;
-  // A plain bucket shows the newest version, so preserve the order of the versions, and rewrite a delete that hid them.
-  const live = [...then.siblings].sort(compareAge).filter((sibling) => isLiveAt(wall, sibling));
-  const values = [...live.map(({ value }) => value), ...(readsAsDeleted(wall, then) ? [null] : [])];
-  let at = -Infinity;
-  // All versions are written with the context of the same read, so that none of them replaces another.
-  for (const value of values) {
-    host.assertOpen();
-    const operation = toHex(host.parts().random(16)) as OperationId;
-    at = Math.max(host.wall(), at + 1);
-    await host.driver().put(key, { value, context: set.clock, operation, at, w: undefined }, first, undefined, signal);
-  }
-  return true;
-}
-
 async function* statesOf(
   host: StoreHost,
   bucket: string,
@@ -117,16 +116,31 @@ async function* statesOf(
   const { view } = host.driver();
   if (view === undefined)
     throw new NotReadyError("This node has not joined its cluster yet. Nothing was changed. Wait for `ready()`.");
-  if (!Object.hasOwn(host.parts().history ?? {}, bucket))
-    throw new MomentNotCoveredError(
-      bucket,
-      at,
-      undefined,
-      "it keeps no history; set the option `history` for it on all nodes",
-    );
+  const { history = {}, light } = host.parts();
+  if (!Object.hasOwn(history, bucket)) {
+    if (light !== true || bucket.includes("/")) throw new MomentNotCoveredError(bucket, at, undefined, NO_HISTORY);
+    if (view.members.some((member) => !isGone(member) && member.protocolMax < NAMES_HISTORY_SINCE))
+      throw new MomentNotCoveredError(bucket, at, undefined, OLDER_MEMBER);
+  }
   if (!(at <= host.wall())) throw new MomentNotCoveredError(bucket, at, undefined, "that moment is not in the past");
-  for (let partition = 0; partition < view.claims.length; partition++)
-    yield await readPartition(host, bucket, at, partition, options.w ?? view.parameters.w, options);
+  const documents = new Map<string, KeyStates[]>();
+  for (let partition = 0; partition < view.claims.length; partition++) {
+    const read = await readPartition(host, bucket, at, partition, options.w ?? view.parameters.w, options);
+    yield { ...read, states: read.states.filter((state) => !addToDocument(documents, state)) };
+  }
+  for (const [document, states] of documents)
+    for (const step of documentSteps(host.wall(), document, states)) yield { states: step, coveredFrom: 0 };
+}
+
+/** The states that reset a document as a whole. Its other keys stay as they are. */
+function documentSteps(wall: Millis, document: string, states: readonly KeyStates[]): KeyStates[][] {
+  const records = (time: "then" | "now") => states.map((state) => ({ key: state.key, set: state[time] }));
+  const present = new Map(states.map(({ key, now }) => [key, now]));
+  const steps = planDocument(wall, document, records("then"), records("now")).steps.map((step) =>
+    step.map(({ key, set }) => ({ key, then: set, now: present.get(key) ?? EMPTY })),
+  );
+  for (const { key } of steps.flat()) present.delete(key);
+  return [...steps, [...present].map(([key, now]) => ({ key, then: now, now }))];
 }
 
 async function readPartition(
@@ -155,6 +169,8 @@ async function readPartition(
       continue;
     }
     const { coversW, coveredFrom, unread } = what.part;
+    if (coversW > w && coveredFrom === Number.MAX_SAFE_INTEGER)
+      throw new MomentNotCoveredError(bucket, at, undefined, NO_HISTORY);
     if (coversW > w && coveredFrom > at)
       throw new MomentNotCoveredError(
         bucket,

@@ -9,6 +9,7 @@ import { type BucketPolicy, mergeNameOf } from "../../core/membership/buckets.ts
 import { FUNCTION, parseArgument } from "../../driver/arguments.ts";
 import { expiryOf } from "../expiry.ts";
 import type { BucketSeal } from "./bucket-seal.ts";
+import { decoding } from "./decoding.ts";
 
 export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt" | "author"> &
   Partial<Pick<ReadSibling, "dots">> & { readonly operation: string };
@@ -155,7 +156,7 @@ export class VersionReader<Value> {
   /** Each sibling is upgraded and validated by itself, so that a reconciler sees only values of the current shape. */
   #decode(address: string, bytes: Uint8Array): Value {
     const { codec, validator } = this.#options;
-    const value = codec.decode(bytes);
+    const value = decoding(address, () => codec.decode(bytes));
     return validator ? (validator.read(address, value) as Value) : value;
   }
 
@@ -164,7 +165,7 @@ export class VersionReader<Value> {
     const { codec, validator } = this.#options;
     return this.unsealed(address, live).map((bytes) => {
       if (validator?.conversionOf === undefined) return bytes;
-      const stored = codec.decode(bytes.slice());
+      const stored = decoding(address, () => codec.decode(bytes.slice()));
       const upgrade = validator.conversionOf(stored);
       return upgrade === undefined ? bytes : codec.encode(upgrade(stored) as Value).slice();
     });
@@ -181,7 +182,11 @@ export class VersionReader<Value> {
     const name = mergeNameOf(set);
     const merge = name === undefined ? undefined : this.#rules.mergeNamed(name);
     if (merge !== undefined)
-      return (live) => this.#decode(address, merge(withAuthors(this.#upgraded(address, live), authorsOf(live))));
+      return (live) => {
+        const siblings = withAuthors(this.#upgraded(address, live), authorsOf(live));
+        const merged = decoding(address, () => merge(siblings));
+        return this.#decode(address, merged);
+      };
     // Other stores rely on the named merge. Writing on top of the newest value alone would undo their changes.
     if (conflicts === "newest" && name === undefined) return "newest";
     return (live) => {

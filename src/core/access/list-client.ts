@@ -1,0 +1,104 @@
+/**
+ * Lets a light client read the members' access list and merge another into it, for exports and restores. The client has
+ * proved that it knows the secret, so it uses the messages of `list-replication.ts` like a member without a disk.
+ *
+ * Limit: one list for each caller that is waiting, for at most GIVE_UP_MS.
+ */
+
+import { hash52 } from "../../base/hash52.ts";
+import { isGone } from "../membership/membership.ts";
+import type { Environment } from "../protocol/environment.ts";
+import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { AccessMessage } from "../protocol/message.ts";
+import { reads } from "../protocol/protocol-versions.ts";
+import { type AccessList, EMPTY_LIST, mergeLists } from "./access-list.ts";
+import { accessMessage, parseJson } from "./access-message.ts";
+import type { AccessChange, AccessChangeResult } from "./guest-protocol.ts";
+import { messageShape } from "./list-replication.ts";
+
+/** A member drops messages while it loads its code for guests, and does not send one list twice in quick succession. */
+const REPEAT_MS: Millis = 250;
+/** After this time, one member's reply is enough. */
+const WAIT_MS: Millis = 2_000;
+const GIVE_UP_MS: Millis = 10_000;
+
+interface Exchange {
+  readonly since: Millis;
+  readonly isWrite: boolean;
+  list: AccessList;
+  /** The members whose list is part of `list`; for a write, those that have stored `list`. */
+  readonly replied: Set<NodeId>;
+}
+
+export class ListClient {
+  readonly #env: Environment;
+  readonly #exchanges = new Map<RequestId, Exchange>();
+
+  constructor(env: Environment) {
+    this.#env = env;
+  }
+
+  get memory(): unknown {
+    return this.#exchanges;
+  }
+
+  onChange(request: RequestId, change: AccessChange): void {
+    if (change.kind !== "compare" && change.kind !== "merge")
+      return this.#answer(request, { outcome: "failed", code: "invalid" });
+    const list = change.kind === "merge" ? change.list : EMPTY_LIST;
+    this.#exchanges.set(request, { since: this.#env.now, isWrite: change.kind === "merge", list, replied: new Set() });
+    this.onTimer();
+  }
+
+  onMessage(from: NodeId, { text }: AccessMessage): void {
+    const message = parseJson(messageShape, text);
+    if (message === undefined) return;
+    for (const exchange of this.#exchanges.values()) {
+      const { isWrite, list, replied } = exchange;
+      if (message.type === "list") {
+        exchange.list = mergeLists(list, message.list);
+        if (isWrite) this.#ask(from, exchange);
+        else replied.add(from);
+      } else if ((isWrite ? message.durable : message.digest) === hash52(JSON.stringify(list))) replied.add(from);
+    }
+    this.#evaluate();
+  }
+
+  onTimer(): void {
+    this.#evaluate();
+    for (const exchange of this.#exchanges.values())
+      for (const node of this.#members()) if (!exchange.replied.has(node)) this.#ask(node, exchange);
+    if (this.#exchanges.size > 0) this.#env.timers.set("exchange", this.#env.now + REPEAT_MS);
+  }
+
+  #evaluate(): void {
+    const { now, ring } = this.#env;
+    const members = this.#members();
+    for (const [request, { since, isWrite, list, replied }] of this.#exchanges) {
+      const unconfirmed = members.filter((node) => !replied.has(node));
+      const isComplete = now - since >= WAIT_MS || !unconfirmed.some((node) => this.#env.reachable(node));
+      // Builds without guests have no list, so there is nothing to read from them.
+      const hasNoList = !isWrite && ring !== undefined && members.length === 0;
+      if (hasNoList || (replied.size > 0 && isComplete))
+        this.#answer(request, { outcome: "changed", unconfirmed, list });
+      else if (now - since >= GIVE_UP_MS) this.#answer(request, { outcome: "failed", code: "not-ready" });
+    }
+  }
+
+  #members(): NodeId[] {
+    const members = this.#env.ring?.view.members ?? [];
+    return members
+      .filter((member) => !isGone(member) && reads(member.protocolMax, "access-message"))
+      .map(({ node }) => node);
+  }
+
+  #ask(node: NodeId, { list }: Exchange): void {
+    if (this.#env.reachable(node) && this.#env.reads(node, "access-message"))
+      this.#env.send(node, accessMessage({ type: "list", list }), "foreground");
+  }
+
+  #answer(request: RequestId, result: AccessChangeResult): void {
+    this.#exchanges.delete(request);
+    this.#env.emit({ kind: "answer", request, what: { kind: "access-changed", result } });
+  }
+}
