@@ -74,7 +74,7 @@ export interface ArchiveManifestInfo {
   readonly tables: readonly ArchivedTableInfo[];
   /** True if the export should have included the tables, but could not read them. */
   readonly lacksTables: boolean;
-  /** The names of the roles in the archive, sorted. Archives of 0.4.0 and earlier have none. */
+  /** The names of the roles in the archive, sorted. Archives of earlier releases have none. */
   readonly roles: readonly string[];
   /** True if the export should have included the roles and revocations, but could not read them. */
   readonly lacksRoles: boolean;

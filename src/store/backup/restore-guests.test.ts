@@ -50,7 +50,7 @@ test("a rewind keeps authors", async () => {
   const ada = await guests.cluster.add({ grant: await guests.issue({ scope: ["red"] }) });
   await ada.bucket("teams").put("red/a", "tea");
   await clock.during(store.restore(await archiveOf(guests.teacher), { bucket: "teams" }));
-  await clock.pass(Math.max(0, (await ada.bucket("teams").list())[0]!.at - clock.wall()) + 1_000);
+  await clock.pass(Math.max(0, (await guests.teacher.bucket("teams").list())[0]!.at - clock.wall()) + 1_000);
   const then = clock.wall();
   await clock.pass(1_000);
   await clock.during(store.bucket("teams").delete("red/a"));
