@@ -270,7 +270,7 @@ export class Driver {
     return this.#submit({ kind: "set-bucket", name, properties }, read, { closedMessage: CLOSED_IN_BUCKET });
   }
 
-  /** Changes a role or revokes access. Rejects if the code for guests cannot be loaded. A light client needs `Client`. */
+  /** Changes roles or revocations. Rejects if the code for guests cannot be loaded. A light client needs `Client`. */
   async changeAccess(change: AccessChange, Client?: typeof ListClient): Promise<AccessChangeResult> {
     if (Client !== undefined && !(this.#node instanceof MemberNode)) this.#node?.addListClient(Client);
     if (this.#lacksAccess()) await this.#startAccess();

@@ -19,7 +19,7 @@ const NOTHING = "Nothing was deleted.";
 const DELETES_AT_ONCE = 8;
 const OVERLOADED_PAUSE_MS = 1_000;
 
-/** The document of a provider was deleted, or reset by a restore or a rewind. The provider has stopped, and its `Y.Doc` is unchanged. */
+/** The document of a provider was deleted or reset. The provider has stopped, and its `Y.Doc` is unchanged. */
 export class DocumentDeletedError extends TabringError {
   /** The name of the document. */
   readonly document: string;

@@ -129,7 +129,7 @@ export class KeyRestore {
       const wall = host.wall();
       const plan = planRestore({ ...options, archived, present, wall, isSameKey, restoredId });
       if (!("versions" in plan)) return plan.outcome;
-      // A history is ordered by timestamps. With the archived ones, the replaced versions would never have been current.
+      // History is ordered by timestamps. With the archived ones, a rewind could not find the replaced versions.
       const hasHistory = Object.hasOwn(host.parts().history ?? {}, target.split("/", 1)[0]!);
       const isRedated = hasHistory && plan.context === present.clock;
       // All versions are written with the same context, so that none of them replaces another.
