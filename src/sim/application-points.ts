@@ -2,6 +2,7 @@
 
 export const applicationPoints = [
   "conflict stays visible",
+  "feed ends after a restore",
   "file is read offline",
   "guess is kept beside the real value",
   "guess runs again",
@@ -9,11 +10,13 @@ export const applicationPoints = [
   "member is dormant",
   "old outbox has an entry that one server stored",
   "old tab runs beside a new tab",
+  "only copy is restored",
   "page asks for another person's key",
   "page crashes with a write in flight",
   "page imports a stream of writes",
   "page is closed with a write in flight",
   "person follows another with unsent writes",
+  "server is restored beside a newer copy",
   "sign-out discards writes",
   "sign-out empties another tab",
   "sign-out is refused",

@@ -16,6 +16,7 @@ import { endSeed } from "./ending.ts";
 import { FAULTS, upgrade } from "./faults.ts";
 import { History } from "./history.ts";
 import { GUESTS, PERSONS, describePlan, samplePlan } from "./plan.ts";
+import { restoreServer } from "./restore.ts";
 import { SeedClock, withSeededGlobals } from "./virtual-time.ts";
 import { World } from "./world.ts";
 
@@ -40,7 +41,10 @@ async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["option
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());
-  const failure = await withSeededGlobals(clock, prng.fork(), () => run(world)).then(() => undefined, failureFrom);
+  const failure = await withSeededGlobals(clock, prng.fork(), () => run(world, without)).then(
+    () => undefined,
+    failureFrom,
+  );
   return {
     seed,
     failure,
@@ -61,7 +65,7 @@ async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["option
   };
 }
 
-async function run(world: World): Promise<void> {
+async function run(world: World, without: readonly string[]): Promise<void> {
   const { plan, prng, clock, history } = world;
   const browsers = await setUp(world);
   const faults = plan.faults.flatMap((name) =>
@@ -86,6 +90,7 @@ async function run(world: World): Promise<void> {
     history.throwIfFailed();
   }
   await endSeed(world, browsers);
+  if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);
 }
 
 async function setUp(world: World): Promise<Browser[]> {

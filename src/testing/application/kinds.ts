@@ -173,17 +173,20 @@ function listReporter(onValue: OnValue): (entries: readonly (readonly [string, T
   };
 }
 
+export function quietProvider(store: Store, name: string, client: number): TabringProvider {
+  const doc = new Y.Doc();
+  doc.clientID = client;
+  const awareness = new Awareness(doc);
+  // The timer of an awareness runs in real time.
+  clearInterval(awareness._checkInterval as number);
+  awareness.setLocalState(null);
+  return new TabringProvider(store, name, doc, { awareness });
+}
+
 function documentData(store: Store, newId: () => number): Data {
   const providers = new Map<string, TabringProvider>();
   const providerOf = (name: string): TabringProvider => {
-    if (providers.has(name)) return providers.get(name)!;
-    const doc = new Y.Doc();
-    doc.clientID = newId();
-    const awareness = new Awareness(doc);
-    // The timer of an awareness runs in real time.
-    clearInterval(awareness._checkInterval as number);
-    awareness.setLocalState(null);
-    providers.set(name, new TabringProvider(store, name, doc, { awareness }));
+    if (!providers.has(name)) providers.set(name, quietProvider(store, name, newId()));
     return providers.get(name)!;
   };
   const itemsOf = (name: string) => providerOf(name).doc.getArray<string>("items");

@@ -3,9 +3,10 @@
 import type { Role } from "../../api.ts";
 import type { Prng } from "../../base/prng.ts";
 import { defaultParameters } from "../../core/protocol/config.ts";
+import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { PROTOCOL } from "../../core/protocol/protocol-versions.ts";
 import { keyOfRecord } from "../../core/ring/address.ts";
-import { MemoryStorage } from "../../driver/memory-storage.ts";
+import { type MemoryDisk, MemoryStorage } from "../../driver/memory-storage.ts";
 import type { Storage } from "../../driver/ports.ts";
 import { type Invariant, InvariantViolation } from "../../sim/checkers/invariant.ts";
 import { TabringStore } from "../../store.ts";
@@ -17,7 +18,7 @@ import type { History, KindName } from "./history.ts";
 import { CLUSTER, KINDS, VALUE_BYTES, storedTokens } from "./kinds.ts";
 import { Line, Network, VirtualTransport } from "./network.ts";
 import type { KeyPlan, Plan } from "./plan.ts";
-import type { SeedClock } from "./virtual-time.ts";
+import { PageClock, type SeedClock } from "./virtual-time.ts";
 
 const ISSUER = { cluster: CLUSTER, secret: new Uint8Array(32) };
 
@@ -29,6 +30,8 @@ export class World {
   readonly network: Network;
   readonly keys: KeyPlan[];
   readonly servers: Application[] = [];
+  /** What each server runs on. */
+  readonly machines: { readonly disk: MemoryDisk; kill(): void }[] = [];
   readonly grants = new Map<string, string>();
   /** The kinds of data that guests were at some time not allowed to write. */
   readonly onceDenied = new Set<KindName>();
@@ -51,28 +54,35 @@ export class World {
   readonly newRandom = () => randomBytes(this.prng.uint32());
 
   async startServer(name: string, checker: DiskChecker): Promise<void> {
-    const { clock, history, newId } = this;
-    const node = this.newNode();
-    const store = new TabringStore({
-      node,
-      cluster: CLUSTER,
-      secretBytes: ISSUER.secret,
-      storage: this.watched(new MemoryStorage(), checker, (address) => this.onServerStored(address, server)),
-      transport: new VirtualTransport(this.network, { self: node, line: new Line(), protocol: PROTOCOL }),
-      clock,
-      random: this.newRandom(),
-      zone: `keeper:${node}`,
-    });
+    const n = this.servers.length;
+    const storage = new MemoryStorage();
+    this.watched(storage, checker, (address) => this.onServerStored(address, this.servers[n]!));
+    const { store } = this.#newServer(n, name, this.newNode(), storage);
+    await this.wait(store.open(n === 0 ? { ...defaultParameters, partitions: 4 } : undefined));
+  }
+
+  /** Starts a server that was killed, on a disk that no checker watches. */
+  async restartServer(n: number, disk: MemoryDisk): Promise<void> {
+    const { store, visit } = this.servers[n]!;
+    await this.wait(
+      this.#newServer(n, visit.name, store.status.node as NodeId, new MemoryStorage({ disk })).store.open(undefined),
+    );
+  }
+
+  #newServer(n: number, name: string, node: NodeId, storage: MemoryStorage): Application {
+    const { history, newId } = this;
+    const [clock, line] = [new PageClock(this.clock), new Line()];
+    const transport = new VirtualTransport(this.network, { self: node, line, protocol: PROTOCOL });
+    const parts = { node, cluster: CLUSTER, secretBytes: ISSUER.secret, storage, transport, clock };
+    const store = new TabringStore({ ...parts, random: this.newRandom(), zone: `keeper:${node}` });
+    const kill = (): void => {
+      clock.isStopped = true;
+      void transport.close();
+    };
+    this.machines[n] = { disk: storage.disk, kill };
     const visit = { name, browser: name, person: "secret", isOldBuild: false, end: undefined };
-    const server = new Application(store, visit, {
-      history,
-      clock,
-      newId,
-      worksOffline: () => true,
-      isAllowed: () => true,
-    });
-    this.servers.push(server);
-    await this.wait(store.open(this.servers.length === 1 ? { ...defaultParameters, partitions: 4 } : undefined));
+    const around = { history, clock, newId, worksOffline: () => true, isAllowed: () => true };
+    return (this.servers[n] = new Application(store, visit, around));
   }
 
   /** Reports the records that a node stores to the checker. */
