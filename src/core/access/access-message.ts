@@ -1,8 +1,8 @@
-/** The JSON inside an `access-message`. Only members send these: lists to each other, and standings to guests. */
+/** The JSON inside an `access-message`. Nodes with the secret exchange lists; members send standings to guests. */
 
 import type { AccessMessage } from "../protocol/message.ts";
 import { type Shape, fitting, integer, list, oneOf, or, text, variant } from "../protocol/shapes.ts";
-import type { AccessList } from "./access-list.ts";
+import { type AccessList, listShape } from "./access-list.ts";
 import { GUEST_REFUSALS, type GuestStanding } from "./guest-protocol.ts";
 import { roleShape } from "./role.ts";
 
@@ -10,6 +10,11 @@ export type ListMessage =
   /** The digests of the sender's list in memory and on its disk. */
   | { readonly type: "digest"; readonly digest: number; readonly durable: number; readonly wantsReply: boolean }
   | { readonly type: "list"; readonly list: AccessList };
+
+export const listMessageShape: Shape<ListMessage> = variant({
+  digest: { digest: integer(0), durable: integer(0), wantsReply: oneOf(true, false) },
+  list: { list: listShape },
+});
 
 const TEXT_MAX = 4_096;
 

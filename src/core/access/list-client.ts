@@ -12,9 +12,8 @@ import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { AccessMessage } from "../protocol/message.ts";
 import { reads } from "../protocol/protocol-versions.ts";
 import { type AccessList, EMPTY_LIST, mergeLists } from "./access-list.ts";
-import { accessMessage, parseJson } from "./access-message.ts";
+import { accessMessage, listMessageShape, parseJson } from "./access-message.ts";
 import type { AccessChange, AccessChangeResult } from "./guest-protocol.ts";
-import { messageShape } from "./list-replication.ts";
 
 /** A member drops messages while it loads its code for guests, and does not send one list twice in quick succession. */
 const REPEAT_MS: Millis = 250;
@@ -51,7 +50,7 @@ export class ListClient {
   }
 
   onMessage(from: NodeId, { text }: AccessMessage): void {
-    const message = parseJson(messageShape, text);
+    const message = parseJson(listMessageShape, text);
     if (message === undefined) return;
     for (const exchange of this.#exchanges.values()) {
       const { isWrite, list, replied } = exchange;

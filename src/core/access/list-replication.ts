@@ -13,19 +13,13 @@ import { type Member, hasDeparted, isGone, memberOf } from "../membership/member
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { AccessMessage } from "../protocol/message.ts";
-import { type Shape, integer, oneOf, variant } from "../protocol/shapes.ts";
 import { type AccessList, EMPTY_LIST, listShape, mergeLists, withChange } from "./access-list.ts";
-import { type ListMessage, accessMessage, parseJson } from "./access-message.ts";
+import { type ListMessage, accessMessage, listMessageShape, parseJson } from "./access-message.ts";
 import type { AccessChange, AccessChangeResult } from "./guest-protocol.ts";
 
 /** How long a member waits for the others: to compare lists after its start, and to confirm a change. */
 const WAIT_MS: Millis = 2_000;
 const CHANGES_MAX = 1_024;
-
-export const messageShape: Shape<ListMessage> = variant({
-  digest: { digest: integer(0), durable: integer(0), wantsReply: oneOf(true, false) },
-  list: { list: listShape },
-});
 
 export interface ListActions {
   wall(): Millis;
@@ -119,7 +113,7 @@ export class ListReplication {
   }
 
   onMessage(from: NodeId, { text }: AccessMessage): void {
-    const message = parseJson(messageShape, text);
+    const message = parseJson(listMessageShape, text);
     if (message === undefined) return;
     this.activate();
     const peer = this.#peer(from);
