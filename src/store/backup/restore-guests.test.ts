@@ -83,6 +83,15 @@ test.each(["member", "light client"])("a %s exports and restores roles and revoc
   expect(await fresh.cluster.stores[1]!.roles()).toEqual(await teacher.roles());
 });
 
+test("an export whose roles cannot be read records that", async () => {
+  const { cluster, teacher } = await classroom();
+  const light = await cluster.add({ light: true });
+  cluster.cut([0], [1]);
+  const archive = await archiveOf(light, { tables: false, incomplete: "tell", partTimeoutMs: 100 });
+  expect(await teacher.verifyArchive(archive)).toMatchObject({ roles: [], lacksRoles: true });
+  expect(await teacher.restore(archive)).toMatchObject({ roles: [] });
+});
+
 test("an undecodable value's error names its key", async () => {
   const { store } = await emptyCluster();
   await store.put("notes/bad", NOT_JSON);
