@@ -1,8 +1,11 @@
 /** Every name that people type means the same in each of its Unicode spellings. */
 
 import { describe, expect, onTestFinished, test } from "vitest";
+import * as Y from "yjs";
+import type { Store } from "../api.ts";
 import { files } from "../files.ts";
 import { testCluster } from "../testing.ts";
+import { TabringProvider, deleteDocument } from "../yjs.ts";
 import { guestRoom, subscribed } from "./buckets/testing/guest-room.ts";
 
 const [NFC, NFD] = ["Jos\u00e9", "Jose\u0301"];
@@ -64,6 +67,26 @@ describe.each(ORDERS)("%j and %j", (one, other) => {
     a.channel(one).send("hello");
     await cluster.pass(500);
     expect(heard).toEqual(["hello"]);
+  });
+
+  test("are one document", async () => {
+    const { cluster, a, b } = await members();
+    const open = async (store: Store, name: string) => {
+      const provider = new TabringProvider(store, name, new Y.Doc());
+      onTestFinished(() => provider.destroy());
+      await provider.whenSynced;
+      return provider.doc.getText();
+    };
+    const first = await open(a, one);
+    first.insert(0, "a");
+    await cluster.pass(3_000);
+    const second = await open(b, other);
+    second.insert(1, "b");
+    await cluster.pass(3_000);
+    expect([first.toJSON(), (await open(a, one)).toJSON()]).toEqual(["ab", "ab"]);
+    await deleteDocument(b, other);
+    await cluster.pass(3_000);
+    expect((await open(a, one)).toJSON()).toBe("");
   });
 
   test("are one file", async () => {

@@ -9,6 +9,7 @@
 
 import type { Bucket, Store } from "../../api.ts";
 import { IncompleteListError, OverloadedError, TabringError } from "../../base/errors.ts";
+import { spellingsOf } from "../../base/spellings.ts";
 import { parseArgument, rejectOptions } from "../../driver/arguments.ts";
 import { REQUEST_MS, pause } from "../../store/buckets/kept-requests.ts";
 import { extensionHost } from "../../store/extension-host.ts";
@@ -52,7 +53,10 @@ export async function deleteDocument(store: Store, name: string): Promise<void> 
   parseArgument("The document's name", name, NAME, NOTHING);
   const refusal = host.guest()?.refusal("write-document", name);
   if (refusal !== undefined) throw refusal;
-  await startGeneration(store, name, latestGeneration(await allKeys(store, name, NOTHING)) + 1);
+  const spellings = spellingsOf(name).filter((each) => host.guest()?.refusal("write-document", each) === undefined);
+  const keys = await Promise.all(spellings.map((each) => allKeys(store, each, NOTHING)));
+  for (const [i, each] of spellings.entries())
+    if (i === 0 || keys[i]!.length > 0) await startGeneration(store, each, latestGeneration(keys.flat()) + 1);
 }
 
 /** Deletes all generations before this one. It is idempotent, so any writer can finish an interrupted deletion. */

@@ -37,6 +37,7 @@ import {
 } from "./pieces.ts";
 import { reportUnexpected, retry } from "./retries.ts";
 import { applyUntrusted, assertValidUpdate, mergeAll } from "./updates.ts";
+import { partsOfDocument } from "./spelled-parts.ts";
 
 const PART_BYTES = 262_144;
 /** For a guest that has not learned its role yet. */
@@ -72,6 +73,8 @@ export class StoredDocument {
   readonly #store: Store;
   readonly #host: ExtensionHost;
   readonly #bucket: Bucket<Uint8Array>;
+  /** Only for lists. */
+  readonly #allSpellings: Bucket<Uint8Array>;
   readonly #name: string;
   readonly #prefix: string;
   /** The start of the id of each piece that this object writes. */
@@ -111,6 +114,7 @@ export class StoredDocument {
     this.#orphans = new Orphans(store, host, name, (orphans) => listener.onOrphans(orphans));
     this.#stored = new Y.Doc({ gc });
     this.#bucket = store.bucket<Uint8Array>("$yjs", PIECES);
+    this.#allSpellings = store.bucket<Uint8Array>("$yjs", { ...PIECES, keys: "composed" });
   }
 
   /** Follows the store until the signal aborts. Resolves when `onUpdates` has all that the reachable nodes have. */
@@ -119,13 +123,14 @@ export class StoredDocument {
     this.isLoaded = false;
     // The listener ignores what a save or a compaction reads while the document is not followed.
     this.#applied = new WeakSet();
-    const live = this.#bucket.live({ prefix: this.#prefix });
+    const live = this.#allSpellings.live({ prefix: this.#prefix });
     const onAbort = (): void => {
       this.isCurrent = false;
       this.#orphans.pause();
     };
     until.addEventListener("abort", onAbort);
-    const stop = live.subscribe((parts) => {
+    const stop = live.subscribe((all) => {
+      const parts = partsOfDocument(this.#name, all);
       const isComplete = live.state === "live" && live.error === undefined;
       this.#take(parts, isComplete);
       if (until.aborted) return;
@@ -267,8 +272,8 @@ export class StoredDocument {
   }
 
   async #load(until?: AbortSignal): Promise<void> {
-    const list = () => this.#bucket.list({ prefix: this.#prefix, ...(until && { signal: until }) });
-    this.#take(await this.#retry(list, until), true);
+    const list = () => this.#allSpellings.list({ prefix: this.#prefix, ...(until && { signal: until }) });
+    this.#take(partsOfDocument(this.#name, await this.#retry(list, until)), true);
   }
 
   /** `isAll` means that the reachable nodes have nothing else. */
