@@ -18,7 +18,7 @@ import { changed } from "../../core/tables/item-change.ts";
 import { Refused } from "../../core/tables/refused.ts";
 import { hasPath } from "../../core/tables/request-protocol.ts";
 import type { FoundItem, Item, ItemChange, ItemWrite, Json, TableSettings } from "../../core/tables/table-request.ts";
-import { exactJson } from "../json.ts";
+import { exactJson, isJson } from "../json.ts";
 import { NOTHING, itemOf } from "./table-arguments.ts";
 import { type TableHandle, itemToStore, readItem, subjectOf } from "./table-schema.ts";
 
@@ -122,13 +122,17 @@ function withValue(item: Item, path: Path, value: Json): Item {
   return changedItem({ table: "", kind: "update", item, change, knowsPaths: true }, item);
 }
 
-/** The paths at which `output` has a value and `input` has none. */
+/** The paths at which `output` has a JSON value and `input` has none. */
 function missingIn(input: Json | undefined, output: Json | undefined, path: Path): Path[] {
-  if (input === undefined) return output === undefined ? [] : [path];
+  if (input === undefined) return isStorable(output) ? [path] : [];
   if (!isContainer(input) || !isContainer(output) || Array.isArray(input) !== Array.isArray(output)) return [];
   return Object.keys(Array.isArray(input) ? input : output).flatMap((name) =>
     missingIn(childOf(input, name), childOf(output, name), [...path, name]),
   );
+}
+
+function isStorable(value: unknown): boolean {
+  return isJson(value) && (typeof value !== "object" || Object.values(value ?? {}).every(isStorable));
 }
 
 function changeBetween(before: Item, after: Item, isSkipped: (name: string) => boolean): ItemChange {

@@ -86,9 +86,10 @@ test("nested defaults are seen beside a transform and a normalized key", async (
   const schema = z.object({
     id: z.string().toLowerCase(),
     since: z.string().transform((text) => new Date(text)),
+    limit: z.bigint().default(1n),
     wallet: z.object({ credits: z.number().default(100) }),
   });
-  for (const each of [schema, schema.omit({ since: true })]) {
+  for (const each of [schema, schema.omit({ since: true, limit: true })]) {
     const key = await stored({ since: "2026-01-01", wallet: {} });
     await store.table("users", { schema: each }).update(key, { add: { "wallet.credits": 5 } });
     expect(await raw(key)).toEqual({ ...key, since: "2026-01-01", wallet: { credits: 105 } });
