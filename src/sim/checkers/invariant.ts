@@ -116,6 +116,8 @@ export type Invariant =
   | "drained"
   // A value that was computed from a guess never hides the real value (`src/testing/application`).
   | "no-guess"
+  // Values of two schema versions are never mixed, and an old page is told so (`src/testing/application`).
+  | "schemas"
   // A file that is listed, or that a page has shown, can be read (`src/testing/application`).
   | "files"
   // Maps and queues stay within their limits (limits-checker.ts), and hedged reads within their budget

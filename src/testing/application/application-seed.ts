@@ -16,6 +16,7 @@ import { endSeed } from "./ending.ts";
 import { FAULTS, upgrade } from "./faults.ts";
 import { History } from "./history.ts";
 import { GUESTS, PERSONS, describePlan, samplePlan } from "./plan.ts";
+import { deployRelease } from "./releases.ts";
 import { restoreServer } from "./restore.ts";
 import { SeedClock, withSeededGlobals } from "./virtual-time.ts";
 import { World } from "./world.ts";
@@ -41,7 +42,7 @@ async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["option
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());
-  const failure = await withSeededGlobals(clock, prng.fork(), () => run(world, without)).then(
+  const failure = await withSeededGlobals(clock, prng.fork(), () => run(world, seed, without)).then(
     () => undefined,
     failureFrom,
   );
@@ -65,7 +66,7 @@ async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["option
   };
 }
 
-async function run(world: World, without: readonly string[]): Promise<void> {
+async function run(world: World, seed: number, without: readonly string[]): Promise<void> {
   const { plan, prng, clock, history } = world;
   const browsers = await setUp(world);
   const faults = plan.faults.flatMap((name) =>
@@ -91,6 +92,7 @@ async function run(world: World, without: readonly string[]): Promise<void> {
   }
   await endSeed(world, browsers);
   if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);
+  if (seed % 3 === 0 && !without.includes("deployment")) await deployRelease(world, browsers);
 }
 
 async function setUp(world: World): Promise<Browser[]> {

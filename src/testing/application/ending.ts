@@ -55,7 +55,7 @@ export async function endSeed(world: World, browsers: readonly Browser[]): Promi
   history.throwIfFailed();
 }
 
-async function drain(world: World, browsers: readonly Browser[]): Promise<void> {
+export async function drain(world: World, browsers: readonly Browser[]): Promise<void> {
   const { history, clock } = world;
   const pages = browsers.flatMap((browser) => browser.pages);
   const isLinked = ({ store }: Application) => store.status.reachable > 0 && store.status.state !== "joining";
