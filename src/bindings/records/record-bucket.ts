@@ -92,7 +92,7 @@ function codecOf(toJson: (value: Fields) => unknown, showMerged = showSiblings) 
   };
 }
 
-/** `open` makes an ordinary bucket of this name in `store`. `onNewer` tells the store that its application is outdated. */
+/** `open` makes an ordinary bucket of this name in `store`. `onNewer` sets `status.outdated`. */
 export function recordBucket(
   store: object,
   open: (options: Options, validator?: Validator) => Bucket<Fields>,

@@ -30,7 +30,7 @@ export class RecordSchema {
     this.#onNewer = onNewer;
   }
 
-  /** Returns the record in the schema's shape. Throws a `SchemaError` if it is marked as newer or cannot be upgraded. */
+  /** Returns the record in the schema's shape. Throws a `SchemaError` if it is newer or cannot be upgraded. */
   current(address: string, stored: FieldRecord): FieldRecord {
     const validator = this.#validator;
     if (validator === undefined) return stored;

@@ -62,7 +62,7 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
   }
 }
 
-/** The item in the form that a put of it would store. An invalid item stays as it is, so that an update can repair it. */
+/** The item as a put of it would store it. An invalid item stays as it is, so that an update can repair it. */
 function shownItem(table: TableHandle, text: string): Item {
   const { item: output, error } = readItem(table, { text, version: 0 });
   if (error?.newer === true) throw error;
