@@ -57,7 +57,7 @@ export class World {
     const n = this.servers.length;
     const storage = new MemoryStorage();
     this.watched(storage, checker, (address) => this.onServerStored(address, this.servers[n]!));
-    const { store } = this.#newServer(n, name, this.newNode(), storage);
+    const store = this.#newServer(n, name, this.newNode(), storage);
     await this.wait(store.open(n === 0 ? { ...defaultParameters, partitions: 4 } : undefined));
   }
 
@@ -65,11 +65,11 @@ export class World {
   async restartServer(n: number, disk: MemoryDisk): Promise<void> {
     const { store, visit } = this.servers[n]!;
     await this.wait(
-      this.#newServer(n, visit.name, store.status.node as NodeId, new MemoryStorage({ disk })).store.open(undefined),
+      this.#newServer(n, visit.name, store.status.node as NodeId, new MemoryStorage({ disk })).open(undefined),
     );
   }
 
-  #newServer(n: number, name: string, node: NodeId, storage: MemoryStorage): Application {
+  #newServer(n: number, name: string, node: NodeId, storage: MemoryStorage): TabringStore {
     const { history, newId } = this;
     const [clock, line] = [new PageClock(this.clock), new Line()];
     const transport = new VirtualTransport(this.network, { self: node, line, protocol: PROTOCOL });
@@ -82,7 +82,8 @@ export class World {
     this.machines[n] = { disk: storage.disk, kill };
     const visit = { name, browser: name, person: "secret", isOldBuild: false, end: undefined };
     const around = { history, clock, newId, worksOffline: () => true, isAllowed: () => true };
-    return (this.servers[n] = new Application(store, visit, around));
+    this.servers[n] = new Application(store, visit, around);
+    return store;
   }
 
   /** Reports the records that a node stores to the checker. */
