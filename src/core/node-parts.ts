@@ -46,6 +46,7 @@ import { RecentWrites } from "./repair/recent-writes.ts";
 import { Scrub } from "./repair/scrub.ts";
 import { TreeExchangeServer } from "./repair/tree-exchange-server.ts";
 import { type ExchangeEnd, TreeExchange } from "./repair/tree-exchange.ts";
+import { ValueAudit } from "./repair/value-audit.ts";
 import { WriteLog } from "./repair/write-log.ts";
 import { ReplicaServer } from "./replica/replica-server.ts";
 import { Replica } from "./replica/replica.ts";
@@ -141,6 +142,7 @@ export class NodeParts {
   readonly writeLog: WriteLog;
   readonly recentWrites: RecentWrites;
   readonly scrub: Scrub;
+  readonly audit: ValueAudit;
   reaping: Reaping | undefined;
   readonly reapWatch: ReapWatch;
   readonly recorder: StatisticsRecorder;
@@ -318,7 +320,8 @@ export class NodeParts {
       ended: (peer, outcome) => this.antiEntropy.onCaughtUp(peer, outcome === "covered"),
     });
     this.antiEntropy = new AntiEntropy(env, this.recentWrites, this.exchange);
-    this.scrub = new Scrub(env, this.forest, this.replica, corrected);
+    this.audit = new ValueAudit(env, this.exchange);
+    this.scrub = new Scrub(env, this.forest, this.replica, corrected, (leaves) => this.audit.onScanned(leaves));
     this.reapWatch = new ReapWatch(env, this.replica, this.detector, {
       isIdle: (key) => this.#isIdle(key),
       answer: (to, message, asked) => {
@@ -481,6 +484,8 @@ export class NodeParts {
         break;
       case "recent-writes":
         return this.recentWrites.onExchanged(peer, settled);
+      case "values":
+        return this.audit.onExchanged(peer, settled);
       case "transfer":
         for (const partition of partitions) this.transfer.onExchanged(peer, partition, settled, differing);
         break;

@@ -185,6 +185,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     antiEntropy: parts.antiEntropy.memory,
     recent: parts.recentWrites.memory,
     scrub: parts.scrub.memory,
+    audit: parts.audit.memory,
     reaping: parts.reaping?.memory,
     reapWatch: parts.reapWatch.memory,
     survey: parts.collector?.memory,

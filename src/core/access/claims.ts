@@ -42,7 +42,8 @@ export function verifiedContext({ context, actor: own }: ClientWrite, found: Clo
 }
 
 export function overfillsClock({ actor }: ClientWrite, found: Clock): boolean {
-  const own = found.filter((entry) => personIn(entry.actor) === personIn(actor ?? ""));
+  // The markers of forks (`replica/forks.ts`) start with the person too.
+  const own = found.filter((entry) => entry.actor.startsWith(personIn(actor!)!));
   const isFull = found.length >= GUEST_CLOCK_ENTRIES_MAX || own.length >= PERSON_CLOCK_ENTRIES_MAX;
   return isFull && !own.some((entry) => entry.actor === actor);
 }

@@ -18,6 +18,7 @@ import { LEAVES_PER_PARTITION, leafOf } from "./merkle-forest.ts";
 import type { Digest, Leaf, MerkleForest, Observation } from "./merkle-forest.ts";
 import { type Environment, scan } from "../protocol/environment.ts";
 import type { Replica } from "../replica/replica.ts";
+import type { ScannedLeaf } from "./value-audit.ts";
 
 const RECORDS_PER_PAGE = 256;
 const BYTES_PER_PAGE = 262_144;
@@ -41,6 +42,7 @@ export class Scrub {
   readonly #forest: MerkleForest;
   readonly #replica: Pick<Replica, "repairCorrupt">;
   readonly #corrected: LeafCorrected;
+  readonly #scanned: ((leaves: readonly ScannedLeaf[]) => void) | undefined;
   #page: Page | undefined;
   /** The leaf at which the round continues. */
   #cursor: Leaf = 0;
@@ -57,11 +59,13 @@ export class Scrub {
     forest: MerkleForest,
     replica: Pick<Replica, "repairCorrupt">,
     corrected: LeafCorrected,
+    scanned?: (leaves: readonly ScannedLeaf[]) => void,
   ) {
     this.#env = env;
     this.#forest = forest;
     this.#replica = replica;
     this.#corrected = corrected;
+    this.#scanned = scanned;
   }
 
   get memory(): unknown {
@@ -193,6 +197,7 @@ export class Scrub {
       if (records !== undefined) checkLeaf(this.#forest, leaf, records, observation, this.#replica, this.#corrected);
     }
     if (!inRound) return;
+    this.#scanned?.([...byLeaf].filter(([leaf]) => leaf < end));
     this.#large = !done && end === first;
     this.#cursor = end < this.#leaves ? end : 0;
     if (this.#cursor === 0) this.#rounds++;

@@ -40,7 +40,7 @@ export type Direction = "both" | "pull" | "push";
 /** What the exchange is for. */
 export type Purpose =
   | { readonly kind: "anti-entropy" }
-  | { readonly kind: "recent-writes" }
+  | { readonly kind: "recent-writes" | "values" }
   | { readonly kind: "transfer" }
   | { readonly kind: "opening" | "merge"; readonly serial: number }
   | { readonly kind: "hand-over"; readonly round: number };
@@ -153,7 +153,7 @@ export class TreeExchange {
     return true;
   }
 
-  /** Like `start`, but skips the tree comparison and exchanges these keys, which the peer's log shows to differ. */
+  /** Like `start`, but skips the tree comparison and exchanges these keys, whose records may differ. */
   startWith(peer: NodeId, keys: readonly Key[], purpose: Purpose): boolean {
     const exchange = this.#begin(peer, [], "both", purpose);
     if (exchange === undefined) return false;
@@ -172,7 +172,7 @@ export class TreeExchange {
       direction,
       purpose,
       partitions,
-      puts: purpose.kind === "anti-entropy" || purpose.kind === "recent-writes" ? "repair" : "transfer",
+      puts: ["anti-entropy", "recent-writes", "values"].includes(purpose.kind) ? "repair" : "transfer",
       open: [],
       question: undefined,
       leaves: [],

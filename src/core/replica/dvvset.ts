@@ -183,6 +183,11 @@ function replaces(b: DvvSet, a: DvvSet): boolean {
 export function sync(a: DvvSet, b: DvvSet): DvvSet {
   if (a === b || equal(a, b)) return a;
   if (replaces(b, a)) return b;
+  return syncSiblings(a, b);
+}
+
+/** `sync` without its shortcuts, which assume that equal dots mean equal values. */
+export function syncSiblings(a: DvvSet, b: DvvSet): DvvSet {
   const clock = joinClocks(a.clock, b.clock);
   const siblings: Sibling[] = [];
   let i = 0;

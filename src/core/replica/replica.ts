@@ -16,6 +16,7 @@ import { SIBLINGS_MAX } from "../../base/limits.ts";
 import { hintAddress, recordAddress } from "../ring/address.ts";
 import { durabilityOf } from "../protocol/config.ts";
 import { type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, spareEntries, sync } from "./dvvset.ts";
+import { mergeCopies } from "./forks.ts";
 import type { ReadRecord, RecordRead, StoredRecord, Write } from "../protocol/effect.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
 import { type HistoryLedger, NO_PAST, type Past } from "../backup/history-ledger.ts";
@@ -523,7 +524,7 @@ export class Replica {
     }
     const before = at(state, place);
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
-    const merged = before === undefined ? set : sync(before.set, set);
+    const merged = before === undefined ? set : mergeCopies(before.set, set);
     const changed = before === undefined || !equal(merged, before.set);
     if (this.#env.isQuiet !== true)
       this.#env.note({ what: "merged", key: state.key, purpose, siblings: merged.siblings.length, changed });

@@ -10,7 +10,8 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { type DvvSet, EMPTY, equal, sync } from "../replica/dvvset.ts";
+import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
+import { mayBeForked, mergeCopies } from "../replica/forks.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
@@ -129,7 +130,7 @@ export class GetCoordinator {
       startedAt: now,
       deadline: now + timeoutMs,
       timer: undefined,
-      had: this.#replica.peek(key),
+      had: comparable(this.#replica.peek(key)),
       held: [],
       r,
       n,
@@ -183,7 +184,7 @@ export class GetCoordinator {
   #release(get: Get, set: DvvSet): void {
     if (get.had === undefined || get.had.set !== undefined) return;
     const { digest } = get.had;
-    get.had = recordDigest(get.key, set) === digest ? { set, digest } : undefined;
+    get.had = recordDigest(get.key, set) === digest ? comparable({ set, digest }) : undefined;
     for (const [from, reply] of get.held.splice(0)) this.onReply(from, reply);
   }
 
@@ -398,7 +399,7 @@ export class GetCoordinator {
       if (isOwner) get.owners.answer(node);
       else get.owners.withdraw(node);
       get.replies.set(node, set);
-      get.merged = get.merged === EMPTY ? set : sync(get.merged, set);
+      get.merged = get.merged === EMPTY ? set : mergeCopies(get.merged, set);
     }
     this.#evaluate(get);
   }
@@ -505,6 +506,11 @@ export class GetCoordinator {
       elapsedMs: this.#env.now - get.startedAt,
     };
   }
+}
+
+/** A digest does not cover values, so a "same" reply would hide a fork of a guest's version. */
+function comparable(version: KnownVersion | undefined): KnownVersion | undefined {
+  return version?.set !== undefined && mayBeForked(version.set) ? undefined : version;
 }
 
 /** The nodes that can replace a quorum member. Joining owners come last, as they may have only recent writes. */

@@ -15,6 +15,7 @@ import { partitionOf, recordAddress } from "../../core/ring/address.ts";
 import type { Ring } from "../../core/ring/ring.ts";
 import { ringOf } from "../../core/ring/ring.ts";
 import { type History, type KeyHistory, type Operation, describePut } from "../clients/client-history.ts";
+import { guestContents } from "../guests/fork-ledger.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { PutCopies, positionFor } from "./put-copies.ts";
 import type { Watched } from "./watched.ts";
@@ -101,7 +102,7 @@ export class ConvergenceChecker {
       if (firstOwner === undefined) {
         first = set;
         firstOwner = owner;
-      } else if (!equal(first!, set))
+      } else if (!equal(first!, set) || guestContents(first!) !== guestContents(set))
         return `${world.nameOf(firstOwner)} and ${world.nameOf(owner)} hold different records of ${key}`;
     }
     return undefined;

@@ -13,6 +13,7 @@ import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
 import { type DvvSet, covers, equal } from "../../core/replica/dvvset.ts";
 import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../../core/ring/address.ts";
 import { type History, type KeyHistory, describePut } from "../clients/client-history.ts";
+import { ForkLedger } from "../guests/fork-ledger.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Watched } from "./watched.ts";
 
@@ -23,6 +24,7 @@ export class RecordChecker {
   readonly #history: History;
   readonly #isContested: ((key: Key) => boolean) | undefined;
   readonly #checked = new WeakSet<DvvSet>();
+  readonly #forks = new ForkLedger();
   /** The latest SOUND_MAX records of each key whose clocks and siblings passed the checks. */
   readonly #sound = new Map<Key, readonly DvvSet[]>();
 
@@ -88,6 +90,7 @@ export class RecordChecker {
       throw new InvariantViolation("no-fabrication", `${where}, which no client wrote`);
     }
     this.#checkSiblings(history, set, where);
+    this.#forks.onRecord(key, set);
     if (history.lastWriteWins) return;
     // Each replica builds its own record object from the same versions, so an equal record has usually been checked
     // already.
@@ -138,6 +141,8 @@ export class RecordChecker {
   #checkClock(history: KeyHistory, set: DvvSet, where: string): void {
     const seen = history.seenIn(set);
     for (const { actor, counter } of set.clock) {
+      // Two members may date the attempts of an honest guest's put differently, which leaves a marker in the clock.
+      if (counter === 1 && this.#forks.isDerived(history.key, actor)) continue;
       const dots = history.dots.get(actor);
       for (let i = 0; i < counter; i++) {
         const operation = dots?.[i];

@@ -19,6 +19,7 @@ import { keyAt } from "../checkers/record-checker.ts";
 import { isSessionKey } from "../clients/bucket-callers.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type GuestLink, allowsRequest } from "./delivery-checker.ts";
+import { ForkLedger } from "./fork-ledger.ts";
 import { type Terms, allows, authorOf } from "./rights-model.ts";
 import { allowsAsk, labelsIn } from "./table-traffic.ts";
 
@@ -40,6 +41,10 @@ export class AuthorChecker {
   /** The highest minted counter, by key and actor. */
   readonly #minted = new Map<string, number>();
   readonly #checked = new WeakSet<DvvSet>();
+  readonly #forks = new ForkLedger((key, sibling) => {
+    this.#submitted.add(versionName(sibling.dots[0]!.actor, key, sibling));
+    this.#count("fork settled");
+  });
   #wallMax: Millis = 0;
 
   constructor(world: Simulator, count: (what: string) => void) {
@@ -111,7 +116,6 @@ export class AuthorChecker {
   #checkRecord(key: Key, set: DvvSet, stores: string): void {
     if (this.#checked.has(set)) return;
     this.#checked.add(set);
-    if (set.siblings.length === 0 && set.clock.length > 0) this.#count("record without siblings");
     for (const sibling of set.siblings)
       for (const { actor } of sibling.dots) {
         if (!this.#submitted.has(versionName(actor, key, sibling)))
@@ -123,11 +127,15 @@ export class AuthorChecker {
         if (isGuestId(actor) && sibling.at > this.#wallMax + AHEAD_MS_MAX)
           throw new InvariantViolation("guest-claims", `${stores} a guest's version of ${key} with a future timestamp`);
       }
+    this.#forks.onRecord(key, set);
     // No role may write these keys of the buckets' workload. A member's last-write-wins put covers the dots that the
     // member chose for its earlier puts, even if no coordinator has minted them (`operation-dots.ts`).
     if (isSessionKey(key)) return;
     for (const { actor, counter } of set.clock)
-      if (!Number.isSafeInteger(counter) || counter > (this.#minted.get(`${key} ${actor}`) ?? 0))
+      if (
+        !Number.isSafeInteger(counter) ||
+        counter > (this.#minted.get(`${key} ${actor}`) ?? Number(this.#forks.isDerived(key, actor)))
+      )
         throw new InvariantViolation("guest-claims", `${stores} a clock of ${key} with an invalid or unminted dot`);
   }
 

@@ -36,7 +36,7 @@ const inventedActors = (count: number): Claim =>
 const raised = (clock: Clock, by: number): Clock =>
   clock.map(({ actor, counter }) => ({ actor, counter: Math.min(counter + by, Number.MAX_SAFE_INTEGER) }));
 
-/** One tab's concurrent puts get the same dot. Each then covers the others, so their merge can have no sibling. */
+/** One tab's concurrent puts get the same dot, which is a fork if they reach different replicas first. */
 const fixedDot = ({ actor }: ClientWrite, { known }: ClaimSources) => ({
   actor: actor!.slice(0, 32).padEnd(48, "0") as Actor,
   context: known.clock,

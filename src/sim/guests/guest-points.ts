@@ -16,7 +16,7 @@ export const guestPoints: readonly string[] = [
   ...CLAIM_NAMES.map((claim) => `rogue claimed ${claim}`),
   "rogue replayed a message",
   "rogue altered a message",
-  "record without siblings",
+  "fork settled",
   "guest got a value",
   "guest put a value",
   "guest over its follows",

@@ -124,8 +124,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "Read repair destroys a newer write.",
       bug: "Read repair replaces the stored record instead of merging with it.",
       caughtBy: ["disk-monotonic", "no-lost-write"],
-      find: "const merged = before === undefined ? set : sync(before.set, set);",
-      replace: 'const merged = before === undefined || purpose === "repair" ? set : sync(before.set, set);',
+      find: "const merged = before === undefined ? set : mergeCopies(before.set, set);",
+      replace: 'const merged = before === undefined || purpose === "repair" ? set : mergeCopies(before.set, set);',
     },
     "acknowledged-before-durable": {
       trap: "A crash loses an acknowledged write.",
@@ -649,7 +649,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A read misses an acknowledged write.",
       bug: "A get returns its first reply instead of merging R replies.",
       caughtBy: ["strict-quorum", "read-your-writes", "convergence"],
-      find: "get.merged = get.merged === EMPTY ? set : sync(get.merged, set);",
+      find: "get.merged = get.merged === EMPTY ? set : mergeCopies(get.merged, set);",
       replace: "get.merged = get.merged === EMPTY ? set : get.merged;",
     },
     "get-waits-for-one-less": {

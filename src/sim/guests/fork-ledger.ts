@@ -1,0 +1,64 @@
+/**
+ * Tells the checkers which dots a node may create without a put: those that settle a fork (`core/replica/forks.ts`)
+ * between two copies that were really seen. The ledger also checks that settling invents no value and no author.
+ */
+
+import { isGuestId, personIn } from "../../core/access/person.ts";
+import type { Key } from "../../core/protocol/identifiers.ts";
+import { type DvvSet, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
+import { mergeCopies } from "../../core/replica/forks.ts";
+import { InvariantViolation } from "../checkers/invariant.ts";
+
+const contentOf = ({ at, value }: Sibling): string => `${at} ${value?.join() ?? "deleted"}`;
+
+/** The times and values of a record's versions by guests, which equal dots do not imply. */
+export const guestContents = ({ siblings }: DvvSet): string =>
+  siblings
+    .flatMap((sibling) => (sibling.dots.some(({ actor }) => isGuestId(actor)) ? contentOf(sibling) : []))
+    .join("\n");
+
+const alone = (sibling: Sibling): DvvSet => ({
+  clock: sibling.dots.reduce((clock, dot) => joinClocks(clock, [dot]), sibling.dots.slice(0, 1)),
+  siblings: [sibling],
+});
+
+export class ForkLedger {
+  /** The distinct siblings that have had each dot of a key. */
+  readonly #copies = new Map<string, Map<string, Sibling>>();
+  readonly #derived = new Set<string>();
+  readonly #onDerived: (key: Key, sibling: Sibling) => void;
+
+  constructor(onDerived: (key: Key, sibling: Sibling) => void = () => undefined) {
+    this.#onDerived = onDerived;
+  }
+
+  /** Whether the first dot of this actor settles a fork. */
+  isDerived(key: Key, actor: string): boolean {
+    return this.#derived.has(`${key} ${actor}`);
+  }
+
+  /** Call this only for records that have passed the checks. */
+  onRecord(key: Key, { siblings }: DvvSet): void {
+    for (const sibling of siblings)
+      for (const { actor, counter } of sibling.dots.filter((dot) => isGuestId(dot.actor))) {
+        const dot = `${key} ${actor} ${counter}`;
+        const copies = this.#copies.get(dot) ?? new Map<string, Sibling>();
+        const name = JSON.stringify([sibling.operation, sibling.dots, sibling.at, sibling.checksum, !sibling.value]);
+        if (copies.has(name)) continue;
+        const others = [...copies.values()];
+        this.#copies.set(dot, copies.set(name, sibling));
+        for (const other of others) this.#onPair(key, other, sibling, actor);
+      }
+  }
+
+  #onPair(key: Key, a: Sibling, b: Sibling, writer: string): void {
+    const settled = mergeCopies(alone(a), alone(b));
+    const isNew = (actor: string) => [...a.dots, ...b.dots].every((dot) => dot.actor !== actor);
+    for (const { actor } of settled.clock) if (isNew(actor)) this.#derived.add(`${key} ${actor}`);
+    for (const sibling of settled.siblings.filter(({ dots }) => isNew(dots[0]!.actor))) {
+      if (![a, b].map(contentOf).includes(contentOf(sibling)) || personIn(sibling.dots[0]!.actor) !== personIn(writer))
+        throw new InvariantViolation("no-fabrication", `settling a fork of ${key} changes a value or its author`);
+      this.#onDerived(key, sibling);
+    }
+  }
+}
