@@ -98,6 +98,41 @@ test("a member speaks to a guest in the protocol that the guest reads", () => {
   ]);
 });
 
+describe("what a guest's requests cost", () => {
+  const outcomes = (count: number, call: (i: number) => unknown) => Array.from({ length: count }, (_, i) => call(i));
+
+  test("a delete costs its key and its tombstone", () => {
+    const { bench, guest } = classroom({ write: ["shared/"], limits: { valueBytes: 100, bytesPerSecond: 100 } });
+    const remove = (i: number) => guest.put(`shared/${hex(i, 1_000)}`, { value: null });
+    expect(outcomes(3, remove)).toEqual(["put", "overloaded", "overloaded"]);
+    bench.run(9_000);
+    expect(remove(3)).toBe("put");
+  });
+
+  test("a small put costs the siblings that it stores again, and waits if the debt is soon paid", () => {
+    const { bench, a, guest } = classroom();
+    bench.put(a, "shared/k", "x".repeat(300_000));
+    expect(outcomes(5, () => guest.put("shared/k"))).toEqual(["put", "put", "put", "put", undefined]);
+    bench.run(1_500);
+    expect(setOf(bench.get(a, "shared/k")).siblings).toHaveLength(6);
+  });
+
+  test("gets and lists of large values share one rate, which other persons keep", () => {
+    const { bench, a, b, guest } = classroom({ read: ["p/"], limits: { requestsPerSecond: 5 } });
+    bench.put(a, "p/ada", "x".repeat(800_000));
+    const get = (by = guest) => {
+      by.send({ kind: "coordinate-get", request: 1, ring: 0, ttlMs: 1_000, hops: 0, key: "p/ada" as Key, r: 1, pr: 0 });
+      return by.received("coordinate-reply").at(-1)?.result.outcome;
+    };
+    expect([get(), get(), get()]).toEqual(["got", "got", "failed"]);
+    expect(guest.follow("p/", false)).toBeUndefined();
+    expect(get(new RawGuest(bench, b, { person: "b".repeat(20) }))).toBe("got");
+    bench.run(1_500);
+    expect(guest.received("follow-page")).toMatchObject([{ records: [{ key: "p/ada" }] }]);
+    expect(get()).toBe("failed");
+  });
+});
+
 describe("what a guest claims", () => {
   test("invented actors do not enter the key's clock", () => {
     const { bench, a, guest } = classroom();

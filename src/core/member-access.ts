@@ -107,5 +107,7 @@ export class MemberAccess {
     this.lists.onTick();
     this.sessions.onTick();
     this.#follows.onTick();
+    this.requests.onTick();
+    this.gate.onTick();
   }
 }

@@ -9,14 +9,18 @@ import { utf8Length } from "../../base/bytes.ts";
 import { refusalOf } from "../load/refusals.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 import type { Environment } from "../protocol/environment.ts";
-import type { Epoch, NodeId } from "../protocol/identifiers.ts";
-import type { ChannelMessage, Message, Ping, Pong, Probe, ViewRequest } from "../protocol/message.ts";
+import type { Epoch, Millis, NodeId } from "../protocol/identifiers.ts";
+import type { ChannelMessage, FollowRequest, Message, Ping, Pong, Probe, ViewRequest } from "../protocol/message.ts";
+import { recordBytes } from "../replica/record-size.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { GuestFollows } from "./guest-follows.ts";
 import type { GuestPass } from "./guest-protocol.ts";
-import { GuestRates, type GuestWork } from "./guest-rates.ts";
+import { type Budget, GuestRates, type GuestWork } from "./guest-rates.ts";
 import type { GuestRequests } from "./guest-requests.ts";
 import type { Guest, GuestSessions } from "./guest-sessions.ts";
+
+/** How long a request for a page of a list may wait for its person's debt to be paid. */
+const HELD_MS: Millis = 2_000;
 
 export interface GateParts {
   readonly detector: Pick<FailureDetector, "passes">;
@@ -34,6 +38,8 @@ export class Gate {
   readonly #rates = new GuestRates();
   /** The channel stream of each link. */
   readonly #streams = new WeakMap<GuestPass, number>();
+  /** The rate of requests bounds their number. */
+  #held: { readonly node: NodeId; readonly asked: FollowRequest; readonly until: Millis }[] = [];
 
   constructor(env: Environment, parts: GateParts) {
     this.#env = env;
@@ -41,7 +47,14 @@ export class Gate {
   }
 
   get memory(): unknown {
-    return this.#rates.memory;
+    return [this.#rates.memory, this.#held];
+  }
+
+  onTick(): void {
+    for (const { node, asked, until } of this.#held.splice(0)) {
+      const guest = this.#parts.sessions.admitted(node);
+      if (guest !== undefined) this.#onFollow(guest, asked, until);
+    }
   }
 
   onMessage(from: NodeId, epoch: Epoch, message: Message): void {
@@ -67,7 +80,8 @@ export class Gate {
   mayReceive(to: NodeId, message: Message): boolean {
     // Access lists go only to members of the view, so this is the guest's own standing.
     if (message.kind === "access-message") return true;
-    const rights = this.#parts.sessions.admitted(to)?.rights;
+    const guest = this.#parts.sessions.admitted(to);
+    const rights = guest?.rights;
     if (rights === undefined) return false;
     switch (message.kind) {
       case "view-reply":
@@ -80,6 +94,10 @@ export class Gate {
       case "follow-news":
         return rights.can("read", message.key);
       case "follow-page":
+        this.#budgetOf(guest!).charge({
+          read: message.records.reduce((sum, { set }) => sum + recordBytes(set), 0),
+          written: 0,
+        });
         return message.records.every(({ key }) => rights.can("read", key));
       case "follow-renewed":
         return message.changes.every(({ key }) => rights.can("read", key));
@@ -113,17 +131,21 @@ export class Gate {
         return parts.pass(node, message);
       case "coordinate-get":
       case "coordinate-put":
-        return parts.requests.onRequest(guest, message);
+        return parts.requests.onRequest(guest, message, this.#budgetOf(guest));
       case "follow-request":
-        return parts.follows.onRequest(guest, message);
+        return this.#onFollow(guest, message, this.#env.now + HELD_MS);
       case "follow-renew":
         return parts.follows.onRenew(guest, message);
       case "follow-end":
+        this.#held = this.#held.filter((each) => each.node !== node || each.asked.window?.id !== message.id);
         return parts.follows.onEnd(node, message.id);
       case "channel-message":
         return this.#onChannel(guest, message);
       case "table-message":
-        return parts.tables()?.onGuestMessage(node, message, guest.rights);
+        return parts.tables()?.onGuestMessage(node, message, {
+          budget: this.#budgetOf(guest),
+          currentRights: () => parts.sessions.admitted(node)?.rights,
+        });
       case "probe-reply":
       case "gossip-digest":
       case "gossip-versions":
@@ -173,6 +195,18 @@ export class Gate {
       default:
         return unreachable(message);
     }
+  }
+
+  #budgetOf({ pass, rights }: Guest): Budget {
+    return this.#rates.budgetOf(pass, rights.limits, this.#env);
+  }
+
+  /** A long list is slowed down rather than refused, so that it still completes. */
+  #onFollow(guest: Guest, asked: FollowRequest, until: Millis): void {
+    const readyAt = this.#budgetOf(guest).readyAt(false);
+    if (readyAt <= this.#env.now) this.#parts.follows.onRequest(guest, asked);
+    else if (readyAt <= until) this.#held.push({ node: guest.node, asked, until });
+    else this.#throttle(guest.node, asked);
   }
 
   #onChannel({ node, pass, rights }: Guest, message: ChannelMessage): void {

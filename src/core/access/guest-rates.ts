@@ -2,6 +2,9 @@
  * Rate limits for guests. Each person has its own token buckets, which outlive its links. Anyone with a shared link can
  * create new persons at no cost, so all persons of one grant together also get only GRANT_FACTOR times those rates.
  *
+ * What a guest sends is charged before a message is handled. What a request costs, such as the large item that a small
+ * change rewrites, is known only afterwards. It is charged to a `Budget`, and a person in debt has to wait.
+ *
  * Limits: BUCKETS_MAX buckets, evicting the least recently used.
  */
 
@@ -16,10 +19,24 @@ const GRANT_FACTOR = 100;
 const BURST_SECONDS = 4;
 /** Pings, view requests and renewals have a fixed rate, so that a strict role cannot break its guests' links. */
 const UPKEEP_PER_SECOND = 100;
-const BUCKETS_MAX = 16_384;
+/** A person may read this much for each request of its rate. */
+const READ_BYTES_PER_REQUEST = 65_536;
+const BUCKETS_MAX = 32_768;
 
 /** Each kind is counted separately, so that moving a cursor never delays a write. */
 export type GuestWork = "requests" | "messages" | "upkeep";
+
+/** The bytes that a request has made the cluster read and store. */
+export interface Cost {
+  readonly read: number;
+  readonly written: number;
+}
+
+export interface Budget {
+  /** When the person's debts are paid. Reads do not wait for the debts of writes. */
+  readyAt(isWrite: boolean): Millis;
+  charge(cost: Cost): void;
+}
 
 export class GuestRates {
   readonly #buckets = new LatestMap<string, TokenBucket>(BUCKETS_MAX);
@@ -41,6 +58,25 @@ export class GuestRates {
         this.#bucket(`${who} bytes`, factor * bytesPerSecond, factor * bytesBurst, now).tryTake(cost, now));
     // The person is charged first, so that its excess does not use up what the grant's other guests need.
     return charge(`person ${person}`, 1) && charge(`grant ${grant}`, GRANT_FACTOR);
+  }
+
+  budgetOf({ person, grant }: GuestPass, limits: RoleLimits, clock: { readonly now: Millis }): Budget {
+    const rates = { read: READ_BYTES_PER_REQUEST * limits.requestsPerSecond, written: limits.bytesPerSecond };
+    /** Returns how long the debt takes to pay. */
+    const take = (kind: keyof Cost, bytes: number): Millis => {
+      const burst = Math.max(BURST_SECONDS * rates[kind], limits.valueBytes);
+      const from = (who: string, factor: number, cost: number): Millis =>
+        this.#bucket(`${who} ${kind}`, factor * rates[kind], factor * burst, clock.now).take(cost, clock.now);
+      // One costly request must not put all guests of a grant with low limits in debt.
+      return Math.max(from(`person ${person}`, 1, bytes), from(`grant ${grant}`, GRANT_FACTOR, Math.min(bytes, burst)));
+    };
+    return {
+      readyAt: (isWrite) => clock.now + Math.ceil(Math.max(take("read", 0), isWrite ? take("written", 0) : 0)),
+      charge({ read, written }) {
+        take("read", read);
+        take("written", written);
+      },
+    };
   }
 
   #bucket(owner: string, perSecond: number, burst: number, now: Millis): TokenBucket {

@@ -1,7 +1,8 @@
 /**
  * Runs the gets and puts of guests through the member's ordinary request path. Stages of a request:
  *
- *   queued     guests have only a few requests in flight, so that they cannot crowd out the members' own
+ *   queued     guests have only a few requests in flight, so that they cannot crowd out the members' own. A person
+ *              in debt (`guest-rates.ts`) waits here, or is refused if that would take half of the request's time
  *   reading    puts only: the key is read from the first replica that replies, to verify the context (`claims.ts`)
  *   rereading  that replica may lack a version that the guest has read, so all reachable replicas are read
  *   serving    the request itself is in flight
@@ -11,12 +12,15 @@
  * Limits: RUNNING_MAX requests in flight, QUEUED_MAX and QUEUED_BYTES_MAX waiting; an eighth of each for one person.
  */
 
+import { utf8Length } from "../../base/bytes.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ClientResult, CoordinateGet, CoordinatePut, CoordinateReply, Denial } from "../protocol/message.ts";
-import { type Clock, clocksEqual, joinClocks } from "../replica/dvvset.ts";
+import { type Clock, type Sibling, clocksEqual, covers, joinClocks } from "../replica/dvvset.ts";
+import { recordBytes } from "../replica/record-size.ts";
 import { CLOCKS_DIFFER_MS } from "../replica/write-clock.ts";
 import { denialOf, overfillsClock, verifiedContext } from "./claims.ts";
+import type { Budget } from "./guest-rates.ts";
 import type { Guest, GuestSessions } from "./guest-sessions.ts";
 import type { Person } from "./person.ts";
 
@@ -25,6 +29,8 @@ const QUEUED_MAX = 4_096;
 const QUEUED_BYTES_MAX = 64 * 1_048_576;
 const PERSON_SHARE = 1 / 8;
 const CLOCK_ENTRY_BYTES = 100;
+/** What a record takes on disk besides its key and values, and for each entry of its clock. */
+const STORED_BYTES = { record: 192, entry: 25 };
 /** The timeout of each verifying read. The guest's own timeout must not shorten it, or a guest could skip the read. */
 const READ_MS: Millis = 1_000;
 
@@ -38,9 +44,14 @@ interface Request {
   readonly epoch: Epoch;
   readonly asked: Asked;
   readonly deadline: Millis;
+  readonly budget: Budget;
+  /** The latest time at which it may start after waiting for its budget. */
+  readonly startBy: Millis;
   stage: "queued" | "reading" | "rereading" | "serving";
   /** The key's clock, as far as the reads have shown it. */
   found: Clock;
+  /** The siblings that the last read has shown. */
+  siblings: readonly Sibling[];
   /** The latest plausible timestamp among the versions that were read. */
   newestAt: Millis;
 }
@@ -79,11 +90,12 @@ export class GuestRequests {
     return [...this.#running.values(), ...[...this.#queues.values()].flat()].some((each) => isPutOf(each, key));
   }
 
-  onRequest({ node: from, pass: { person } }: Guest, asked: Asked): void {
+  onRequest({ node: from, pass: { person } }: Guest, asked: Asked, budget: Budget): void {
     const { now, config } = this.#env;
     const deadline = now + Math.min(asked.ttlMs, config.requestTimeoutMs);
     const epoch = this.#env.epochOf(from);
-    const request: Request = { from, person, epoch, asked, deadline, stage: "queued", found: [], newestAt: 0 };
+    const terms = { from, person, epoch, asked, deadline, budget, startBy: (now + deadline) / 2 };
+    const request: Request = { ...terms, stage: "queued", found: [], siblings: [], newestAt: 0 };
     if (!this.#isAllowed(request)) return;
     const queue = this.#queues.get(person) ?? [];
     const ownBytes = queue.reduce((sum, each) => sum + bytesOf(each), 0);
@@ -98,6 +110,10 @@ export class GuestRequests {
     this.#startQueued();
   }
 
+  onTick(): void {
+    this.#startQueued();
+  }
+
   /** Replies arrive in the middle of a coordinator's work, so the next stage waits for `settle`. */
   onReply(reply: CoordinateReply): void {
     this.#replies.push(reply);
@@ -109,6 +125,7 @@ export class GuestRequests {
     if (reply === undefined) return false;
     const request = this.#running.get(reply.request)!;
     this.#running.delete(reply.request);
+    if (reply.result.outcome === "got") request.budget.charge({ read: recordBytes(reply.result.set), written: 0 });
     if (request.stage === "serving") this.#onServed(request, reply.result);
     else this.#onRead(request, reply.result);
     this.#startQueued();
@@ -121,10 +138,15 @@ export class GuestRequests {
       if (this.#running.size >= RUNNING_MAX) return;
       const own = [...this.#running.values()].filter((each) => each.person === person);
       if (own.length >= PERSON_SHARE * RUNNING_MAX) continue;
-      // A put's context may cover the put before it, which can be verified only after that one is stored.
-      const at = queue.findIndex(
-        ({ asked }) => asked.kind === "coordinate-get" || !own.some((each) => isPutOf(each, asked.key)),
-      );
+      const { budget } = queue.at(-1)!;
+      const readyAt = { "coordinate-get": budget.readyAt(false), "coordinate-put": budget.readyAt(true) };
+      const isInDebt = ({ asked }: Request): boolean => readyAt[asked.kind] > this.#env.now;
+      const at = queue.findIndex((request) => {
+        const { asked, startBy } = request;
+        if (isInDebt(request)) return readyAt[asked.kind] > startBy;
+        // A put's context may cover the put before it, which can be verified only after that one is stored.
+        return asked.kind === "coordinate-get" || !own.some((each) => isPutOf(each, asked.key));
+      });
       if (at < 0) continue;
       const request = queue.splice(at, 1)[0]!;
       this.#queues.delete(person);
@@ -132,7 +154,8 @@ export class GuestRequests {
       this.#queued--;
       this.#queuedBytes -= bytesOf(request);
       if (!this.#mayContinue(request)) continue;
-      if (request.asked.kind === "coordinate-get") this.#serve(request, request.asked);
+      if (isInDebt(request)) this.#answer(request, OVERLOADED);
+      else if (request.asked.kind === "coordinate-get") this.#serve(request, request.asked);
       else this.#read(request, "reading", 1);
     }
   }
@@ -141,7 +164,8 @@ export class GuestRequests {
     if (!this.#mayContinue(request)) return;
     // Without a quorum the put goes ahead with what is known, because the store must stay writable.
     if (result.outcome === "failed" && result.failure.code !== "quorum") return this.#answer(request, result);
-    if (result.outcome === "got") request.found = joinClocks(request.found, result.set.clock);
+    if (result.outcome === "got")
+      [request.found, request.siblings] = [joinClocks(request.found, result.set.clock), result.set.siblings];
     const wall = Math.floor(this.#node.wall());
     for (const { at } of result.outcome === "got" ? result.set.siblings : [])
       if (at < wall + CLOCKS_DIFFER_MS) request.newestAt = Math.max(request.newestAt, at);
@@ -157,6 +181,7 @@ export class GuestRequests {
       if (replicas > 1) return this.#read(request, "rereading", replicas);
     }
     if (overfillsClock(write, request.found)) return this.#deny(request, "clock-entries");
+    request.budget.charge({ read: 0, written: storedBytes(asked, context, request) });
     this.#serve(request, { ...asked, write: { ...write, context, at } });
   }
 
@@ -215,6 +240,13 @@ export class GuestRequests {
 
 function isPutOf({ asked }: Request, key: Key): boolean {
   return asked.kind === "coordinate-put" && asked.key === key;
+}
+
+/** Every replica stores the whole record again, with its key, its clock and the siblings that the put leaves. */
+function storedBytes({ key, write }: CoordinatePut, context: Clock, { found, siblings }: Request): number {
+  const kept = siblings.filter(({ dots }) => !dots.every((dot) => covers(context, dot)));
+  const values = [write, ...kept].reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+  return STORED_BYTES.record + utf8Length(key) + STORED_BYTES.entry * found.length + values;
 }
 
 function bytesOf({ asked }: Request): number {

@@ -52,7 +52,8 @@ const ROW_WEIGHT = 128;
 const ENTRY_WEIGHT = 384;
 
 export const rowWeight = ([address, text]: Row): number => ROW_WEIGHT + address.length + (text?.length ?? 0);
-export const entryWeight = ({ rows }: Entry): number => rows.reduce((sum, row) => sum + rowWeight(row), ENTRY_WEIGHT);
+export const entryWeight = ({ rows }: Pick<Entry, "rows">): number =>
+  rows.reduce((sum, row) => sum + rowWeight(row), ENTRY_WEIGHT);
 
 export function isNewer(a: LogPosition, b: LogPosition): boolean {
   return a.term > b.term || (a.term === b.term && a.index > b.index);

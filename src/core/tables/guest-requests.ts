@@ -7,12 +7,14 @@
 
 import { unreachable } from "../../base/assert.ts";
 import { utf8Length } from "../../base/bytes.ts";
+import type { Budget } from "../access/guest-rates.ts";
 import { operationPrefix } from "../access/person.ts";
 import type { Rights } from "../access/rights.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { TableMessage } from "../protocol/message.ts";
 import { type GroupMessage, type MessageOf, parseMessage } from "./group-message.ts";
 import type { Group } from "./group.ts";
+import { GuestQueue } from "./guest-queue.ts";
 import { authorize, isStillAuthorized } from "./guest-rights.ts";
 import type { TableAsk, TableDenial, TableFailure, TableResult } from "./table-request.ts";
 
@@ -25,6 +27,7 @@ const READ_BYTES_ALLOWED = 4_096;
 const SEEN_MAX = 4_096;
 
 export interface GuestRequestsParts {
+  now(): Millis;
   /** Undefined unless this node knows the group's era. */
   group(): Pick<Group, "onGuest"> | undefined;
   /** Whether this node's disk or gossip suggests that the cluster has tables. */
@@ -33,7 +36,15 @@ export interface GuestRequestsParts {
   denied(guest: NodeId): void;
 }
 
+/** The admitted guest that has sent a message. */
+export interface GuestSender {
+  readonly budget: Budget;
+  /** Undefined once the guest is no longer admitted. */
+  readonly currentRights: () => Rights | undefined;
+}
+
 export class GuestRequests {
+  readonly queue = new GuestQueue();
   readonly #parts: GuestRequestsParts;
   readonly #inFlight = new Map<string, number>();
   /** As in `requests.ts`, but separate, so that guests cannot evict the attempts of members. */
@@ -46,10 +57,11 @@ export class GuestRequests {
   }
 
   get memory(): unknown {
-    return [this.#inFlight, this.#seen];
+    return [this.#inFlight, this.#seen, this.queue.memory];
   }
 
-  onMessage(from: NodeId, { text }: TableMessage, rights: Rights): void {
+  onMessage(from: NodeId, { text }: TableMessage, sender: GuestSender): void {
+    const rights = sender.currentRights()!;
     const bytes = utf8Length(text);
     if (bytes > Math.max(rights.limits.valueBytes, READ_BYTES_ALLOWED))
       return this.#refuseUnparsed(from, text, denied({ why: "value-bytes", bytes }));
@@ -58,7 +70,7 @@ export class GuestRequests {
     if (this.#isDuplicate(from, message.request)) return;
     const verdict = writeDenial(message.ask, bytes, rights) ?? authorize(message.ask, rights);
     if ("why" in verdict) this.#refuse(from, message.request, denied(verdict));
-    else this.#serve(from, message, verdict, rights);
+    else this.#serve(from, message, verdict, sender);
   }
 
   onOverLimit(from: NodeId, { text }: TableMessage): void {
@@ -69,9 +81,10 @@ export class GuestRequests {
     return this.#replies.get(message)?.(to, rights) === true;
   }
 
-  #serve(from: NodeId, { request, ttlMs }: MessageOf<"request">, ask: TableAsk, rights: Rights): void {
-    const group = this.#parts.group();
-    if (group === undefined) {
+  #serve(from: NodeId, { request, ttlMs }: MessageOf<"request">, ask: TableAsk, sender: GuestSender): void {
+    const { budget, currentRights } = sender;
+    const rights = currentRights()!;
+    if (this.#parts.group() === undefined) {
       // Routing the request would bootstrap the group. "no-majority" makes the guest try its other members.
       const votes = { needed: 1, reached: [], missing: [] };
       const hasTables = this.#parts.expectsTables();
@@ -82,9 +95,24 @@ export class GuestRequests {
     if ((this.#inFlight.get(all) ?? 0) >= IN_FLIGHT_MAX || (this.#inFlight.get(own) ?? 0) >= IN_FLIGHT_PER_PERSON_MAX)
       return this.#refuse(from, request, { code: "overloaded" });
     this.#count([all, own], 1);
-    group.onGuest(ask, Math.min(Math.max(0, ttlMs), TIMEOUT_MS_MAX), (result) => {
-      this.#count([all, own], -1);
-      this.#reply(from, request, result, (current) => current === rights || isStillAuthorized(ask, current));
+    const [now, timeoutMs] = [this.#parts.now(), Math.min(Math.max(0, ttlMs), TIMEOUT_MS_MAX)];
+    const isAllowed = (current: Rights | undefined): boolean =>
+      current === rights || (current !== undefined && isStillAuthorized(ask, current));
+    this.queue.add(rights.terms.person, {
+      ask,
+      budget,
+      // The other half is left for serving the request, or for its refusal to reach the guest.
+      deadline: now + timeoutMs / 2,
+      start: (ended) => {
+        // The guest may have lost its right while the request waited. Its retry then gets the denial.
+        const group = isAllowed(currentRights()) ? this.#parts.group() : undefined;
+        if (group === undefined) ended({ outcome: "failed", failure: { code: "overloaded" } });
+        else group.onGuest(ask, now + timeoutMs - this.#parts.now(), ended);
+      },
+      end: (result) => {
+        this.#count([all, own], -1);
+        this.#reply(from, request, result, isAllowed);
+      },
     });
   }
 

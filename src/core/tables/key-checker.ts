@@ -3,7 +3,7 @@
  *
  * A table may declare its key types. Otherwise a key must have a type that some item in the table already has. This is
  * derived from the rows, so it needs no migration, and tables in which an earlier build mixed types stay readable.
- * Usually the first row settles the check; only a wrong type or a mixed table costs a scan of the table's addresses.
+ * The rows count their key types, so that a wrong type does not cost a scan of the table.
  */
 
 import { KEY_TYPES, addressOf, parseAddress, tablePrefix, typeIn } from "./address.ts";
@@ -37,7 +37,7 @@ export function twinOf(part: KeyPart): KeyPart | undefined {
 /** Checks the keys of one request. */
 export class KeyChecker {
   readonly #view: RowView;
-  /** Caches the types found to be allowed for each key part, so that a request scans at most once for each. */
+  /** Caches the types found to be allowed for each key part, so that a batch checks each only once. */
   readonly #allowed = new Set<string>();
   /** The request's rows by address, because a batch may have a thousand. */
   #written: ReadonlyMap<string, Row> | undefined;
@@ -101,6 +101,12 @@ export class KeyChecker {
 
   /** Returns `wanted` if some item has that type, otherwise the type of all items; undefined for an empty table. */
   #heldType(table: string, place: number, wanted: string): string | undefined {
+    const counts = this.#view.keyCounts?.(tablePrefix(table));
+    if (counts !== undefined) {
+      const numbers = counts[place + 1]!;
+      if (counts[0] === 0) return undefined;
+      return numbers === 0 ? "string" : numbers === counts[0] ? "number" : wanted;
+    }
     let held: string | undefined;
     for (const [address] of this.#view.within(tablePrefix(table)))
       if ((held = typeIn(address, place)) === wanted) break;

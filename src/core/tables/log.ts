@@ -11,6 +11,7 @@
 
 import { assert } from "../../base/assert.ts";
 import type { Shape } from "../protocol/shapes.ts";
+import { ChangeFeeds } from "./change-feeds.ts";
 import { type Entry, type LogPosition, type Page, entryWeight, batchesOf } from "./entry.ts";
 import * as shapes from "./group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, type TermStart, lastTerms, unknownUpTo, upTo } from "./history.ts";
@@ -66,6 +67,7 @@ export class Log {
   hasRows = false;
   commitIndex = 0;
   rows: Rows;
+  feeds = new ChangeFeeds(0, LOG_WEIGHT_MAX);
   /** The latest configuration in the log. It takes effect when appended, committed or not (Raft thesis, 4.1). */
   config = NO_CONFIG;
   committedConfig = NO_CONFIG;
@@ -109,6 +111,7 @@ export class Log {
     this.#pages.load(pages);
     this.#pagesUpTo = saved.pagesUpTo;
     this.base = saved.base;
+    this.feeds = new ChangeFeeds(saved.base.index, LOG_WEIGHT_MAX);
     this.commitIndex = this.#snapshot = saved.snapshot;
     this.config = this.committedConfig = saved.seats;
     for (let index = saved.base.index + 1; index <= saved.lastIndex; index++) {
@@ -116,7 +119,7 @@ export class Log {
       // A lost entry gets a placeholder if pages are ahead of it, because the state before it cannot be rebuilt.
       if (entry === undefined && index > Math.max(saved.snapshot, saved.pagesUpTo ?? 0)) break;
       this.#push(entry ?? { term: this.last.term, wall: 0, rows: [] });
-      if (index <= saved.snapshot) this.#weight += entryWeight(this.#entries.at(-1)!);
+      if (index <= saved.snapshot) this.#count(index, this.#entries.at(-1)!);
     }
     const isWhole = this.last.index === saved.lastIndex && !pages.includes(undefined);
     const hasAllEntries = this.#entries.every(({ wall }) => wall > 0);
@@ -227,6 +230,7 @@ export class Log {
       }
     }
     if (count > 0) this.#entries.splice(0, count);
+    if (count > 0) this.feeds.onCompacted(this.base.index, this.#weight);
     this.#snapshot = Math.max(this.#snapshot, this.base.index);
   }
 
@@ -293,7 +297,7 @@ export class Log {
     this.rows = rows;
     for (const entry of pages.flatMap(({ entries }) => entries)) {
       this.append(entry);
-      this.#weight += entryWeight(entry);
+      this.#count(this.last.index, entry);
     }
     this.#snapshot = this.commitIndex = this.last.index;
   }
@@ -314,6 +318,7 @@ export class Log {
     this.commitIndex = base.index;
     this.rows = new Rows(this.#operationsMax);
     this.config = this.committedConfig = seats;
+    this.feeds = new ChangeFeeds(base.index, LOG_WEIGHT_MAX);
     this.#entries = [];
     this.#starts = [];
     this.#storeHistory(history ?? unknownUpTo(base.index));
@@ -335,10 +340,15 @@ export class Log {
       this.rows.apply(this.commitIndex, entry);
       this.onApplied?.(this.commitIndex, entry);
       this.#pages.onApplied(this.commitIndex, entry);
-      this.#weight += entryWeight(entry);
+      this.#count(this.commitIndex, entry);
       if (entry.seats !== undefined && this.commitIndex > this.committedConfig.index)
         this.committedConfig = { ...entry.seats, index: this.commitIndex };
     }
+  }
+
+  #count(index: number, committed: Entry): void {
+    this.#weight += entryWeight(committed);
+    this.feeds.onCommitted(index, committed);
   }
 
   #storeHistory(history: History): void {

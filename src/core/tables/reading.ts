@@ -1,10 +1,9 @@
 /** Evaluates reads against a replica's committed state. The caller must ensure that this state is recent enough. */
 
 import type { Millis } from "../protocol/identifiers.ts";
-import { addressOf, parseAddress, tablePrefix } from "./address.ts";
-import { isDropMarker } from "./drop.ts";
+import { addressOf, parseAddress } from "./address.ts";
 import { type Row, foundIn, rowWeight } from "./entry.ts";
-import { type RowAt, assertPage, keyItem, keyOf, settingsAddress, settingsOf } from "./item.ts";
+import { type RowAt, assertPage, keyItem, keyOf, settingsOf } from "./item.ts";
 import { KeyChecker } from "./key-checker.ts";
 import type { Log } from "./log.ts";
 import { pageOf } from "./pages.ts";
@@ -67,31 +66,26 @@ function changesOf({ table, since }: AskOf<"changes">, log: Log, era: string, ro
   if (/^\d+=/.test(since)) throw new Refused({ code: "changes-gone" });
   if (ofEra === undefined) throw new Refused("`since` must be the cursor of a previous change");
   const first = Number(from);
-  if (ofEra !== era || first <= log.base.index || first > log.commitIndex + 1 || isDroppedSince(table, first, log))
+  const entries = log.feeds.from(table, first);
+  if (ofEra !== era || entries === undefined || first > log.commitIndex + 1)
     throw new Refused({ code: "changes-gone" });
   const settings = settingsOf(table, rowAt);
   const changes: ItemChanged[] = [];
   const range = partitionIn(log.rows);
-  let index = first;
-  // End a page only between entries, so that it never splits a transaction.
-  for (let weight = 0; index <= log.commitIndex && weight < PAGE_BYTES_MAX && changes.length < PAGE_ITEMS_MAX; index++)
-    for (const [i, row] of log.entry(index)!.rows.entries()) {
-      if (row[2] !== index || !row[0].startsWith(tablePrefix(table)) || (index === first && i < Number(skipped)))
-        continue;
+  let weight = 0;
+  for (const { index, rows, positions } of entries) {
+    // End a page only between entries, so that it never splits a transaction.
+    if (weight >= PAGE_BYTES_MAX || changes.length >= PAGE_ITEMS_MAX)
+      return { outcome: "changes", changes, cursor: cursorAt(era, index) };
+    for (const [k, row] of rows.entries()) {
+      const i = positions[k]!;
+      if (index === first && i < Number(skipped)) continue;
       // After a split both groups have the earlier entries, and each reports those of its own range.
       if (range !== undefined && !covers(range, row[0])) continue;
       weight += rowWeight(row);
       const key = keyItem(settings, parseAddress(row[0]).key);
       changes.push({ ...foundIn(row), version: index, key, cursor: cursorAt(era, index, i + 1) });
     }
-  return { outcome: "changes", changes, cursor: cursorAt(era, index) };
-}
-
-/** Whether an entry from `first` on is part of a drop of this table. The log must still have those entries. */
-function isDroppedSince(table: string, first: number, log: Log): boolean {
-  const address = settingsAddress(table);
-  const current = log.rows.get(address);
-  if (current !== undefined && current[2] < first) return false;
-  const isOfDrop = (row: Row): boolean => row[0] === address && (row[1] === null || isDropMarker(row));
-  return log.entriesFrom(first, Infinity, log.commitIndex).some(({ rows }) => rows.some(isOfDrop));
+  }
+  return { outcome: "changes", changes, cursor: cursorAt(era, log.commitIndex + 1) };
 }

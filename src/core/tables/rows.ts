@@ -2,7 +2,7 @@
 
 import { SortedList } from "../../base/sorted-list.ts";
 import type { Millis } from "../protocol/identifiers.ts";
-import { encodePart } from "./address.ts";
+import { encodePart, typeIn } from "./address.ts";
 import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, batchesOf } from "./entry.ts";
 import { type IndexDefinition, RowIndex } from "./row-index.ts";
 
@@ -17,6 +17,14 @@ export const SLICE_PAUSE_MS = 1;
 const LARGE_ABOVE_BYTES = 32 * 1_048_576;
 const LARGE_DOWN_TO_BYTES = 24 * 1_048_576;
 
+export type KeyCounts = [rows: number, numericPartitions: number, numericSorts: number];
+
+export function countKey(counts: KeyCounts, address: string, change: number): void {
+  counts[0] += change;
+  if (typeIn(address, 0) === "number") counts[1] += change;
+  if (typeIn(address, 1) === "number") counts[2] += change;
+}
+
 export class Rows {
   bytes = 0;
   /** Whether the rows are too large for a tab to keep a copy. */
@@ -29,6 +37,8 @@ export class Rows {
   readonly #definitions = new Map<string, string>();
   /** The rows that can expire, sorted by expiry time and then by address. */
   readonly #expiring = new SortedList<readonly [key: string, row: Row]>();
+  /** By table prefix: the number of rows, and of those whose partition key and whose sort key is a number. */
+  readonly #counts = new Map<string, KeyCounts>();
   /** Oldest first. */
   readonly #outcomes = new Map<string, { readonly outcome: Outcome; readonly digest: number }>();
   readonly #outcomesMax: number;
@@ -73,6 +83,10 @@ export class Rows {
 
   get(address: string): Row | undefined {
     return this.#rows.get(address);
+  }
+
+  keyCounts(prefix: string): KeyCounts {
+    return [...(this.#counts.get(prefix) ?? [0, 0, 0])];
   }
 
   /** Both bounds are included. */
@@ -163,11 +177,20 @@ export class Rows {
 
   #set(row: Row): void {
     const old = row[1] === null ? this.#rows.delete(row[0]) : this.#rows.set(row);
+    if ((old === undefined) !== (row[1] === null)) this.#count(row[0], old === undefined ? 1 : -1);
     if (this.#indexes.size > 0) this.#updateIndexes(row);
     this.bytes += (row[1] === null ? 0 : rowWeight(row)) - (old === undefined ? 0 : rowWeight(old));
     this.isLarge = this.bytes > (this.isLarge ? LARGE_DOWN_TO_BYTES : LARGE_ABOVE_BYTES);
     if (old !== undefined && old[3] > 0) this.#expiring.delete(expiryKeyOf(old));
     if (row[3] > 0 && row[1] !== null) this.#expiring.set([expiryKeyOf(row), row]);
+  }
+
+  #count(address: string, change: 1 | -1): void {
+    const prefix = address.slice(0, address.indexOf("\0") + 1);
+    const counts = this.#counts.get(prefix) ?? [0, 0, 0];
+    countKey(counts, address, change);
+    if (counts[0] === 0) this.#counts.delete(prefix);
+    else this.#counts.set(prefix, counts);
   }
 
   #updateIndexes(row: Row): void {

@@ -17,7 +17,7 @@ import type { DynamoDbEngine } from "./dynamodb-engine.ts";
 import type { ArchiveJobs, GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
 import type { Group } from "./group.ts";
-import { GuestRequests } from "./guest-requests.ts";
+import { GuestRequests, type GuestSender } from "./guest-requests.ts";
 import { Groups } from "./partitions/groups.ts";
 import type { SavedTables } from "./replica.ts";
 
@@ -107,8 +107,8 @@ export class Tables {
     if (message !== undefined) this.#touch().onMessage(from, message);
   }
 
-  onGuestMessage(from: NodeId, message: TableMessage, rights: Rights): void {
-    this.#guestRequests().onMessage(from, message, rights);
+  onGuestMessage(from: NodeId, message: TableMessage, sender: GuestSender): void {
+    this.#guestRequests().onMessage(from, message, sender);
   }
 
   /** Answers a guest's request as "overloaded". */
@@ -132,12 +132,19 @@ export class Tables {
 
   settle(): void {
     const { now, timers } = this.#env;
+    const queue = this.#guests?.queue;
+    queue?.advance(now);
     const isStarting = this.#saved !== undefined && this.#node.isStarted();
-    if (!this.#isTouched && !isStarting && this.#changes.size === 0 && now < this.#wakeAt) return;
+    const isQueueDue = (queue?.wakeAt ?? Infinity) < this.#wakeAt;
+    if (!this.#isTouched && !isStarting && !isQueueDue && this.#changes.size === 0 && now < this.#wakeAt) return;
     const groups = this.#touch();
     groups.settle();
+    while (queue !== undefined && queue.wakeAt <= now) {
+      queue.advance(now);
+      groups.settle();
+    }
     this.#isTouched = false;
-    const { wakeAt } = groups;
+    const wakeAt = Math.min(groups.wakeAt, queue?.wakeAt ?? Infinity);
     if (wakeAt === Infinity) timers.clear("tables");
     else if (wakeAt !== this.#wakeAt || !timers.has("tables")) timers.set("tables", wakeAt);
     this.#wakeAt = wakeAt;
@@ -158,6 +165,7 @@ export class Tables {
 
   #guestRequests(): GuestRequests {
     return (this.#guests ??= new GuestRequests({
+      now: () => this.#env.now,
       send: (to, message) => this.#env.send(to, message, "foreground"),
       denied: (peer) => this.#env.note({ what: "guest-denied", peer, message: "table-message" }),
       group: () => (this.isKnown === true ? this.#touch().main : undefined),

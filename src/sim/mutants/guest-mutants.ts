@@ -271,6 +271,16 @@ export const guestMutants = mutantsIn<Mutant>({
       also: [unchecked("follow-")],
     },
   },
+  "core/replica/forks.ts": {
+    "fork-left-unsettled": {
+      trap: "A guest makes replicas disagree about a value forever.",
+      bug: "Copies with the same dot and operation id are taken to have the same value.",
+      caughtBy: ["convergence"],
+      scenario: "guest-reuses-a-dot",
+      find: "if (!clocksEqual(a.dots, b.dots)) return undefined;",
+      replace: "return undefined;",
+    },
+  },
   "core/follow/follow-relay.ts": {
     "one-key-relayed-as-a-prefix": {
       trap: "A guest that follows p/ada also receives p/adam.",
@@ -474,7 +484,7 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "A table request is checked only before it runs.",
       caughtBy: ["no-leak"],
       guestSeed: 25,
-      find: "current === rights || isStillAuthorized(ask, current)",
+      find: "current === rights || (current !== undefined && isStillAuthorized(ask, current))",
       replace: "true",
     },
     "guest-reuses-a-table-operation": {

@@ -111,12 +111,12 @@ export const indexMutants = mutantsIn<Mutant>({
       replace: "remains.unshift(marker);",
     },
   },
-  "core/tables/reading.ts": {
+  "core/tables/change-feeds.ts": {
     "changes-outlive-a-drop": {
       trap: "A change stream mixes a table with its successor.",
       bug: "A cursor from before a drop stays valid.",
       ...bySeed(6, "changes"),
-      find: " || isDroppedSince(table, first, log)",
+      find: "for (const table of dropped) this.#begin(table, index);",
     },
   },
   "core/tables/sweeper.ts": {

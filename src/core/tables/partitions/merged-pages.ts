@@ -7,6 +7,7 @@ import type { Millis } from "../../protocol/identifiers.ts";
 import { addressOf, hashIn } from "../address.ts";
 import { capacityAddress } from "../capacity/capacity-setting.ts";
 import { withUnitsOf } from "../capacity/units.ts";
+import { bytesIn, withCost } from "../costs.ts";
 import type { GroupHost } from "../group-host.ts";
 import { anyText, parsed } from "../group-message.ts";
 import { indexesOf } from "../indexes.ts";
@@ -34,7 +35,9 @@ export function* readPage(host: GroupHost, ask: PageAsk, routes: Routes, deadlin
     ask.index === undefined
       ? yield* scanInOrder(host, ask, targets, deadline)
       : yield* readAll(host, ask, routes, deadline);
-  return Array.isArray(pages) ? { ...merged(ask, pages), cursor: feedCursor(targets, pages) } : pages;
+  if (!Array.isArray(pages)) return pages;
+  const read = pages.reduce((sum, page) => sum + bytesIn(page), 0);
+  return withCost({ ...merged(ask, pages), cursor: feedCursor(targets, pages) }, { read, written: 0 });
 }
 
 function isOfOnePartitionKey({ table, index }: PageAsk, { view }: Routes): boolean {

@@ -13,6 +13,7 @@ import { listed } from "./catalog.ts";
 import { MergedChanges } from "./merged-changes.ts";
 import { readPage } from "./merged-pages.ts";
 import { MAIN, Routes, probeOf, routed, tablesOf } from "./routes.ts";
+import { checksOf, readSnapshot } from "./snapshot-read.ts";
 import {
   ELSEWHERE,
   type Failed,
@@ -186,22 +187,10 @@ export class Router {
     return call(this.#host, ...routed(division[0]![0], ask), deadline);
   }
 
-  /** Items of several groups are read as a transaction of checks, which locks them for a moment. */
-  *#get(ask: AskOf<"get">, deadline: Millis): Task<TableResult> {
-    const host = this.#host;
-    const writes = ask.keys.map(({ table, key }) => ({ table, kind: "check", item: key }) as const);
-    const division = this.routes.divide(writes);
-    if (division.length === 1) return yield* call(host, ...routed(division[0]![0], ask), deadline);
-    const checks = {
-      kind: "write",
-      writes,
-      guards: ask.guards,
-      operation: randomId(host),
-      since: this.#committed,
-    } as const;
-    const result = yield* transact(host, checks, division, deadline, true);
-    if (isFailed(result)) return result;
-    return result.items.length === 0 ? ELSEWHERE : { outcome: "read", items: result.items, report: result.report };
+  #get(ask: AskOf<"get">, deadline: Millis): Task<TableResult> {
+    const division = this.routes.divide(checksOf(ask));
+    if (division.length === 1) return call(this.#host, ...routed(division[0]![0], ask), deadline);
+    return readSnapshot(this.#host, ask, division, this.#committed, deadline);
   }
 
   /** Changes the settings in group 0, and succeeds once all groups of the tables have them, or are dropped. */

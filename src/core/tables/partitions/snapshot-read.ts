@@ -1,0 +1,123 @@
+/**
+ * Reads items of several groups as of one moment. It first tries to do so without writing to any log, by reading them
+ * repeatedly (the "double collect" of Afek et al., Atomic Snapshots of Shared Memory, 1993). If a group's items are the
+ * same in two rounds, they were so at every moment between. A strong read waits for locks, so none of these reads sees
+ * half of a transaction.
+ *
+ * If the items of two groups keep changing, they are read by a transaction of checks, which locks them for a moment.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { withUnitsOf } from "../capacity/units.ts";
+import { bytesIn, withCost } from "../costs.ts";
+import type { GroupHost } from "../group-host.ts";
+import type { FoundItem, TableAsk } from "../table-request.ts";
+import { type Target, routed } from "./routes.ts";
+import {
+  ELSEWHERE,
+  type Failed,
+  type ResultOf,
+  type Task,
+  allOrFailure,
+  callAll,
+  isFailed,
+  randomId,
+} from "./tasks.ts";
+import { transact } from "./two-phase-commit.ts";
+
+const ROUNDS = 3;
+
+type GetAsk = Extract<TableAsk, { kind: "get" }>;
+type Division = readonly (readonly [Target, readonly number[]])[];
+type Share = Exclude<ResultOf<"read">, Failed>;
+
+export const checksOf = ({ keys }: GetAsk) =>
+  keys.map(({ table, key }) => ({ table, kind: "check", item: key }) as const);
+
+/** `since` is an index that group 0 has committed. */
+export function* readSnapshot(
+  host: GroupHost,
+  ask: GetAsk,
+  division: Division,
+  since: number,
+  deadline: Millis,
+): Task<ResultOf<"read">> {
+  const rounds: Share[][] = [];
+  const costed = (result: ResultOf<"read">, written = 0) =>
+    withCost(result, { read: rounds.flat().reduce((sum, share) => sum + bytesIn(share), 0), written });
+  const found = (items: readonly FoundItem[], { report }: Pick<Share, "report">) =>
+    ({ outcome: "read", items, report: withUnitsOf(report, rounds.flat()) }) as const;
+  while (rounds.length < ROUNDS) {
+    const round = yield* readRound(host, ask, division, rounds.length, deadline);
+    if (!Array.isArray(round)) return costed(round);
+    rounds.push(round);
+    const snapshot = snapshotIn(rounds);
+    if (snapshot === undefined) continue;
+    const items: FoundItem[] = [];
+    for (const [i, [, positions]] of division.entries())
+      for (const [k, position] of positions.entries()) items[position] = snapshot[i]!.items[k]!;
+    return costed(found(items, snapshot.at(-1)!));
+  }
+  const checks = {
+    kind: "write",
+    writes: checksOf(ask),
+    guards: ask.guards,
+    operation: randomId(host),
+    since,
+  } as const;
+  const paid = division.map(
+    ([each, positions]) => [{ ...each, route: { ...each.route, isFree: true } }, positions] as const,
+  );
+  const result = yield* transact(host, checks, paid, deadline, true);
+  if (isFailed(result)) return costed(result);
+  return result.items.length === 0 ? ELSEWHERE : costed(found(result.items, result), bytesIn(result));
+}
+
+/** A table's capacity admits the read once, in the first of its groups. Then the other groups are read. */
+function* readRound(
+  host: GroupHost,
+  ask: GetAsk,
+  division: Division,
+  round: number,
+  deadline: Millis,
+): Task<Share[] | Failed> {
+  const tableOf = ([, positions]: Division[number]): string => ask.keys[positions[0]!]!.table;
+  const admitting = division.filter(
+    (share, i) => round === 0 && (i === 0 || tableOf(division[i - 1]!) !== tableOf(share)),
+  );
+  const found: Share[] = [];
+  for (const shares of [admitting, division.filter((share) => !admitting.includes(share))]) {
+    const requests = shares.map((share) => requestOf(ask, share, round, shares !== admitting));
+    const results = allOrFailure(yield* callAll<"read">(host, requests, deadline));
+    if (!Array.isArray(results)) return results;
+    for (const [i, share] of shares.entries()) found[division.indexOf(share)] = results[i]!;
+  }
+  return found;
+}
+
+/** Each item of a transaction costs twice its units. A group doubles them by itself only if it reads several items. */
+function requestOf(ask: GetAsk, [target, positions]: Division[number], round: number, isAdmitted: boolean) {
+  const keys = positions.map((position) => ask.keys[position]!);
+  const guards = ask.guards?.filter((_, position) => positions.includes(position));
+  const isFree = round > (keys.length === 1 ? 1 : 0);
+  const admitted = isAdmitted ? keys.map(({ table }) => table) : [];
+  return routed(target, { kind: "get", keys, guards, isEventual: false }, { isFree, admitted });
+}
+
+/** One group may have changed, if it was also read between two equal readings of all the others. */
+function snapshotIn(rounds: readonly (readonly Share[])[]): readonly Share[] | undefined {
+  const [last, middle, first] = [rounds.at(-1)!, rounds.at(-2), rounds.at(-3)];
+  const changedSince = (earlier: readonly Share[]) =>
+    last.filter((share, i) => !isUnchanged(earlier[i]!, share)).length;
+  if (middle !== undefined && changedSince(middle) === 0) return last;
+  return first !== undefined && changedSince(first) <= 1 ? middle : undefined;
+}
+
+/** An absent item has no version, and may have existed in between unless its group has committed nothing. */
+function isUnchanged(a: Share, b: Share): boolean {
+  if (a.report.era !== b.report.era) return false;
+  return (
+    a.report.index === b.report.index ||
+    a.items.every(({ version }, i) => version > 0 && version === b.items[i]!.version)
+  );
+}
