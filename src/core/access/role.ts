@@ -40,9 +40,12 @@ export interface ReadWritePatterns {
 export interface RoleLimits {
   /** The largest value, channel message or table request. The default is 64 KiB. */
   readonly valueBytes: number;
-  /** The average rate of requests and, counted separately, of channel messages. The default is 50. */
+  /**
+   * The average rate of requests and, counted separately, of channel messages. The default is 50. A person may also
+   * read 64 KiB a second for each.
+   */
   readonly requestsPerSecond: number;
-  /** The average rate of bytes written and sent. The default is 256 KiB. */
+  /** The average rate of bytes sent and, counted separately, of bytes that writes store. The default is 256 KiB. */
   readonly bytesPerSecond: number;
   /** The number of live values and lists that one tab has open at once. The default is 64. */
   readonly follows: number;

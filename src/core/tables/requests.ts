@@ -42,6 +42,7 @@ const INSIST_MS = 2_500;
 const LINKING_MS = 3_000;
 const EARLIEST_MS = 300;
 const SEEN_MAX = 4_096;
+const EXPIRED_MAX = 1_000;
 const THROUGH_OLDER = "The table is partitioned, and the request came from or through an older version of Tabring";
 
 type Caller =
@@ -322,6 +323,10 @@ export class Requests {
     const { host, log, clockOffsetMs } = this.#replica;
     if (!mayReadCopy(ask, this.#replica)) return undefined;
     const [report, wall] = [this.#copyReport(), host.wall + clockOffsetMs];
+    // Every page would have to skip the expired items, and the leader deletes them only when it serves a request.
+    const isPage = ask.kind === "query" || ask.kind === "scan";
+    if (isPage && this.#replica.reachesLeader && log.rows.expiredAt(wall, EXPIRED_MAX).length === EXPIRED_MAX)
+      return undefined;
     // An error may only mean that this replica does not have the table or the index yet.
     if (ask.kind !== "dynamodb-read") {
       const result = readWithTags(ask, log, () => read(ask, log, report, wall));

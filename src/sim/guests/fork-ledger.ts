@@ -5,7 +5,7 @@
 
 import { isGuestId, personIn } from "../../core/access/person.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { type DvvSet, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
+import { type Clock, type DvvSet, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
 import { mergeCopies } from "../../core/replica/forks.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 
@@ -18,7 +18,7 @@ export const guestContents = ({ siblings }: DvvSet): string =>
     .join("\n");
 
 const alone = (sibling: Sibling): DvvSet => ({
-  clock: sibling.dots.reduce((clock, dot) => joinClocks(clock, [dot]), sibling.dots.slice(0, 1)),
+  clock: sibling.dots.reduce<Clock>((clock, dot) => joinClocks(clock, [dot]), []),
   siblings: [sibling],
 });
 

@@ -275,7 +275,7 @@ export const guestMutants = mutantsIn<Mutant>({
     "fork-left-unsettled": {
       trap: "A guest makes replicas disagree about a value forever.",
       bug: "Copies with the same dot and operation id are taken to have the same value.",
-      caughtBy: ["convergence"],
+      caughtBy: ["scenario", "convergence"],
       scenario: "guest-reuses-a-dot",
       find: "if (!clocksEqual(a.dots, b.dots)) return undefined;",
       replace: "return undefined;",

@@ -94,3 +94,15 @@ test("a query of an index costs a guest what all partitions read, not what it re
   const guest = await guestWith({ tables: { read: ["pages"] }, limits: { requestsPerSecond: 10 } });
   expect(await served(cluster, 35, () => pagesOf(guest).query(1, { index: "all", limit: 1 }))).toBeLessThan(20);
 });
+
+test("an eventual query has the leader delete many expired items, instead of skipping them again and again", async () => {
+  const { cluster, owner } = await library(0, 0, { sort: "n", expires: "until" });
+  const table = owner.table<Page & { until: number }>("pages");
+  const until = cluster.clock.wall() + 10_000;
+  await cluster.run(owner.batch(Array.from({ length: 1_000 }, (_, n) => ({ table, put: { id: 0, n, until } }))));
+  await cluster.clock.pass(20_000);
+  const before = owner.status.tables!.items;
+  expect((await cluster.run(table.query(0, { reads: "eventual" }))).items).toEqual([]);
+  await cluster.clock.pass(1_000);
+  expect(owner.status.tables!.items).toBe(before - 1_000);
+});
