@@ -101,8 +101,7 @@ test("an eventual query has the leader delete many expired items, instead of ski
   const until = cluster.clock.wall() + 10_000;
   await cluster.run(owner.batch(Array.from({ length: 1_000 }, (_, n) => ({ table, put: { id: 0, n, until } }))));
   await cluster.clock.pass(20_000);
-  const before = owner.status.tables!.items;
-  expect((await cluster.run(table.query(0, { reads: "eventual" }))).items).toEqual([]);
-  await cluster.clock.pass(1_000);
-  expect(owner.status.tables!.items).toBe(before - 1_000);
+  const query = () => cluster.run(table.query(0, { reads: "eventual" }));
+  expect((await query()).report.proof).not.toBe("copy");
+  expect(await query()).toMatchObject({ items: [], report: { proof: "copy" } });
 });
