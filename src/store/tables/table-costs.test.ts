@@ -69,7 +69,7 @@ async function served(cluster: TableCluster, count: number, call: () => Promise<
 test.each<[string, (guest: Store) => Promise<unknown>]>([
   ["a small change", (guest) => pagesOf(guest).update({ id: 0 }, { add: { n: 1 } })],
   ["a put whose condition fails", (guest) => pagesOf(guest).put({ id: 0 }, { if: "absent" })],
-])("%s of a large item costs a guest the whole item, and delays neither its reads nor members", async (_, call) => {
+])("%s costs a guest the whole item, and delays neither its reads nor members", async (_, call) => {
   const { cluster, owner, guestWith } = await library(1, 240_000);
   const guest = await guestWith({ tables: { write: ["pages", "stock"] } });
   expect(await served(cluster, 60, () => call(guest))).toBeLessThan(16);
@@ -79,7 +79,7 @@ test.each<[string, (guest: Store) => Promise<unknown>]>([
   expect(await served(cluster, 150, () => stockOf(guest).put({ isbn: "a" }))).toBe(150);
 });
 
-test("a guest's large reads count as several requests, and a reader that takes turns is slowed but not refused", async () => {
+test("a guest's large reads are limited, and a sequential reader is slowed but not refused", async () => {
   const { cluster, guestWith } = await library(4, 240_000);
   const guest = await guestWith({ tables: { read: ["pages"] } });
   for (let i = 0; i < 20; i++) expect((await cluster.run(pagesOf(guest).scan())).items).toHaveLength(4);
@@ -95,7 +95,7 @@ test("a query of an index costs a guest what all partitions read, not what it re
   expect(await served(cluster, 35, () => pagesOf(guest).query(1, { index: "all", limit: 1 }))).toBeLessThan(20);
 });
 
-test("an eventual query has the leader delete many expired items, instead of skipping them again and again", async () => {
+test("an eventual query that would skip many expired items has the leader delete them", async () => {
   const { cluster, owner } = await library(0, 0, { sort: "n", expires: "until" });
   const table = owner.table<Page & { until: number }>("pages");
   const until = cluster.clock.wall() + 10_000;
