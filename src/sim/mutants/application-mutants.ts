@@ -68,6 +68,31 @@ export const applicationMutants = mutantsIn<Mutant>({
       ],
     },
   },
+  "core/tables/serving.ts": {
+    "step-is-answered-before-it-is-copied": {
+      trap: "After one of two servers is restored, the accounts no longer add up.",
+      bug: "The only voter of a partition replies to a step of a transaction before any copy has it.",
+      ...by(1, "serializable"),
+      find: "if (isStepOfTransaction(ask) && !this.#leader.isCopied(index)) continue;",
+    },
+  },
+  "core/tables/cursor-tags.ts": {
+    "cursor-outlives-its-history": {
+      trap: "A page that slept through a restore shows a seat that belongs to somebody else.",
+      bug: "A change cursor names only an index, which the restored server uses again.",
+      ...by(7, "convergence"),
+      find: "wall === undefined ? cursor :",
+      replace: "cursor !== undefined || wall === undefined ? cursor :",
+    },
+  },
+  "core/follow/follower.ts": {
+    "listing-is-merged-with-the-lost-one": {
+      trap: "A live list keeps showing writes that a restored server has lost.",
+      bug: "A light client merges a restarted member's records into those that it had.",
+      ...by(4, "convergence"),
+      find: "following.forget();",
+    },
+  },
   "store/access/personal-data.ts": {
     "sign-out-discards-unsent-writes": {
       trap: "Signing out in a tunnel loses writes.",
