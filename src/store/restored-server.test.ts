@@ -69,7 +69,7 @@ test.each(TABLES)("a live query of %s shows who has the seat now", async (_, set
   expect([live.state, live.current.map(({ owner }) => owner)]).toEqual(["live", ["bob"]]);
 });
 
-test.each(TABLES.slice(0, 1))("the cursors of %s are refused only if their history is lost", async (_, settings) => {
+test.each(TABLES)("the cursors of %s are refused only if their history is lost", async (_, settings) => {
   const { cluster, server, page, backUp, restart } = await theatre(false, settings);
   const seats = seatsOf(page);
   const next = async (since: string) => {

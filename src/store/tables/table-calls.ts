@@ -369,7 +369,7 @@ function pageOf(table: TableHandle, { items, next, cursor, tagged, report }: Out
     items: read.filter(({ error }) => !error).map(({ item }) => item),
     ...(table.validator && { unreadable: read.flatMap(({ error }) => error ?? []) }),
     next,
-    cursor: cursor ?? tagged ?? cursorAt(report.era, report.index + 1),
+    cursor: tagged ?? cursor ?? cursorAt(report.era, report.index + 1),
     report: plainCopy(report),
   };
 }

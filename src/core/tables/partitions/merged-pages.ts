@@ -8,11 +8,12 @@ import { addressOf, hashIn } from "../address.ts";
 import { capacityAddress } from "../capacity/capacity-setting.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import { bytesIn, withCost } from "../costs.ts";
+import { continuing } from "../cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { anyText, parsed } from "../group-message.ts";
 import { indexesOf } from "../indexes.ts";
 import { settingsOf } from "../item.ts";
-import { PAGE_BYTES_MAX, type TableAsk, type TableReport, cursorAt } from "../table-request.ts";
+import { PAGE_BYTES_MAX, type TableAsk, cursorAt } from "../table-request.ts";
 import { ownerOf } from "./catalog.ts";
 import { type Positions, cursorOf } from "./merged-changes.ts";
 import { type Routes, type Target, routed } from "./routes.ts";
@@ -29,7 +30,7 @@ export function* readPage(host: GroupHost, ask: PageAsk, routes: Routes, deadlin
   if (ask.kind === "query" && isOfOnePartitionKey(ask, routes)) {
     const owner = ownerOf(targets, hashIn(addressOf(ask.table, [ask.partition])))!;
     const page = yield* call<"read">(host, ...routed(owner, ask), deadline);
-    return isFailed(page) ? page : { ...page, cursors: undefined, cursor: feedCursor(targets, [page]) };
+    return isFailed(page) ? page : { ...page, cursors: undefined, ...feedCursors(targets, [page]) };
   }
   const pages =
     ask.index === undefined
@@ -37,7 +38,7 @@ export function* readPage(host: GroupHost, ask: PageAsk, routes: Routes, deadlin
       : yield* readAll(host, ask, routes, deadline);
   if (!Array.isArray(pages)) return pages;
   const read = pages.reduce((sum, page) => sum + bytesIn(page), 0);
-  return withCost({ ...merged(ask, pages), cursor: feedCursor(targets, pages) }, { read, written: 0 });
+  return withCost({ ...merged(ask, pages), ...feedCursors(targets, pages) }, { read, written: 0 });
 }
 
 function isOfOnePartitionKey({ table, index }: PageAsk, { view }: Routes): boolean {
@@ -100,8 +101,10 @@ function merged(ask: PageAsk, pages: readonly Page[]): Page {
   return page;
 }
 
-function feedCursor(targets: readonly Target[], pages: readonly { readonly report: TableReport }[]): string {
+function feedCursors(targets: readonly Target[], pages: readonly Page[]): Pick<Page, "cursor" | "tagged"> {
   const positions: Positions = new Map(targets.map(({ group }) => [group, ""]));
-  for (const { report } of pages) positions.set(report.group!, cursorAt(report.era, report.index + 1));
-  return cursorOf(positions);
+  for (const { report, tagged } of pages)
+    positions.set(report.group!, tagged ?? cursorAt(report.era, report.index + 1));
+  const tagged = cursorOf(positions);
+  return { cursor: continuing(tagged).since, tagged };
 }
