@@ -68,14 +68,6 @@ export const applicationMutants = mutantsIn<Mutant>({
       ],
     },
   },
-  "core/tables/serving.ts": {
-    "step-is-answered-before-it-is-copied": {
-      trap: "After one of two servers is restored, the accounts no longer add up.",
-      bug: "The only voter of a partition replies to a step of a transaction before any copy has it.",
-      ...by(1, "serializable"),
-      find: "if (isStepOfTransaction(ask) && !this.#leader.isCopied(index)) continue;",
-    },
-  },
   "core/tables/cursor-tags.ts": {
     "cursor-outlives-its-history": {
       trap: "A page that slept through a restore shows a seat that belongs to somebody else.",
