@@ -25,6 +25,15 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
+  "bindings/records/record-schema.ts": {
+    "siblings-merge-before-their-upgrade": {
+      trap: "An old tab's 12 euros are read as 12 cents.",
+      bug: "A sibling of an older version is merged field by field as it is.",
+      ...by(3, "schemas"),
+      find: "upgrade === undefined ? stored : upgradedRecord(stored, upgrade)",
+      replace: "stored",
+    },
+  },
   "offline/cluster-contact.ts": {
     "one-server-is-no-quorum": {
       trap: "With one server and guests, nothing is ever saved.",
