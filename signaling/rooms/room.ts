@@ -5,8 +5,8 @@
  * `admission.ts` decides who enters a room. A socket stays there until it leaves, closes, or is evicted or replaced. A
  * cluster may have a seed, the server's own node, which needs no socket. An empty room is deleted unless it has a seed.
  *
- * A guest's id names its person, so a guest is known only to members and to the sockets that it has addressed. In a room
- * with a seed, a guest in turn knows only members. Elsewhere nobody can prove anything, so it may dial any node.
+ * A guest's id names its person, so a guest is known only to members and to the sockets that it has addressed. In a
+ * room with a seed, a guest in turn knows only members. Elsewhere nobody can prove anything, so it may dial any node.
  */
 
 import type { Millis, NodeId } from "../../src/core/protocol/identifiers.ts";

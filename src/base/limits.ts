@@ -13,8 +13,8 @@ export const SIBLING_BYTES_MAX = { member: 8 * 1_048_576, guest: 4 * 1_048_576 }
 export const MESSAGE_BYTES_MAX = 16 * 1_048_576;
 
 /**
- * The maximum size of a message from protocol 5 on. A record cannot be split, and no limit on puts bounds it: nodes that
- * cannot reach each other accept puts separately, and the merge must keep them all.
+ * The maximum size of a message from protocol 5 on. A record cannot be split, and no limit on puts bounds it: nodes
+ * that cannot reach each other accept puts separately, and the merge must keep them all.
  */
 export const LARGE_MESSAGE_BYTES_MAX = 256 * 1_048_576;
 

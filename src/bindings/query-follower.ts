@@ -19,6 +19,7 @@ import type { Millis } from "../core/protocol/identifiers.ts";
 import { tagsIn } from "../core/tables/cursor-tags.ts";
 import { PAGE_ITEMS_MAX } from "../core/tables/table-request.ts";
 import { type ExtensionHost, extensionHost } from "../store/extension-host.ts";
+import { composed } from "../base/spellings.ts";
 
 /** The feed waits out a lost majority silently, so a small read checks this often that the table is available. */
 const PROBE_MS: Millis = 10_000;
@@ -124,6 +125,7 @@ class QueryFollower {
   /** Shows the result, and follows one feed. Returns when that feed cannot continue, and throws if a read fails. */
   async #follow(signal: AbortSignal): Promise<void> {
     const { table, index, partition } = this.#range;
+    const isPartition = (part: unknown): boolean => composed(String(part)) === composed(String(partition));
     let shown = await this.#refresh();
     let changedAt = 0;
     let ended: { readonly error?: unknown } | undefined;
@@ -131,7 +133,7 @@ class QueryFollower {
       for await (const { key, version } of table.changes({ since: shown.cursor, signal })) {
         // The name of the partition attribute is unknown here. An equal sort key only causes a needless read.
         // A change does not say where the item was in an index before, so any change may affect an index query.
-        if (version <= shown.index || (index === undefined && !Object.values(key).includes(partition))) continue;
+        if (version <= shown.index || (index === undefined && !Object.values(key).some(isPartition))) continue;
         changedAt = Math.max(changedAt, version);
         this.wake();
       }

@@ -16,7 +16,7 @@ async function pile(store: Store, times: number): Promise<unknown[]> {
   return errors;
 }
 
-test("a put that would grow a key beyond 8 MiB is rejected by name, and a put that replaces siblings is not", async () => {
+test("a put that would grow a key beyond 8 MiB is rejected by name, unless it replaces siblings", async () => {
   cluster = await testCluster(1, { w: 1, r: 1 });
   const [member, light] = [cluster.stores[0]!, await cluster.add({ light: true })];
   const errors = [...(await pile(member, 9)), ...(await pile(light, 1))];

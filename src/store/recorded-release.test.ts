@@ -150,3 +150,21 @@ describe.each([
     expect(refusals).toEqual([]);
   });
 });
+
+test("names that the release stored in another Unicode spelling stay addressable across an upgrade", async () => {
+  const [nfc, nfd] = ["Jos\u00e9", "Jose\u0301"];
+  const { cluster, addGuest, restart } = await mixedCluster("old");
+  const admin = cluster.at(1);
+  await cluster.run(admin.setTable("stock", { partition: "isbn", partitions: "auto" }));
+  await cluster.run(cluster.stock(1).put({ isbn: nfd, left: 1 }));
+  await cluster.run(admin.setRole("team", { write: ["teams/{scope}/"] }));
+  const grant = await cluster.run(admin.grant({ role: "team", scope: [nfd], expiresMs: 3_600_000 }));
+  const teams = (await addGuest("new", grant)).bucket("teams");
+  await cluster.run(teams.put(`${nfd}/address`, "here"));
+
+  await restart(1, "new");
+  await cluster.clock.pass(20_000);
+  expect((await cluster.run(teams.get(`${nfc}/address`))).value).toBe("here");
+  await cluster.run(cluster.stock(1).update({ isbn: nfc }, { add: { left: 1 } }));
+  expect((await cluster.run(cluster.stock(1).scan())).items).toEqual([{ isbn: nfd, left: 2 }]);
+});

@@ -2,8 +2,9 @@
 
 import { describe, expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
-import type { Store } from "../api.ts";
+import type { Store, TableSettings } from "../api.ts";
 import { files } from "../files.ts";
+import { liveQuery } from "../bindings/live-query.ts";
 import { testCluster } from "../testing.ts";
 import { TabringProvider, deleteDocument } from "../yjs.ts";
 import { guestRoom, subscribed } from "./buckets/testing/guest-room.ts";
@@ -94,4 +95,28 @@ describe.each(ORDERS)("%j and %j", (one, other) => {
     await files(a, "photos").put(one, new Blob(["hello"]));
     expect(await (await files(b, "photos").get(other))?.text()).toBe("hello");
   });
+
+  test.each<TableSettings["partitions"]>([undefined, "auto"])(
+    "are one table key (partitions: %s)",
+    async (partitions) => {
+      const { cluster, a } = await members(1);
+      const indexes = { city: { partition: "city" } };
+      await a.setTable("names", { partition: "team", sort: "name", indexes, ...(partitions && { partitions }) });
+      const names = a.table<{ team: string; name: string; city?: string; n?: number }>("names");
+      const live = subscribed(liveQuery(a, "names", other));
+      await cluster.pass(1_000);
+      const keyIn = (spelling: string) => ({ team: spelling, name: spelling });
+      expect((await names.put({ ...keyIn(one), city: one }, { if: "absent" })).written).toBe(true);
+      expect((await names.put(keyIn(other), { if: "absent" })).written).toBe(false);
+      await names.update(keyIn(other), { add: { n: 1 } });
+      const item = { ...keyIn(NFC), city: one, n: 1 };
+      expect((await names.get(keyIn(one))).item).toEqual(item);
+      expect((await names.query(other, { from: other, to: other })).items).toEqual([item]);
+      expect((await names.query(other, { index: "city" })).items).toEqual([item]);
+      await cluster.pass(1_000);
+      expect(live.current).toEqual([item]);
+      await names.delete(keyIn(other));
+      expect((await names.scan()).items).toEqual([]);
+    },
+  );
 });

@@ -78,7 +78,7 @@ export function mint(all: DvvSet, write: ClientWrite, actor: Actor, checksum: nu
 }
 
 /** Whether a put leaves too many bytes in the record. A put that replaces all siblings never does. */
-export function isBloatedByGuest({ siblings }: DvvSet, { actor, value }: ClientWrite): boolean {
+export function isBloated({ siblings }: DvvSet, { actor, value }: ClientWrite): boolean {
   if (value === null) return false;
   const bytesMax = SIBLING_BYTES_MAX[actor !== undefined && isGuestId(actor) ? "guest" : "member"];
   return siblings.reduce((bytes, sibling) => bytes + (sibling.value?.length ?? 0), 0) > bytesMax;

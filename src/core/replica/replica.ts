@@ -28,7 +28,7 @@ import { CLOCK_ENTRIES_WARN, SIBLINGS_WARN } from "../protocol/identifiers.ts";
 import type { Actor, AskedDurability, Durability, Key, Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
 import { isGone, memberOf } from "../membership/membership.ts";
 import type { ClientWrite, PutPurpose } from "../protocol/message.ts";
-import { actorToContinue, earlierMint, isBloatedByGuest, mint, reusesOperation } from "./mint.ts";
+import { actorToContinue, earlierMint, isBloated, mint, reusesOperation } from "./mint.ts";
 import type { Completion, Origin, Refusal, Environment } from "../protocol/environment.ts";
 import { SharedFlush } from "./shared-flush.ts";
 import { BUFFER_MS, WriteBuffer } from "./write-buffer.ts";
@@ -566,7 +566,7 @@ export class Replica {
       this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
       return;
     }
-    if (isBloatedByGuest(set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
+    if (isBloated(set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });
     const entries = set.clock.length;

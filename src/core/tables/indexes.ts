@@ -5,6 +5,7 @@
  * protocol 3 knows nothing of it. An item whose index attributes are not numbers or strings is left out instead.
  */
 
+import { composed } from "../../base/spellings.ts";
 import { INDEXES, addressOf, encodePart, tablePrefix } from "./address.ts";
 import { childOf, parsePath, valueAt } from "./attribute-path.ts";
 import type { Row } from "./entry.ts";
@@ -63,7 +64,9 @@ function rowOf(table: string, indexes: ReadonlyMap<string, IndexSettings>, versi
 
 /** Unlike a table's key, an indexed string may contain U+0000, which separates parts. The escape keeps the order. */
 export const indexPart = (part: KeyPart): string =>
-  encodePart(part).replaceAll("\u0001", "\u0001\u0002").replaceAll("\0", "\u0001\u0001");
+  encodePart(typeof part === "string" ? composed(part) : part)
+    .replaceAll("\u0001", "\u0001\u0002")
+    .replaceAll("\0", "\u0001\u0001");
 
 /** A row's key is its partition key in the index, U+0000, and its sort key if the index has one. */
 export function definitionOf(table: string, name: string, settings: IndexSettings): IndexDefinition {

@@ -348,9 +348,21 @@ describe("key types", () => {
     expect(table.query("s", 2 ** 53, Number.MAX_VALUE)).toEqual([seat(2 ** 60)]);
   });
 
-  test("-0 is the key 0, and strings are compared without Unicode normalization", () => {
+  test("-0 is the key 0", () => {
     expect(new TestTable(SEATS, seat(0)).write({ item: seat(-0), condition: "absent" })).toBe("refused");
-    expect(new TestTable(SEATS, seat("\u00e9")).get(seat("e\u0301"))).toEqual([]);
+  });
+
+  test("a stored key keeps its Unicode spelling, and two stored spellings both stay addressable", () => {
+    const [nfc, nfd] = ["\u00e9", "e\u0301"];
+    const old = { show: nfd, seat: nfd };
+    const table = new TestTable({ partition: "show", sort: "seat" }, old);
+    expect(table.write({ kind: "put", item: { show: nfc, seat: nfc }, condition: "absent" })).toBe("refused");
+    expect(table.get({ show: nfc, seat: nfc })).toEqual([old]);
+    expect(table.write({ item: { show: nfc, seat: nfc }, change: { set: { seat: nfc } } })).toEqual(old);
+    expect(table.put({ show: nfc, seat: "a" })).toEqual({ show: nfd, seat: "a" });
+    expect(table.query(nfc, nfc, `${nfc}\uffff`)).toEqual([old]);
+    table.plant({ show: nfc, seat: nfc });
+    for (const name of [nfc, nfd]) expect(table.get({ show: name, seat: name })).toEqual([{ show: name, seat: name }]);
   });
 
   test("a condition that mistakes the type of a key, or that would pass by such a mistake, is refused", () => {

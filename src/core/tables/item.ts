@@ -10,6 +10,7 @@ import { expiryOf } from "./expiry.ts";
 import * as shapes from "./group-message.ts";
 import { changed } from "./item-change.ts";
 import { KeyChecker, keyNames } from "./key-checker.ts";
+import { hasItemIn, spelledWrite } from "./key-spellings.ts";
 import { Refused, quoted } from "./refused.ts";
 import type { RowView } from "./row-view.ts";
 import {
@@ -80,8 +81,9 @@ export function decide(
   const each = <From, To>(all: readonly From[], step: (one: From, position: number) => To): To[] =>
     all.map(isBatch ? namingPosition(step, positions) : step);
   const addresses = new Set<string>();
-  const targets = each(writes, (write) => {
-    const settings = settingsOf(write.table, (address) => view.at(address));
+  const targets = each(writes, (typed) => {
+    const settings = settingsOf(typed.table, (address) => view.at(address));
+    const write = spelledWrite(typed, settings, hasItemIn(view, typed.table, settings));
     const key = keyOf(settings, write.item);
     const address = addressOf(write.table, key);
     const stored = view.at(address);

@@ -10,6 +10,7 @@ import * as shapes from "./group-message.ts";
 import { definitionOf, indexOf, indexPart } from "./indexes.ts";
 import { checkedPart, settingsOf } from "./item.ts";
 import { KeyChecker } from "./key-checker.ts";
+import { hasItemIn, spelledQuery } from "./key-spellings.ts";
 import { Refused } from "./refused.ts";
 import type { IndexEntry } from "./row-index.ts";
 import { viewOf } from "./row-view.ts";
@@ -76,10 +77,11 @@ function rangeOf(ask: AskOf<"query" | "scan" | "left-behind">, rows: Rows): Rang
     throw new Refused("The table has no sort key, so a query cannot use `from` or `to`");
   if (ask.after !== undefined && !/^[ns]/.test(ask.after))
     throw new Refused("`after` must be the `next` of a previous query");
-  const prefix = addressOf(table, [checkedPart(settings.partition, ask.partition)]);
+  const { partition, from, to } = spelledQuery(ask, hasItemIn(viewOf(rows), table, settings, rows));
+  const prefix = addressOf(table, [checkedPart(settings.partition, partition)]);
   const checker = new KeyChecker(viewOf(rows));
   for (const bound of [ask.from, ask.to]) checker.assertKnownTypes(table, settings, [ask.partition, bound]);
-  const [first, last] = [ask.from, ask.to].map((bound) => (bound === undefined ? bound : encodePart(bound)));
+  const [first, last] = [from, to].map((bound) => (bound === undefined ? bound : encodePart(bound)));
   return { between, prefix, first, last };
 }
 

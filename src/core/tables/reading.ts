@@ -5,6 +5,7 @@ import { addressOf, parseAddress } from "./address.ts";
 import { type Row, foundIn, rowWeight } from "./entry.ts";
 import { type RowAt, assertPage, keyItem, keyOf, settingsOf } from "./item.ts";
 import { KeyChecker } from "./key-checker.ts";
+import { hasItemIn, spelledItem } from "./key-spellings.ts";
 import type { Log } from "./log.ts";
 import { pageOf } from "./pages.ts";
 import { guardFailure } from "./partition-guard.ts";
@@ -41,7 +42,7 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
       if (denial !== undefined) throw new Refused(denial);
       const found = ask.keys.map(({ table, key: item }) => {
         const settings = settingsOf(table, rowAt);
-        const key = keyOf(settings, item);
+        const key = keyOf(settings, spelledItem(item, settings, hasItemIn(viewOf(rows), table, settings)));
         const row = rowAt(addressOf(table, key));
         if (row === undefined) checker.assertKnownTypes(table, settings, key);
         return row;

@@ -12,6 +12,7 @@ import type { TableAsk, TableResult } from "../table-request.ts";
 import { listed } from "./catalog.ts";
 import { MergedChanges } from "./merged-changes.ts";
 import { readPage } from "./merged-pages.ts";
+import { withStoredKeys } from "./routed-spellings.ts";
 import { MAIN, Routes, probeOf, routed, tablesOf } from "./routes.ts";
 import { checksOf, readSnapshot } from "./snapshot-read.ts";
 import {
@@ -170,6 +171,9 @@ export class Router {
     const tables = tablesOf(ask).flatMap((table) => listed(routes.catalog, table) ?? []);
     if (tables.some(({ partitions, isDropped }) => isDropped || partitions.length === 0)) return ELSEWHERE;
     if (tables.length > 0) {
+      const spelled = yield* withStoredKeys(host, ask, routes, deadline);
+      if ("outcome" in spelled) return spelled;
+      ask = spelled;
       if ("writes" in ask) return yield* this.#write(ask, deadline);
       if (ask.kind === "get") return yield* this.#get(ask, deadline);
       if (ask.kind === "changes") return yield* this.#changes.read(ask, routes.of(ask.table), deadline, isFresh);

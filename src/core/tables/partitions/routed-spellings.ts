@@ -1,0 +1,65 @@
+/** Finds the spellings under which partitioned tables store the keys of a request; see `key-spellings.ts`. */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { addressOf, hashIn } from "../address.ts";
+import type { GroupHost } from "../group-host.ts";
+import { indexesOf } from "../indexes.ts";
+import { settingsOf } from "../item.ts";
+import { type HasItem, spelledItem, spelledQuery, spelledWrite } from "../key-spellings.ts";
+import type { TableAsk } from "../table-request.ts";
+import { ownerOf } from "./catalog.ts";
+import { type Routes, routed } from "./routes.ts";
+import { type Failed, type Request, type Task, callAll, isFailed } from "./tasks.ts";
+
+/** No new key is stored uncomposed, so what the lookups find cannot race with another writer of the same name. */
+export function* withStoredKeys(
+  host: GroupHost,
+  ask: TableAsk,
+  routes: Routes,
+  deadline: Millis,
+): Task<TableAsk | Failed> {
+  const isEventual = "isEventual" in ask && ask.isEventual;
+  const found = new Map<string, boolean>();
+  for (;;) {
+    const lookups = new Map<string, Request>();
+    const spelled = spelledAsk(ask, routes, (table) => (partition, from, isPrefix) => {
+      const to = isPrefix === true ? `${from}\uffff` : from;
+      const name = JSON.stringify([table, partition, from, to]);
+      if (found.has(name)) return found.get(name)!;
+      const owner = ownerOf(routes.of(table), hashIn(addressOf(table, [partition])))!;
+      const query = { kind: "query", table, partition, from, to, limit: 1, isReverse: false, isEventual } as const;
+      lookups.set(name, routed(owner, query, { isFree: true }));
+      return false;
+    });
+    if (lookups.size === 0) return spelled;
+    const pages = yield* callAll<"read">(host, [...lookups.values()], deadline);
+    for (const [i, name] of [...lookups.keys()].entries()) {
+      const page = pages[i]!;
+      // The request itself reports an invalid key.
+      if (isFailed(page) && page.failure.code !== "invalid") return page;
+      found.set(name, !isFailed(page) && page.items.length > 0);
+    }
+  }
+}
+
+function spelledAsk(ask: TableAsk, routes: Routes, hasIn: (table: string) => HasItem): TableAsk {
+  const settings = (table: string) => settingsOf(table, (address) => routes.view.at(address));
+  if (ask.kind === "get") {
+    const keys = ask.keys.map(({ table, key }) => ({
+      table,
+      key: routes.has(table) ? spelledItem(key, settings(table), hasIn(table)) : key,
+    }));
+    return { ...ask, keys };
+  }
+  if ("writes" in ask) {
+    const writes = ask.writes.map((write) =>
+      routes.has(write.table) ? spelledWrite(write, settings(write.table), hasIn(write.table)) : write,
+    );
+    return { ...ask, writes };
+  }
+  if (ask.kind !== "query") return ask;
+  const index = ask.index === undefined ? undefined : indexesOf(ask.table, routes.view).get(ask.index);
+  return index === undefined || index.partition === settings(ask.table).partition
+    ? spelledQuery(ask, hasIn(ask.table))
+    : ask;
+}
