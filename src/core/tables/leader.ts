@@ -174,7 +174,7 @@ export class Leader {
 
   /**
    * Whether a committed entry would outlive a restore of this node's disk. A leader that is a quorum by itself needs
-   * the other servers to have it, or else one tab. Followers that are absent or still get a snapshot are not waited for.
+   * the other servers to have it, or else one tab. It does not wait for absent or empty followers.
    */
   isCopied(index: number): boolean {
     const { host, log } = this.#replica;
