@@ -169,7 +169,7 @@ export class Application {
     if (hasToken(write) && verb !== "create") this.#seenOf(subject).add(write.token);
     clock.after(1, () => this.checkUnspread());
     if (this.follows(subject))
-      clock.after(shownWithinMs(subject), () => void (this.isOver || checkShown(history, write)));
+      clock.after(shownWithinMs(write), () => void (this.isOver || checkShown(history, write)));
     return write;
   }
 

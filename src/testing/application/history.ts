@@ -54,6 +54,8 @@ export interface Write {
   /** The number of earlier writes of this key. */
   readonly index: number;
   readonly calledAt: Millis;
+  /** The time in which the write must be on the device. The files of one name are copied there one after another. */
+  readonly savedWithinMs: Millis;
   /** The tokens that the page had shown or written, and that this write replaces. */
   readonly replaces: ReadonlySet<Token>;
   /** False if the device may not keep the write: it has not met the cluster, or it runs an older build. */
@@ -114,7 +116,16 @@ export class History {
 
   add(call: Pick<Write, "visit" | "subject" | "verb" | "replaces" | "isKept">): Write {
     const earlier = this.writesOf(call.subject);
-    const write = { ...call, token: this.writes.length, index: earlier.length, calledAt: this.now(), bases: [] };
+    const ahead = earlier.filter(({ visit, calledAt }) => visit === call.visit && this.now() - calledAt < SAVED_MS);
+    const savedWithinMs = SAVED_MS * (call.subject.kind === "file" ? 1 + ahead.length : 1);
+    const write = {
+      ...call,
+      savedWithinMs,
+      token: this.writes.length,
+      index: earlier.length,
+      calledAt: this.now(),
+      bases: [],
+    };
     this.writes.push(write);
     this.#byAddress.set(call.subject.address, [...earlier, write]);
     return write;

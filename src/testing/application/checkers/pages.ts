@@ -1,14 +1,14 @@
 /** Judges what a page tells its user: its own writes, `unspread`, errors, and nothing of other people. */
 
 import type { Millis } from "../../../core/protocol/identifiers.ts";
-import { type History, SAVED_MS, type Subject, type Tokens, type Visit, type Write, formatWrite } from "../history.ts";
+import { type History, type Subject, type Tokens, type Visit, type Write, formatWrite } from "../history.ts";
 import { hasToken, isPromised, isSuperseded, mayYield } from "./promises.ts";
 
 /** A call that is refused leaves the count at once, but rejects only when the disk has dropped its write. */
 export const REPORTED_MS: Millis = 100;
 
 /** Two frames. A file is listed once its content is on the device's disk. */
-export const shownWithinMs = ({ kind }: Subject): Millis => (kind === "file" ? SAVED_MS : 34);
+export const shownWithinMs = (write: Write): Millis => (write.subject.kind === "file" ? write.savedWithinMs : 34);
 
 /** The writes that the page's `unspread` must count now: its own, and those that other tabs have saved. */
 export function waitingWrites(history: History, page: Visit): Write[] {
@@ -17,7 +17,7 @@ export function waitingWrites(history: History, page: Visit): Write[] {
     if (leftAt !== undefined || visit.browser !== page.browser || visit.person !== page.person) return false;
     if (page.isOldBuild || !hasToken(write) || !write.isKept || isReported(write)) return false;
     const ageMs = history.now() - calledAt;
-    const mustCount = visit === page ? ageMs > 0 : ageMs > SAVED_MS && isPromised(history, write);
+    const mustCount = visit === page ? ageMs > 0 : ageMs > write.savedWithinMs && isPromised(history, write);
     return mustCount && !mayYield(history, write) && !isSuperseded(history, write);
   });
 }

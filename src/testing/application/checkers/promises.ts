@@ -1,6 +1,6 @@
 /** Which writes the store has promised to keep, and which later writes may remove them. */
 
-import { type History, SAVED_MS, type Tokens, type Write } from "../history.ts";
+import { type History, type Tokens, type Write } from "../history.ts";
 
 export const hasToken = ({ verb }: Write): boolean => verb !== "delete" && verb !== "exclude";
 
@@ -11,7 +11,8 @@ export function isPromised(history: History, write: Write): boolean {
   if (outcome !== undefined) return true;
   if (!write.isKept) return false;
   return (
-    (visit.end?.at ?? history.now()) - calledAt >= SAVED_MS || (visit.end?.how === "closed" && shownAt !== undefined)
+    (visit.end?.at ?? history.now()) - calledAt >= write.savedWithinMs ||
+    (visit.end?.how === "closed" && shownAt !== undefined)
   );
 }
 
