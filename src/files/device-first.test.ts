@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../api.ts";
-import { type FilesOptions, files } from "../files.ts";
+import { type FileProgress, type FilesOptions, files } from "../files.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import { UNLISTED } from "../offline/device-files.ts";
 import { newSealKey } from "../open/secret.ts";
@@ -42,6 +42,12 @@ async function open(kind: Kind, options: FilesOptions = {}, role: object = ROLE)
   await cluster.add({ grant: await store.grant({ role: "writer", expiresMs: 30 * 86_400_000 }) });
 }
 
+/** Stops the clock, so that no wait for the network can end. */
+function freeze() {
+  const { clock } = internalsOf(cluster.stores[WRITER]!)[0].parts();
+  return vi.spyOn(clock as unknown as { leap(): boolean }, "leap").mockReturnValue(true);
+}
+
 async function goOffline(): Promise<void> {
   cluster.cut([WRITER]);
   await cluster.pass(20_000);
@@ -64,12 +70,11 @@ describe.each(KINDS)("a %s", (kind) => {
     await open(kind, { seal: newSealKey() });
     for (const name of ["deleted", "replaced"]) await at(WRITER).put(name, OLD);
     await at(0).put("unseen", OLD);
+    await cluster.pass(10);
     const all = at(WRITER).live({ prefix: "" });
     cluster.cut([WRITER]);
     all.subscribe(ignore);
-    // The clock stands still, so no wait for the network can end.
-    const { clock } = internalsOf(cluster.stores[WRITER]!)[0].parts();
-    const frozen = vi.spyOn(clock as unknown as { leap(): boolean }, "leap").mockReturnValue(true);
+    const frozen = freeze();
     const photos = at(WRITER);
     const calls = [
       photos.put("new", NEW),
@@ -131,18 +136,55 @@ describe.each(KINDS)("a %s", (kind) => {
   });
 });
 
-test("a small file is listed before its Blob has been read, and a get then waits for it", async () => {
+test("a file survives a reload in the task in which it is first listed", async () => {
   await open("guest");
-  const shown = at(WRITER).live("x");
-  const got = new Promise<Blob | undefined>((resolve) => {
-    const stop = shown.subscribe((file) => file && (resolve(at(WRITER).get("x")), stop()));
-  });
-  const reading = vi.spyOn(NEW, "slice");
-  const put = at(WRITER).put("x", NEW);
-  let isEarly = false;
-  shown.subscribe((file) => file && reading.mock.calls.length === 0 && (isEarly = true));
-  await expectFile(got, NEW);
-  expect([isEarly, (await put).version]).toEqual([true, shown.current?.version]);
+  await goOffline();
+  const disk = diskOf(cluster.stores[WRITER]!);
+  const write = disk.write.bind(disk);
+  // Like IndexedDB, the disk completes a write in a later task.
+  vi.spyOn(disk, "write").mockImplementation((...given) => write(...given).then(() => cluster.pass(1)));
+  at(WRITER).put("x", NEW).catch(ignore);
+  await new Promise((resolve) =>
+    at(WRITER)
+      .live("x")
+      .subscribe((file) => file && resolve(cluster.stores[WRITER]!.close())),
+  );
+  await cluster.restart(WRITER);
+  await goOnline();
+  await expectFile(at(0).get("x"), NEW);
+});
+
+test("a put is saved at once after the delete of a name that the device has never seen", async () => {
+  await open("light client");
+  await at(0).put("x", OLD);
+  await cluster.pass(10);
+  cluster.cut([WRITER]);
+  let hasDeleted = false;
+  at(WRITER)
+    .delete("x")
+    .then(() => (hasDeleted = true), ignore);
+  const frozen = freeze();
+  at(WRITER).put("x", NEW).catch(ignore);
+  await new Promise((resolve) =>
+    at(WRITER)
+      .live("x")
+      .subscribe((file) => file?.local && resolve(file)),
+  );
+  expect(hasDeleted).toBe(false);
+  frozen.mockRestore();
+  await cluster.restart(WRITER);
+  await goOnline();
+  expect(await at(0).versions("x")).toMatchObject([{ size: NEW.size }]);
+});
+
+test("a file that is deleted just before it is published stays deleted", async () => {
+  await open("light client");
+  const calls: Promise<unknown>[] = [];
+  const onProgress = ({ loaded, total }: FileProgress) => loaded === total && calls.push(at(WRITER).delete("x"));
+  await at(WRITER).put("x", NEW, { onProgress });
+  await Promise.all(calls);
+  await cluster.pass(5_000);
+  expect([calls.length, await at(0).list(), unspread()]).toEqual([1, [], 0]);
 });
 
 test("an online put or delete replaces versions that the device has never seen", async () => {

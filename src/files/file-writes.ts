@@ -9,10 +9,11 @@ import type { Context } from "../api.ts";
 import { withoutDeadline } from "../core/replica/deadline.ts";
 import { type Clock, type DvvSet, EMPTY, descends, joinClocks, sync } from "../core/replica/dvvset.ts";
 import type { FileSending } from "../offline/file-sending.ts";
+import { released } from "../offline/outbox-row.ts";
 import { fastForward } from "../store/fast-forward.ts";
 import { decodeContext, encodeContext } from "../wire/context.ts";
 import { ChunkSource } from "./chunk-source.ts";
-import type { Upload } from "./chunks.ts";
+import type { Bytes, Upload } from "./chunks.ts";
 import type { FilePutResult, TransferOptions } from "./file-api.ts";
 import { type Cipher, type FileBucket, type Version, codeOf } from "./file-bucket.ts";
 import { infoOf } from "./file-lists.ts";
@@ -23,8 +24,8 @@ import { FileUpload, type UploadParts } from "./upload.ts";
 
 /** The errors with which the device declines a file. */
 const NO_ROOM = new Set<unknown>(["storage", "outbox-full", "file-too-large"]);
-/** A larger file is listed only once it is saved, because that takes long enough for the page to be closed meanwhile. */
-const PREVIEW_BYTES_MAX = 2 ** 20;
+/** Up to this size, a put does not wait for the disk before it lists the file, and so keeps all chunks in memory. */
+const SMALL_BYTES = 2 ** 20;
 
 /** What a write starts from. */
 interface Start {
@@ -38,14 +39,16 @@ interface Start {
 interface Put extends Turn, TransferOptions {
   readonly source: ChunkSource;
   readonly type: string;
-  /** Called once the outbox counts and shows the write. */
-  readonly onSaved: () => void;
+  /** Whether the call itself counts in `unspread`. */
+  readonly count: (isCounted: boolean) => void;
 }
 
 interface Written extends Pick<FilePutResult, "reached" | "resumedBytes" | "local"> {
   readonly manifest: Manifest;
   readonly replaced: readonly Version[];
 }
+
+type Deleted = Pick<FilePutResult, "reached" | "local">;
 
 export class FileWrites {
   readonly #parts: UploadParts;
@@ -68,10 +71,10 @@ export class FileWrites {
 
   put(name: string, blob: Blob, options: TransferOptions): Promise<FilePutResult> {
     const bucket = this.#bucket;
-    return this.#counted(name, options.signal, async (turn, uncount) => {
+    return this.#counted(name, options.signal, async (turn, count) => {
       const source = new ChunkSource(bucket, name, blob, options);
-      const put = { ...options, ...turn, source, type: blob.type, onSaved: uncount };
-      const queued = this.#isServed(name) ? await this.#putShown(put) : undefined;
+      const put = { ...options, ...turn, source, type: blob.type, count };
+      const queued = this.#isServed(name) ? await this.#putQueued(put) : undefined;
       const { manifest, replaced, ...outcome } = queued ?? (await this.#putDirectly(put));
       source.report(blob.size);
       // The file is stored. What follows only helps collectors, so it must not fail the put.
@@ -84,10 +87,8 @@ export class FileWrites {
     });
   }
 
-  delete(name: string, signal: AbortSignal | undefined): Promise<{ readonly reached: boolean; readonly local?: true }> {
-    const bucket = this.#bucket;
-    const key = bucket.keyOf(name);
-    return this.#counted(name, signal, async ({ decide, pass }, uncount) => {
+  delete(name: string, signal: AbortSignal | undefined): Promise<Deleted> {
+    return this.#counted(name, signal, async ({ decide, pass }, count) => {
       if (!this.#isServed(name)) {
         const before = await this.#readForWrite(name, signal);
         decide();
@@ -96,34 +97,69 @@ export class FileWrites {
         return { reached: reached && before.reached, ...(local && { local }) };
       }
       const { cipher, known, reading } = await this.#start(name);
-      const contextOf = (clock: Clock) => encodeContext({ key, clock, first: bucket.store.status.node });
-      const isKnown = known.siblings.length > 0;
       decide();
-      // Without a context, the bucket finds the name's versions by itself, even after a reload. It would also find the
-      // version of a later put, so that put has to wait.
-      const deleting = this.#writeManifest(name, null, isKnown ? contextOf(known.clock) : undefined);
-      uncount();
-      if (isKnown) pass();
-      const [first, found] = await Promise.all([deleting, reading]);
-      const replaced = this.#versionsOf(name, sync(known, found?.set ?? EMPTY), cipher);
-      const { clock } = decodeContext(key, first.context);
-      const hasMissed = isKnown && found !== undefined && !descends(clock, found.set.clock);
-      const { reached, local } = hasMissed
-        ? await this.#writeManifest(name, null, contextOf(joinClocks(clock, found.set.clock)))
-        : first;
-      await this.#retire(name, replaced, undefined, local);
+      const deleting =
+        known.siblings.length > 0 ? this.#deleteKnown(name, known, reading) : this.#deleteUnknown(name, reading);
+      count(false);
+      pass();
+      const [{ reached, local }, found] = await Promise.all([deleting, reading]);
+      await this.#retire(name, this.#versionsOf(name, sync(known, found?.set ?? EMPTY), cipher), undefined, local);
       return { reached: reached && found?.reached === true, ...(local && { local }) };
     });
   }
 
-  /** Runs a call in its turn, and counts it in `unspread` from now on. */
+  async #deleteKnown(name: string, known: DvvSet, reading: Start["reading"]): Promise<Deleted> {
+    const [first, found] = await Promise.all([this.#deleteCovered(name, known.clock), reading]);
+    const { clock } = decodeContext(this.#bucket.keyOf(name), first.context);
+    if (found === undefined || descends(clock, found.set.clock)) return first;
+    return this.#deleteCovered(name, joinClocks(clock, found.set.clock), found.set);
+  }
+
+  /** Until the name has been read, a draft stands for the delete. If it is sent, it removes all older versions. */
+  async #deleteUnknown(name: string, reading: Start["reading"]): Promise<Deleted> {
+    const { host } = this.#bucket;
+    const options = { policy: "siblings", conditions: { clearsUntil: host.wall() - 1 } } as const;
+    const draft = host.drafts().begin(this.#bucket.keyOf(name), () => ({ value: null, options }));
+    // The draft would not hide a version that a list loads meanwhile.
+    const hide = host.preview(draft.key, null);
+    try {
+      const { set = EMPTY, reached = false } = (await reading) ?? {};
+      if (reached || set.siblings.length > 0 || draft.row === undefined)
+        return await this.#deleteCovered(name, set.clock, set);
+      host.drafts().keep(draft);
+      await host.files().device.outbox.queue(released(draft.row), false);
+      return { reached, local: true };
+    } finally {
+      host.drafts().end(draft);
+      hide();
+    }
+  }
+
+  /** Rejects if one of the `found` values cannot be unsealed. */
+  async #deleteCovered(name: string, clock: Clock, found?: DvvSet) {
+    const bucket = this.#bucket;
+    if (found !== undefined) this.#versionsOf(name, found, await bucket.cipher());
+    return this.#writeManifest(
+      name,
+      null,
+      encodeContext({ key: bucket.keyOf(name), clock, first: bucket.store.status.node }),
+    );
+  }
+
+  /** Runs a call in its turn. It counts in `unspread` from now on, except while its outbox entry does. */
   #counted<Result>(
     name: string,
     signal: AbortSignal | undefined,
-    work: (turn: Turn, uncount: () => void) => Promise<Result>,
+    work: (turn: Turn, count: Put["count"]) => Promise<Result>,
   ): Promise<Result> {
-    const uncount = this.#bucket.host.files().device.outbox.countCall();
-    return this.#turns.run(name, signal, (turn) => work(turn, uncount)).finally(uncount);
+    const { outbox } = this.#bucket.host.files().device;
+    let uncount = outbox.countCall();
+    const count = (isCounted: boolean): void => {
+      const before = uncount;
+      if (isCounted && signal?.aborted !== true) uncount = outbox.countCall();
+      before();
+    };
+    return this.#turns.run(name, signal, (turn) => work(turn, count)).finally(() => count(false));
   }
 
   #isServed(name: string): boolean {
@@ -147,49 +183,41 @@ export class FileWrites {
     return { cipher, known, reading: own };
   }
 
-  /** Lists a small file at once, because reading and saving it takes several tasks. */
-  async #putShown(put: Put): Promise<Written | undefined> {
-    const bucket = this.#bucket;
-    const { name, size, chunkBytes } = put.source;
-    const [key, id] = [bucket.keyOf(name), bucket.host.randomHex(16)];
-    if (size > PREVIEW_BYTES_MAX) return this.#putQueued(put, id);
-    this.#assertAllowed(name);
-    const manifest = this.#manifestOf(put, { name, id, size, chunkBytes, digest: "" }, true);
-    const value = (await bucket.cipher()).seal(key, MANIFEST.encode(manifest));
-    let resolve = (): void => undefined;
-    const saving = new Promise<void>((settle) => (resolve = settle));
-    this.#previews.set(name, saving);
-    const hide = bucket.host.preview(key, value);
-    const end = (): void => {
-      hide();
-      resolve();
-      if (this.#previews.get(name) === saving) this.#previews.delete(name);
-    };
-    return this.#putQueued({ ...put, onSaved: () => (put.onSaved(), end()) }, id).finally(end);
-  }
-
   /** Saves the file on the device, and then sends it. Undefined if the device has no room, but nodes are reachable. */
-  async #putQueued(put: Put, id: string): Promise<Written | undefined> {
+  async #putQueued(put: Put): Promise<Written | undefined> {
     const bucket = this.#bucket;
     const { source } = put;
     const start = await this.#start(source.name);
     const resumed = await this.#unsentCopy(source, start);
     const { name, size, chunkBytes } = source;
-    const named = { name, size, chunkBytes, id: resumed?.id ?? id };
+    const named = { name, size, chunkBytes, id: resumed?.id ?? bucket.host.randomHex(16) };
     const local = new LocalChunks(bucket, start.cipher, named);
     const delivery = bucket.host.files();
     let isSaved = false;
     try {
       return await delivery.sending(local.file, async (sending) => {
-        if (resumed === undefined) await local.admit();
-        const content = resumed ?? (await source.hash((index, chunk) => local.save(index, chunk)));
+        const small: Bytes[] = [];
+        const save = async (index: number, chunk: Bytes) =>
+          size <= SMALL_BYTES ? void (small[index] = chunk) : local.save(index, chunk);
+        if (resumed === undefined && size > SMALL_BYTES) await local.admit();
+        const content = resumed ?? (await source.hash(save));
+        // The disk completes its writes in order, even if the page closes. So the manifest need not wait for these.
+        const writing = Promise.all([...small.map((chunk, index) => local.write(index, chunk)), local.admit()]);
+        writing.catch(() => undefined);
         const upload = { ...named, ...contentOf(content) };
-        const send = await this.#save(put, start, sending, upload, resumed === undefined ? "queued" : "resumed");
+        const send = await this.#save(
+          put,
+          start,
+          sending,
+          upload,
+          resumed === undefined ? "queued" : "resumed",
+          writing,
+        );
         isSaved = true;
         return send();
       });
     } catch (error) {
-      if (!isSaved && NO_ROOM.has(codeOf(error)) && !bucket.isCutOff) return undefined;
+      if (!isSaved && delivery.device.isUsable && NO_ROOM.has(codeOf(error)) && !bucket.isCutOff) return undefined;
       throw error;
     } finally {
       // A later call may have replaced the file, and could not drop it while it was being sent.
@@ -221,6 +249,7 @@ export class FileWrites {
     sending: FileSending,
     upload: Upload,
     kind: "queued" | "resumed" | "committed",
+    chunksSaved?: Promise<unknown>,
   ): Promise<() => Promise<Written>> {
     const { bucket, records, collector } = this.#parts;
     const { source, signal } = put;
@@ -231,12 +260,19 @@ export class FileWrites {
     const earlier = device.outbox.rowsOf(key).filter((row) => !device.outbox.holds.isInCall(row));
     const resumedBytes = kind === "resumed" ? Math.min(upload.size, sending.sent * upload.chunkBytes) : 0;
     signal?.throwIfAborted();
-    await sending.save(bytesOf(true), known.clock, (dot) =>
+    const value = bytesOf(true);
+    const saving = sending.save(value, known.clock, (dot) =>
       kind === "queued" ? records.queued(upload, dot, cipher) : undefined,
     );
-    put.onSaved();
-    put.pass();
+    await this.#shownDuring(name, value, saving);
     const displaced = earlier.filter((row) => !device.outbox.has(row));
+    await chunksSaved?.catch(async (error: unknown) => {
+      // A closed store has left the file to the next visit.
+      if (device.isUsable) await sending.withdraw(displaced);
+      throw error;
+    });
+    put.count(false);
+    put.pass();
     let replaced = this.#versionsOf(name, known, cipher);
     let isFinal = false;
     // A cancelled file must leave the outbox at once, or a reload would send it.
@@ -270,6 +306,8 @@ export class FileWrites {
       } catch (error) {
         // A closed store has left the file to the next visit.
         if (!device.isUsable) throw error;
+        // The page must not say "saved" before the call has rejected.
+        put.count(true);
         await sending.withdraw(displaced);
         if (!isFinal && kind !== "resumed" && sending.hasStarted) collector.discard(upload, true);
         throw error;
@@ -277,6 +315,19 @@ export class FileWrites {
         signal?.removeEventListener("abort", withdraw);
       }
     };
+  }
+
+  /** Lists a manifest from the task in which it is handed to the disk, until the outbox shows it. */
+  async #shownDuring(name: string, value: Uint8Array, saving: Promise<void>): Promise<void> {
+    this.#previews.set(
+      name,
+      saving.catch(() => undefined),
+    );
+    const hide = this.#bucket.host.preview(this.#bucket.keyOf(name), value);
+    await saving.finally(() => {
+      this.#previews.delete(name);
+      hide();
+    });
   }
 
   async #putDirectly(put: Put): Promise<Written> {

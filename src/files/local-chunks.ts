@@ -72,6 +72,11 @@ export class LocalChunks {
 
   async save(index: number, chunk: Bytes): Promise<void> {
     await this.admit();
+    await this.write(index, chunk);
+  }
+
+  /** Hands the chunk to the disk in this task, before `admit` has made room. */
+  async write(index: number, chunk: Bytes): Promise<void> {
     await this.#files.put(this.file, index, this.#cipher.seal(this.file.prefix + index, chunk)).catch(this.#explain);
   }
 

@@ -106,8 +106,14 @@ export class FileDelivery {
 
   /** Claims a file for `work`, even if it is being sent. */
   async sending<Result>(file: DeviceFile, work: (sending: FileSending) => Promise<Result>): Promise<Result> {
+    const { device } = this;
     await this.#claims.get(file.prefix)?.end();
-    const sending = new FileSending(this.#host, this.device, file, await this.device.files.progressOf(file));
+    const sending = new FileSending(
+      this.#host,
+      device,
+      file,
+      device.hasEntryFor(file) ? await device.files.progressOf(file) : undefined,
+    );
     void this.#claims.get(file.prefix)?.end();
     this.#claims.set(file.prefix, sending);
     try {

@@ -9,7 +9,7 @@
 import { OverloadedError, StorageError } from "../base/errors.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
-import { type Clock, type Dot, descends } from "../core/replica/dvvset.ts";
+import { type Clock, type Dot, covers, descends } from "../core/replica/dvvset.ts";
 import { isAbsence, pause } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import { type DeviceFile, LEASE_MS, type Progress } from "./device-files.ts";
@@ -72,6 +72,12 @@ export class FileSending {
     return this.entry?.isStored === false ? this.entry : undefined;
   }
 
+  /** The entry, unless a later write in flight has seen it. Under a new dot, the file would outlive that write. */
+  get #changeable(): Row | undefined {
+    const [row, rows] = [this.#row, this.#device.outbox.rowsOf(this.file.key)];
+    return row && rows.some((other) => other !== row && covers(other.clock, dotOf(row))) ? undefined : row;
+  }
+
   /** Resolves with undefined if the work ends because the file cannot be sent now, or is no longer this claim's. */
   unlessPaused<Result>(work: Promise<Result>): Promise<Result | undefined> {
     return work.catch((error: unknown) => {
@@ -94,7 +100,7 @@ export class FileSending {
 
   /** Makes the manifest also replace the versions that a read has found. */
   widen(seen: Clock): void {
-    const row = this.#row;
+    const row = this.#changeable;
     if (row === undefined || descends(row.clock, seen)) return;
     const others = seen.filter(({ actor }) => actor !== row.write!.actor);
     this.#device.outbox.amend(row, widened(row, others));
@@ -102,7 +108,7 @@ export class FileSending {
 
   /** Changes the manifest. */
   async rewrite(value: Uint8Array): Promise<void> {
-    const row = this.#row;
+    const row = this.#changeable;
     if (row === undefined) return;
     this.#device.outbox.amend(row, { ...this.#rowOf(value, row.clock), file: row.file! });
     await this.#device.flush();

@@ -23,11 +23,11 @@ export interface ExtensionHost {
   /** Undefined unless the store is a guest. */
   guest(): GuestHost | undefined;
   /** Keeps writes on the device that are sent only if the page closes before it ends them. */
-  drafts(): Pick<Drafts, "begin" | "end">;
+  drafts(): Pick<Drafts, "begin" | "keep" | "end">;
   /** The unsent and cached files on the device. */
   files(): FileDelivery;
   /** Shows a stored value in this page's live values and lists, until the result is called. */
-  preview(key: Key, value: Uint8Array): () => void;
+  preview(key: Key, value: Uint8Array | null): () => void;
   /** Aborts when the store is closed permanently. */
   readonly over: AbortSignal;
   /** "linked": a peer has become reachable. "doubted": this node or a member has lost its link to the given node. */

@@ -38,18 +38,18 @@ export function withoutRoom(store: Store): void {
 
 /** A Blob whose reads stop at a chunk of a direct upload, like those of a suspended tab, until `resume` is called. */
 export function suspendedAt(blob: Blob, offset: number): { blob: Blob; stopped: Promise<void>; resume: () => void } {
-  const read = new Set<number>();
+  const reads = new Map<number, number>();
   let [stop, resume] = [(): void => undefined, (): void => undefined];
   const stopped = new Promise<void>((resolve) => (stop = resolve));
   const resumed = new Promise<void>((resolve) => (resume = resolve));
   const slice = (start: number, end: number) => ({
     async arrayBuffer() {
-      // The first read of each chunk is for the digest.
-      if (read.has(start) && start >= offset) {
+      // A small file is read once for the device, which declines it, and once for the digest.
+      reads.set(start, (reads.get(start) ?? 0) + 1);
+      if (reads.get(start)! > 2 && start >= offset) {
         stop();
         await resumed;
       }
-      read.add(start);
       return blob.slice(start, end).arrayBuffer();
     },
   });
