@@ -75,10 +75,10 @@ export class StoreChannels {
       drafts: () => buckets().drafts,
       files: () => buckets().files,
       preview(key, value) {
-        const [{ followed, newOperation }, author] = [buckets(), host.guest()?.person];
-        const end = followed.writes(key, {
+        const author = host.guest()?.person;
+        const end = buckets().followed.writes(key, {
           value,
-          operation: newOperation(),
+          operation: buckets().newOperation(),
           at: host.wall(),
           ...(author && { author }),
         });
