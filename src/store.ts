@@ -624,7 +624,7 @@ export class TabringStore implements Store {
       this.#canary?.stop();
       this.#buckets.device.close(this.#departure !== undefined);
       await Promise.all([
-        this.#personal.close(),
+        this.#personal.close(this.#departure !== undefined),
         this.#driver.close(),
         this.#parts.guest?.stop(),
         this.#spares?.then((spares) => spares?.close()),

@@ -376,6 +376,14 @@ describe("the cache", () => {
     expect(await savedChunks()).toEqual([]);
   });
 
+  test("goes when its member leaves", async () => {
+    await open("member");
+    await at(WRITER).put("x", NEW);
+    await cluster.stores[WRITER]!.leave();
+    await cluster.stores[WRITER]!.close();
+    expect(await savedChunks()).toEqual([]);
+  });
+
   test("is dropped when the disk is full, before a write fails, and unsent files stay", async () => {
     await open("light client");
     await at(WRITER).put("cached", OLD);
