@@ -111,9 +111,9 @@ const Context = createContext<Provided | undefined>(undefined);
 /**
  * Opens a store for its descendants, and closes it once they have unmounted and their edits are saved. The store stays
  * open across StrictMode, hot reloading, Suspense and a hidden `<Activity>`. Changing `user`, `cluster`, `secret`,
- * `light`, `seal` or a `grant` string opens a new store; the other options are read only when a store opens. If you pass
- * `store` instead of `options`, the provider uses that store and never closes it. The children are mounted anew for
- * another cluster, link or user, so that none of their state carries over.
+ * `light`, `seal` or a `grant` string opens a new store; the other options are read only when a store opens. If you
+ * pass `store` instead of `options`, the provider uses that store and never closes it. The children are mounted anew
+ * for another cluster, link or user, so that none of their state carries over.
  *
  * Throws errors from `openStore` to the nearest error boundary, and an `InvalidArgumentError` for a misspelt prop.
  *

@@ -685,7 +685,8 @@ export class TabringStore implements Store {
     if (state === "starting") throw new NotReadyError(`${reason} Nothing was sent. Wait for \`ready()\`, then retry.`);
     if (state !== undefined)
       throw new NotReadyError(
-        `This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}. Nothing was sent. Open the store again.`,
+        `This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}. ` +
+          "Nothing was sent. Open the store again.",
       );
   }
 

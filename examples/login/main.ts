@@ -1,6 +1,6 @@
 import { AccessError, openStore, type Store, TabringError, UnsentWritesError } from "tabring";
 import { showError } from "../page.ts";
-import serviceWorker from "./service-worker.ts?worker&url";
+import serviceWorker from "./offline-worker.ts?worker&url";
 
 async function fetchJson<Result>(path: string): Promise<Result> {
   const response = await fetch(path, { signal: AbortSignal.timeout(5_000) });

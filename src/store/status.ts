@@ -175,6 +175,7 @@ export function statusOf(
     // A member that has just joined or returned holds its partitions before it may answer reads of them.
     if (node.phase === "joining")
       return ["joining", "This node is comparing its data with other replicas before it serves reads."];
+    if (isLight && keepers.length === 1) return ["online", "The cluster's one member is reachable."];
     return [
       "online",
       keepers.length === 1 ? "This is the only node in the cluster." : `All ${keepers.length} nodes are reachable.`,

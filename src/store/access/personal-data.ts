@@ -2,9 +2,9 @@
  * Stands between a store's `Device` and the disk that it shares with the other tabs of its person. It decides when the
  * store may use that disk, and implements `Store.signOut`.
  *
- * The tab that signs out checks the outbox, notifies the other tabs, and deletes the person's entries. There is no lock,
- * so another tab may write until the notice arrives. That tab then deletes what it has written. Outbox entries are
- * deleted only with `discardUnsent`, so a write that races with the check is sent when its person returns.
+ * The tab that signs out checks the outbox, notifies the other tabs, and deletes the person's entries. There is no
+ * lock, so another tab may write until the notice arrives. That tab then deletes what it has written. Outbox entries
+ * are deleted only with `discardUnsent`, so a write that races with the check is sent when its person returns.
  */
 
 import type { SignOutOptions } from "../../api.ts";

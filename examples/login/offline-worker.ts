@@ -1,4 +1,4 @@
-/** Lets the page load offline. It answers from the network if it can, and otherwise with the last response. */
+/** A service worker that lets the page load offline. It tries the network, and otherwise gives the last response. */
 
 const CACHE = "plans";
 const NETWORK_MS = 2_000;
