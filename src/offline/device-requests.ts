@@ -138,7 +138,7 @@ export class DeviceRequests {
     const [host, device, delivery, { key }] = [this.#host, this.#device, this.#delivery, draft];
     const { write, row } = this.#drafts.commit(draft, given, options.conditions ?? {});
     const isUnchecked = needsRead(row) && options.isChecked !== true;
-    if (device.contact.isCutOff || isUnchecked || delivery.isWaiting(key))
+    if (device.contact.isCutOff || isUnchecked || delivery.isWaiting(key) || this.#isReplaced(row))
       return this.#queue(row, draft, options.endsAt, false);
     const sent = this.#drafts.markSent(draft, row);
     const endsAt = options.endsAt - Math.min(SAVING_MS, (options.endsAt - host.now()) / 4);
@@ -166,7 +166,7 @@ export class DeviceRequests {
     const stored = cache.get(key).siblings.find((sibling) => sibling.operation === operation);
     if (stored !== undefined && !isSameValue(stored.value, row.write!.value)) throw new OperationReusedError(operation);
     // If a node already has this write, do not queue it: under a second dot it could reappear after being replaced.
-    if (stored !== undefined) this.#drafts.withdraw(draft);
+    if (stored !== undefined || this.#isReplaced(row)) this.#drafts.withdraw(draft);
     else {
       const saving = outbox.queue(this.#guesses.toQueue(row, draft), wasSent);
       await within(this.#host, endsAt, saving, "the device's disk", true);
@@ -174,6 +174,17 @@ export class DeviceRequests {
     const clock = stored === undefined ? row.clock : row.write!.context;
     const siblings = outbox.over(key, cache.get(key), this.#device.rowsToRead(key)).siblings.length;
     return { ...this.#resultOf(key, { clock, siblings, report: this.#unanswered() }), reached: false, local: true };
+  }
+
+  /**
+   * Whether another tab has shown this entry and replaced it. The entry must then not be sent: members drop a dot that
+   * they have not seen from a guest's context, so it would come back beside the write that replaced it.
+   */
+  #isReplaced(row: Row): boolean {
+    const { outbox, cache } = this.#device;
+    if (row.write === undefined || outbox.has(row)) return false;
+    const { clock, siblings } = outbox.over(row.key, cache.get(row.key), this.#device.rowsToRead(row.key));
+    return covers(clock, dotOf(row)) && siblings.every(({ operation }) => operation !== row.operation);
   }
 
   /** Caches a write that a node has stored, and keeps an outbox entry for it until it reaches its quorum. */

@@ -163,3 +163,18 @@ test("a write is refused if its login now issues a role that does not allow it",
   await reconnect(60_000);
   expect(backlog(again)).toEqual({ waiting: 0, refused: 1 });
 });
+
+test("a write in flight that another tab has shown and deleted does not come back", async () => {
+  const { ada, member, cluster, grant, reconnect } = await guestRoom();
+  const other = await cluster.add({ grant, sameBrowserAs: 1 });
+  const shown = subscribed(notes(other).live());
+  await cluster.pass(1_000);
+  cluster.cut([0], [1, 2]);
+  // This write reads first, so it is still a draft when the other tab replaces it.
+  const writing = notes(ada).put("a", "tea");
+  await cluster.pass(200);
+  expect(shown.current).toMatchObject([{ value: "tea" }]);
+  await Promise.all([notes(other).delete("a"), writing]);
+  await reconnect();
+  expect([await valuesAt(member), backlog(ada)]).toEqual([[], NONE]);
+});
