@@ -370,6 +370,17 @@ export class OutboxFullError extends TabringError {
   }
 }
 
+/** Reported by the event `undeliverable`: an offline `create` was dropped, because the key already had a value. */
+export class KeyExistsError extends TabringError {
+  constructor(key: string) {
+    super(
+      "key-exists",
+      `${JSON.stringify(key)} was created offline, but it already existed. The existing value is unchanged, and the ` +
+        "offline value was dropped. Use `update` or `put` to change the key.",
+    );
+  }
+}
+
 /** `signOut` would have lost writes that are only on this device. Nothing was changed, and the store is still open. */
 export class UnsentWritesError extends TabringError {
   /** The number of writes that are waiting to be sent, as in `unspread`. */

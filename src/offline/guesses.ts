@@ -12,7 +12,7 @@
  * Limit: a page remembers CHANGES_MAX changes of one key.
  */
 
-import { TabringError } from "../base/errors.ts";
+import { KeyExistsError } from "../base/errors.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { type Clock, type Dot, type DvvSet, type Sibling, covers, joinClocks, sync } from "../core/replica/dvvset.ts";
@@ -98,7 +98,7 @@ export class Guesses {
     if (row.guess === "initial-merged") {
       outbox.withdraw(row);
       if (!real.siblings.some(({ operation }) => operation === row.operation))
-        this.#host.undeliverable(row.key, keyExists(row.key));
+        this.#host.undeliverable(row.key, new KeyExistsError(row.key));
       return;
     }
     const again = row.guess === "change" ? this.#computedAgain(row, real) : undefined;
@@ -142,12 +142,4 @@ function clockWithout({ clock }: DvvSet, siblings: readonly Sibling[]): Clock {
     const lowest = Math.min(counter + 1, ...spared.flatMap((dot) => (dot.actor === actor ? dot.counter : [])));
     return lowest > 1 ? [{ actor, counter: lowest - 1 }] : [];
   });
-}
-
-function keyExists(key: Key): TabringError {
-  return new TabringError(
-    "key-exists",
-    `${JSON.stringify(key)} was created offline, but it already existed. The existing value is unchanged, and the ` +
-      "offline value was dropped. Use `update` or `put` to change the key.",
-  );
 }

@@ -174,7 +174,7 @@ test("a write in flight that another tab has shown and deleted does not come bac
   const writing = notes(ada).put("a", "tea");
   await cluster.pass(200);
   expect(shown.current).toMatchObject([{ value: "tea" }]);
-  await Promise.all([notes(other).delete("a"), writing]);
+  await Promise.all([notes(other).delete("a", { timeoutMs: 400 }), writing]);
   await reconnect();
   expect([await valuesAt(member), backlog(ada)]).toEqual([[], NONE]);
 });
