@@ -83,8 +83,8 @@ export interface BucketOptions<Value> {
    *   is ready.
    *
    * With "keep", a store with a `cache` saves each write in its outbox first. If no node replies, it reads from the
-   * cache, leaves writes in the outbox, and sets `local` in the result. It never does so if the call or the bucket object specifies `r` or `w`, or if `pr`, `pw` or
-   * `dw` is above 0.
+   * cache, leaves writes in the outbox, and sets `local` in the result. It never does so if the call or the bucket
+   * object specifies `r` or `w`, or if `pr`, `pw` or `dw` is above 0.
    */
   readonly offline?: "fail" | "keep";
   /**
@@ -170,8 +170,8 @@ export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
 /** The result of a write to a bucket. */
 export interface BucketPutResult extends PutResult {
   /**
-   * False if the write has not reached its quorum yet. {@link Store.unspread} counts such writes. If a server that keeps
-   * a copy is the only member, its acknowledgement is the quorum, unless the call or the bucket sets `w`.
+   * False if the write has not reached its quorum yet. {@link Store.unspread} counts such writes. If a server that
+   * keeps a copy is the only member, its acknowledgement is the quorum, unless the call or the bucket sets `w`.
    */
   readonly reached: boolean;
   /** True if no node has acknowledged the write. The write is saved in this device's outbox. */
@@ -273,8 +273,8 @@ export interface Bucket<Value, Input = Value> {
    * read. The value keeps its expiry time unless you pass `expiresMs`.
    *
    * In a bucket that works offline, `change` first runs at the call, on the value that the device knows, so that the
-   * result is shown and saved at once. It runs again if the nodes have another value. If the device did not know the key
-   * at all, that can happen after the call has resolved with `local`.
+   * result is shown and saved at once. It runs again if the nodes have another value. If the device did not know the
+   * key at all, that can happen after the call has resolved with `local`.
    *
    * Updates of one key are serialized across all tabs of a browser. If another device writes in between and `conflicts`
    * is "newest", `change` runs again on that device's value. To count on many devices concurrently, use a counter from

@@ -245,7 +245,7 @@ test("another tab shows an unsent file, and sends it when the writer has closed"
   await expectFile(at(0).get("x"), NEW);
 });
 
-test("a cancelled put leaves the outbox, has its chunks collected, and brings back the unsent file before it", async () => {
+test("a cancelled put leaves the outbox, is collected, and brings back the unsent file before it", async () => {
   await open("guest");
   const cancelAt = async (name: string, bytes: number) => {
     const cancel = new AbortController();
@@ -266,7 +266,7 @@ test("a cancelled put leaves the outbox, has its chunks collected, and brings ba
   expect([(await chunkKeys()).length, (await savedChunks()).length, unspread()]).toEqual([3, 3, 0]);
 });
 
-test("a file whose chunks are refused is one refused write, keeps the earlier content, and can be retried", async () => {
+test("a file with refused chunks is one refused write, keeps the earlier content, and can be retried", async () => {
   await open("guest");
   const writer = cluster.stores[WRITER]!;
   await at(WRITER).put("x", OLD);

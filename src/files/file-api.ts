@@ -127,8 +127,9 @@ export interface Files {
    */
   put(name: string, blob: Blob, options?: TransferOptions): Promise<FilePutResult>;
   /**
-   * Reads a file from the device or from nodes, and verifies it. Resolves with undefined if there is no such file or version. Rejects with a
-   * `MissingChunkError` or a `CorruptChunkError` rather than return anything but the complete content of one put.
+   * Reads a file from the device or from nodes, and verifies it. Resolves with undefined if there is no such file or
+   * version. Rejects with a `MissingChunkError` or a `CorruptChunkError` rather than return anything but the complete
+   * content of one put.
    *
    * ```ts
    * const file = await files(store, "photos").get("a.txt");

@@ -87,7 +87,8 @@ export class LocalChunks {
 
   readonly #explain = (error: unknown): never => {
     throw new StorageError(
-      `No node is reachable, and this device could not save the file ${JSON.stringify(this.#name)} (${String(error)}). ` +
+      `No node is reachable, and this device could not save the file ${JSON.stringify(this.#name)} ` +
+        `(${String(error)}). ` +
         "The name keeps its earlier content. Free disk space or allow this site to store data, then retry.",
     );
   };

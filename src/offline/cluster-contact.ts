@@ -93,7 +93,8 @@ export class ClusterContact {
 
   /**
    * The number of copies that a write requires. A keeping server is a copy off every device, so with one in the ring
-   * the cluster's default asks for no more copies than the ring can make. A `w` of the call or the bucket stays as it is.
+   * the cluster's default asks for no more copies than the ring can make. A `w` of the call or the bucket stays as it
+   * is.
    */
   writersOf(key: Key, w: number | undefined): number {
     const { view } = this;

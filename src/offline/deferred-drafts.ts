@@ -1,7 +1,7 @@
 /**
  * Spares the disk the drafts of a busy page on a fast link. Saving a draft and deleting it a moment later costs as much
- * as the write itself. So during a stream of quick acknowledgements, such as an import, a new draft is saved only if its
- * call is still in flight after one or two ticks. Writes at a person's pace, and on a slow link, are saved at once.
+ * as the write itself. So during a stream of quick acknowledgements, such as an import, a new draft is saved only if
+ * its call is still in flight after one or two ticks. Writes at a person's pace, and on a slow link, are saved at once.
  */
 
 import type { Millis } from "../core/protocol/identifiers.ts";

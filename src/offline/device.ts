@@ -165,7 +165,9 @@ export class Device {
     return { set, isLocal: !equal(set, confirmed), stored: known, isCached: !equal(known, confirmed) };
   }
 
-  /** The key's entries, without those of this tab's calls in flight. A read does not see a write that is called later. */
+  /**
+   * The key's entries, without those of this tab's calls in flight. A read does not see a write that is called later.
+   */
   rowsToRead(key: Key): Row[] {
     const { holds } = this.outbox;
     return this.outbox.rowsOf(key).filter((row) => !holds.isOwn(row) || !holds.isInCall(row));

@@ -240,8 +240,8 @@ export async function replicate(host: RequestHost, device: Device, key: Key, w: 
   const stored = set.siblings.find(({ value }) => value !== null);
   if (stored === undefined)
     throw new StorageError(
-      `Neither this device nor a reachable node has the chunk ${JSON.stringify(key)}. The file was not published, and ` +
-        "its name keeps its earlier content. Put the file again, or delete it.",
+      `Neither this device nor a reachable node has the chunk ${JSON.stringify(key)}. The file was not published, ` +
+        "and its name keeps its earlier content. Put the file again, or delete it.",
     );
   const { value, operation, at } = stored;
   const write = { value, operation, at, context: [], w, siblingsMax: 0 };

@@ -107,7 +107,9 @@ export class Guesses {
     outbox.amend(row, again ?? { ...plain, guess: "conflict", at });
   }
 
-  /** Runs the changes of a guess on the real record. Undefined if this page does not have them, or one of them throws. */
+  /**
+   * Runs the changes of a guess on the real record. Undefined if this page does not have them, or one of them throws.
+   */
   #computedAgain(row: Row, real: DvvSet): Row | undefined {
     const changes: Change[] = [];
     for (let change = this.#changes.get(row); change !== undefined; change = change.before) changes.unshift(change);

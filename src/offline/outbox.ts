@@ -1,8 +1,8 @@
 /**
  * This browser's writes that have not reached their quorum; `outbox-row.ts` describes the entries.
  *
- * A later write replaces any entry that it has seen, so a key that is edited repeatedly has only one entry. The entry of
- * a call that is still in flight replaces none yet, because the call may fail.
+ * A later write replaces any entry that it has seen, so a key that is edited repeatedly has only one entry. The entry
+ * of a call that is still in flight replaces none yet, because the call may fail.
  *
  * A guest's refused entry keeps its name on disk, so that one atomic write marks it. It counts toward the limits, but
  * is neither shown nor sent.

@@ -1,7 +1,7 @@
 /**
  * What a mergeable type can tell `update` about its changes, which may run more than once: first on what the device
- * knows, and again if the nodes have something else. The symbols are registered, because the store and the type may come
- * from different bundles.
+ * knows, and again if the nodes have something else. The symbols are registered, because the store and the type may
+ * come from different bundles.
  */
 
 /** True on a change function whose result merges correctly with any value, so that it is never a guess. */

@@ -105,7 +105,7 @@ test("a draft includes the received change that it builds on, if the store lacks
   expect(await storedText(server)).toBe("last words!");
 });
 
-test("two providers of one Y.Doc do not take each other's drafts for stored content, or for the generation", async () => {
+test("providers of one Y.Doc take neither content nor the generation from each other's drafts", async () => {
   const { cluster, server, page } = await serverAnd("light client");
   await deleteDocument(server, "notes");
   const doc = new Y.Doc();

@@ -14,8 +14,8 @@
  * `light-hello`. The digest is repeated until one of them arrives.
  *
  * Any message may be lost, duplicated or delayed. Merging tolerates this, and the next round starts afresh. Limits:
- * MEMBERS_MAX and BUCKETS_MAX entries; one round every `gossipMs`, and one more with an unidentified peer; one burst per
- * EAGER_MS after changes; one round per EAGER_MS with peers whose messages show a different ring.
+ * MEMBERS_MAX and BUCKETS_MAX entries; one round every `gossipMs`, and one more with an unidentified peer; one burst
+ * per EAGER_MS after changes; one round per EAGER_MS with peers whose messages show a different ring.
  */
 
 import { type BucketEntry, MERGE_MARK, mergeBuckets, nextMergeMark } from "./buckets.ts";

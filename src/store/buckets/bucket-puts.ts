@@ -1,4 +1,6 @@
-/** `Bucket.put` and `Bucket.delete`: finds the context for a write whose caller passed none, and orders a key's writes. */
+/**
+ * `Bucket.put` and `Bucket.delete`: finds the context for a write whose caller passed none, and orders a key's writes.
+ */
 
 import type { BucketPutResult, Context } from "../../api.ts";
 import { QuorumError } from "../../base/errors.ts";

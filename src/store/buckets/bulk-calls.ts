@@ -1,6 +1,7 @@
 /**
  * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, at most REQUESTS_MAX at a time per call. They
- * are not atomic. All writes of a call are on the device before its first request starts. After a failure no further request starts, and the error gives the outcome for every key.
+ * are not atomic. All writes of a call are on the device before its first request starts. After a failure no further
+ * request starts, and the error gives the outcome for every key.
  */
 
 import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../api.ts";

@@ -28,7 +28,10 @@ interface Attempt<Value> {
   readonly options: Write;
 }
 
-/** One call of `update`. Its change first runs on what the device knows, and again only if the record turns out to differ. */
+/**
+ * One call of `update`. Its change first runs on what the device knows, and again only if the record turns out to
+ * differ.
+ */
 export class Update<Value> {
   readonly #steps: BucketSteps<Value>;
   readonly #change: Change<Value>;
@@ -150,7 +153,8 @@ export class Update<Value> {
       context: found.context,
       // The value keeps its deadline unless the caller gives `expiresMs`.
       deadline,
-      // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces none.
+      // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
+      // none.
       ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),
       ...(isGuess && { conditions: { guess: "change" } }),
     };
