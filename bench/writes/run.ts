@@ -2,7 +2,7 @@
  * Compares the writes of a default bucket, with its cache and outbox, between this checkout and another. Each checkout
  * has its own keeping server and its own browser, with a member, a light client and a guest. They take short turns.
  *
- *     npm run bench:writes -- --against <checkout> [--only <regular expression>] [--turns 4] [--profile]
+ *     npm run bench:writes -- --against <checkout> [--only <regexp>] [--turns 4] [--ms 250] [--profile]
  */
 
 import { fork } from "node:child_process";
@@ -23,7 +23,6 @@ import type { Links } from "./server.ts";
 
 const ROLES = ["member", "light client", "guest"] as const;
 const WORKLOADS: readonly Workload[] = ["put of a new key", "put of a known key", "update", "putMany"];
-const TURN_MS = 250;
 /** Long enough for the device to write what it has put off. */
 const SETTLE_MS = 300;
 const PROFILE_MS = 3_000;
@@ -34,10 +33,13 @@ type Side = Awaited<ReturnType<typeof openSide>>;
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const text = { type: "string" } as const;
-const { values } = parseArgs({ options: { against: text, only: text, turns: text, profile: { type: "boolean" } } });
-const turns = Number(values.turns ?? 4);
+const { values } = parseArgs({
+  options: { against: text, only: text, turns: text, ms: text, profile: { type: "boolean" } },
+});
+const [turns, turnMs] = [Number(values.turns ?? 4), Number(values.ms ?? 250)];
 if (values.against === undefined) throw new Error("--against must name another checkout, with its packages installed.");
-if (!Number.isInteger(turns) || turns < 1) throw new Error("--turns must be a whole number, at least 1.");
+if (![turns, turnMs].every((given) => Number.isInteger(given) && given > 0))
+  throw new Error("--turns and --ms must be whole numbers, at least 1.");
 
 const titleOf = ({ role, workload, inFlight }: Case): string => `${role}, ${workload}, ${inFlight}`;
 const cases = ROLES.flatMap((role) =>
@@ -84,7 +86,7 @@ async function openSide(scope: Scope, checkout: string) {
   const serverSeconds = (): Promise<number> => (server.send("cpu"), reply<number>());
   const pageOf = ({ role }: Case) => tabs.pages[ROLES.indexOf(role)]!;
   return {
-    turn: (given: Case, ms = TURN_MS) =>
+    turn: (given: Case, ms = turnMs) =>
       pageOf(given).evaluate((of) => writes.turn(of.workload, of.inFlight, of.ms), { ...given, ms }),
     profile: (given: Case, work: () => Promise<unknown>) => profile(pageOf(given), tabs.builtFolder, work),
     /** The CPU time of the browser's processes and the server. */
