@@ -9,6 +9,8 @@ import { type Content, chunkCount } from "./formats.ts";
 import { forEachChunk } from "./transfer-slots.ts";
 
 export const HASH_BYTES = 32;
+/** Up to this size, hashing takes less time than a busy page needs to get to the result of `crypto.subtle`. */
+const SYNC_BYTES_MAX = 16_384;
 /** A chunk may wait behind the other chunks in flight, on a link as slow as a phone's. */
 const CHUNK_TIMEOUT_MS = 20_000;
 
@@ -30,7 +32,9 @@ export interface Found {
 export async function hashOf(bytes: Bytes): Promise<Uint8Array> {
   // Pages on plain HTTP have no `crypto.subtle`, which is several times faster.
   const subtle = (globalThis.crypto as Partial<Crypto> | undefined)?.subtle;
-  return subtle === undefined ? sha256(bytes) : new Uint8Array(await subtle.digest("SHA-256", bytes));
+  return subtle === undefined || bytes.length <= SYNC_BYTES_MAX
+    ? sha256(bytes)
+    : new Uint8Array(await subtle.digest("SHA-256", bytes));
 }
 
 export async function digestOf(hashes: Bytes): Promise<string> {

@@ -136,19 +136,22 @@ describe.each(KINDS)("a %s", (kind) => {
   });
 });
 
-test("a file survives a reload in the task in which it is first listed", async () => {
+test("a small file is listed at once, and survives a reload as soon as its Blob has been read", async () => {
   await open("guest");
   await goOffline();
+  const shown = at(WRITER).live("x");
+  shown.subscribe(ignore);
   const disk = diskOf(cluster.stores[WRITER]!);
   const write = disk.write.bind(disk);
-  // Like IndexedDB, the disk completes a write in a later task.
-  vi.spyOn(disk, "write").mockImplementation((...given) => write(...given).then(() => cluster.pass(1)));
-  at(WRITER).put("x", NEW).catch(ignore);
-  await new Promise((resolve) =>
-    at(WRITER)
-      .live("x")
-      .subscribe((file) => file && resolve(cluster.stores[WRITER]!.close())),
-  );
+  // The page closes before the disk has answered anything.
+  const never = () => new Promise<never>(ignore);
+  vi.spyOn(disk, "read").mockImplementation(never);
+  const writes = vi.spyOn(disk, "write").mockImplementation((...given) => write(...given).then(never));
+  const [blob, sizes] = [NEW.slice(), new Set<unknown>()];
+  vi.spyOn(blob, "slice").mockImplementation((...range) => (sizes.add(shown.current?.size), NEW.slice(...range)));
+  at(WRITER).put("x", blob).catch(ignore);
+  await until(() => writes.mock.calls.some(([entries]) => entries.some(([name]) => name.includes("outbox-file/"))));
+  expect([...sizes]).toEqual([NEW.size]);
   await cluster.restart(WRITER);
   await goOnline();
   await expectFile(at(0).get("x"), NEW);

@@ -24,7 +24,7 @@ import { FileUpload, type UploadParts } from "./upload.ts";
 
 /** The errors with which the device declines a file. */
 const NO_ROOM = new Set<unknown>(["storage", "outbox-full", "file-too-large"]);
-/** Up to this size, a put does not wait for the disk before it lists the file, and so keeps all chunks in memory. */
+/** Up to this size, a put lists the file at once, and hands it to the disk as soon as it has read the Blob. */
 const SMALL_BYTES = 2 ** 20;
 
 /** What a write starts from. */
@@ -171,7 +171,8 @@ export class FileWrites {
     const bucket = this.#bucket;
     const [key, delivery] = [bucket.keyOf(name), bucket.host.files()];
     this.#assertAllowed(name);
-    const [cipher, known] = await Promise.all([bucket.cipher(), delivery.known(key)]);
+    const cipher = await bucket.cipher();
+    const known = delivery.known(key);
     this.#versionsOf(name, known, cipher);
     // An earlier call must not find, and then replace, what this call writes. So nothing is sent until its read ends.
     const reading = Promise.all([this.#readings.get(name), fastForward(bucket.store, delivery.read(key))]);
@@ -194,6 +195,9 @@ export class FileWrites {
     const local = new LocalChunks(bucket, start.cipher, named);
     const delivery = bucket.host.files();
     let isSaved = false;
+    const unhashed = this.#manifestOf(put, { ...named, digest: "" }, true);
+    const value = start.cipher.seal(local.file.key, MANIFEST.encode(unhashed));
+    const hide = size <= SMALL_BYTES ? this.#preview(name, value) : undefined;
     try {
       return await delivery.sending(local.file, async (sending) => {
         const small: Bytes[] = [];
@@ -214,17 +218,19 @@ export class FileWrites {
           writing,
         );
         isSaved = true;
+        hide?.();
         return send();
       });
     } catch (error) {
       if (!isSaved && delivery.device.isUsable && NO_ROOM.has(codeOf(error)) && !bucket.isCutOff) return undefined;
       throw error;
     } finally {
+      hide?.();
       // A later call may have replaced the file, and could not drop it while it was being sent.
-      const isCurrent = () =>
-        delivery
-          .known(local.file.key)
-          .then((set) => this.#versionsOf(name, set, start.cipher).some(({ manifest }) => manifest.id === named.id));
+      const isCurrent = async () =>
+        this.#versionsOf(name, delivery.known(local.file.key), start.cipher).some(
+          ({ manifest }) => manifest.id === named.id,
+        );
       if (!(await isCurrent().catch(() => false))) await local.drop();
     }
   }
@@ -260,11 +266,9 @@ export class FileWrites {
     const earlier = device.outbox.rowsOf(key).filter((row) => !device.outbox.holds.isInCall(row));
     const resumedBytes = kind === "resumed" ? Math.min(upload.size, sending.sent * upload.chunkBytes) : 0;
     signal?.throwIfAborted();
-    const value = bytesOf(true);
-    const saving = sending.save(value, known.clock, (dot) =>
+    await sending.save(bytesOf(true), known.clock, (dot) =>
       kind === "queued" ? records.queued(upload, dot, cipher) : undefined,
     );
-    await this.#shownDuring(name, value, saving);
     const displaced = earlier.filter((row) => !device.outbox.has(row));
     await chunksSaved?.catch(async (error: unknown) => {
       // A closed store has left the file to the next visit.
@@ -317,17 +321,17 @@ export class FileWrites {
     };
   }
 
-  /** Lists a manifest from the task in which it is handed to the disk, until the outbox shows it. */
-  async #shownDuring(name: string, value: Uint8Array, saving: Promise<void>): Promise<void> {
-    this.#previews.set(
-      name,
-      saving.catch(() => undefined),
-    );
-    const hide = this.#bucket.host.preview(this.#bucket.keyOf(name), value);
-    await saving.finally(() => {
-      this.#previews.delete(name);
+  /** Lists a file that is not in the outbox yet, until the result is called. */
+  #preview(name: string, manifest: Uint8Array): () => void {
+    const hide = this.#bucket.host.preview(this.#bucket.keyOf(name), manifest);
+    let end = hide;
+    const ended = new Promise<void>((resolve) => (end = resolve));
+    this.#previews.set(name, ended);
+    return () => {
       hide();
-    });
+      end();
+      if (this.#previews.get(name) === ended) this.#previews.delete(name);
+    };
   }
 
   async #putDirectly(put: Put): Promise<Written> {

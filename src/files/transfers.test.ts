@@ -4,7 +4,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { Store } from "../api.ts";
 import { type FileProgress, files } from "../files.ts";
 import { type TestCluster, testCluster } from "../testing.ts";
-import { CHUNK, blobOf, keysOf, printOf, suspendedAt, withoutRoom } from "./testing/file-world.ts";
+import { CHUNK, blobOf, internalsOf, keysOf, printOf, suspendedAt, withoutRoom } from "./testing/file-world.ts";
 
 let cluster: TestCluster;
 afterEach(async () => {
@@ -238,6 +238,8 @@ test("files restored into a new cluster are intact, survive collection, and are 
   const parts: Uint8Array<ArrayBuffer>[] = [];
   for await (const part of source.stores[1]!.export()) parts.push(new Uint8Array(part));
   cluster = await testCluster(2);
+  // Test clusters draw the same random numbers, so this one would repeat the operation ids of the first.
+  internalsOf(cluster.stores[0]!)[0].parts().random(65_536);
   await cluster.stores[0]!.restore(new Blob(parts));
   expect(await at(1).collect({ ...NOW, force: true })).toMatchObject({ collected: 0, undecided: 0 });
   expect(await at(1).list()).toMatchObject([{ name: "both", conflict: true }, { version }]);

@@ -78,10 +78,9 @@ export class FileDelivery {
     this.#store.assertOpen();
   }
 
-  /** What the device knows of a key, including its outbox entries. Never waits for the network. */
-  async known(key: Key): Promise<DvvSet> {
+  /** What this tab knows of a key, including its outbox entries. */
+  known(key: Key): DvvSet {
     const { device } = this;
-    await device.refresh(key);
     // A delete that has not read its key yet must stay, or the versions that it has to remove would survive.
     const rows = device.outbox.rowsOf(key).filter(({ clearsUntil }) => clearsUntil === undefined);
     return device.outbox.over(key, this.#host.storedOf(key), rows);
