@@ -41,9 +41,13 @@ export function checkShown(history: History, write: Write): void {
     history.fail("shown", `${formatWrite(write)} is not in its page's live value in time`, subject);
 }
 
-/** Either of two writes of the same millisecond may count as the newer. */
-const isRival = (other: Write, write: Write): boolean =>
-  other.visit !== write.visit && other.calledAt === write.calledAt;
+function isRival(other: Write, write: Write): boolean {
+  if (other.visit === write.visit) return false;
+  // An update does not build on another tab's call that may still fail, and a guess then ranks below that call's value.
+  const isInCall = other.visit.browser === write.visit.browser && other.outcome === undefined;
+  // Either of two writes of the same millisecond may count as the newer.
+  return other.calledAt === write.calledAt || (isInCall && write.bases.length > 0 && write.bases[0] === undefined);
+}
 
 export function checkPrivacy(history: History, page: Visit, subject: Subject, tokens: Tokens): void {
   if (subject.owner === undefined || page.person === "secret" || page.person === subject.owner) return;
