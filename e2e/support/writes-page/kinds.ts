@@ -10,6 +10,8 @@ export interface Kind {
   /** Stores what exists before the write. */
   prepare(): Promise<unknown>;
   write(): unknown;
+  /** Whether `write` makes several edits, and resolves after the last one. */
+  readonly isTyping?: boolean;
   /** Subscribes to the page's live list. Resolves, once the list has loaded, with a test for the write's effect. */
   follow(): Promise<() => boolean>;
   /** What the store has now. A key with several versions appears as an array that starts with "siblings". */
@@ -90,6 +92,7 @@ export function kindsOf(store: Store): Record<string, Kind> {
     const open = () => new TabringProvider(store, name, new Y.Doc());
     let editor: TabringProvider | undefined;
     return {
+      isTyping: true,
       expected: isOpen ? "Agenda: tea" : ": tea",
       async prepare() {
         if (!isOpen) return;

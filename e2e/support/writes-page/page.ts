@@ -17,7 +17,10 @@ const writes = {
 
   /** Does not wait for the calls. Resolves with the count of `unspread` at the end of the wait. */
   async startAll(waitMs: number): Promise<number> {
-    for (const [, kind] of kinds) void kind.write();
+    const calls = kinds.map(([, kind]) => ({ call: kind.write(), kind }));
+    // On a busy machine, typing and the browser's reading of a Blob can each take longer than the wait.
+    for (const { call, kind } of calls) if (kind.isTyping) await call;
+    await new Blob(["a"]).arrayBuffer();
     await new Promise((resolve) => setTimeout(resolve, waitMs));
     return store.unspread.current;
   },
