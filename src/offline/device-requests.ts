@@ -136,20 +136,30 @@ export class DeviceRequests {
 
   async #commit(draft: Draft, given: ClientWrite, options: WriteOptions & { readonly endsAt: Millis }) {
     const [host, device, delivery, { key }] = [this.#host, this.#device, this.#delivery, draft];
-    const { write, row } = this.#drafts.commit(draft, given, options.conditions ?? {});
+    const { write, row, coversLater } = this.#drafts.commit(draft, given, options.conditions ?? {});
     const isUnchecked = needsRead(row) && options.isChecked !== true;
     if (device.contact.isCutOff || isUnchecked || delivery.isWaiting(key) || this.#isReplaced(row))
       return this.#queue(row, draft, options.endsAt, false);
     const sent = this.#drafts.markSent(draft, row);
+    if (coversLater) await this.#briefly(device.flush(), options.endsAt);
     const endsAt = options.endsAt - Math.min(SAVING_MS, (options.endsAt - host.now()) / 4);
     const result = await keptPut(host, key, write, { ...options, endsAt }, true).catch((error: unknown) => {
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;
       return unlessAbsence(error);
     });
-    return result === undefined
-      ? this.#queue(sent, draft, options.endsAt, true)
-      : this.#acknowledged(sent, write, result);
+    if (result === undefined) return this.#queue(sent, draft, options.endsAt, true);
+    const acknowledged = this.#acknowledged(sent, write, result);
+    // After a crash, `unspread` must still count a write that only this member's own node has.
+    if (!acknowledged.reached) await this.#briefly(device.draftsSaved(), options.endsAt);
+    return acknowledged;
+  }
+
+  /** Waits for the device's disk, but not for so long that a stuck disk fails the call. */
+  #briefly(saving: Promise<void>, endsAt: Millis): Promise<void> {
+    const now = this.#host.now();
+    const until = now + Math.min(SAVING_MS, (endsAt - now) / 4);
+    return within(this.#host, until, saving, "the device's disk").catch(() => undefined);
   }
 
   /** Waits for a newly opened node's first link, for at most half of the call's remaining time. */
@@ -203,7 +213,7 @@ export class DeviceRequests {
       const { operation, at, value } = write;
       const siblings = [{ dots, operation, at, value, checksum: value === null ? 0 : crc32(value) }];
       const isShownElsewhere = outbox.rowsOf(key).some((row) => outbox.isAnnounced(row));
-      this.#device.wrote(key, { clock, siblings }, isShownElsewhere || !reached);
+      this.#device.wrote(key, { clock, siblings }, isShownElsewhere || !reached, result.siblings);
     }
     if (reached) outbox.settle({ ...sent, clock });
     else outbox.track({ ...(isOwnDot ? asStored(sent) : asStored({ ...sent, clock }, false)), ...this.#origin });

@@ -32,6 +32,7 @@ export class DeviceWriter {
   #isStrict = false;
   /** The transaction that `flushSoon` has started, and whether another must follow it. */
   #soon: "writing" | "due" | undefined;
+  #writingSoon: Promise<void> | undefined;
 
   /** `makeRoom` is called when the disk rejects a required change. It should delete expendable data. */
   constructor(clock: Pick<Clock, "after">, makeRoom: () => void) {
@@ -82,7 +83,14 @@ export class DeviceWriter {
       this.#soon = undefined;
       if (isDue) this.flushSoon();
     };
-    this.flush().then(next, next);
+    this.#writingSoon = this.flush().then(next, next);
+  }
+
+  /** Resolves when the disk has stored or rejected what `flushSoon` has been called for. Starts no transaction. */
+  async flushedSoon(): Promise<void> {
+    const isDue = this.#soon === "due";
+    await this.#writingSoon;
+    if (isDue) await this.#writingSoon;
   }
 
   /** Resolves when all changes so far are on disk. Calls made in the same turn share a transaction. */

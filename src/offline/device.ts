@@ -11,6 +11,7 @@ import { type DvvSet, EMPTY, covers, equal, sync } from "../core/replica/dvvset.
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 import { within } from "../driver/time-limit.ts";
+import { isCommon } from "../store/buckets/versions.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { type DeviceFile, DeviceFiles } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
@@ -135,6 +136,12 @@ export class Device {
     return this.#writer.flush().catch(() => undefined);
   }
 
+  /** Like `flush`, but waits only for the drafts, which are usually on the disk by now. */
+  draftsSaved(): Promise<void> {
+    this.outbox.deferred.saveAll();
+    return this.#writer.flushedSoon();
+  }
+
   /** Records that the cluster was met, along with the settings that a light client needs before it next connects. */
   onStatus(): void {
     if (!this.contact.playsDevice) this.#catchUp();
@@ -194,11 +201,14 @@ export class Device {
 
   /**
    * Caches a write that a node has stored. `hadRow` means that other tabs show the write from its outbox entry, so they
-   * need the cached record once that entry is gone.
+   * need the cached record once that entry is gone. `siblings` is the number of versions that the node has.
    */
-  wrote(key: Key, record: DvvSet, hadRow: boolean): void {
-    if (this.#disk !== undefined)
-      this.cache.set(key, sync(this.cache.get(key), record), { isConfirmed: true, isAnnounced: hadRow });
+  wrote(key: Key, record: DvvSet, hadRow: boolean, siblings = 1): void {
+    if (this.#disk === undefined) return;
+    const known = sync(this.cache.get(key), record);
+    // A guess must not be cached without the real value beside it, or the next offline update would build on it.
+    const isPartial = known.siblings.length < siblings && record.siblings.some(isCommon);
+    this.cache.set(key, isPartial ? EMPTY : known, { isConfirmed: true, isAnnounced: hadRow });
   }
 
   /** Returns the keys with this prefix that are in the cache or the outbox. */

@@ -40,6 +40,8 @@ export interface Draft {
   state: "planned" | "committed" | "rejected";
   /** True once a quorum has answered a read of the key that an earlier call started after this call was made. */
   isRead?: boolean;
+  /** The versions that the write in `row` was computed from. */
+  basis?: Clock;
   /** Set if the call has lost its entry. It stays counted in `unspread` until it ends. */
   uncount?: () => void;
   /** Undefined if the call has planned no write, or the outbox has no room for it. */

@@ -1,9 +1,10 @@
 /** Tests that a write is on the device before it touches the network, and takes effect once. */
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { Bucket, Store } from "../api.ts";
 import { add, conflictsOf, counter, excluding, including, record, setOf } from "../crdt.ts";
 import { newSealKey } from "../open/secret.ts";
+import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const seal = newSealKey();
@@ -207,6 +208,37 @@ test("unspread stays above 0 while drafts are planned again", async () => {
   phone.store.unspread.subscribe((count) => counts.push(count));
   await during(writing);
   expect(counts.indexOf(0)).toBe(counts.length - 1);
+});
+
+test("a change whose key is evicted while it waits for its read does not replace the real value", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await during(tags(phone.store).update("a", including("sea")));
+  await cluster.setOffline(phone, true, 0);
+  const writing = tags(phone.store).update("a", including("sun"));
+  await cluster.pass(10);
+  phone.store[INTERNALS][1].cache.clear();
+  await during(writing);
+  await cluster.setOffline(phone, false);
+  expect((await during(tags(server.store).get("a"))).value).toEqual(new Set(["sea", "sun"]));
+});
+
+test("a write that supersedes later drafts is not sent before the disk has their successors", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await during(tags(phone.store).update("a", including("sea")));
+  await during(tags(server.store).update("a", including("sky")));
+  await cluster.pass(5_000);
+  // The disk completes the transaction with the first drafts, and is slow from then on.
+  const disk = phone.store[INTERNALS][0].parts().device!;
+  const write = disk.write;
+  vi.spyOn(disk, "write")
+    .mockImplementationOnce(write)
+    .mockImplementation(() => new Promise(() => undefined));
+  for (const item of ["sun", "sand"])
+    tags(phone.store)
+      .update("a", including(item))
+      .catch(() => undefined);
+  await cluster.pass(100);
+  expect((await during(tags(server.store).get("a"))).value).toEqual(new Set(["sea", "sky"]));
 });
 
 test("a call that fails takes back its draft, and the calls behind it go on without it", async () => {

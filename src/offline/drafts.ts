@@ -11,12 +11,19 @@ import { OperationReusedError } from "../base/errors.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
-import { type Clock, type DvvSet, covers, joinClocks } from "../core/replica/dvvset.ts";
+import { type Clock, type DvvSet, counterOf, covers, joinClocks } from "../core/replica/dvvset.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Device } from "./device.ts";
 import type { Draft, Planner } from "./draft.ts";
 import { HELD_MS_MAX } from "./holds.ts";
 import { type Conditions, type Row, dotOf, released, rowOf, widened } from "./outbox-row.ts";
+
+interface Committed {
+  readonly write: ClientWrite;
+  readonly row: Row;
+  /** The write supersedes the drafts of later calls, so it must not be sent until the disk has their successors. */
+  readonly coversLater?: boolean;
+}
 
 export class Drafts {
   readonly #host: RequestHost;
@@ -85,7 +92,7 @@ export class Drafts {
   }
 
   /** Makes this the call's write, and returns it with its dot. Its entry is in the outbox if there is room. */
-  commit(draft: Draft, write: ClientWrite, conditions: Conditions): { write: ClientWrite; row: Row } {
+  commit(draft: Draft, write: ClientWrite, conditions: Conditions): Committed {
     const { key, row: drafted } = draft;
     const { outbox, contact } = this.#device;
     const held = this.#heldRow(draft);
@@ -107,12 +114,14 @@ export class Drafts {
       return { write: { ...write, ...row.write, at: row.at, policy, ...(isTaken && { siblingsMax: undefined }) }, row };
     }
     const dotted = this.#withDot(key, { ...write, context: this.#superseding(draft, write.context) });
+    const coversLater = this.#waiting(key).some(({ row }) => row !== undefined && covers(dotted.context, dotOf(row)));
+    draft.basis = write.context;
     const row = this.#rowOf(key, dotted, conditions);
     const isHeld = outbox.hold(row, held ?? earlier);
     if (!isHeld && held !== undefined) outbox.withdraw(held);
     draft.row = isHeld ? row : undefined;
     this.planAgain(key);
-    return { write: dotted, row };
+    return { write: dotted, row, coversLater };
   }
 
   /** Notes the time at which a committed write is first sent, if its entry needs that. Returns the entry. */
@@ -126,7 +135,7 @@ export class Drafts {
   /** Plans the key's waiting calls again, because a write that they were built on has changed. */
   planAgain(key: Key): void {
     const calls = this.#calls.get(key) ?? [];
-    const waiting = calls.filter((draft) => draft.state === "planned" && !this.isTaken(draft, []));
+    const waiting = this.#waiting(key);
     // Each entry is replaced in one step, so that no tab sees an empty outbox in between.
     const outdated = new Set(waiting);
     for (const draft of waiting) {
@@ -178,8 +187,12 @@ export class Drafts {
   #superseding(draft: Draft, context: Clock): Clock {
     if (draft.row === undefined) return context;
     const { actor } = dotOf(draft.row);
-    const later = this.#calls.get(draft.key)!.filter((other) => other.state === "planned" && !this.isTaken(other, []));
-    const dots = [draft, ...later].flatMap(({ row }) => (row?.write!.actor === actor ? [dotOf(row)] : []));
+    // A dot covers all earlier dots of its actor. If the write has not seen the one that the draft was built on, as
+    // after an eviction, it must take a new actor instead.
+    if (counterOf(context, actor) < counterOf(draft.basis ?? [], actor)) return context;
+    const dots = [draft, ...this.#waiting(draft.key)].flatMap(({ row }) =>
+      row?.write!.actor === actor ? [dotOf(row)] : [],
+    );
     return dots.reduce((clock, dot) => joinClocks(clock, [dot]), context);
   }
 
@@ -206,7 +219,8 @@ export class Drafts {
     outbox.withdraw(former);
   }
 
-  #planned({ key, planner, at, row: former }: Draft, earlier: readonly Row[]): Row | undefined {
+  #planned(draft: Draft, earlier: readonly Row[]): Row | undefined {
+    const { key, planner, at, row: former } = draft;
     const device = this.#device;
     if (planner === undefined) return undefined;
     const base = device.baseOf(key, this.#storedOf(key), new Set(earlier));
@@ -218,11 +232,17 @@ export class Drafts {
       // The call is a retry, or reuses an id. It finds out which when its turn comes.
       const isRepeat = base.set.siblings.some(({ operation }) => operation === write.operation);
       if (isRepeat || (write.operation !== former?.operation && device.outbox.has(rowOf(key, write)))) return undefined;
+      draft.basis = write.context;
       return this.#rowOf(key, this.#withDot(key, write), plan.options.conditions ?? {});
     } catch {
       // The error may come from planning on an unknown or outdated value. If it does not, the call meets it again.
       return undefined;
     }
+  }
+
+  /** The key's calls whose drafts can still be planned again. */
+  #waiting(key: Key): Draft[] {
+    return this.#calls.get(key)?.filter((draft) => draft.state === "planned" && !this.isTaken(draft, [])) ?? [];
   }
 
   #heldRow({ row }: Draft): Row | undefined {

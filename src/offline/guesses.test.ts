@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { Store } from "../api.ts";
 import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../crdt.ts";
+import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const LIST = ["milk", "eggs", "tea"];
@@ -91,6 +92,21 @@ test("an update that is made as the link returns does not swallow an earlier gue
   expect([value, values.flat()]).toEqual([[...LIST, "honey"], expect.arrayContaining(["jam"])]);
 });
 
+test("a guess that was delivered as a conflict does not pass for the known value", async () => {
+  const { cluster, during, server, phone, reconnect } = await lightPhone((tab) => lists(tab).put("a", LIST));
+  await during(lists(phone).create("a", ["jam"]));
+  const device = phone.store[INTERNALS][1];
+  // The real value is evicted between the read that settles the guess and its acknowledgement.
+  device.watch(
+    (keys) => keys.some((key) => device.outbox.rowsOf(key)[0]?.guess === "conflict") && device.cache.clear(),
+  );
+  await reconnect();
+  await cluster.setOffline(phone, true);
+  await during(append(phone, "honey"));
+  await reconnect(true);
+  expect((await during(lists(server).get("a"))).value).toEqual(LIST);
+});
+
 test("another tab leaves a guess to the tab that can run it again", async () => {
   const { cluster, during, server, phone, reconnect } = await lightPhone((tab) => lists(tab).put("a", LIST));
   await during(append(phone, "jam"));
@@ -163,6 +179,14 @@ describe("a record that the device does not know", () => {
     await during(cards(phone).update("a", (card) => ({ ...card!, urgent: true })));
     await reconnect(true);
     expect((await during(cards(server).get("a"))).value).toEqual({ ...CARD, urgent: true });
+  });
+
+  test("keeps the fields that a put on top of a guess had not seen", async () => {
+    const { during, server, phone, reconnect } = await lightPhone((tab) => cards(tab).put("a", CARD));
+    await during(cards(phone).create("a", { title: "Untitled" } as typeof CARD));
+    await during(cards(phone).put("a", { title: "Stove" } as typeof CARD));
+    await reconnect();
+    expect((await during(cards(server).get("a"))).value).toEqual({ ...CARD, title: "Stove" });
   });
 
   test("shows what a form or a put has chosen, but not the form's other fields or a schema's defaults", async () => {

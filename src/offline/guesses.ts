@@ -85,7 +85,8 @@ export class Guesses {
     const { outbox } = this.#device;
     const plain = { ...released(row), guess: undefined, clearsUntil: undefined };
     // An earlier attempt has arrived, so only its acknowledgement is missing.
-    if (covers(real.clock, dotOf(row))) return outbox.amend(row, plain);
+    if (covers(real.clock, dotOf(row)))
+      return outbox.amend(row, row.guess && real.siblings.length > 1 ? { ...plain, guess: "conflict" } : plain);
     const unseen = real.siblings.filter(({ dots }) => !dots.every((dot) => covers(row.clock, dot)));
     if (row.guess === undefined) {
       const later = unseen.filter(({ at }) => at > row.clearsUntil!);
@@ -104,7 +105,7 @@ export class Guesses {
     const again = row.guess === "change" ? this.#computedAgain(row, real) : undefined;
     // Among versions with common ids, such as that of a `create`, readers show the latest.
     const at = Math.min(row.at, ...unseen.filter(isCommon).map((one) => one.at - 1));
-    outbox.amend(row, again ?? { ...plain, guess: "conflict", at });
+    outbox.amend(row, again ?? { ...plain, guess: "conflict", at, madeAt: row.at });
   }
 
   /**

@@ -203,11 +203,11 @@ export class OutboxDelivery {
             if (row.isStored || !contact.isLight || !isAbsence(error)) throw error;
             return undefined;
           });
-    if (asked === undefined) await send({ w: 1, pw: 0, dw: 0 });
+    const { siblings } = asked ?? (await send({ w: 1, pw: 0, dw: 0 }));
     // A tab with another grant may have marked the entry as refused in the meantime.
     const isMarked = outbox.has(row) && outbox.find(key, operation) === undefined;
     if (!isMarked && !outbox.rowsOf(key).includes(row)) return;
-    this.#device.wrote(key, recordOf(row), true);
+    this.#device.wrote(key, recordOf(row), true, siblings);
     if (asked !== undefined && asked.report.answered.length >= w) outbox.remove(row);
     else if (!row.isStored) outbox.track(asStored(row));
   }

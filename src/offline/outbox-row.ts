@@ -38,6 +38,8 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   /** Covers the write and every version that it replaces. */
   readonly clock: Clock;
   readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
+  /** When the write was made, if `at` has been lowered to rank it below another version. */
+  readonly madeAt?: Millis;
   /** True if at least one node has stored the write. */
   readonly isStored: boolean;
   /** The node whose tab may still replace or withdraw the entry; see `holds.ts`. */
@@ -102,7 +104,13 @@ export function widened(row: Row, clock: Clock): Row {
 /** The entry once a node has stored its write. */
 export function asStored(row: Row, keepsValue = row.reapAfterMs === undefined): Row {
   const write = keepsValue ? row.write : undefined;
-  return { ...released(row), write, isStored: true, guess: undefined, clearsUntil: undefined };
+  return {
+    ...released(row),
+    write,
+    isStored: true,
+    guess: needsRead(row) ? undefined : row.guess,
+    clearsUntil: undefined,
+  };
 }
 
 export function released(row: Row): Row {

@@ -36,7 +36,8 @@ export function showRefusedWrites(
 
 function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox, row: Row): RefusedWrite {
   const { outbox } = device;
-  const { key, at, write, refusal } = row;
+  const { key, write, refusal } = row;
+  const at = row.madeAt ?? row.at;
   const bytes = write!.value && withoutDeadline(write!.value);
   return {
     key,

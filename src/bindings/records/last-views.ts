@@ -28,6 +28,8 @@ export interface ViewCall {
    * view, because it was deleted and created again.
    */
   viewBefore(record: FieldRecord): View | undefined;
+  /** True once the call has ended. Its change can still run again if it was built on a guess. */
+  readonly isOver: () => boolean;
   /** Sets the view that the next put starts from. */
   wrote(record: FieldRecord, view: View): void;
   end(hasFailed: boolean): void;
@@ -54,6 +56,7 @@ export class LastViews {
     let written: Last | undefined;
     const callsOf = () => this.#calls.get(name) ?? [];
     return {
+      isOver: () => own !== undefined && !callsOf().includes(own),
       viewBefore: (record) => {
         if (own === undefined) {
           earlier = callsOf().flatMap(({ before }) => before?.view ?? []);

@@ -124,9 +124,11 @@ export function recordBucket(
     const address = addressOf(key);
     const texts = textsOf("The record", toStore(address, value));
     const call = views.call(address);
+    let lastView: View | undefined;
     const apply = (stored: Fields | undefined): Fields => {
       const record = historyOf(stored) ?? EMPTY_RECORD;
-      const view = call.viewBefore(record) ?? viewOf(record);
+      // A put that runs again after its call has ended replaces only what it had seen by then.
+      const view = call.isOver() ? lastView! : (lastView = call.viewBefore(record) ?? viewOf(record));
       const names = namesChanged(view, texts);
       // The record may exist although the device does not know it, and a schema's defaults must not hide its fields.
       const defaults = stored === undefined ? names.filter((name) => (value as Fields)[name] === undefined) : [];
