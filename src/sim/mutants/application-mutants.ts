@@ -12,7 +12,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "draft-stays-in-memory": {
       trap: "A write that the page has shown is lost in a reload on a silent link.",
       bug: "A write reaches the device's disk only when its call gives up on the network.",
-      ...by(1, "no-lost-write", "unspread"),
+      ...by(5, "no-lost-write", "unspread"),
       find: "this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });",
     },
   },
@@ -20,7 +20,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "unknown-key-counts-as-empty": {
       trap: "A phone that never read a list hides its items.",
       bug: "An update of a key that the device does not know is an ordinary write.",
-      ...by(1, "no-guess"),
+      ...by(8, "no-guess"),
       find: 'found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true)',
       replace: "false",
     },
@@ -38,7 +38,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "client-waits-for-its-own-links": {
       trap: "An outbox never drains behind a firewall.",
       bug: "A light client counts its own links, although its server can reach the quorum.",
-      ...by(1, "drained"),
+      ...by(5, "drained"),
       find: "Math.max(reachable, contact.presentHolders)",
       replace: "reachable",
     },
@@ -47,7 +47,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "manifest-overtakes-its-chunks": {
       trap: "A file is listed and counts as saved, but neither version can be read.",
       bug: "The manifest is sent without waiting for the chunks.",
-      ...by(1, "files"),
+      ...by(54, "files"),
       find: "await this.#sendAll(record, onSent, signal);\n    // A collector",
       replace: "this.#sendAll(record, onSent, signal).catch(() => undefined);\n    // A collector",
     },
@@ -56,7 +56,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "links-share-one-cache": {
       trap: "A pupil's link shows what a teacher's link has read.",
       bug: "All shared links of a browser use one cache and outbox, even before their rights are known.",
-      ...by(1, "no-leak", "guest-rights"),
+      ...by(9, "no-leak", "guest-rights"),
       find: "if (grant.person !== undefined) return disk;",
       replace: "if (grant.text !== undefined) return disk;",
       also: [
@@ -72,7 +72,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "sign-out-discards-unsent-writes": {
       trap: "Signing out in a tunnel loses writes.",
       bug: "A sign-out always behaves as with `discardUnsent`.",
-      ...by(1, "no-lost-write", "unspread"),
+      ...by(4, "no-lost-write", "unspread"),
       find: "const { discardUnsent = false,",
       replace: "const discardUnsent = true;\n    const {",
     },

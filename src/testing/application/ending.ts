@@ -45,7 +45,7 @@ export async function endSeed(world: World, browsers: readonly Browser[]): Promi
       if (person === undefined) continue;
       browser.closeAll("closed");
       browser.person = person;
-      void browser.open();
+      void browser.open().then(() => followPrivateKeys(world, browser));
     }
     await drain(world, browsers);
   }
@@ -53,6 +53,11 @@ export async function endSeed(world: World, browsers: readonly Browser[]): Promi
   for (const server of world.servers)
     for (const key of world.keys) checkFinalValue(history, key, await readAt(world, server, key));
   history.throwIfFailed();
+}
+
+/** The page caches its own key, and asks for those of other people before any member has answered. */
+function followPrivateKeys({ keys }: World, { apps: [app] }: Browser): void {
+  for (const key of keys) if (key.owner !== undefined) app?.follow(key, false);
 }
 
 async function drain(world: World, browsers: readonly Browser[]): Promise<void> {
