@@ -25,7 +25,7 @@ export class DeviceWriter {
   readonly #makeRoom: () => void;
   readonly #changes = new Map<string, Change>();
   /** The changes of the transactions in flight. */
-  readonly #writing = new Set<[string, Change][]>();
+  readonly #writing = new Set<Map<string, Change>>();
   #disk: Disk | undefined;
   #cancelTimer: (() => void) | undefined;
   #next: Promise<void> | undefined;
@@ -50,7 +50,7 @@ export class DeviceWriter {
 
   /** Whether the latest value for this name has not been written to disk yet. */
   isPending(name: string): boolean {
-    return this.#changes.has(name);
+    return this.#changes.has(name) || [...this.#writing].some((changes) => changes.has(name));
   }
 
   set(name: string, change: Change): void {
@@ -102,7 +102,7 @@ export class DeviceWriter {
   /** Starts writing the pending changes within the current task, because the page may be gone afterwards. */
   close(): void {
     // These complete after the page has gone, and the other tabs would never hear of them.
-    for (const changes of this.#writing) this.#announce(changes);
+    for (const changes of this.#writing) this.#announce([...changes]);
     const changes = this.#take();
     if (changes.length > 0) {
       const writing = this.#disk?.write(changes.map(entryOf), false);
@@ -124,13 +124,14 @@ export class DeviceWriter {
     this.#isStrict = false;
     if (disk === undefined) throw new Error("the database is closed or was deleted");
     if (changes.length === 0) return;
-    this.#writing.add(changes);
+    const writing = new Map(changes);
+    this.#writing.add(writing);
     try {
       await disk.write(changes.map(entryOf), isStrict);
     } catch {
       await this.#commitNeeded(disk, changes, isStrict);
     } finally {
-      this.#writing.delete(changes);
+      this.#writing.delete(writing);
     }
     this.#announce(changes);
   }

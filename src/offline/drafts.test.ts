@@ -8,49 +8,50 @@ import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const seal = newSealKey();
-const BUCKETS = {
-  notes: (store: Store) => store.bucket("notes"),
-  sealed: (store: Store) => store.bucket("sealed", { seal }),
-  cards: (store: Store) => store.bucket("cards", record()),
-  votes: (store: Store) => store.bucket("votes", counter()),
-  tags: (store: Store) => store.bucket("tags", setOf<string>()),
-} as Record<string, (store: Store) => Bucket<any>>;
-const { notes, cards, votes, tags } = BUCKETS as Record<
-  "notes" | "cards" | "votes" | "tags",
-  (store: Store) => Bucket<any>
->;
+const notes = <Value>(store: Store) => store.bucket<Value>("notes");
+const cards = (store: Store) => store.bucket("cards", record());
+const votes = (store: Store) => store.bucket("votes", counter());
+const tags = (store: Store) => store.bucket("tags", setOf<string>());
+const sealed = (store: Store) => store.bucket("sealed", { seal });
+const BUCKETS = { notes, sealed, cards, votes, tags } as unknown as Record<string, (store: Store) => Bucket<unknown>>;
+const plus = (by: number) => (count: unknown) => Number(count ?? 0) + by;
 const CARD = { title: "Tent", column: "todo" };
 
 /** Each kind of write: its bucket, the key's earlier value, the call, and the value that the key must end with. */
 const WRITES: [
   bucket: string,
   before: unknown,
-  write: (bucket: Bucket<any>, key: string) => Promise<unknown>,
+  write: (bucket: Bucket<unknown>, key: string) => Promise<unknown>,
   after: unknown,
 ][] = [
   ["notes", undefined, (bucket, key) => bucket.put(key, "new"), "new"],
   ["notes", "old", (bucket, key) => bucket.put(key, "new"), "new"],
-  ["notes", undefined, (bucket, key) => bucket.update(key, (count = 0) => count + 1), 1],
-  ["notes", 5, (bucket, key) => bucket.update(key, (count) => count + 1), 6],
+  ["notes", undefined, (bucket, key) => bucket.update(key, plus(1)), 1],
+  ["notes", 5, (bucket, key) => bucket.update(key, plus(1)), 6],
   ["notes", undefined, (bucket, key) => bucket.create(key, "first"), "first"],
   ["notes", "old", (bucket, key) => bucket.delete(key), undefined],
   ["notes", undefined, (bucket, key) => bucket.putMany([[key, "many"]]), "many"],
   ["notes", "old", (bucket, key) => bucket.deleteMany([key]), undefined],
-  ["notes", 0, (bucket, key) => Promise.all([1, 2, 3].map((by) => bucket.update(key, (count) => count + by))), 6],
+  ["notes", 0, (bucket, key) => Promise.all([1, 2, 3].map((by) => bucket.update(key, plus(by)))), 6],
   ["sealed", undefined, (bucket, key) => bucket.put(key, "secret"), "secret"],
-  ["sealed", "old", (bucket, key) => bucket.update(key, (text) => `${text}!`), "old!"],
+  ["sealed", "old", (bucket, key) => bucket.update(key, (text) => `${String(text)}!`), "old!"],
   ["cards", undefined, (bucket, key) => bucket.put(key, CARD), CARD],
   ["cards", undefined, (bucket, key) => bucket.create(key, CARD), CARD],
   [
     "cards",
     CARD,
-    (bucket, key) => bucket.update(key, (card) => ({ ...card, column: "done" })),
+    (bucket, key) => bucket.update(key, (card) => ({ ...(card as object), column: "done" })),
     { ...CARD, column: "done" },
   ],
   ["cards", CARD, (bucket, key) => bucket.putMany([[key, { ...CARD, title: "Stove" }]]), { ...CARD, title: "Stove" }],
   ["cards", CARD, (bucket, key) => bucket.delete(key), undefined],
-  ["votes", undefined, (bucket, key) => Promise.all([1, 2].map((by) => bucket.update(key, add(by)))), { total: 3 }],
-  ["tags", undefined, (bucket, key) => bucket.update(key, including("sea")), new Set(["sea"])],
+  [
+    "votes",
+    undefined,
+    (bucket, key) => Promise.all([1, 2].map((by) => bucket.update(key, add(by) as never))),
+    { total: 3 },
+  ],
+  ["tags", undefined, (bucket, key) => bucket.update(key, including("sea") as never), new Set(["sea"])],
 ];
 const EXPECTED = WRITES.map(([, , , after]) => after);
 
@@ -73,8 +74,8 @@ async function withEarlierValues(role: string) {
 
 const readAll = ({ store }: Tab) => Promise.all(WRITES.map(([name], at) => BUCKETS[name]!(store).get(`${at}`)));
 
-function follow({ store }: Tab, bucket: (store: Store) => Bucket<any>) {
-  const list = bucket(store).live();
+function follow({ store }: Tab, bucket: (store: Store) => unknown) {
+  const list = (bucket(store) as Bucket<unknown>).live();
   list.subscribe(() => undefined);
   return list;
 }
@@ -137,9 +138,7 @@ test("writes of a followed key that has just changed elsewhere build on that cha
   await during(Promise.all([notes(server.store).put("count", 10), notes(server.store).put("new", "theirs")]));
   await cluster.setOffline(phone, false, 0);
   const [own, theirs] = [notes(phone.store), notes(server.store)];
-  await during(
-    Promise.all([cards(phone.store).delete("gone"), own.update("count", (count) => count + 1), own.put("new", "mine")]),
-  );
+  await during(Promise.all([cards(phone.store).delete("gone"), own.update("count", plus(1)), own.put("new", "mine")]));
   const found = await during(Promise.all([cards(server.store).get("gone"), theirs.get("count"), theirs.get("new")]));
   expect(found.map(({ values }) => values)).toEqual([[], [11], ["mine"]]);
 });
@@ -152,7 +151,7 @@ test("changes that are run again on a newer value count once, and add no actors"
   }
   const { value, siblings, clock } = await during(votes(server.store).get("a"));
   const [, shares] = JSON.parse(new TextDecoder().decode(siblings[0]!.value!)) as [string, unknown[]];
-  expect([value.total, siblings.length, clock.length]).toEqual([1_060, 1, 2]);
+  expect([value?.total, siblings.length, clock.length]).toEqual([1_060, 1, 2]);
   expect(shares.length).toBeLessThanOrEqual(2);
 });
 
@@ -184,8 +183,8 @@ test("a put of a record replaces what an update in flight has added", async () =
 test("a call on a key does not overtake an earlier bulk call", async () => {
   const { during, server, phone } = await setUp("light client");
   const keys = Array.from({ length: 40 }, (_, i) => `${i}`);
-  const finish = (card: object) => ({ ...card, column: "done" });
-  const calls = [notes, cards].map((bucket) => bucket(phone.store));
+  const finish = (card: unknown) => ({ ...(card as object), column: "done" });
+  const calls = ["notes", "cards"].map((name) => BUCKETS[name]!(phone.store));
   await during(
     Promise.all(
       calls.flatMap((bucket) => [bucket.putMany(keys.map((key) => [key, CARD])), bucket.update("39", finish)]),
@@ -200,11 +199,7 @@ test("unspread stays above 0 while drafts are planned again", async () => {
   await during(notes(server.store).put("a", 1));
   const counts: number[] = [];
   const bucket = notes(phone.store);
-  const writing = Promise.all([
-    bucket.create("a", 0),
-    bucket.update("a", (n) => n + 1),
-    bucket.update("a", (n) => n + 1),
-  ]);
+  const writing = Promise.all([bucket.create("a", 0), bucket.update("a", plus(1)), bucket.update("a", plus(1))]);
   phone.store.unspread.subscribe((count) => counts.push(count));
   await during(writing);
   expect(counts.indexOf(0)).toBe(counts.length - 1);
@@ -222,6 +217,18 @@ test("a change whose key is evicted while it waits for its read does not replace
   expect((await during(tags(server.store).get("a"))).value).toEqual(new Set(["sea", "sun"]));
 });
 
+test("a removal from a set that only a live list still has survives a reload", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await during(tags(phone.store).update("a", including("sea", "sun")));
+  await cluster.setOffline(phone, true);
+  follow(phone, tags);
+  phone.store[INTERNALS][1].cache.clear();
+  await during(tags(phone.store).update("a", excluding("sea")));
+  await cluster.reload(phone);
+  await cluster.setOffline(phone, false);
+  expect((await during(tags(server.store).get("a"))).value).toEqual(new Set(["sun"]));
+});
+
 test("a write that supersedes later drafts is not sent before the disk has their successors", async () => {
   const { cluster, during, server, phone } = await setUp("light client");
   await during(tags(phone.store).update("a", including("sea")));
@@ -229,7 +236,7 @@ test("a write that supersedes later drafts is not sent before the disk has their
   await cluster.pass(5_000);
   // The disk completes the transaction with the first drafts, and is slow from then on.
   const disk = phone.store[INTERNALS][0].parts().device!;
-  const write = disk.write;
+  const write = disk.write.bind(disk);
   vi.spyOn(disk, "write")
     .mockImplementationOnce(write)
     .mockImplementation(() => new Promise(() => undefined));
@@ -247,7 +254,7 @@ test("a call that fails takes back its draft, and the calls behind it go on with
   await cluster.setOffline(phone, true, 0);
   const stop = new AbortController();
   const append = (item: string, options = {}) =>
-    notes(phone.store).update("list", (items) => [...items, item], options);
+    notes<string[]>(phone.store).update("list", (items = []) => [...items, item], options);
   const failing = [
     append("aborted", { signal: stop.signal }),
     cards(phone.store).put("a", { ...CARD, title: "Stove" }, { signal: stop.signal }),
@@ -275,7 +282,7 @@ test("a put of a record that is repeated after failures writes its fields", asyn
   const failing = Promise.allSettled(drafts.map((card) => cards(phone.store).put("a", card, { signal: stop.signal })));
   stop.abort();
   expect(await during(failing)).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
-  await during(cards(phone.store).put("a", drafts[1]));
+  await during(cards(phone.store).put("a", drafts[1]!));
   expect((await during(cards(server.store).get("a"))).value).toEqual(drafts[1]);
 });
 
@@ -309,7 +316,7 @@ test("a call that its store's closing interrupts says that the write is in the o
   await cluster.reload(phone);
   expect(await cluster.during(writing)).toMatchObject({
     name: "NotReadyError",
-    message: expect.stringContaining("Do not repeat"),
+    message: expect.stringContaining("Do not repeat") as unknown,
   });
   expect(phone.store.unspread.current).toBe(1);
 });
@@ -318,9 +325,9 @@ test("another tab does not send a draft whose call may still change it", async (
   const { cluster, during, server, phone } = await setUp("light client");
   const second = await cluster.light(phone.device);
   await during(notes(phone.store).put("count", 1));
-  await during(notes(server.store).update("count", (count) => count + 10));
+  await during(notes(server.store).update("count", plus(10)));
   await cluster.setOffline(phone, true, 0);
-  const writing = notes(phone.store).update("count", (count) => count + 100);
+  const writing = notes(phone.store).update("count", plus(100));
   await cluster.pass(1_000);
   expect(second.store.unspread.current).toBe(1);
   await cluster.setOffline(phone, false, 0);

@@ -48,6 +48,8 @@ export interface Shown {
   readonly clock: Clock;
   /** The device's cache or outbox has contributed data that the members have not reported. */
   readonly isLocal?: boolean;
+  /** The record without the outbox's entries. */
+  readonly stored?: DvvSet;
 }
 
 /** The coordinator's reply to a write. */
@@ -180,7 +182,9 @@ export class FollowedKeys {
   /** The key's record without the outbox's entries. `isLive` means that the members are pushing its changes. */
   recordOf(key: Key): { readonly set: DvvSet; readonly isLive: boolean } {
     const { stored } = this.#host.device.over(key, this.#records.get(key) ?? EMPTY, this.#liveSince);
-    return { set: stored, isLive: this.state === "live" && !this.#older };
+    // Before the members have reported it, the window may show a record that the cache has evicted since.
+    const set = this.#liveSince === undefined ? sync(stored, this.shown.get(key)?.stored ?? EMPTY) : stored;
+    return { set, isLive: this.state === "live" && !this.#older };
   }
 
   /** The device's cache or outbox has changed for these keys. */
@@ -347,7 +351,7 @@ export class FollowedKeys {
     const versions = set.siblings.map((one) => readableAt(wall, one));
     // The dot of a call in flight must not count as seen, or the write of an earlier call would replace it.
     const { clock } = device.outbox.over(address, record, device.rowsToRead(address));
-    this.shown.set(address, { address, versions, clock, isLocal });
+    this.shown.set(address, { address, versions, clock, isLocal, stored: record });
     this.#host.onRead(address, set);
   }
 

@@ -2,7 +2,7 @@
 
 import type { BucketGetResult, BucketPutResult } from "../../api.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { clocksEqual } from "../../core/replica/dvvset.ts";
+import { clocksEqual, descends } from "../../core/replica/dvvset.ts";
 import type { Draft, Planner } from "../../offline/draft.ts";
 import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, type Runs } from "../change-traits.ts";
 import type { Found } from "./bucket-drafts.ts";
@@ -63,7 +63,7 @@ export class Update<Value> {
     const steps = this.#steps;
     const found =
       steps.drafts.followed(address, draft) ?? (this.#ahead = await steps.read(address, steps.timesOfTry(given).read));
-    const isTaken = draft?.key === address && steps.host.drafts.isTaken(draft, found.clock);
+    const isTaken = this.#isFinal(address, draft, found);
     return (isTaken ? this.#last! : this.#attemptOn(address, found, undefined)).value;
   }
 
@@ -86,7 +86,7 @@ export class Update<Value> {
       const found = merged ?? followed ?? (got ??= await this.#read(address, read));
       const earlier = got && (await named?.earlierOutcome(got, { endsAt, draft }));
       if (earlier !== undefined) return earlier;
-      const isTaken = draft?.key === address && host.drafts.isTaken(draft, found.clock);
+      const isTaken = this.#isFinal(address, draft, found);
       const { value, bytes, options } = isTaken ? this.#last! : this.#attemptOn(address, found, named, got);
       const context = isTaken ? options.context : found.context;
       const asked = {
@@ -104,6 +104,14 @@ export class Update<Value> {
       if (result !== undefined) return { value: steps.shownAs(address, value, bytes), result };
       if (followed === undefined) await beforeNextTry(host, tries, given);
     }
+  }
+
+  /** Whether the call must send its draft as it is, instead of running the change on what it has found. */
+  #isFinal(address: Key, draft: Draft | undefined, found: Found & { readonly reached?: boolean }): boolean {
+    if (draft?.row === undefined || draft.key !== address) return false;
+    // Without a quorum's answer, a record that has been evicted meanwhile is no reason to forget what the draft knew.
+    const hasForgotten = found.reached === false && !descends(found.clock, this.#last!.found.clock);
+    return hasForgotten || this.#steps.host.drafts.isTaken(draft, found.clock);
   }
 
   async #read(address: Key, options: ReadOptions) {
