@@ -631,7 +631,7 @@ export class TabringStore implements Store {
       this.#canary?.stop();
       this.#buckets.device.close(this.#departure !== undefined);
       await Promise.all([
-        this.#personal.close(),
+        this.#personal.close(this.#departure !== undefined),
         this.#driver.close(),
         this.#parts.guest?.stop(),
         this.#spares?.then((spares) => spares?.close()),
@@ -692,7 +692,8 @@ export class TabringStore implements Store {
     if (state === "starting") throw new NotReadyError(`${reason} Nothing was sent. Wait for \`ready()\`, then retry.`);
     if (state !== undefined)
       throw new NotReadyError(
-        `This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}. Nothing was sent. Open the store again.`,
+        `This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}. ` +
+          "Nothing was sent. Open the store again.",
       );
   }
 

@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../api.ts";
-import { type FilesOptions, files } from "../files.ts";
+import { type FileProgress, type FilesOptions, files } from "../files.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import { UNLISTED } from "../offline/device-files.ts";
 import { newSealKey } from "../open/secret.ts";
@@ -42,6 +42,12 @@ async function open(kind: Kind, options: FilesOptions = {}, role: object = ROLE)
   await cluster.add({ grant: await store.grant({ role: "writer", expiresMs: 30 * 86_400_000 }) });
 }
 
+/** Stops the clock, so that no wait for the network can end. */
+function freeze() {
+  const { clock } = internalsOf(cluster.stores[WRITER]!)[0].parts();
+  return vi.spyOn(clock as unknown as { leap(): boolean }, "leap").mockReturnValue(true);
+}
+
 async function goOffline(): Promise<void> {
   cluster.cut([WRITER]);
   await cluster.pass(20_000);
@@ -64,12 +70,11 @@ describe.each(KINDS)("a %s", (kind) => {
     await open(kind, { seal: newSealKey() });
     for (const name of ["deleted", "replaced"]) await at(WRITER).put(name, OLD);
     await at(0).put("unseen", OLD);
+    await cluster.pass(10);
     const all = at(WRITER).live({ prefix: "" });
     cluster.cut([WRITER]);
     all.subscribe(ignore);
-    // The clock stands still, so no wait for the network can end.
-    const { clock } = internalsOf(cluster.stores[WRITER]!)[0].parts();
-    const frozen = vi.spyOn(clock as unknown as { leap(): boolean }, "leap").mockReturnValue(true);
+    const frozen = freeze();
     const photos = at(WRITER);
     const calls = [
       photos.put("new", NEW),
@@ -131,18 +136,58 @@ describe.each(KINDS)("a %s", (kind) => {
   });
 });
 
-test("a small file is listed before its Blob has been read, and a get then waits for it", async () => {
+test("a small file is listed at once, and survives a reload as soon as its Blob has been read", async () => {
   await open("guest");
+  await goOffline();
   const shown = at(WRITER).live("x");
-  const got = new Promise<Blob | undefined>((resolve) => {
-    const stop = shown.subscribe((file) => file && (resolve(at(WRITER).get("x")), stop()));
-  });
-  const reading = vi.spyOn(NEW, "slice");
-  const put = at(WRITER).put("x", NEW);
-  let isEarly = false;
-  shown.subscribe((file) => file && reading.mock.calls.length === 0 && (isEarly = true));
-  await expectFile(got, NEW);
-  expect([isEarly, (await put).version]).toEqual([true, shown.current?.version]);
+  shown.subscribe(ignore);
+  const disk = diskOf(cluster.stores[WRITER]!);
+  const write = disk.write.bind(disk);
+  // The page closes before the disk has answered anything.
+  const never = () => new Promise<never>(ignore);
+  vi.spyOn(disk, "read").mockImplementation(never);
+  const writes = vi.spyOn(disk, "write").mockImplementation((...given) => write(...given).then(never));
+  const [blob, sizes] = [NEW.slice(), new Set<unknown>()];
+  vi.spyOn(blob, "slice").mockImplementation((...range) => (sizes.add(shown.current?.size), NEW.slice(...range)));
+  at(WRITER).put("x", blob).catch(ignore);
+  await until(() => writes.mock.calls.some(([entries]) => entries.some(([name]) => name.includes("outbox-file/"))));
+  expect([...sizes]).toEqual([NEW.size]);
+  await cluster.restart(WRITER);
+  await goOnline();
+  await expectFile(at(0).get("x"), NEW);
+});
+
+test("a put is saved at once after the delete of a name that the device has never seen", async () => {
+  await open("light client");
+  await at(0).put("x", OLD);
+  await cluster.pass(10);
+  cluster.cut([WRITER]);
+  let hasDeleted = false;
+  at(WRITER)
+    .delete("x")
+    .then(() => (hasDeleted = true), ignore);
+  const frozen = freeze();
+  at(WRITER).put("x", NEW).catch(ignore);
+  await new Promise((resolve) =>
+    at(WRITER)
+      .live("x")
+      .subscribe((file) => file?.local && resolve(file)),
+  );
+  expect(hasDeleted).toBe(false);
+  frozen.mockRestore();
+  await cluster.restart(WRITER);
+  await goOnline();
+  expect(await at(0).versions("x")).toMatchObject([{ size: NEW.size }]);
+});
+
+test("a file that is deleted just before it is published stays deleted", async () => {
+  await open("light client");
+  const calls: Promise<unknown>[] = [];
+  const onProgress = ({ loaded, total }: FileProgress) => loaded === total && calls.push(at(WRITER).delete("x"));
+  await at(WRITER).put("x", NEW, { onProgress });
+  await Promise.all(calls);
+  await cluster.pass(5_000);
+  expect([calls.length, await at(0).list(), unspread()]).toEqual([1, [], 0]);
 });
 
 test("an online put or delete replaces versions that the device has never seen", async () => {
@@ -203,7 +248,7 @@ test("another tab shows an unsent file, and sends it when the writer has closed"
   await expectFile(at(0).get("x"), NEW);
 });
 
-test("a cancelled put leaves the outbox, has its chunks collected, and brings back the unsent file before it", async () => {
+test("a cancelled put leaves the outbox, is collected, and brings back the unsent file before it", async () => {
   await open("guest");
   const cancelAt = async (name: string, bytes: number) => {
     const cancel = new AbortController();
@@ -224,7 +269,7 @@ test("a cancelled put leaves the outbox, has its chunks collected, and brings ba
   expect([(await chunkKeys()).length, (await savedChunks()).length, unspread()]).toEqual([3, 3, 0]);
 });
 
-test("a file whose chunks are refused is one refused write, keeps the earlier content, and can be retried", async () => {
+test("a file with refused chunks is one refused write, keeps the earlier content, and can be retried", async () => {
   await open("guest");
   const writer = cluster.stores[WRITER]!;
   await at(WRITER).put("x", OLD);
@@ -331,6 +376,14 @@ describe("the cache", () => {
     await at(0).delete("x");
     await at(WRITER).get("x");
     await cluster.pass(1);
+    expect(await savedChunks()).toEqual([]);
+  });
+
+  test("goes when its member leaves", async () => {
+    await open("member");
+    await at(WRITER).put("x", NEW);
+    await cluster.stores[WRITER]!.leave();
+    await cluster.stores[WRITER]!.close();
     expect(await savedChunks()).toEqual([]);
   });
 

@@ -72,6 +72,11 @@ export class LocalChunks {
 
   async save(index: number, chunk: Bytes): Promise<void> {
     await this.admit();
+    await this.write(index, chunk);
+  }
+
+  /** Hands the chunk to the disk in this task, before `admit` has made room. */
+  async write(index: number, chunk: Bytes): Promise<void> {
     await this.#files.put(this.file, index, this.#cipher.seal(this.file.prefix + index, chunk)).catch(this.#explain);
   }
 
@@ -82,7 +87,8 @@ export class LocalChunks {
 
   readonly #explain = (error: unknown): never => {
     throw new StorageError(
-      `No node is reachable, and this device could not save the file ${JSON.stringify(this.#name)} (${String(error)}). ` +
+      `No node is reachable, and this device could not save the file ${JSON.stringify(this.#name)} ` +
+        `(${String(error)}). ` +
         "The name keeps its earlier content. Free disk space or allow this site to store data, then retry.",
     );
   };

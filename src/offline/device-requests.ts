@@ -136,20 +136,30 @@ export class DeviceRequests {
 
   async #commit(draft: Draft, given: ClientWrite, options: WriteOptions & { readonly endsAt: Millis }) {
     const [host, device, delivery, { key }] = [this.#host, this.#device, this.#delivery, draft];
-    const { write, row } = this.#drafts.commit(draft, given, options.conditions ?? {});
+    const { write, row, coversLater } = this.#drafts.commit(draft, given, options.conditions ?? {});
     const isUnchecked = needsRead(row) && options.isChecked !== true;
-    if (device.contact.isCutOff || isUnchecked || delivery.isWaiting(key))
+    if (device.contact.isCutOff || isUnchecked || delivery.isWaiting(key) || this.#isReplaced(row))
       return this.#queue(row, draft, options.endsAt, false);
     const sent = this.#drafts.markSent(draft, row);
+    if (coversLater) await this.#briefly(device.flush(), options.endsAt);
     const endsAt = options.endsAt - Math.min(SAVING_MS, (options.endsAt - host.now()) / 4);
     const result = await keptPut(host, key, write, { ...options, endsAt }, true).catch((error: unknown) => {
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;
       return unlessAbsence(error);
     });
-    return result === undefined
-      ? this.#queue(sent, draft, options.endsAt, true)
-      : this.#acknowledged(sent, write, result);
+    if (result === undefined) return this.#queue(sent, draft, options.endsAt, true);
+    const acknowledged = this.#acknowledged(sent, write, result);
+    // After a crash, `unspread` must still count a write that only this member's own node has.
+    if (!acknowledged.reached) await this.#briefly(device.draftsSaved(), options.endsAt);
+    return acknowledged;
+  }
+
+  /** Waits for the device's disk, but not for so long that a stuck disk fails the call. */
+  #briefly(saving: Promise<void>, endsAt: Millis): Promise<void> {
+    const now = this.#host.now();
+    const until = now + Math.min(SAVING_MS, (endsAt - now) / 4);
+    return within(this.#host, until, saving, "the device's disk").catch(() => undefined);
   }
 
   /** Waits for a newly opened node's first link, for at most half of the call's remaining time. */
@@ -166,7 +176,7 @@ export class DeviceRequests {
     const stored = cache.get(key).siblings.find((sibling) => sibling.operation === operation);
     if (stored !== undefined && !isSameValue(stored.value, row.write!.value)) throw new OperationReusedError(operation);
     // If a node already has this write, do not queue it: under a second dot it could reappear after being replaced.
-    if (stored !== undefined) this.#drafts.withdraw(draft);
+    if (stored !== undefined || this.#isReplaced(row)) this.#drafts.withdraw(draft);
     else {
       const saving = outbox.queue(this.#guesses.toQueue(row, draft), wasSent);
       await within(this.#host, endsAt, saving, "the device's disk", true);
@@ -174,6 +184,17 @@ export class DeviceRequests {
     const clock = stored === undefined ? row.clock : row.write!.context;
     const siblings = outbox.over(key, cache.get(key), this.#device.rowsToRead(key)).siblings.length;
     return { ...this.#resultOf(key, { clock, siblings, report: this.#unanswered() }), reached: false, local: true };
+  }
+
+  /**
+   * Whether another tab has shown this entry and replaced it. The entry must then not be sent: members drop a dot that
+   * they have not seen from a guest's context, so it would come back beside the write that replaced it.
+   */
+  #isReplaced(row: Row): boolean {
+    const { outbox, cache } = this.#device;
+    if (row.write === undefined || outbox.has(row)) return false;
+    const { clock, siblings } = outbox.over(row.key, cache.get(row.key), this.#device.rowsToRead(row.key));
+    return covers(clock, dotOf(row)) && siblings.every(({ operation }) => operation !== row.operation);
   }
 
   /** Caches a write that a node has stored, and keeps an outbox entry for it until it reaches its quorum. */
@@ -192,7 +213,7 @@ export class DeviceRequests {
       const { operation, at, value } = write;
       const siblings = [{ dots, operation, at, value, checksum: value === null ? 0 : crc32(value) }];
       const isShownElsewhere = outbox.rowsOf(key).some((row) => outbox.isAnnounced(row));
-      this.#device.wrote(key, { clock, siblings }, isShownElsewhere || !reached);
+      this.#device.wrote(key, { clock, siblings }, isShownElsewhere || !reached, result.siblings);
     }
     if (reached) outbox.settle({ ...sent, clock });
     else outbox.track({ ...(isOwnDot ? asStored(sent) : asStored({ ...sent, clock }, false)), ...this.#origin });

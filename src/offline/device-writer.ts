@@ -25,13 +25,14 @@ export class DeviceWriter {
   readonly #makeRoom: () => void;
   readonly #changes = new Map<string, Change>();
   /** The changes of the transactions in flight. */
-  readonly #writing = new Set<[string, Change][]>();
+  readonly #writing = new Set<Map<string, Change>>();
   #disk: Disk | undefined;
   #cancelTimer: (() => void) | undefined;
   #next: Promise<void> | undefined;
   #isStrict = false;
   /** The transaction that `flushSoon` has started, and whether another must follow it. */
   #soon: "writing" | "due" | undefined;
+  #writingSoon: Promise<void> | undefined;
 
   /** `makeRoom` is called when the disk rejects a required change. It should delete expendable data. */
   constructor(clock: Pick<Clock, "after">, makeRoom: () => void) {
@@ -49,7 +50,7 @@ export class DeviceWriter {
 
   /** Whether the latest value for this name has not been written to disk yet. */
   isPending(name: string): boolean {
-    return this.#changes.has(name);
+    return this.#changes.has(name) || [...this.#writing].some((changes) => changes.has(name));
   }
 
   set(name: string, change: Change): void {
@@ -82,7 +83,14 @@ export class DeviceWriter {
       this.#soon = undefined;
       if (isDue) this.flushSoon();
     };
-    this.flush().then(next, next);
+    this.#writingSoon = this.flush().then(next, next);
+  }
+
+  /** Resolves when the disk has stored or rejected what `flushSoon` has been called for. Starts no transaction. */
+  async flushedSoon(): Promise<void> {
+    const isDue = this.#soon === "due";
+    await this.#writingSoon;
+    if (isDue) await this.#writingSoon;
   }
 
   /** Resolves when all changes so far are on disk. Calls made in the same turn share a transaction. */
@@ -94,7 +102,7 @@ export class DeviceWriter {
   /** Starts writing the pending changes within the current task, because the page may be gone afterwards. */
   close(): void {
     // These complete after the page has gone, and the other tabs would never hear of them.
-    for (const changes of this.#writing) this.#announce(changes);
+    for (const changes of this.#writing) this.#announce([...changes]);
     const changes = this.#take();
     if (changes.length > 0) {
       const writing = this.#disk?.write(changes.map(entryOf), false);
@@ -116,13 +124,14 @@ export class DeviceWriter {
     this.#isStrict = false;
     if (disk === undefined) throw new Error("the database is closed or was deleted");
     if (changes.length === 0) return;
-    this.#writing.add(changes);
+    const writing = new Map(changes);
+    this.#writing.add(writing);
     try {
       await disk.write(changes.map(entryOf), isStrict);
     } catch {
       await this.#commitNeeded(disk, changes, isStrict);
     } finally {
-      this.#writing.delete(changes);
+      this.#writing.delete(writing);
     }
     this.#announce(changes);
   }

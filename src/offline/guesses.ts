@@ -12,7 +12,7 @@
  * Limit: a page remembers CHANGES_MAX changes of one key.
  */
 
-import { TabringError } from "../base/errors.ts";
+import { KeyExistsError } from "../base/errors.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { type Clock, type Dot, type DvvSet, type Sibling, covers, joinClocks, sync } from "../core/replica/dvvset.ts";
@@ -85,7 +85,8 @@ export class Guesses {
     const { outbox } = this.#device;
     const plain = { ...released(row), guess: undefined, clearsUntil: undefined };
     // An earlier attempt has arrived, so only its acknowledgement is missing.
-    if (covers(real.clock, dotOf(row))) return outbox.amend(row, plain);
+    if (covers(real.clock, dotOf(row)))
+      return outbox.amend(row, row.guess && real.siblings.length > 1 ? { ...plain, guess: "conflict" } : plain);
     const unseen = real.siblings.filter(({ dots }) => !dots.every((dot) => covers(row.clock, dot)));
     if (row.guess === undefined) {
       const later = unseen.filter(({ at }) => at > row.clearsUntil!);
@@ -98,16 +99,18 @@ export class Guesses {
     if (row.guess === "initial-merged") {
       outbox.withdraw(row);
       if (!real.siblings.some(({ operation }) => operation === row.operation))
-        this.#host.undeliverable(row.key, keyExists(row.key));
+        this.#host.undeliverable(row.key, new KeyExistsError(row.key));
       return;
     }
     const again = row.guess === "change" ? this.#computedAgain(row, real) : undefined;
     // Among versions with common ids, such as that of a `create`, readers show the latest.
     const at = Math.min(row.at, ...unseen.filter(isCommon).map((one) => one.at - 1));
-    outbox.amend(row, again ?? { ...plain, guess: "conflict", at });
+    outbox.amend(row, again ?? { ...plain, guess: "conflict", at, madeAt: row.at });
   }
 
-  /** Runs the changes of a guess on the real record. Undefined if this page does not have them, or one of them throws. */
+  /**
+   * Runs the changes of a guess on the real record. Undefined if this page does not have them, or one of them throws.
+   */
   #computedAgain(row: Row, real: DvvSet): Row | undefined {
     const changes: Change[] = [];
     for (let change = this.#changes.get(row); change !== undefined; change = change.before) changes.unshift(change);
@@ -142,12 +145,4 @@ function clockWithout({ clock }: DvvSet, siblings: readonly Sibling[]): Clock {
     const lowest = Math.min(counter + 1, ...spared.flatMap((dot) => (dot.actor === actor ? dot.counter : [])));
     return lowest > 1 ? [{ actor, counter: lowest - 1 }] : [];
   });
-}
-
-function keyExists(key: Key): TabringError {
-  return new TabringError(
-    "key-exists",
-    `${JSON.stringify(key)} was created offline, but it already existed. The existing value is unchanged, and the ` +
-      "offline value was dropped. Use `update` or `put` to change the key.",
-  );
 }

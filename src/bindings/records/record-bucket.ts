@@ -157,9 +157,11 @@ export function recordBucket(
       }
     };
     const call = views.call(address);
+    let lastView: View | undefined;
     const apply = (stored: Fields | undefined): Fields => {
       const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
-      const view = call.viewBefore(record) ?? viewOf(record);
+      // A put that runs again after its call has ended replaces only what it had seen by then.
+      const view = call.isOver() ? lastView! : (lastView = call.viewBefore(record) ?? viewOf(record));
       // A put repairs an invalid record as a whole. Fields that it would leave in place may belong to another shape.
       if (invalid?.names.some((name) => !texts.has(name) && !view.digests.has(name))) throw invalid.error;
       const names = [
