@@ -6,6 +6,7 @@ import { isGuestId, operationPrefix, personIn } from "../../core/access/person.t
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { Actor, Epoch, Key, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
 import type { CoordinatePut, Message } from "../../core/protocol/message.ts";
+import { olderProtocol, reads } from "../../core/protocol/protocol-versions.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
 import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
 import { setsOnDisk } from "../checkers/put-copies.ts";
@@ -40,10 +41,15 @@ export class RawLinks {
     return ++this.#requests;
   }
 
-  /** The message passes through the codec, which throws if no real link could carry it. */
+  /**
+   * The message passes through the codec, which throws if no real link could carry it. It is in the member's version,
+   * because an older member's decoder would drop a newer form before the gate sees it.
+   */
   send(guest: NodeId, member: NodeId, forged: Message): void {
-    const { epoch, message } = decodeMessage(encodeMessage(forged, this.epochOf(member, guest)));
-    this.#world.network.send(guest, member, epoch, "foreground", message);
+    const { protocolMax } = this.#world.configOf(member);
+    if (!reads(protocolMax, forged.kind)) return;
+    const { epoch, message } = decodeMessage(encodeMessage(forged, this.epochOf(member, guest), protocolMax));
+    this.#world.network.send(guest, member, epoch, "foreground", message, olderProtocol(protocolMax).protocol);
   }
 
   /** A put without a context and without false claims. */
