@@ -674,8 +674,20 @@ describe("when no holder serves reads", () => {
   test("a node waits, and polls on a timer rather than after each reply", () => {
     const fixture = new Fixture(three);
     fixture.tell(5, [0]);
-    expect(pass(fixture, 200 * TICK_MS)).toBeLessThan(210 * fixture.others.length);
+    expect(pass(fixture, 100 * TICK_MS)).toBeLessThan(110 * fixture.others.length);
     expect(fixture.opened).toEqual([]);
+  });
+
+  test("a node opens after a delay although no member is missing, but only once it has compared with all", () => {
+    const fixture = new Fixture(three);
+    fixture.tell(5, [0]);
+    pass(fixture, 1_000);
+    fixture.env.down.add(fixture.others[0]!);
+    pass(fixture, 30_000);
+    expect(fixture.opened).toEqual([]);
+    fixture.env.down.clear();
+    pass(fixture, 30_000);
+    expect(fixture.opened).toEqual([0]);
   });
 
   test("a node opens after a delay if a member was removed, which may have been the last serving holder", () => {

@@ -13,7 +13,7 @@
 
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import { MERGE_MARK, bucketNamed } from "../membership/buckets.ts";
-import { isDormant, lacksAMember, memberOf } from "../membership/membership.ts";
+import { isDormant, memberOf } from "../membership/membership.ts";
 import type { KnownReply } from "../protocol/message.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import type { MerkleForest } from "../repair/merkle-forest.ts";
@@ -199,14 +199,15 @@ export class ReadActivation {
   }
 
   /**
-   * Whether the last serving holder was removed or is dormant, in which case the remaining holders would wait for each
-   * other forever. Once this node has compared with all of them, it has all the surviving data.
+   * Whether no holder serves reads, in which case the holders would wait for each other forever. The last serving
+   * holder may have been removed, be dormant, or have restarted from a disk that predates its first read. Once this
+   * node has compared with all holders, it has all the surviving data.
    */
   #isOrphaned(partition: Partition, others: readonly NodeId[], alreadyOpen: readonly NodeId[]): boolean {
     const { ring, now } = this.#env;
     const since = this.#orphaned.get(partition) ?? now;
     this.#orphaned.delete(partition);
-    if (alreadyOpen.length > 0 || ring === undefined || !lacksAMember(ring.view)) return false;
+    if (alreadyOpen.length > 0 || ring === undefined) return false;
     if (!others.every((node) => this.#env.reachable(node) && this.#isCompared(node, partition))) return false;
     const waitMs = ring.view.members.some(isDormant) ? ORPHANED_BY_DORMANCY_MS : ORPHANED_MS;
     if (now - since < waitMs) this.#orphaned.set(partition, since);
