@@ -19,4 +19,5 @@ EXPOSE 8787
 HEALTHCHECK --start-period=60s CMD ["node", "-e", \
   "fetch(`http://127.0.0.1:${process.env.PORT}/health`).then(async (r) => process.exit(/^(ok|full|waiting)/.test(await r.text()) ? 0 : 1))"]
 # No shell and no npx, so that SIGTERM reaches the server. Arguments of `docker run` are appended.
-ENTRYPOINT ["tabring", "--host", "0.0.0.0", "--static", "dist", "--data", "/data", "--keep", "--hide-secret"]
+ENTRYPOINT ["tabring", "--host", "0.0.0.0", "--static", "dist", "--data", "/data", "--keep", \
+  "--own-cluster-only", "--hide-secret", "--metrics"]

@@ -3,7 +3,7 @@ groups:
   - name: tabring
     rules:
       - alert: TabringUnhealthy
-        expr: up{job="tabring"} == 0 or tabring_health{state="ok"} == 0
+        expr: up{job="tabring"} == 0 or absent(up{job="tabring"}) or tabring_health{state="ok"} == 0
         for: 5m
       - alert: TabringTablesUnavailable
         expr: tabring_tables_available == 0
@@ -12,4 +12,8 @@ groups:
         expr: tabring_data_bytes / tabring_data_limit_bytes > 0.8
         for: 30m
       - alert: TabringBackupIsOld
-        expr: time() - tabring_backup_last_success_timestamp_seconds > 26 * 3600
+        # The metric is absent until a backup has succeeded, and in the future after one with a wrong clock.
+        expr: >-
+          abs(time() - tabring_backup_last_success_timestamp_seconds) > 26 * 3600
+          or absent(tabring_backup_last_success_timestamp_seconds)
+        for: 5m

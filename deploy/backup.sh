@@ -18,13 +18,26 @@ if [ -e "$name" ]; then echo "$name exists already." >&2 && exit 1; fi
 mv "$draft" "$name"
 
 # Backups are deleted by count and only after a new snapshot, so that failures never leave you without one.
-set -- "$backups"/????-??-??T??????Z
-while [ $# -gt "$count" ]; do
-  rm -r "$1"
-  shift
+# Names that sort after the new one come from a wrong clock, so their age is unknown and they are left alone.
+later='' last_archive=''
+set --
+for backup in "$backups"/????-??-??T??????Z; do
+  if [ "${1:-}" = "$name" ]; then later=$backup && continue; fi
+  set -- "$backup" "$@"
+  if [ -e "$backup/archive.tabring" ]; then last_archive=$backup; fi
+done
+for backup; do
+  count=$((count - 1))
+  if [ "$count" -lt 0 ] && [ "$backup" != "$last_archive" ]; then rm -r "$backup"; fi
 done
 
-if [ "$status" -ne 0 ]; then echo "$name has the snapshot, but no archive." >&2 && exit "$status"; fi
+if [ "$status" -ne 0 ]; then echo "$name has the snapshot, but no archive." >&2; fi
+if [ -n "$later" ]; then
+  echo "$name was saved, but $later has a later date, so this computer's clock is or was wrong." >&2
+  echo "Correct the clock, or move the backups with later dates away. They are never deleted." >&2
+  exit 1
+fi
+if [ "$status" -ne 0 ]; then exit "$status"; fi
 
 # For the textfile collector of Prometheus's node exporter.
 echo "tabring_backup_last_success_timestamp_seconds $(date +%s)" >"$backups/backup.new"

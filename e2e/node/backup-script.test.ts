@@ -14,6 +14,34 @@ const SCRIPT = fileURLToPath(new URL("../../deploy/backup.sh", import.meta.url))
 const PATIENT = { timeoutMs: 60_000 };
 const OLD = ["2001-01-01T030000Z", "2001-01-02T030000Z"];
 
+/** A folder of these backups, and the script with a `tabring` that only creates its output. */
+async function withBackups(folder: string, names: readonly string[]) {
+  const backups = join(folder, "backups");
+  for (const name of names) await mkdir(join(backups, name), { recursive: true });
+  const program = '#!/bin/sh\n[ "$1" != "$FAILING" ] && mkdir -p "$2"\n';
+  await writeFile(join(folder, "tabring"), program, { mode: 0o700 });
+  const PATH = `${folder}${delimiter}${process.env["PATH"]}`;
+  return {
+    run: (FAILING = "") => promisify(execFile)("sh", [SCRIPT, "data", backups, "2"], { env: { PATH, FAILING } }),
+    names: async () => (await readdir(backups)).sort(),
+  };
+}
+
+test("backups with later dates replace neither the new one nor a recent one, and fail the run", async (context) => {
+  const { expect, onTestFinished } = context;
+  const later = ["2991-01-01T030000Z", "2991-01-02T030000Z"];
+  const { run, names } = await withBackups((await world(onTestFinished)).folder, [...OLD, ...later]);
+  await expect(run()).rejects.toThrow(/2991-01-02T030000Z has a later date.*clock/s);
+  expect(await names()).toEqual([OLD[1], expect.stringMatching(/^2[01].*Z$/), ...later]);
+});
+
+test("the last archive is kept while exports fail", async ({ expect, onTestFinished }) => {
+  const archives = ["2000-01-01T030000Z/archive.tabring", `${OLD[0]}/archive.tabring`];
+  const { run, names } = await withBackups((await world(onTestFinished)).folder, [...archives, ...OLD]);
+  await expect(run("export")).rejects.toThrow("has the snapshot, but no archive");
+  expect(await names()).toEqual([...OLD, expect.stringMatching(/^2[01].*Z$/)]);
+});
+
 test("a nightly backup rotates, fails visibly, and restores a deleted key and a lost folder", async (context) => {
   const { expect, onTestFinished } = context;
   const { folder, server, tab } = await world(onTestFinished);
