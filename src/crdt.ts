@@ -8,7 +8,7 @@ import type { BucketOptions } from "./api.ts";
 import { toHex } from "./base/bytes.ts";
 import { WrongKindError } from "./bindings/wrong-kind-error.ts";
 import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
-import { CHANGE_IS_BLIND, CODEC_RUNS } from "./store/change-traits.ts";
+import { CHANGE_IS_BLIND, CHANGE_REMOVES, CODEC_RUNS } from "./store/change-traits.ts";
 import { CHANGE_INTENT } from "./store/extension-host.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
@@ -194,7 +194,8 @@ function changeOf<Value extends object, History>(
   const apply = (value: Value | undefined) =>
     valueOf(type, change(value === undefined ? type.empty : historyOf(type, value)));
   // An addition merges with any value. A removal affects only the items that it has seen.
-  return Object.assign(apply, { [CHANGE_INTENT]: intent, [CHANGE_IS_BLIND]: intent[0] !== "excluding" });
+  const removes = intent[0] === "excluding";
+  return Object.assign(apply, { [CHANGE_INTENT]: intent, [CHANGE_IS_BLIND]: !removes, [CHANGE_REMOVES]: removes });
 }
 
 function valueOf<Value extends object, History>(type: Mergeable<Value, History>, history: History): Value {

@@ -56,7 +56,7 @@ export interface StoreEvents {
    * is full. The write stays in the outbox, counts in `unspread` and is retried. A later write to the key replaces it.
    *
    * Also fires, with the code "key-exists", when an offline `create` in a bucket that merges values is dropped because
-   * the key already had a value.
+   * the key already had a value, and with "unseen-value" when an offline removal has left a value that it never saw.
    */
   undeliverable: { readonly key: string; readonly error: Error };
   /**

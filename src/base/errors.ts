@@ -383,6 +383,17 @@ export class KeyExistsError extends TabringError {
   }
 }
 
+/** Reported by the event `undeliverable`: an offline removal left a value in place that the device had never seen. */
+export class UnseenValueError extends TabringError {
+  constructor(key: string) {
+    super(
+      "unseen-value",
+      `A delete or removal in ${JSON.stringify(key)} was made offline, before this device had read the key. The key ` +
+        "has a value that may be newer, so that value was kept. Read the key, and repeat the call if you still want it.",
+    );
+  }
+}
+
 /** `signOut` would have lost writes that are only on this device. Nothing was changed, and the store is still open. */
 export class UnsentWritesError extends TabringError {
   /** The number of writes that are waiting to be sent, as in `unspread`. */

@@ -90,8 +90,13 @@ describe.each(KINDS)("a %s", (kind) => {
     await cluster.restart(WRITER);
     await cluster.pass(DORMANT_MS);
     expect(unspread()).toBeGreaterThanOrEqual(4);
+    const reported: string[] = [];
+    cluster.stores[WRITER]!.on("undeliverable", ({ key, error }) => reported.push(`${key} ${error.name}`));
     await goOnline();
     expect(unspread()).toBe(0);
+    // Only a member has seen the last file, in its replica. On other devices its delete comes too late to be finished.
+    expect(reported).toEqual(kind === "member" ? [] : ["photos/files/unseen UnseenValueError"]);
+    await at(WRITER).delete("unseen");
     expect(await at(0).list()).toMatchObject(["new", "replaced"].map((name) => ({ name, conflict: false })));
     for (const name of ["new", "replaced"]) await expectFile(at(1).get(name), NEW);
     expect(await at(0).collect(NOW)).toMatchObject({ collected: 3, undecided: 0 });

@@ -9,7 +9,7 @@ import type { Context } from "../api.ts";
 import { withoutDeadline } from "../core/replica/deadline.ts";
 import { type Clock, type DvvSet, EMPTY, descends, joinClocks, sync } from "../core/replica/dvvset.ts";
 import type { FileSending } from "../offline/file-sending.ts";
-import { released } from "../offline/outbox-row.ts";
+import { CLEARS_NOTHING, released } from "../offline/outbox-row.ts";
 import { fastForward } from "../store/fast-forward.ts";
 import { decodeContext, encodeContext } from "../wire/context.ts";
 import { ChunkSource } from "./chunk-source.ts";
@@ -115,7 +115,7 @@ export class FileWrites {
     return this.#deleteCovered(name, joinClocks(clock, found.set.clock), found.set);
   }
 
-  /** Until the name has been read, a draft stands for the delete. If it is sent, it removes all older versions. */
+  /** Until the name has been read, a draft stands for the delete. `offline/guesses.ts` says what it removes. */
   async #deleteUnknown(name: string, reading: Start["reading"]): Promise<Deleted> {
     const { host } = this.#bucket;
     const options = { policy: "siblings", conditions: { clearsUntil: host.wall() - 1 } } as const;
@@ -127,7 +127,7 @@ export class FileWrites {
       if (reached || set.siblings.length > 0 || draft.row === undefined)
         return await this.#deleteCovered(name, set.clock, set);
       host.drafts().keep(draft);
-      await host.files().device.outbox.queue(released(draft.row), false);
+      await host.files().device.outbox.queue({ ...released(draft.row), clearsUntil: CLEARS_NOTHING }, false);
       return { reached, local: true };
     } finally {
       host.drafts().end(draft);

@@ -105,6 +105,14 @@ export class ClusterContact {
     return hasServer ? Math.min(view.parameters.w, this.presentHolders) : view.parameters.w;
   }
 
+  /** Whether a keeping server is among the nodes that have a write, and the write asks for no quorum of its own. */
+  isOnServer(key: Key, { w, pw, dw }: Pick<ClientWrite, "w" | "pw" | "dw">, answered: readonly NodeId[]): boolean {
+    const { members = [], buckets = [] } = this.view ?? {};
+    const own = bucketOf(buckets, key)?.properties;
+    if ([w, pw, dw, own?.w, own?.pw, own?.dw].some(Boolean)) return false;
+    return members.some((member) => isKeeper(member) && answered.includes(member.node));
+  }
+
   /** The write's policy if that is last-write-wins, whether the write or its bucket sets it. */
   lastWinsPolicy(key: Key, write: Pick<ClientWrite, "policy">): "last-write-wins" | undefined {
     const policy = write.policy ?? bucketOf(this.view?.buckets ?? [], key)?.properties.policy;

@@ -216,7 +216,10 @@ export class DeviceRequests {
       this.#device.wrote(key, { clock, siblings }, isShownElsewhere || !reached, result.siblings);
     }
     if (reached) outbox.settle({ ...sent, clock });
-    else outbox.track({ ...(isOwnDot ? asStored(sent) : asStored({ ...sent, clock }, false)), ...this.#origin });
+    else {
+      const stored = isOwnDot ? asStored(sent) : asStored({ ...sent, clock }, false);
+      outbox.track({ ...stored, ...this.#origin, isOnServer: contact.isOnServer(key, write, report.answered) });
+    }
     return { ...this.#resultOf(key, result), reached };
   }
 

@@ -42,7 +42,7 @@ export interface Draft {
   isRead?: boolean;
   /** The versions that the write in `row` was computed from. */
   basis?: Clock;
-  /** Set if the call has lost its entry. It stays counted in `unspread` until it ends. */
+  /** Set if the call has no entry for its write. It is counted in `unspread` until it has one, or ends. */
   uncount?: () => void;
   /** Undefined if the call has planned no write, or the outbox has no room for it. */
   row: Row | undefined;

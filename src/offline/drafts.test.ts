@@ -13,7 +13,10 @@ const cards = (store: Store) => store.bucket("cards", record());
 const votes = (store: Store) => store.bucket("votes", counter());
 const tags = (store: Store) => store.bucket("tags", setOf<string>());
 const sealed = (store: Store) => store.bucket("sealed", { seal });
-const BUCKETS = { notes, sealed, cards, votes, tags } as unknown as Record<string, (store: Store) => Bucket<unknown>>;
+const BUCKETS = { cleared: (store) => store.bucket("cleared"), notes, sealed, cards, votes, tags } as unknown as Record<
+  string,
+  (store: Store) => Bucket<unknown>
+>;
 const plus = (by: number) => (count: unknown) => Number(count ?? 0) + by;
 const CARD = { title: "Tent", column: "todo" };
 
@@ -32,6 +35,7 @@ const WRITES: [
   ["notes", "old", (bucket, key) => bucket.delete(key), undefined],
   ["notes", undefined, (bucket, key) => bucket.putMany([[key, "many"]]), "many"],
   ["notes", "old", (bucket, key) => bucket.deleteMany([key]), undefined],
+  ["cleared", "old", (bucket) => bucket.clear(), undefined],
   ["notes", 0, (bucket, key) => Promise.all([1, 2, 3].map((by) => bucket.update(key, plus(by)))), 6],
   ["sealed", undefined, (bucket, key) => bucket.put(key, "secret"), "secret"],
   ["sealed", "old", (bucket, key) => bucket.update(key, (text) => `${String(text)}!`), "old!"],
@@ -333,4 +337,59 @@ test("another tab does not send a draft whose call may still change it", async (
   await cluster.setOffline(phone, false, 0);
   await during(writing);
   expect((await during(notes(server.store).get("count"))).values).toEqual([111]);
+});
+
+describe("clear", () => {
+  async function withStaleCache() {
+    const { cluster, during, server, phone } = await setUp("light client");
+    await during(notes(phone.store).putMany(["known", "changed", "gone"].map((key) => [key, "old"] as const)));
+    await during(notes(server.store).putMany(["changed", "unknown"].map((key) => [key, "new"] as const)));
+    await during(notes(server.store).get("gone"));
+    await during(notes(server.store).delete("gone"));
+    return { cluster, during, server, phone };
+  }
+
+  test("deletes what the nodes have, whatever the cache had", async () => {
+    const { during, server, phone } = await withStaleCache();
+    const counts: number[] = [];
+    const clearing = notes(phone.store).clear();
+    phone.store.unspread.subscribe((count) => counts.push(count));
+    expect((await during(clearing)).deleted).toEqual(["changed", "known", "unknown"]);
+    expect(counts.indexOf(0)).toBe(counts.length - 1);
+    expect((await during(notes(server.store).get("changed"))).siblings).toMatchObject([{ value: null }]);
+  });
+
+  test("takes back its deletes if it refuses an incomplete list", async () => {
+    const { cluster, during, server, phone } = await withStaleCache();
+    await cluster.setOffline(phone, true, 0);
+    await expect(during(notes(phone.store).clear())).rejects.toMatchObject({ name: "IncompleteListError" });
+    await cluster.crash(phone);
+    await cluster.setOffline(phone, false);
+    expect(await during(notes(server.store).list())).toHaveLength(3);
+  });
+});
+
+test("an update that throws on an unknown key is counted until the nodes have its result", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await during(notes(server.store).put("list", ["tea"]));
+  await cluster.setOffline(phone, true, 0);
+  const writing = notes<string[]>(phone.store).update("list", (items) => items!.concat("jam"));
+  await cluster.pass(200);
+  expect(phone.store.unspread.current).toBe(1);
+  await cluster.setOffline(phone, false, 0);
+  expect((await during(writing)).value).toEqual(["tea", "jam"]);
+  expect(phone.store.unspread.current).toBe(0);
+});
+
+test.each(["online", "from the outbox"])("a write that one of two servers stores %s is not counted", async (how) => {
+  const cluster = await OfflineCluster.withServers(2);
+  const [second, phone] = [cluster.tabs[1]!, await cluster.light()];
+  await cluster.setOffline(second, true, 0);
+  if (how !== "online") await cluster.setOffline(phone, true, 0);
+  expect(await cluster.during(notes(phone.store).put("a", "tea"))).toMatchObject({ reached: false });
+  await cluster.setOffline(phone, false, 5_000);
+  const { outbox } = phone.store[INTERNALS][1];
+  expect([phone.store.unspread.current, [...outbox.keys()]]).toEqual([0, ["notes/a"]]);
+  await cluster.setOffline(second, false, 60_000);
+  expect([phone.store.unspread.current, [...outbox.keys()]]).toEqual([0, []]);
 });

@@ -120,6 +120,7 @@ export class Drafts {
     const isHeld = outbox.hold(row, held ?? earlier);
     if (!isHeld && held !== undefined) outbox.withdraw(held);
     draft.row = isHeld ? row : undefined;
+    if (isHeld) draft.uncount?.();
     this.planAgain(key);
     return { write: dotted, row, coversLater };
   }
@@ -154,19 +155,14 @@ export class Drafts {
 
   /** Returns the held entry for a write that has its dot. */
   #rowOf(key: Key, write: ClientWrite, { guess, clearsUntil }: Conditions): Row {
-    const { outbox, contact } = this.#device;
-    const row = rowOf(key, write);
-    // A write that replaces a delete also has to remove what that delete would have removed.
-    const replaced = outbox.rowsOf(key).filter((old) => old.operation !== row.operation && !outbox.holds.isInCall(old));
-    const inherited = replaced.find((old) => old.clearsUntil !== undefined && covers(row.clock, dotOf(old)));
     const origin = this.#host.guest()?.outbox.origin;
-    const { reapAfterMs, isLight } = contact;
+    const { reapAfterMs, isLight } = this.#device.contact;
     return {
-      ...row,
+      ...rowOf(key, write),
       holder: this.#host.self(),
       heldUntil: this.#host.wall() + HELD_MS_MAX,
       ...(guess && { guess }),
-      ...((inherited ?? clearsUntil !== undefined) && { clearsUntil: clearsUntil ?? inherited!.clearsUntil }),
+      ...(clearsUntil !== undefined && { clearsUntil }),
       ...(origin && { origin }),
       ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
     };
@@ -200,9 +196,7 @@ export class Drafts {
   #updated(row: Row, context: Clock, { guess, clearsUntil }: Conditions): Row {
     const isSame = guess === row.guess && (clearsUntil === undefined) === (row.clearsUntil === undefined);
     if (isSame && context.every((dot) => covers(row.clock, dot))) return row;
-    // Only the call's own delete can have read the key. A mark that a put has inherited stays.
-    const clears = row.write!.value === null && clearsUntil === undefined ? undefined : row.clearsUntil;
-    return { ...widened(row, context), guess, clearsUntil: clears };
+    return { ...widened(row, context), guess, clearsUntil };
   }
 
   /** Gives the draft a new entry, which builds on those of the `earlier` calls. */
@@ -214,9 +208,16 @@ export class Drafts {
       earlier.flatMap((call) => this.#heldRow(call) ?? []),
     );
     draft.row = row !== undefined && outbox.hold(row, former) ? row : undefined;
-    if (draft.row !== undefined || former === undefined) return;
-    draft.uncount ??= outbox.countCall();
-    outbox.withdraw(former);
+    if (draft.row !== undefined) return draft.uncount?.();
+    // The write is then only in this page, which must not say that everything is saved.
+    if (row !== undefined || former !== undefined) this.#count(draft);
+    if (former !== undefined) outbox.withdraw(former);
+  }
+
+  #count(draft: Draft): void {
+    const before = draft.uncount;
+    draft.uncount = this.#device.outbox.countCall();
+    before?.();
   }
 
   #planned(draft: Draft, earlier: readonly Row[]): Row | undefined {
@@ -236,6 +237,7 @@ export class Drafts {
       return this.#rowOf(key, this.#withDot(key, write), plan.options.conditions ?? {});
     } catch {
       // The error may come from planning on an unknown or outdated value. If it does not, the call meets it again.
+      this.#count(draft);
       return undefined;
     }
   }

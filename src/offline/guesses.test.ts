@@ -3,6 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { Store } from "../api.ts";
+import type { TabringError } from "../base/errors.ts";
 import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../crdt.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
@@ -140,14 +141,18 @@ test.each([false, true])(
   async (reloads) => {
     const votes = ({ store }: Tab) => store.bucket("votes", counter());
     const tags = ({ store }: Tab) => store.bucket("tags", setOf<string>());
-    const { during, server, phone, reconnect } = await lightPhone((tab) =>
+    const { cluster, during, server, phone, reconnect } = await lightPhone((tab) =>
       Promise.all([votes(tab).update("a", add(10)), tags(tab).update("a", including("sea", "sun"))]),
     );
     await during(
       Promise.all([add(1), (count: never) => add(2)(count)].map((change) => votes(phone).update("a", change as never))),
     );
     await during(Promise.all([tags(phone).update("a", excluding("sea")), tags(phone).update("a", including("sand"))]));
-    await reconnect(reloads);
+    if (reloads) await cluster.reload(phone);
+    const reported: unknown[] = [];
+    phone.store.on("undeliverable", (event) => reported.push(event));
+    await reconnect();
+    expect(reported).toMatchObject(reloads ? [{ key: "tags/a", error: { code: "unseen-value" } }] : []);
     expect((await during(votes(server).get("a"))).value).toEqual({ total: 13 });
     // A removal affects only what it has seen, and after a reload it cannot look again.
     expect((await during(tags(server).get("a"))).value).toEqual(new Set(["sand", "sun", ...(reloads ? ["sea"] : [])]));
@@ -213,17 +218,49 @@ describe("a record that the device does not know", () => {
     expect(reported).toMatchObject([{ key: "cards/a", error: { code: "key-exists" } }]);
   });
 
-  test("is removed by a delete, unless it was written after the delete", async () => {
-    const { cluster, during, server, phone, reconnect } = await lightPhone((tab) =>
-      cards(tab).putMany([
-        ["a", CARD],
-        ["b", CARD],
-      ]),
-    );
-    await during(cards(phone).deleteMany(["a", "b"]));
+  const reportsOf = (tab: Tab) => {
+    const reported: string[] = [];
+    tab.store.on("undeliverable", ({ key, error }) => reported.push(`${key} ${(error as TabringError).code}`));
+    return reported;
+  };
+
+  test.each([
+    ["deletes it", (tab: Tab) => cards(tab).deleteMany(["a", "new"])],
+    [
+      "deletes and puts it",
+      (tab: Tab) => Promise.all([cards(tab).delete("a"), cards(tab).put("a", {} as typeof CARD)]),
+    ],
+  ])("survives, with a report, if a device whose clock is ahead %s first", async (_, remove) => {
+    const { cluster, during, server, phone, reconnect } = await lightPhone(async () => undefined);
+    phone.store.faults.skewClock(3_600_000);
+    const reported = reportsOf(phone);
+    await during<unknown>(remove(phone));
     await cluster.pass(1_000);
+    await during(cards(server).put("a", CARD));
+    await reconnect();
+    expect((await during(cards(server).get("a"))).value).toEqual(CARD);
+    expect(reported).toEqual(["cards/a unseen-value"]);
+  });
+
+  test.each([
+    [0, ["b"]],
+    [120_000, ["a", "b"]],
+  ])("is removed by a delete that a reload interrupts, unless it is newer or %i ms is late", async (awayMs, kept) => {
+    const { cluster, during, server, phone, reconnect } = await lightPhone((tab) =>
+      cards(tab).putMany(["a", "b"].map((key) => [key, CARD] as const)),
+    );
+    await reconnect();
+    await cluster.setOffline(phone, true, 0);
+    cards(phone)
+      .deleteMany(["a", "b"])
+      .catch(() => undefined);
+    await cluster.pass(200);
     await during(cards(server).update("b", (card) => ({ ...card!, title: "Stove" })));
-    await reconnect(true);
-    expect(await during(cards(server).list())).toMatchObject([{ key: "b", value: { title: "Stove" } }]);
+    await cluster.reload(phone);
+    const reported = reportsOf(phone);
+    await cluster.pass(awayMs);
+    await reconnect();
+    expect((await during(cards(server).list())).map(({ key }) => key)).toEqual(kept);
+    expect(reported.sort()).toEqual(kept.map((key) => `cards/${key} unseen-value`));
   });
 });

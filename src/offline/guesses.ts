@@ -9,11 +9,15 @@
  * - If the page that made the guess is still open, it runs the changes again on the real value.
  * - Otherwise the guess is sent as a sibling that ranks below the real value, so that readers show a conflict.
  *
+ * A delete of an unknown key cannot tell the versions that were written before it from later ones, because the clocks
+ * of devices can be hours apart. Once its call has resolved it therefore removes nothing, and is reported. Only a call
+ * that a reload has interrupted is finished, within RESUMED_MS: it is then no different from a slow delete.
+ *
  * Limit: a page remembers CHANGES_MAX changes of one key.
  */
 
-import { KeyExistsError } from "../base/errors.ts";
-import type { Key } from "../core/protocol/identifiers.ts";
+import { KeyExistsError, UnseenValueError } from "../base/errors.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { type Clock, type Dot, type DvvSet, type Sibling, covers, joinClocks, sync } from "../core/replica/dvvset.ts";
 import type { Kept } from "../store/buckets/kept-requests.ts";
@@ -23,9 +27,10 @@ import { isLiveAt, readableAt } from "../store/expiry.ts";
 import type { Device } from "./device.ts";
 import type { Draft } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
-import { type Row, dotOf, needsRead, recordOf, released, widened } from "./outbox-row.ts";
+import { CLEARS_NOTHING, type Row, dotOf, needsRead, recordOf, released, widened } from "./outbox-row.ts";
 
 const CHANGES_MAX = 1_000;
+const RESUMED_MS: Millis = 60_000;
 
 /** One call that has contributed to a guess. */
 interface Change extends Pick<Draft, "planner" | "at"> {
@@ -52,7 +57,11 @@ export class Guesses {
   }
 
   /** Returns the entry to queue for a call. This tab goes on holding a guess that it can compute again. */
-  toQueue(row: Row, { planner, at }: Draft): Row {
+  toQueue(given: Row, { planner, at }: Draft): Row {
+    // The entry replaces those that it has seen, so it has to report their removals too.
+    const isRemoval = (old: Row) => old.clearsUntil !== undefined && covers(given.clock, dotOf(old));
+    const removes = [given, ...this.#device.rowsToRead(given.key)].some(isRemoval);
+    const row = removes ? { ...given, clearsUntil: CLEARS_NOTHING } : given;
     if (row.guess === undefined || planner === undefined || row.holder !== this.#host.self()) return released(row);
     const isBuiltOn = (old: Row) => old.operation !== row.operation && old.write && covers(row.clock, dotOf(old));
     const [former, ...others] = this.#device.rowsToRead(row.key).filter(isBuiltOn);
@@ -88,11 +97,13 @@ export class Guesses {
     if (covers(real.clock, dotOf(row)))
       return outbox.amend(row, row.guess && real.siblings.length > 1 ? { ...plain, guess: "conflict" } : plain);
     const unseen = real.siblings.filter(({ dots }) => !dots.every((dot) => covers(row.clock, dot)));
-    if (row.guess === undefined) {
-      const later = unseen.filter(({ at }) => at > row.clearsUntil!);
-      return outbox.amend(row, widened(plain, clockWithout(real, later)));
-    }
     const wall = this.#host.wall();
+    if (row.guess === undefined) {
+      const isResumed = Math.abs(wall - row.clearsUntil!) <= RESUMED_MS;
+      const spared = unseen.filter((one) => isLiveAt(wall, one) && (!isResumed || one.at > row.clearsUntil!));
+      outbox.amend(row, widened(plain, clockWithout(real, spared)));
+      return spared.length > 0 ? this.#reportRemoval(row) : undefined;
+    }
     // Unlike an update, a `create` does not write a key that was deleted.
     const counts = (one: Sibling) => (row.guess === "change" ? isLiveAt(wall, one) : !isExpiry(readableAt(wall, one)));
     if (!unseen.some(counts)) return outbox.amend(row, widened(plain, real.clock));
@@ -106,6 +117,11 @@ export class Guesses {
     // Among versions with common ids, such as that of a `create`, readers show the latest.
     const at = Math.min(row.at, ...unseen.filter(isCommon).map((one) => one.at - 1));
     outbox.amend(row, again ?? { ...plain, guess: "conflict", at, madeAt: row.at });
+    if (again === undefined) this.#reportRemoval(row);
+  }
+
+  #reportRemoval({ key, clearsUntil }: Row): void {
+    if (clearsUntil !== undefined) this.#host.undeliverable(key, new UnseenValueError(key));
   }
 
   /**

@@ -203,13 +203,14 @@ export class OutboxDelivery {
             if (row.isStored || !contact.isLight || !isAbsence(error)) throw error;
             return undefined;
           });
-    const { siblings } = asked ?? (await send({ w: 1, pw: 0, dw: 0 }));
+    const { siblings, report } = asked ?? (await send({ w: 1, pw: 0, dw: 0 }));
     // A tab with another grant may have marked the entry as refused in the meantime.
     const isMarked = outbox.has(row) && outbox.find(key, operation) === undefined;
     if (!isMarked && !outbox.rowsOf(key).includes(row)) return;
     this.#device.wrote(key, recordOf(row), true, siblings);
     if (asked !== undefined && asked.report.answered.length >= w) outbox.remove(row);
-    else if (!row.isStored) outbox.track(asStored(row));
+    else if (!row.isStored)
+      outbox.track({ ...asStored(row), isOnServer: contact.isOnServer(key, row, report.answered) });
   }
 
   /** Gets a quorum to acknowledge a stored write. Writing it as a new version could resurrect a replaced value. */

@@ -28,9 +28,14 @@ export interface Conditions {
    * - "conflict": the key has turned out to have a value, and this write becomes its sibling.
    */
   readonly guess?: "change" | "initial" | "initial-merged" | "conflict" | undefined;
-  /** Set by a delete that did not know the key. The entry also replaces the versions written until this time. */
+  /**
+   * Set if the write includes a removal that did not know the key: the time of the call, or CLEARS_NOTHING. The entry
+   * may also replace the versions that were written until then; see `guesses.ts`.
+   */
   readonly clearsUntil?: Millis | undefined;
 }
+
+export const CLEARS_NOTHING: Millis = -1;
 
 /** An entry is stored on disk in this shape; see `toDisk`. Older builds ignore the fields that they do not know. */
 export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw">, Conditions {
@@ -42,6 +47,8 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly madeAt?: Millis;
   /** True if at least one node has stored the write. */
   readonly isStored: boolean;
+  /** True if a keeping server has stored the write. The entry still waits for its quorum, but is no longer counted. */
+  readonly isOnServer?: boolean;
   /** The node whose tab may still replace or withdraw the entry; see `holds.ts`. */
   readonly holder?: NodeId | undefined;
   /** Set while the call that created the entry is in flight. Tabs of 0.3.0 do not send the entry before this time. */

@@ -50,6 +50,7 @@ export class Outbox {
   #saving = 0;
   #bytes = 0;
   #calls = 0;
+  #onServer = 0;
 
   constructor(host: HoldsHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
     this.holds = new Holds(host, writer);
@@ -223,7 +224,7 @@ export class Outbox {
   }
 
   #recount(): void {
-    this.count.set(this.#rows.size - this.refused.size + this.#calls);
+    this.count.set(this.#rows.size - this.refused.size - this.#onServer + this.#calls);
   }
 
   #replacedBy(row: Row): Row[] {
@@ -303,6 +304,7 @@ export class Outbox {
     this.#rows.set(nameOf(row), row);
     if (row.refusal) this.refused.add(row);
     else this.#byKey.set(row.key, [...this.rowsOf(row.key), row]);
+    if (row.isOnServer && !row.refusal) this.#onServer++;
     this.#bytes += bytesOf(row);
   }
 
@@ -317,13 +319,14 @@ export class Outbox {
     this.deferred.delete(row);
     this.#unannounced.delete(row);
     this.#rows.delete(nameOf(row));
+    if (row.isOnServer && !row.refusal) this.#onServer--;
     this.#bytes -= bytesOf(row);
   }
 }
 
 function isSame(a: Row | undefined, b: Row | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
-  const fields = ["isStored", "holder", "heldUntil", "guess", "clearsUntil", "sentAt"] as const;
+  const fields = ["isStored", "isOnServer", "holder", "heldUntil", "guess", "clearsUntil", "sentAt"] as const;
   return (
     fields.every((field) => a[field] === b[field]) &&
     a.refusal?.message === b.refusal?.message &&

@@ -7,6 +7,9 @@
 /** True on a change function whose result merges correctly with any value, so that it is never a guess. */
 export const CHANGE_IS_BLIND = Symbol.for("tabring.change-is-blind");
 
+/** True on a change function that removes only what it sees, and so has no effect if it stays a guess. */
+export const CHANGE_REMOVES = Symbol.for("tabring.change-removes");
+
 /** The variant of a change function to run on an unknown key. Its result must rank below the real value in a merge. */
 export const CHANGE_AS_GUESS = Symbol.for("tabring.change-as-guess");
 

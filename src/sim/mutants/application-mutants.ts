@@ -25,6 +25,15 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
+  "offline/guesses.ts": {
+    "late-delete-trusts-its-clock": {
+      trap: "A phone whose clock is ahead deletes a record that was written later.",
+      bug: "A delete of an unknown key removes the versions that are dated before it, however late it arrives.",
+      ...by(2, "no-lost-write"),
+      find: "(!isResumed || one.at > row.clearsUntil!)",
+      replace: "one.at > row.at",
+    },
+  },
   "bindings/records/record-schema.ts": {
     "siblings-merge-before-their-upgrade": {
       trap: "An old tab's 12 euros are read as 12 cents.",

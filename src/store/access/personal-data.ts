@@ -167,8 +167,9 @@ export class PersonalData {
       );
     });
     const refused = rows.filter(([, row]) => (row as Row).refusal !== undefined).length;
+    const unsent = rows.filter(([, row]) => (row as Row).refusal === undefined && !(row as Row).isOnServer).length;
     return {
-      unsent: Math.max(rows.length - refused, outbox.count.current),
+      unsent: Math.max(unsent, outbox.count.current),
       refused: Math.max(refused, outbox.refused.size),
     };
   }

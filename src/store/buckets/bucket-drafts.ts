@@ -6,7 +6,7 @@ import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { within } from "../../driver/time-limit.ts";
 import type { Base, Draft, Planner } from "../../offline/draft.ts";
 import { encodeContext } from "../../wire/context.ts";
-import { readableAt } from "../expiry.ts";
+import { isLiveAt, readableAt } from "../expiry.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { ReadOptions, WriteOptions } from "./request-host.ts";
@@ -90,6 +90,20 @@ export class BucketDrafts {
     const record = draft?.key === address ? followed.recordOf(address) : undefined;
     if (record?.isLive !== true || device.rowsToRead(address).some(({ isStored }) => !isStored)) return undefined;
     return this.found(address, device.baseOf(address, record.set));
+  }
+
+  /** The keys with a value that the device knows under these prefixes, going by the writes whose calls have ended. */
+  known({ all }: KeyForms): Map<Key, Found["clock"]> {
+    const { followed, device } = this.#host;
+    const keys = this.#defaults === undefined ? [] : all.flatMap((prefix) => device.keys(prefix));
+    const wall = this.#host.wall();
+    return new Map(
+      keys.flatMap((key) => {
+        const stored = followed.recordOf(key)?.set ?? device.cache.get(key);
+        const { clock, siblings } = device.outbox.over(key, stored, device.rowsToRead(key));
+        return siblings.some((one) => isLiveAt(wall, one)) ? [[key, clock] as const] : [];
+      }),
+    );
   }
 
   contextOf(key: Key, clock: Found["clock"]): Context {

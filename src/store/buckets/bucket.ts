@@ -290,6 +290,7 @@ export function makeBucket<Value>(
       },
       beginPut,
       beginUpdate,
+      known: (prefix) => drafts.known(prefix),
       end: (ended) => drafts.end(ended),
       get: (all, asked) => startGet(all, { ...asked, reportsError: true }),
     }),

@@ -7,15 +7,17 @@
 import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
 import { BulkWriteError, IncompleteListError, OverloadedError, TimedOutError } from "../../base/errors.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
+import type { Clock } from "../../core/replica/dvvset.ts";
 import { type Kinds, OBJECT, TEXT, kind, oneOf, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { within } from "../../driver/time-limit.ts";
 import type { Draft } from "../../offline/draft.ts";
 import { encodeContext } from "../../wire/context.ts";
 import { REQUEST, type RequestOptions } from "../call-options.ts";
+import type { BucketDrafts } from "./bucket-drafts.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { BucketLists } from "./bucket-lists.ts";
 import { endOf, pause } from "./kept-requests.ts";
-import type { KeyForms } from "./key-forms.ts";
+import { type KeyForms, keyWithin } from "./key-forms.ts";
 import type { Change } from "./read-modify-write.ts";
 import type { Timed, Turn, WriteOptions } from "./request-host.ts";
 
@@ -68,6 +70,7 @@ export interface BulkSteps<Value> {
   readonly check: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => void;
   readonly beginPut: (forms: KeyForms, bytes: Uint8Array | null, asked: WriteOptions) => BegunWrite;
   readonly beginUpdate: (forms: KeyForms, change: Change<Value>, asked: Asked) => BegunWrite;
+  readonly known: BucketDrafts["known"];
   readonly end: (drafts: readonly (Draft | undefined)[]) => Promise<void> | undefined;
   /** Returns an unreadable value's error in the result. */
   readonly get: (forms: KeyForms, asked: Asked) => ReturnType<Bucket<Value>["get"]>;
@@ -133,12 +136,14 @@ export function bulkCalls<Value>(
     return errors;
   };
 
-  const writeAll = (writes: readonly Write<Value>[], asked: Asked): Promise<BucketPutResult[]> =>
-    steps.whenReady(asked, async () => {
+  /** The drafts of the writes take the place of the `provisional` ones in one step. */
+  const writeAll = (writes: readonly Write<Value>[], asked: Asked, provisional: readonly (Draft | undefined)[] = []) =>
+    steps.whenReady(asked, async (): Promise<BucketPutResult[]> => {
       // The last write of a key wins. Writing the others too would leave siblings in a bucket that overwrites nothing.
       const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
       for (const { forms, bytes, context } of distinct.values()) steps.check(forms, bytes, { ...asked, context });
       const begun: Begun[] = [];
+      const replacing = steps.end(provisional);
       try {
         // Every key takes its place in its queue now, so that a later call cannot overtake this one.
         for (const { key, forms, bytes, context, change } of distinct.values()) {
@@ -157,7 +162,7 @@ export function bulkCalls<Value>(
       } finally {
         const ending = steps.end(begun.map(({ draft }) => draft));
         for (const { turn } of begun) turn.release();
-        await ending;
+        await (replacing ? Promise.all([replacing, ending]) : ending);
       }
     });
 
@@ -185,6 +190,13 @@ export function bulkCalls<Value>(
       keys[results.has(address) ? "written" : isUncertain(address) ? "uncertain" : "unwritten"].push(key);
     throw new BulkWriteError(keys, errors[0]);
   };
+
+  const deletionOf = ([address, clock]: readonly [Key, Clock]): Write<Value> => ({
+    key: keyWithin(steps.name, address),
+    forms: { all: [address], fresh: address },
+    bytes: null,
+    context: encodeContext({ key: address, clock, first: host.self() }),
+  });
 
   return {
     async getMany(given, options) {
@@ -228,18 +240,27 @@ export function bulkCalls<Value>(
     },
     async clear(options) {
       const known = { ...kinds, prefix: TEXT, incomplete: oneOf("refuse", "tell") };
-      const { prefix = "", incomplete, ...asked } = optionsOf<Asked & ClearOptions>("clear", options, known);
-      const listing = await within(host, asked.endsAt, steps.lists.stored(prefix, asked.signal), "the list of keys");
-      const complete = listing.complete!;
-      if (!complete && incomplete !== "tell")
-        throw new IncompleteListError(steps.name, listing.unreached, '`incomplete: "tell"`');
-      const writes = listing.map(({ key, value: { address, clock } }) => {
-        const context = encodeContext({ key: address, clock, first: host.self() });
-        return { key, forms: { all: [address], fresh: address }, bytes: null, context };
-      });
+      const { prefix = "", incomplete, ...given } = optionsOf<Asked & ClearOptions>("clear", options, known);
       // Under last-write-wins, a delete would also remove what was written after the list.
-      const results = await writeAll(writes, { ...asked, policy: "siblings" });
-      return { deleted: writes.map(({ key }) => key), complete, reached: results.every(({ reached }) => reached) };
+      const asked = { ...given, policy: "siblings" } as const;
+      const provisional = new Map<Key, Draft | undefined>();
+      try {
+        // The list can take long, so the deletes of the keys that the device knows are saved first.
+        for (const { forms, context } of [...steps.known(formsOf(prefix))].map(deletionOf))
+          provisional.set(forms.fresh, steps.beginPut(forms, null, { ...asked, context }).draft);
+        const listing = await within(host, asked.endsAt, steps.lists.stored(prefix, asked.signal), "the list of keys");
+        const complete = listing.complete!;
+        if (!complete && incomplete !== "tell")
+          throw new IncompleteListError(steps.name, listing.unreached, '`incomplete: "tell"`');
+        // The provisional deletes hide their keys from the list, which has brought the device's records up to date.
+        const hidden = [...steps.known(formsOf(prefix))].filter(([address]) => provisional.get(address) !== undefined);
+        const listed = listing.map(({ value: { address, clock } }) => [address, clock] as const);
+        const writes = [...new Map([...hidden, ...listed])].map(deletionOf).sort((a, b) => (a.key < b.key ? -1 : 1));
+        const results = await writeAll(writes, asked, [...provisional.values()]);
+        return { deleted: writes.map(({ key }) => key), complete, reached: results.every(({ reached }) => reached) };
+      } finally {
+        await steps.end([...provisional.values()]);
+      }
     },
   };
 }

@@ -4,7 +4,8 @@ import type { BucketGetResult, BucketPutResult } from "../../api.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { clocksEqual, descends } from "../../core/replica/dvvset.ts";
 import type { Draft, Planner } from "../../offline/draft.ts";
-import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, type Runs } from "../change-traits.ts";
+import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
+import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REMOVES, type Runs } from "../change-traits.ts";
 import type { Found } from "./bucket-drafts.ts";
 import type { ReadOptions } from "./request-host.ts";
 import { NamedUpdate } from "./named-update.ts";
@@ -164,7 +165,9 @@ export class Update<Value> {
       // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
       // none.
       ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),
-      ...(isGuess && { conditions: { guess: "change" } }),
+      ...(isGuess && {
+        conditions: { guess: "change", clearsUntil: change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined },
+      }),
     };
     return (this.#last = { address, found, isGuess, value, bytes, options });
   }

@@ -38,7 +38,7 @@ export async function runOrder({ seed, options, twice }: SeedOrder): Promise<See
 
 async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["options"]): Promise<SeedOutcome> {
   const prng = Prng.fromNumber(seed);
-  const plan = samplePlan(prng.fork(), Object.keys(FAULTS), without);
+  const plan = samplePlan(prng.fork(), Object.keys(FAULTS), without, seed % 5 === 2);
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());

@@ -87,9 +87,10 @@ export class Browser {
       browser: plan.name,
       person,
       isOldBuild: isOld,
+      aheadMs: plan.aheadMs,
       end: undefined,
     };
-    const page: Page = { visit, isMember, clock: new PageClock(clock), hasCrashed: false };
+    const page: Page = { visit, isMember, clock: new PageClock(clock, plan.aheadMs), hasCrashed: false };
     const role = isMember ? "a member" : person === "secret" ? "a light client" : person;
     history.note(`${visit.name} opens as ${role}${isOld ? " with 0.3.0" : ""}`);
     if (!isOld && this.pages.some((other) => other.visit.isOldBuild)) history.reached("old tab runs beside a new tab");

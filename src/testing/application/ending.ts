@@ -69,7 +69,7 @@ export async function drain(world: World, browsers: readonly Browser[]): Promise
     "served",
     () => "a page does not connect",
   );
-  const waiting = () => pages.find(({ store }) => store!.unspread.current > 0);
+  const waiting = () => pages.find((page) => page.store!.unspread.current > 0 || stuckKeys(page).length > 0);
   const unfinished = () =>
     history.writes.find(({ visit, outcome }) => outcome === undefined && visit.end === undefined);
   do {

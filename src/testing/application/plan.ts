@@ -23,6 +23,8 @@ export interface BrowserPlan {
   readonly hasOneLink: boolean;
   readonly hasLocks: boolean;
   readonly diskMs: number;
+  /** How far its clock is ahead of the servers'. */
+  readonly aheadMs: number;
 }
 
 export interface KeyPlan extends Subject {
@@ -39,10 +41,16 @@ export interface Plan {
   readonly steps: number;
 }
 
+const SKEWS_MS = [3_600_000, -3_600_000];
 const SHARED = ["plain", "sealed", "record", "counter", "set", "yjs", "file"] as const;
 
 /** Each seed has only some of the kinds and faults, so that those few meet often. */
-export function samplePlan(prng: Prng, allFaults: readonly string[], without: readonly string[]): Plan {
+export function samplePlan(
+  prng: Prng,
+  allFaults: readonly string[],
+  without: readonly string[],
+  isSkewed: boolean,
+): Plan {
   const isOn = (name: string) => !without.includes(name);
   const servers = prng.chance(1 / 3) && isOn("second-server") ? 2 : 1;
   const types = Array.from({ length: prng.between(2, 3) }, () => prng.pick(["login", "link", "light"] as const)!);
@@ -55,6 +63,7 @@ export function samplePlan(prng: Prng, allFaults: readonly string[], without: re
     hasOneLink: prng.chance(1 / 4) && type !== "member",
     hasLocks: prng.chance(3 / 4) || type === "member",
     diskMs: prng.pick([1, 5, 20])!,
+    aheadMs: (isSkewed && isOn("clock-skew") && SKEWS_MS[i]) || 0,
   }));
   const drawn = prng.shuffled(SHARED).slice(0, prng.between(1, 3));
   const kinds = new Set<KindName>([...drawn.filter(isOn), ...(hasOld ? (["plain"] as const) : [])]);
@@ -87,8 +96,8 @@ function keysOf(kind: KindName): KeyPlan[] {
 
 export function describePlan({ servers, browsers, keys, faults }: Plan): string {
   const each = browsers.map(
-    ({ name, type, startsOld, hasOneLink }) =>
-      `${name}=${type}${startsOld ? ",0.3.0" : ""}${hasOneLink ? ",one-link" : ""}`,
+    ({ name, type, startsOld, hasOneLink, aheadMs }) =>
+      `${name}=${type}${startsOld ? ",0.3.0" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
   );
   const kinds = [...new Set(keys.map(({ kind }) => kind))];
   return `servers=${servers} ${each.join(" ")}; ${kinds.join(" ")}; faults: ${faults.join(" ")}`;

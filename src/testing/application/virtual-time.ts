@@ -28,9 +28,9 @@ export class PageClock implements Clock {
   readonly wall: () => Millis;
   readonly after: Clock["after"];
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, aheadMs: Millis = 0) {
     this.now = () => clock.now();
-    this.wall = () => clock.wall();
+    this.wall = () => clock.wall() + aheadMs;
     this.after = (ms, callback) => clock.after(ms, () => void (this.isStopped || callback()));
   }
 }

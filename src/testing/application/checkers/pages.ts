@@ -2,7 +2,7 @@
 
 import type { Millis } from "../../../core/protocol/identifiers.ts";
 import { type History, type Subject, type Tokens, type Visit, type Write, formatWrite } from "../history.ts";
-import { hasToken, isPromised, isSuperseded, mayYield } from "./promises.ts";
+import { dateOf, hasToken, isPromised, isSuperseded, mayYield } from "./promises.ts";
 
 /** A call that is refused leaves the count at once, but rejects only when the disk has dropped its write. */
 export const REPORTED_MS: Millis = 100;
@@ -45,8 +45,8 @@ function isRival(other: Write, write: Write): boolean {
   if (other.visit === write.visit) return false;
   // An update does not build on another tab's call that may still fail, and a guess then ranks below that call's value.
   const isInCall = other.visit.browser === write.visit.browser && other.outcome === undefined;
-  // Either of two writes of the same millisecond may count as the newer.
-  return other.calledAt === write.calledAt || (isInCall && write.bases.length > 0 && write.bases[0] === undefined);
+  // Either of two writes of the same millisecond may count as the newer, and so does one from a clock that is ahead.
+  return dateOf(other) >= dateOf(write) || (isInCall && write.bases.length > 0 && write.bases[0] === undefined);
 }
 
 export function checkPrivacy(history: History, page: Visit, subject: Subject, tokens: Tokens): void {

@@ -2,6 +2,11 @@
 
 import { type History, type Tokens, type Write } from "../history.ts";
 
+const RESUMED_MS = 60_000;
+
+/** The time of the call on its device's clock. */
+export const dateOf = ({ calledAt, visit }: Write): number => calledAt + (visit.aheadMs ?? 0);
+
 export const hasToken = ({ verb }: Write): boolean => verb !== "delete" && verb !== "exclude";
 
 /** Whether the write must take effect: its call resolved, its page had time to save it, or showed it and closed. */
@@ -29,8 +34,9 @@ export function isSuperseded(history: History, write: Write): boolean {
 
 function couldKnow(later: Write, write: Write): boolean {
   if (later.visit === write.visit) return later.token > write.token;
-  // A delete of a key that its device does not know removes what was written before the call.
-  if (later.verb === "delete" && write.calledAt <= later.calledAt) return true;
+  // The next page may finish a delete that a reload has interrupted. It spares the writes that are dated later.
+  const isResumed = later.verb === "delete" && later.outcome === undefined;
+  if (isResumed && dateOf(write) <= dateOf(later) && write.calledAt <= later.calledAt + RESUMED_MS) return true;
   // An update that waits in the outbox may run again for as long as its page lives.
   const { outcome, verb, visit } = later;
   const isFinal = typeof outcome === "object" && (outcome.reached || verb !== "update");
