@@ -91,6 +91,7 @@ describe("a start that fails prints one line and exits with code 1", () => {
     expect(await readdir(data)).toEqual([
       ".gitignore",
       "tabring.address",
+      "tabring.clock",
       "tabring.identity",
       "tabring.lock",
       "tabring.log",

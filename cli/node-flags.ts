@@ -6,6 +6,7 @@ import type { ServerOptions } from "../signaling/server-options.ts";
 export const NODE_FLAGS = {
   "data-limit": ["SIZE", "limit for bucket data, in memory and on disk, such as 2GiB (default: 512MiB)"],
   salvage: ["", "if the log is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
+  "accept-clock": ["DATE", "confirm that today is this date, such as 2027-09-01, after the clock has jumped"],
   history: ["LIST", "buckets that can be rewound and how far, as in the tabs, such as carts=24h,notes=7d"],
   "reap-after": ["TIME", "remove tombstones after this time, as with reapAfterMs in the tabs, such as 1h"],
   "remove-after": ["TIME", "remove closed tabs after this time, as with removeAfterMs in the tabs, such as 10m"],
@@ -28,6 +29,7 @@ export type NodeOptions = Pick<
   ServerOptions,
   | "dataBytesMax"
   | "salvage"
+  | "acceptClock"
   | "history"
   | "reapAfterMs"
   | "removeAfterMs"
@@ -92,6 +94,7 @@ export function nodeOptionsOf(
     tableVotes,
     dataBytesMax: single("data-limit", SIZE),
     salvage: given.salvage === undefined ? undefined : true,
+    acceptClock: given["accept-clock"],
     history: history && Object.fromEntries(history.map(([bucket, keepMs]) => [bucket, { keepMs }])),
     reapAfterMs: single("reap-after", TIME),
     removeAfterMs: single("remove-after", TIME),

@@ -1,7 +1,11 @@
 /** `tabring status`: the cluster as a client sees it. */
 
+import { readIdentityFile } from "../signaling/node/seed-identity.ts";
+import { recordedClock } from "../signaling/node/server-clock.ts";
+import { DEFAULT_DATA_FOLDER } from "../signaling/server-options.ts";
 import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
 import { NoMajorityError, TabringError } from "../src/base/errors.ts";
+import { distanceOf } from "../src/driver/guarded-clock.ts";
 import { DATA_AWAY, linksSettled } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
@@ -24,9 +28,21 @@ export const status: Command = {
     const nodes = store.nodes().map(summaryOf);
     const role = guest?.role;
     const tables = await tablesOf(store, call);
+    const clockJumpMs = await clockJumpOf(cluster, call);
     if (call.isJson) {
       const counts = { members, reachable, dormant };
-      await call.terminal.json({ cluster, servers, role, state, reason, ...counts, parameters, nodes, tables });
+      await call.terminal.json({
+        cluster,
+        servers,
+        role,
+        state,
+        reason,
+        ...counts,
+        parameters,
+        nodes,
+        tables,
+        clockJumpMs,
+      });
     } else {
       const facts = [
         ["Cluster:", cluster],
@@ -35,6 +51,7 @@ export const status: Command = {
         ["State:", harmless(`${state}. ${reason}`)],
         ["Quorum:", `n = ${parameters?.n}, r = ${parameters?.r}, w = ${parameters?.w}`],
         ["Tables:", shownTables(tables)],
+        ...(clockJumpMs ? [["Clock:", `${distanceOf(clockJumpMs)} the server's own time. See its output.`]] : []),
       ];
       const rows = nodes.map(({ node, kind, state, partitionsHeld, lastContact, label = "" }) => [
         node.slice(0, 6),
@@ -50,6 +67,15 @@ export const status: Command = {
     if (reachable === 0 && members + dormant > 0) throw new CommandFailure("unreachable", DATA_AWAY);
   },
 };
+
+/** Only the server's data folder tells, so a client with just a link does not learn of a jump. */
+async function clockJumpOf(cluster: string, { flags }: Call): Promise<number | undefined> {
+  const folder = flags["data"] ?? DEFAULT_DATA_FOLDER;
+  const jumpMs = (await recordedClock(folder))?.jumpMs;
+  if (!jumpMs) return undefined;
+  const identity = await readIdentityFile(folder);
+  return typeof identity === "object" && identity.cluster === cluster ? jumpMs : undefined;
+}
 
 interface TablesSummary {
   /** "unknown" if the cluster could not be asked whether it has tables. */

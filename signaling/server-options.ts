@@ -69,6 +69,11 @@ export interface ServerOptions {
    */
   readonly salvage?: boolean | undefined;
   /**
+   * Today's date, such as "2027-09-01". Confirms that the system clock is right, although it has jumped or the server
+   * was stopped for over 30 days. It has no effect more than a day from that date, so it can stay in the configuration.
+   */
+  readonly acceptClock?: string | undefined;
+  /**
    * Which nodes are voters for the cluster's tables. The cluster stores this setting, and omitting it changes nothing.
    * - "servers": tables are available whenever the server is up, regardless of the tabs, and unavailable while it is
    *   down. This is the default for new tables if a server has a `capacity`.
@@ -156,6 +161,10 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   capacity: upTo(1_000),
   dataBytesMax: POSITIVE,
   salvage: FLAG,
+  acceptClock: kind(
+    'today\'s date, such as "2027-09-01"',
+    (given) => typeof given === "string" && /^\d{4}-\d\d-\d\d$/.test(given) && Date.parse(given) > 0,
+  ),
   tableVotes: oneOf("servers", "shared"),
   ...memberOptions(NOTHING_STARTED),
   invite: INVITE,

@@ -8,7 +8,6 @@ import { randomBytes } from "node:crypto";
 import type { Invite, Store } from "../src/api.ts";
 import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import type { Clock } from "../src/driver/ports.ts";
 import { TabringStore } from "../src/store.ts";
 import { TableArchive } from "./table-history/table-archive.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
@@ -30,6 +29,7 @@ import { noticeKeeping } from "./node/keeping-notices.ts";
 import { ownAddresses, signalAddressOf } from "./http/listening.ts";
 import { defaultRoomLimits } from "./rooms/admission.ts";
 import { SeedTransport } from "./node/seed-transport.ts";
+import { openServerClock } from "./node/server-clock.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
 import { startSignaling } from "./server.ts";
 import { noticeTables } from "./node/table-notices.ts";
@@ -85,14 +85,6 @@ const START_POLL_MS = 10;
 const REGION = "us-east-1";
 
 const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes));
-const clock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  after(delayMs, callback) {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
-};
 
 /**
  * Starts a server. With an `invite`, resolves without waiting for contact with that cluster; use `store.ready()` to
@@ -136,15 +128,21 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   try {
     const { storage, node, nodeKey, cluster, secret, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
+    const { clock, close: closeClock } = await openServerClock(dataFolder, own.acceptClock, notice);
+    closeNode = () => closeClock().finally(() => storage.close());
     await recordAddress(own, server);
     if (made !== undefined)
       await keepCertificate(dataFolder, made).catch((error: unknown) =>
         notice(`The certificate was not saved (${String(error)}). After a restart, browsers warn again.`),
       );
     const secretBytes = Buffer.from(secret, "base64url");
-    const savedWrites = endpoint && (await SavedWrites.open(storage));
+    const savedWrites = endpoint && (await SavedWrites.open(storage, clock));
     const tableArchive = await TableArchive.open({ files: historyFolder(dataFolder), clock, random, notice });
-    closeNode = () => tableArchive.close().finally(() => storage.close());
+    closeNode = () =>
+      tableArchive
+        .close()
+        .finally(closeClock)
+        .finally(() => storage.close());
     const rooms = new ClusterRooms(server.attachSeed(cluster, node, secretBytes), cluster, node, nodeKey, secretBytes);
     const address = signalAddressOf(server.network[0] ?? server.address);
     const isOwn = (other: string) => other === address || other === server.signalAddress;
@@ -207,7 +205,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       tableArchive.stop();
       if (endpoint !== undefined) await endpoint.drain();
       await store.resign().catch(onKeptVote);
-      await tableArchive.close();
+      await Promise.all([tableArchive.close(), closeClock()]);
       await Promise.all([savedWrites?.close(), store.close()]);
     };
     health = () => healthOf(store.status.state, storage.trouble);

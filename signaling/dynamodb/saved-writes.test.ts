@@ -8,7 +8,7 @@ const id = (number: number) => number.toString(16).padStart(13, "0").padEnd(32, 
 async function opened() {
   const storage = new MemoryStorage();
   await storage.open();
-  const reopen = () => storage.commit([], "strict").then(() => SavedWrites.open(storage));
+  const reopen = () => storage.commit([], "strict").then(() => SavedWrites.open(storage, { wall: () => Date.now() }));
   return { storage, reopen, writes: await reopen() };
 }
 

@@ -5,7 +5,7 @@
  */
 
 import * as v from "valibot";
-import type { Storage, StorageWrite } from "../../src/driver/ports.ts";
+import type { Clock, Storage, StorageWrite } from "../../src/driver/ports.ts";
 import { BLOCKS_MAX, type Block, SeenWrites } from "../../src/dynamodb/seen-writes.ts";
 import { decodeTableRow, encodeTableRow } from "../../src/driver/table-row.ts";
 
@@ -27,13 +27,14 @@ type State = v.InferOutput<typeof stateSchema>;
 
 export class SavedWrites extends SeenWrites {
   readonly #storage: Storage;
+  readonly #clock: Pick<Clock, "wall">;
   readonly #lost: State["lost"];
   #count: number;
   /** The writes whose commit has not succeeded yet. Every commit repeats them, so that no block is skipped. */
   readonly #unsaved = new Map<string, StorageWrite>();
   #saving = Promise.resolve();
 
-  static async open(storage: Storage): Promise<SavedWrites> {
+  static async open(storage: Storage, clock: Pick<Clock, "wall">): Promise<SavedWrites> {
     const read = async <Schema extends v.GenericSchema>(key: string, schema: Schema) => {
       const [row] = await storage.read([{ store: "meta", key }]);
       const text = row && decodeTableRow(row);
@@ -45,20 +46,21 @@ export class SavedWrites extends SeenWrites {
       const block = await read(keyOf(number), blockSchema);
       if (block !== undefined) blocks.push({ since: block.since, fingerprints: new Set(block.fingerprints) });
     }
-    let lost = before !== undefined && before.until > Date.now() ? before : undefined;
-    if (open !== undefined) lost = { since: Math.min(open, lost?.since ?? open), until: Date.now() + RETRY_MS_MAX };
-    return new SavedWrites(storage, blocks, { count, lost });
+    let lost = before !== undefined && before.until > clock.wall() ? before : undefined;
+    if (open !== undefined) lost = { since: Math.min(open, lost?.since ?? open), until: clock.wall() + RETRY_MS_MAX };
+    return new SavedWrites(storage, clock, blocks, { count, lost });
   }
 
-  private constructor(storage: Storage, blocks: readonly Block[], { count, lost }: State) {
+  private constructor(storage: Storage, clock: Pick<Clock, "wall">, blocks: readonly Block[], { count, lost }: State) {
     super(blocks);
     this.#storage = storage;
+    this.#clock = clock;
     this.#count = count;
     this.#lost = lost;
   }
 
   override get lostSince(): number | undefined {
-    return this.#lost !== undefined && Date.now() < this.#lost.until ? this.#lost.since : undefined;
+    return this.#lost !== undefined && this.#clock.wall() < this.#lost.until ? this.#lost.since : undefined;
   }
 
   /** Call this once no further write can be sent. Never rejects. */

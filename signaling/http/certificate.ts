@@ -83,7 +83,9 @@ export async function ownCertificate(dataFolder: string, addresses: readonly str
   const text = await readFile(join(dataFolder, FILE), "utf8").catch(() => "");
   const [cert = "", key = ""] = text.split(/(?=-----BEGIN )/);
   const kept = { cert, key };
-  return validateCertificate(kept, Date.now() + DAY_MS) === undefined
+  const isValid = validateCertificate(kept, Date.now() + DAY_MS) === undefined;
+  // A certificate from a time when the clock was ahead is not valid yet.
+  return isValid && Date.parse(new X509Certificate(cert).validFrom) <= Date.now()
     ? kept
     : newCertificate(["localhost", ...addresses]);
 }

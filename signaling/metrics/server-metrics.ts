@@ -53,6 +53,11 @@ export function nodeMetrics(store: Store, storage: FileStorage): Metric[] {
     gauge("tabring_hints", "Hints that this server stores for unreachable members.", store.status.hintsOwed),
     counter("tabring_hints_delivered_total", "Hints that this server has delivered.", counts["hints-delivered"]),
     counter("tabring_corrupt_records_total", "Records that failed their checksum.", counts["damaged-records"]),
+    gauge(
+      "tabring_clock_jump_seconds",
+      "Size of a jump of the system clock that the server does not believe; negative for a jump back.",
+      Math.round((store.status.clockJumpMs ?? 0) / 1_000),
+    ),
     ...tableMetrics(store),
   ];
 }

@@ -48,6 +48,11 @@ export interface StoreStatus {
   readonly outdated?: true;
   /** Why this node's disk rejected the most recent record or hint. Undefined if that write succeeded. */
   readonly diskRefusal?: string | undefined;
+  /**
+   * Present while this member does not believe a jump of its system clock: the size of the jump in milliseconds, which
+   * is negative for a jump back. See "A wrong clock" in `docs/operations.md`.
+   */
+  readonly clockJumpMs?: number;
   /** Why the browser rejected a STUN or TURN server, or WebRTC altogether. Undefined if it did not. */
   readonly rtcRefusal?: string | undefined;
   /** The id of this node. */

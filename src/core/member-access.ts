@@ -29,6 +29,8 @@ interface NodeParts {
 
 export interface AccessHost extends Pick<GateParts, "tables" | "pass"> {
   wall(): Millis;
+  /** By how much the true time may be later than `wall`. */
+  doubtMs(): Millis;
   /** Whether the node has started and knows its cluster. */
   isReady(): boolean;
 }
@@ -57,7 +59,8 @@ export class MemberAccess {
     });
     this.#follows = new GuestFollows(env, parts.followRelay, denied);
     this.sessions = new GuestSessions(env, this.lists, detector, {
-      wall,
+      // Refusing a guest can be undone, so grants expire by the latest time that may be true.
+      wall: () => host.wall() + host.doubtMs(),
       // The overlay is not told, because transports count guests' links separately from those that members need.
       link: (node, protocol) => {
         detector.onConnected(node, protocol);

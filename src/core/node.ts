@@ -67,6 +67,7 @@ export class MemberNode {
   #now: Millis = 0;
   /** The wall-clock time of the current step, if the host has provided it. */
   #wall: Millis | undefined;
+  #doubtMs: Millis = 0;
   /** The wall-clock time at which this node's own clock read 0. */
   #wallAtZero: Millis = 0;
   #phase: NodePhase = "starting";
@@ -131,6 +132,7 @@ export class MemberNode {
   addAccess(Access: typeof MemberAccess, saved: string | undefined): void {
     this.#parts.access ??= new Access(this.#env, this.#parts, saved, {
       wall: () => this.#wall ?? this.#wallAtZero + this.#now,
+      doubtMs: () => this.#doubtMs,
       isReady: () => this.#phase !== "starting" && this.#phase !== "waiting",
       tables: () => this.tables,
       pass: (from, message) => this.#onAccepted(from, message),
@@ -144,7 +146,7 @@ export class MemberNode {
 
   /** Handles one event, and returns the effects in the order in which the host performs them. */
   step(event: NodeEvent): Effect[] {
-    return this.stepAll([event], event.at, false, undefined, event.wall);
+    return this.stepAll([event], event.at, false, undefined, event.wall, event.doubtMs);
   }
 
   /**
@@ -152,8 +154,16 @@ export class MemberNode {
    * trace events that every write produces. `ends` receives the number of effects after each event, for the simulator's
    * checkers.
    */
-  stepAll(events: readonly Happening[], at: Millis, isQuiet = false, ends?: number[], wall?: Millis): Effect[] {
+  stepAll(
+    events: readonly Happening[],
+    at: Millis,
+    isQuiet = false,
+    ends?: number[],
+    wall?: Millis,
+    doubtMs = 0,
+  ): Effect[] {
     this.#wall = wall;
+    this.#doubtMs = doubtMs;
     this.#env.isQuiet = isQuiet;
     this.#beginStep(at);
     for (const event of events) {

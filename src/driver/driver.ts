@@ -588,13 +588,14 @@ export class Driver {
       // Pass the wall clock too: the monotonic clock may stop while the computer sleeps, but a table lease must still
       // expire.
       const wall = this.#options.clock.wall();
+      const doubtMs = this.#options.clock.jump?.doubtMs;
       const isQuiet = this.#options.isTraced?.() === false;
       let effects: Effect[];
       if (node instanceof MemberNode && this.#observers.size === 0)
-        effects = node.stepAll(this.#gathered.splice(0), this.#at, isQuiet, undefined, wall);
+        effects = node.stepAll(this.#gathered.splice(0), this.#at, isQuiet, undefined, wall, doubtMs);
       else {
         // Step through one event at a time, so that observers can see which event caused which effects.
-        const event: NodeEvent = { wall, ...this.#gathered.shift()!, at: this.#at };
+        const event: NodeEvent = { wall, ...(doubtMs && { doubtMs }), ...this.#gathered.shift()!, at: this.#at };
         effects = node.step(event);
         this.#notifyObservers((observer) => observer.stepped(event, effects.map(observed)));
       }

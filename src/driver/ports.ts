@@ -173,11 +173,23 @@ export interface Transport {
   close(): Promise<void>;
 }
 
+/** A jump of the system's wall clock that a node does not believe; see `guarded-clock.ts`. */
+export interface ClockJump {
+  /** The system's time minus the node's own. */
+  readonly byMs: number;
+  /** False if the node may have been stopped or asleep for that long. */
+  readonly isMeasured: boolean;
+  /** By how much the true time may be later than `Clock.wall`. */
+  readonly doubtMs: number;
+}
+
 export interface Clock {
   /** Milliseconds from any origin; never goes back (`performance.now()`). */
   now(): number;
   /** Milliseconds since 1970. */
   wall(): number;
+  /** Set by `wall` while it does not simply follow the system clock. */
+  readonly jump?: ClockJump | undefined;
   /** Calls back once, after at least `delayMs`. The returned function cancels it. */
   after(delayMs: number, callback: () => void): () => void;
   /** Resolves after the tasks that are currently queued. Unlike a timer, it is not throttled in a hidden tab. */

@@ -61,6 +61,9 @@ export class StoreFaults implements FaultControls {
       now: () => clock.now(),
       nextTask: async () => clock.nextTask?.(),
       wall: () => clock.wall() + this.#skewMs,
+      get jump() {
+        return clock.jump;
+      },
       after: (delayMs, callback) => clock.after(delayMs, callback),
     };
     this.#input = input;

@@ -17,6 +17,7 @@ import {
 import type { NodeView } from "../core/node.ts";
 import { Ring, ringOf, tokenCounts } from "../core/ring/ring.ts";
 import { PROTOCOL_MIN } from "../core/protocol/protocol-versions.ts";
+import { jumpMessage } from "../driver/guarded-clock.ts";
 import type { StoreParts } from "./parts.ts";
 
 /** The trace events after which the status may have changed. */
@@ -188,6 +189,10 @@ export function statusOf(
   if (loadError !== undefined && state !== "closed") reason += ` ${loadError.message}`;
   if (serverRefusal !== undefined && state !== "closed") reason += ` ${serverRefusal.message}`;
   if (rtcRefusal !== undefined && state !== "closed") reason += ` ${rtcRefusal}`;
+  // The clock notices a jump when it is read.
+  parts.clock.wall();
+  const { jump } = parts.clock;
+  if (jump !== undefined && state !== "closed") reason += ` ${jumpMessage(jump)}`;
   if (diskRefusal !== undefined && state !== "closed") {
     if (state === "online") state = "degraded";
     reason = `This node's disk is rejecting writes. ${diskRefusal} ${reason}`;
@@ -199,6 +204,7 @@ export function statusOf(
     state,
     reason,
     ...(closure?.data === "signed-out" && { signedOut: true }),
+    ...(jump && { clockJumpMs: jump.byMs }),
     diskRefusal,
     rtcRefusal,
     node: parts.node,

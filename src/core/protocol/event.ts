@@ -17,6 +17,8 @@ export type NodeEvent = {
   readonly at: Millis;
   /** The current wall-clock time. History and departures need it at startup; leases and grants at every step. */
   readonly wall?: Millis | undefined;
+  /** By how much the true time may be later than `wall`, after a jump of the host's clock. Grants allow for it. */
+  readonly doubtMs?: Millis | undefined;
 } &
   /** The first event. The node reads its list of hints before it answers any request. */
   (

@@ -21,6 +21,7 @@ import {
   parseOptions,
   rejectOptions,
 } from "../../driver/arguments.ts";
+import { distanceOf } from "../../driver/guarded-clock.ts";
 import { parseSecret } from "../../open/secret.ts";
 import { type GrantIssuer, issueGrant, personOfUser, readGrant, scopesFault } from "../../wire/grant.ts";
 import type { StoreHost } from "../parts.ts";
@@ -85,12 +86,23 @@ export async function grant(host: StoreHost, given: unknown, extra: unknown): Pr
   const { cluster, invite, secretBytes, random } = host.parts();
   const person = user === undefined ? undefined : personOfUser(cluster, user);
   assertGrantable(list, role, user === undefined ? [] : personsOf(cluster, user));
-  const seconds = Math.min(EXPIRY_SECONDS_MAX, Math.ceil((host.wall() + expiresMs) / 1_000));
+  const seconds = Math.min(EXPIRY_SECONDS_MAX, Math.ceil((certainTime(host) + expiresMs) / 1_000));
   const id = toHex(random(6)) + seconds.toString(16).padStart(8, "0");
   if (!issuers.has(host)) issuers.set(host, { cluster, secret: secretBytes ?? parseSecret(invite!.secret)! });
   const text = issueGrant(issuers.get(host)!, { id, role, scopes, person });
   const seeds = [...(invite?.seeds ?? [])];
   return { cluster, seeds, grant: text, id, expiresAt: expiryOfGrant(id), ...(person && { person }) };
+}
+
+/** A grant that is dated by the wrong one of two times would either last far too long, or never be valid. */
+function certainTime(host: StoreHost): number {
+  const wall = host.wall();
+  const { jump } = host.parts().clock;
+  if (jump === undefined || jump.doubtMs === 0) return wall;
+  throw new NotReadyError(
+    `The system clock is ${distanceOf(jump.byMs)} this node's own time. ${NO_GRANT} If the clock is wrong, correct ` +
+      "it. If it is right, reload the page, or restart the server with `acceptClock` (--accept-clock).",
+  );
 }
 
 function grantOptions(given: unknown): GrantOptions {

@@ -1,12 +1,16 @@
 /**
  * Deletes the keys that reads have found expired, one at a time, in the background.
  *
+ * A reader's clock may be far ahead, and a delete cannot be undone. A value that seems to have expired long ago is
+ * therefore deleted only if the timestamp of an earlier write confirms that its deadline has passed.
+ *
  * Limits: KEYS_MAX queued keys. A key that does not fit in the queue, or whose delete fails, is found again by the next
  * read.
  */
 
-import type { Key } from "../../core/protocol/identifiers.ts";
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
+import { ABSENCE_MS_MAX, DAY_MS } from "../../driver/guarded-clock.ts";
 import { hasExpired } from "../expiry.ts";
 import { encodeContext } from "../../wire/context.ts";
 import type { RequestHost } from "./request-host.ts";
@@ -16,13 +20,21 @@ const KEYS_MAX = 10_000;
 export class ExpiredKeys {
   readonly #host: RequestHost;
   readonly #waiting = new Map<Key, DvvSet>();
+  #firstRead: { readonly wall: Millis; readonly now: Millis } | undefined;
+  /** The latest timestamp among the versions that are too old to have been dated by this store. */
+  #confirmed: Millis = 0;
 
   constructor(host: RequestHost) {
     this.#host = host;
   }
 
   onRead(key: Key, set: DvvSet): void {
-    if (!hasExpired(this.#host.wall(), set.siblings)) return;
+    const [wall, now] = [this.#host.wall(), this.#host.now()];
+    const first = (this.#firstRead ??= { wall, now });
+    for (const { at } of set.siblings) if (at < first.wall - DAY_MS) this.#confirmed = Math.max(this.#confirmed, at);
+    if (!hasExpired(wall, set.siblings)) return;
+    const isLongAgo = hasExpired(wall - ABSENCE_MS_MAX, set.siblings);
+    if (isLongAgo && !hasExpired(this.#confirmed + now - first.now, set.siblings)) return;
     if (this.#waiting.has(key) || this.#waiting.size >= KEYS_MAX) return;
     if (this.#waiting.set(key, set).size === 1) void this.#deleteAll();
   }
