@@ -3,13 +3,13 @@
  * may have been chosen at random and the public address may be unreachable from this computer.
  */
 
-import { readFile, stat, writeFile } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { Server as TlsServer } from "node:tls";
 import { DEFAULT_HOST } from "../http/listening.ts";
 import type { ServerOptions } from "../server-options.ts";
-import { PRIVATE_MODE, unlessMissing } from "./private-files.ts";
+import { PRIVATE_MODE, unlessMissing, writeIfChanged } from "./private-files.ts";
 
 const FILE = "tabring.address";
 const LOOPBACK_OF: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::": "::1" };
@@ -27,7 +27,7 @@ export async function recordAddress(
   const address = local ? `ws://${local.includes(":") ? `[${local}]` : local}:${port}/signal` : signalAddress;
   try {
     const text = JSON.stringify({ address, folder: await inodeOf(dataFolder) });
-    await writeFile(join(dataFolder, FILE), `${text}\n`, { mode: PRIVATE_MODE });
+    await writeIfChanged(join(dataFolder, FILE), `${text}\n`, PRIVATE_MODE);
   } catch {
     // The commands then ask for a link instead.
   }

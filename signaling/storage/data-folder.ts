@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { readdir, writeFile } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
@@ -16,7 +16,7 @@ import { SALVAGE_ADVICE } from "./log-opening.ts";
 import type { Replay } from "./log-replay.ts";
 import type { WriteCheck } from "./log-salvage.ts";
 import { checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
-import { IDENTITY_FILE, LOG_FILE, causeOf } from "./private-files.ts";
+import { COPY_FILE, IDENTITY_FILE, LOG_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
   IDENTITY_KEY,
   SERVERS_KEY,
@@ -74,7 +74,9 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     prepare: (replay, isNew) => prepare(options, replay, isNew),
   });
   await storage.open();
+  const isCopy = existsSync(join(folder, COPY_FILE));
   try {
+    if (isCopy) checkCopy(options);
     await changeSecret(storage, options);
   } catch (error) {
     await storage.close();
@@ -86,10 +88,11 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   const identity = parseIdentity(identityBytes)!;
   await saveIdentity(folder, identity, onNotice);
   await hideFromGit(folder);
-  const servers = parseServers(serverBytes);
+  const known = parseServers(serverBytes);
+  const servers = isCopy ? known && [] : known;
   // An invite link always names a server, so on the command line only a salvage can bootstrap the cluster again.
   const isAlone = invite?.seeds.length === 0 || options.salvage === true;
-  const bootstraps = invite?.found === true && isAlone && servers?.length === 0;
+  const bootstraps = invite?.found === true && isAlone && known?.length === 0;
   const { cluster, secret } = identity;
   return {
     storage,
@@ -99,6 +102,21 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     secret,
     servers: bootstraps ? undefined : servers,
   };
+}
+
+/** The other servers would take a copy for a restart of the original, which would lose its links and its vote. */
+function checkCopy({ dataFolder, invite, leave, onNotice }: DataFolderOptions): void {
+  const fact = `The data folder ${dataFolder} is a copy of another server's, and holds the same node`;
+  const advice = `To replace the original, stop it for good and delete ${join(dataFolder, COPY_FILE)}.`;
+  if (leave === true || (invite?.seeds.length ?? 0) > 0)
+    throw new StorageError(
+      `${fact}, so it must not contact the cluster. No data was changed. Omit --invite and --leave (the options ` +
+        `\`invite\` and \`leave\`). ${advice}`,
+    );
+  onNotice?.(
+    `${fact}, so this server connects to no other server. Read it with the command line or a private window, never ` +
+      `with a browser that uses the original. ${advice}`,
+  );
 }
 
 /**
@@ -261,7 +279,7 @@ async function saveIdentity(folder: string, identity: SeedIdentity, notice: (tex
 async function hideFromGit(folder: string): Promise<void> {
   try {
     if ((await readdir(folder)).every((name) => name.startsWith("tabring.")))
-      await writeFile(join(folder, ".gitignore"), "tabring.*\n.gitignore\n");
+      await writeIfChanged(join(folder, ".gitignore"), "tabring.*\n.gitignore\n");
   } catch {
     // A server must also start on a full disk.
   }

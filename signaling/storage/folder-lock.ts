@@ -5,98 +5,104 @@
  * A crash leaves a stale lock behind. To replace it, a process must first acquire a second lock,
  * `tabring.lock.takeover`, so that only one process takes over. The second lock is acquired by the same procedure, so a
  * crash during a takeover does not block later servers either.
+ *
+ * A copy of a running server's folder has a lock of a living process too. That lock is replaced like a stale one, and
+ * the folder is marked as a copy, because its node must not meet the original's cluster.
  */
 
-import { randomUUID } from "node:crypto";
-import { link, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { randomBytes } from "node:crypto";
+import { link, readFile, readdir, readlink, rename, rm, writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
+import { type Holder, type Lock, placeLock, readLock, removeLock } from "./lock-file.ts";
+import { COPY_FILE, LOCK_FILE, LOG_FILE, PRIVATE_MODE, hasCode } from "./private-files.ts";
 
 /**
  * Locks the folder for this process and returns the function that unlocks it. Rejects with a StorageError while
  * another server uses the folder.
  */
 export async function lockFolder(folder: string): Promise<() => Promise<void>> {
-  const path = join(folder, "tabring.lock");
-  const mine = JSON.stringify({ pid: process.pid, started: await startOf(process.pid), token: randomUUID() });
-  heldLocks.add(mine);
+  const path = join(folder, LOCK_FILE);
+  const token = randomBytes(12).toString("base64url");
+  heldTokens.add(token);
   try {
-    const holder = await take(path, mine);
+    const holder = await take(path, { pid: process.pid, started: await startOf(process.pid), token });
     if (holder !== undefined)
       throw new StorageError(
         `The folder ${folder} is used by another server (process ${holder}). Nothing was changed. Stop that ` +
           `server or choose another folder; if you are sure that no server is running, delete ${path}.`,
       );
   } catch (error) {
-    heldLocks.delete(mine);
+    heldTokens.delete(token);
     throw error;
   }
   return async () => {
     // If the folder is no longer writable, the lock file remains. It becomes stale when this process exits.
-    if ((await readFile(path, "utf8").catch(() => undefined)) === mine) await rm(path, { force: true }).catch(() => {});
-    heldLocks.delete(mine);
+    await removeLock(path, token).catch(() => {});
+    heldTokens.delete(token);
   };
 }
 
 /**
  * The locks that this process holds or is acquiring. Any other lock with this process id is from an earlier process.
  */
-const heldLocks = new Set<string>();
+const heldTokens = new Set<string | undefined>();
 
-/**
- * Tries to acquire the lock at `path` by writing `mine`. Returns undefined on success, or the id of the running process
- * that holds the lock.
- */
-async function take(path: string, mine: string): Promise<number | undefined> {
-  if (await place(path, mine, link)) return undefined;
+/** Tries to acquire the lock at `path`. Returns undefined on success, or the id of the process that holds the lock. */
+async function take(path: string, mine: Holder): Promise<number | undefined> {
+  if (await placeLock(path, mine, link)) return undefined;
   const found = await readLock(path);
-  const holder = found === undefined ? undefined : await livingHolder(found);
-  if (holder !== undefined) return holder;
+  const living = found?.holder !== undefined && (await isAlive(found.holder)) ? found.holder : undefined;
+  if (living !== undefined && (living.file === found?.file || basename(path) !== LOCK_FILE)) return living.pid;
   const takeover = `${path}.takeover`;
   const rival = await take(takeover, mine);
   if (rival !== undefined) return rival;
   try {
     // Another process may have replaced or released the lock before we acquired the takeover lock.
-    if (found !== undefined && (await readLock(path)) === found) {
-      await place(path, mine, rename);
+    if (found !== undefined && (await readLock(path))?.text === found.text) {
+      if (living !== undefined) {
+        if (!(await isCopy(found, living, takeover))) return living.pid;
+        // The mark comes first, because nothing else shows that this is a copy once the lock is replaced.
+        await writeFile(join(dirname(path), COPY_FILE), "", { mode: PRIVATE_MODE });
+      }
+      await placeLock(path, mine, rename);
+      if (found.label !== undefined) await rm(found.label, { force: true });
       return undefined;
     }
   } finally {
-    await rm(takeover, { force: true });
+    await removeLock(takeover, mine.token);
   }
   return take(path, mine);
 }
 
-async function readLock(path: string): Promise<string | undefined> {
-  try {
-    return await readFile(path, "utf8");
-  } catch (error) {
-    if (hasCode(error, "ENOENT")) return undefined;
-    throw error;
-  }
-}
-
-/**
- * Returns the id of the process that holds this lock, or undefined if it has exited. An unparsable lock file was
- * truncated by a power failure, so it is stale.
- */
-async function livingHolder(lock: string): Promise<number | undefined> {
-  let holder: { pid?: unknown; started?: unknown };
-  try {
-    holder = JSON.parse(lock) as typeof holder;
-  } catch {
-    return undefined;
-  }
-  const pid = typeof holder?.pid === "number" ? holder.pid : 0;
-  if (pid <= 0) return undefined;
-  if (pid === process.pid) return heldLocks.has(lock) ? pid : undefined;
+async function isAlive({ pid, started, token }: Holder): Promise<boolean> {
+  if (pid === process.pid) return heldTokens.has(token);
   try {
     process.kill(pid, 0);
   } catch (error) {
-    if (!hasCode(error, "EPERM")) return undefined;
+    if (!hasCode(error, "EPERM")) return false;
   }
-  const started = await startOf(pid);
-  return started !== undefined && typeof holder.started === "string" && started !== holder.started ? undefined : pid;
+  const now = await startOf(pid);
+  return now === undefined || started === undefined || now === started;
+}
+
+/** Whether the holder of this lock uses another folder. This process must hold the lock at `takeover`. */
+async function isCopy(lock: Lock, holder: Holder, takeover: string): Promise<boolean> {
+  const own = (await readLock(takeover))!;
+  // Some network file systems give a file a new inode number for each of its names.
+  if (own.file !== own.holder?.file) return false;
+  // Linux shows which log the holder has open. That also identifies a copy of a lock of 0.3.0, which names no inode.
+  const descriptors = `/proc/${holder.pid}/fd`;
+  for (const name of await readdir(descriptors).catch(() => [])) {
+    const log = await readlink(join(descriptors, name)).catch(() => "");
+    if (basename(log) !== LOG_FILE) continue;
+    const beside = (file: string) => readLock(join(dirname(log), file)).catch(() => undefined);
+    const original = await beside(LOCK_FILE);
+    if (original?.text !== lock.text) continue;
+    // A FUSE mount of the original has other inode numbers, but the original then has this process's lock too.
+    return original.file !== lock.file && (await beside(basename(takeover)))?.text !== own.text;
+  }
+  return holder.file !== undefined;
 }
 
 /** Returns a process's start time as an opaque string, or undefined if the system does not provide it. */
@@ -112,26 +118,4 @@ async function startOf(pid: number): Promise<string | undefined> {
   } catch {
     return undefined;
   }
-}
-
-/**
- * Creates the file atomically, so that readers never see partial content. With `link`, returns false if the file
- * already exists; with `rename`, replaces it.
- */
-async function place(path: string, content: string, how: typeof link): Promise<boolean> {
-  const draft = `${path}.${randomUUID()}`;
-  try {
-    await writeFile(draft, content, { mode: 0o600 });
-    await how(draft, path);
-    return true;
-  } catch (error) {
-    if (hasCode(error, "EEXIST")) return false;
-    throw error;
-  } finally {
-    await rm(draft, { force: true });
-  }
-}
-
-export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof Error && codes.includes((error as NodeJS.ErrnoException).code ?? "");
 }

@@ -1,12 +1,14 @@
 /** File operations for the data folder. Its files hold secrets or data, so only their owner may read them. */
 
-import { chmod, open, readdir, rename, rm, stat, type FileHandle } from "node:fs/promises";
+import { chmod, open, readFile, readdir, rename, rm, stat, writeFile, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { hasCode } from "./folder-lock.ts";
 
 export const PRIVATE_MODE = 0o600;
 export const LOG_FILE = "tabring.log";
+export const LOCK_FILE = "tabring.lock";
 export const IDENTITY_FILE = "tabring.identity";
+/** Marks a folder as a copy whose server must not connect to the cluster's other servers. */
+export const COPY_FILE = "tabring.copy";
 
 const PRIVATE_NAME = /^tabring\.(log|identity|invite|pem|dynamodb)\b/;
 
@@ -33,6 +35,11 @@ export async function writePrivate(path: string, content: Uint8Array): Promise<v
     throw error;
   }
   await syncFolder(dirname(path));
+}
+
+/** On a full disk, writing the same text again could leave the file empty. */
+export async function writeIfChanged(path: string, text: string, mode?: number): Promise<void> {
+  if ((await unlessMissing(readFile(path, "utf8"))) !== text) await writeFile(path, text, { mode });
 }
 
 /** Makes the files readable only by their owner. Earlier releases and backups may have left wider permissions. */
@@ -86,9 +93,15 @@ export async function syncFolder(folder: string): Promise<void> {
   }
 }
 
+export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
+  return error instanceof Error && codes.includes((error as NodeJS.ErrnoException).code ?? "");
+}
+
+export const isDiskFull = (error: unknown): boolean => hasCode(error, "ENOSPC", "EDQUOT");
+
 /** Describes the cause of a failed file operation for the operator. */
 export function causeOf(error: unknown): string {
-  if (hasCode(error, "ENOSPC", "EDQUOT")) return "the disk is full";
+  if (isDiskFull(error)) return "the disk is full";
   if (hasCode(error, "EACCES", "EPERM", "EROFS")) return "the disk is read-only, or this account may not write there";
   if (hasCode(error, "EEXIST", "ENOTDIR")) return "a file is in its place";
   return messageOf(error);

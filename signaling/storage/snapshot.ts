@@ -11,14 +11,23 @@ import { join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
 import { holds, memberOf } from "../../src/core/membership/membership.ts";
 import { IDENTITY_KEY, nodeOf, parseIdentity, writeIdentityFile } from "../node/seed-identity.ts";
-import { hasCode } from "./folder-lock.ts";
+import { readLock } from "./lock-file.ts";
 import type { LogContents } from "./log-contents.ts";
 import { LogReader } from "./log-format.ts";
 import { replayLog } from "./log-replay.ts";
 import { LogRewrite } from "./log-rewrite.ts";
 import { type Watermark, WatermarkFile, readWatermark } from "./log-watermark.ts";
 import { nodeStateOf } from "./lost-writes.ts";
-import { IDENTITY_FILE, LOG_FILE, causeOf, syncFolder, unlessMissing } from "./private-files.ts";
+import {
+  IDENTITY_FILE,
+  LOCK_FILE,
+  LOG_FILE,
+  causeOf,
+  hasCode,
+  syncFolder,
+  unlessMissing,
+  writePrivate,
+} from "./private-files.ts";
 
 /** An attempt fails only if a compaction ends between two system calls. */
 const ATTEMPTS_MAX = 10;
@@ -89,6 +98,9 @@ async function copy(from: string, to: string, { isPartialOk = false, signal }: S
     await log.finish();
     signal?.throwIfAborted();
     await writeIdentityFile(to, identity);
+    // By this lock, a server that is started on the snapshot notices that the original is still running.
+    const lock = await readLock(join(from, LOCK_FILE));
+    if (lock !== undefined) await writePrivate(join(to, LOCK_FILE), Buffer.from(lock.text));
     const watermark = await WatermarkFile.open(join(to, WATERMARK_FILE));
     await watermark.set({ lastStart: log.lastStart, end: log.end, hasTables }).finally(() => watermark.close());
     await log.file.close();
@@ -134,7 +146,8 @@ async function openWithWatermark(folder: string): Promise<{ file: FileHandle; wa
 }
 
 async function discard(folder: string): Promise<void> {
-  for (const name of [LOG_FILE, WATERMARK_FILE, IDENTITY_FILE]) await rm(join(folder, name), { force: true });
+  for (const name of [LOG_FILE, WATERMARK_FILE, IDENTITY_FILE, LOCK_FILE])
+    await rm(join(folder, name), { force: true });
 }
 
 function refusal(fault: string, advice: string): StorageError {
