@@ -40,7 +40,8 @@ import { LoginWatch } from "./bindings/login-watch.ts";
 import { NotReadyError } from "./base/errors.ts";
 import { WeakValues } from "./store/buckets/weak-values.ts";
 import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
-import { warnIgnored } from "./driver/invalid-argument.ts";
+import { warnIgnored, warnOnce } from "./driver/invalid-argument.ts";
+import { extensionHost } from "./store/extension-host.ts";
 import { reportAside } from "./store/live.ts";
 import { openStore } from "./open/open-store.ts";
 
@@ -58,6 +59,9 @@ const LINGER_MS = 1_000;
 const useEffectUntilUnmounted = "Activity" in React ? useInsertionEffect : useEffect;
 
 const NOTHING = "Nothing was changed.";
+const NO_USER =
+  "Tabring: TabringProvider has a login as `grant`, but no `user`. If the user changes while the provider's parent " +
+  "does not render, writes are saved as the previous user. Pass the user's id as `user`, or null for nobody.";
 const withFunction = (wanted: string, name: string) =>
   kind(wanted, (given) => typeof (given as Record<string, unknown> | null)?.[name] === "function");
 const STORE = withFunction("an open store", "bucket");
@@ -72,7 +76,8 @@ export type TabringProviderProps = {
   readonly signedOut?: ReactNode;
   /**
    * The id of the signed-in user, if `grant` is a login. A change unmounts the children in the same render and opens a
-   * new store; null opens none. Without this property, the provider calls the login after each render to find out.
+   * new store; null opens none. Without this property, the provider logs a warning, and calls the login after each
+   * render to find out. Writes then wait for the answer.
    */
   readonly user?: string | number | null;
   readonly children?: ReactNode;
@@ -86,8 +91,6 @@ interface Provided {
   readonly store: Store;
   /** Differs between clusters, people and links. */
   readonly identity: string;
-  /** Undefined unless the provider has opened the store with a login. */
-  readonly login: LoginWatch | undefined;
   readonly status: Live<StoreStatus>;
   readonly values: WeakValues<EditedValue<unknown>>;
   readonly writes: Set<Promise<void>>;
@@ -131,7 +134,7 @@ export function TabringProvider(props: TabringProviderProps): ReactNode {
   const value = useMemo(() => store && provide(store), [store]) ?? opened?.provided;
   const hasLeft = () => value?.status.current.signedOut === true;
   const isSignedOut = useSyncExternalStore(value?.status.subscribe ?? NEVER, hasLeft, hasLeft);
-  // An insertion effect runs before the children's effects, so that their edits wait for the login's answer.
+  // An insertion effect runs before the children's effects, so that their writes wait for the login's answer.
   useInsertionEffect(() => {
     const isInDoubt = props.user === undefined || opened?.isNobody === true;
     if (isSignedOut || (isInDoubt && opened?.props !== props)) opened?.login?.ask();
@@ -237,15 +240,15 @@ export function useValue<Value>(
   bucket: string,
   key: string,
 ): [value: Value | undefined, set: (edit: Edit<Value>) => Promise<BucketPutResult>, state: Live<Value>["state"]] {
-  const { store, values, writes, login } = useProvided();
+  const { store, values, writes } = useProvided();
   // The hook resembles `useState`, so callers expect it to take an initial value.
   if (arguments[2] !== undefined)
     warnIgnored("useValue", "initial value", "For a default, write `const [value = 0] = useValue(bucket, key)`.");
   // Buckets convert a numeric key to a string. Without a key, `live` would return the whole list.
   if (typeof key !== "number") parseArgument("The key of useValue", key, TEXT, NOTHING);
   const edited = useMemo(
-    () => values.of(JSON.stringify([bucket, key]), () => new EditedValue(store, bucket, key, writes, login)),
-    [store, values, writes, login, bucket, key],
+    () => values.of(JSON.stringify([bucket, key]), () => new EditedValue(store, bucket, key, writes)),
+    [store, values, writes, bucket, key],
   );
   return [useLive(edited.shown) as Value | undefined, edited.edit, edited.shown.state];
 }
@@ -346,9 +349,8 @@ function useOpened(props: TabringProviderProps): Opened | undefined {
             () => isMounted && reopen(),
           )
         : undefined;
-    const opening = openStore({ ...wanted.options, ...(login && { grant: login.call }), shared: true }).then((store) =>
-      provide(store, login),
-    );
+    if (login !== undefined && user === undefined) warnOnce(NO_USER);
+    const opening = openStore({ ...wanted.options, ...(login && { grant: login.call }), shared: true }).then(provide);
     const settle = (opened: Pick<Opened, "provided" | "error">) =>
       isMounted && setOutcome({ ...opened, login, wanted, props: wanted.props, isNobody: login?.last === "nobody" });
     opening.then(
@@ -374,14 +376,15 @@ function useOpened(props: TabringProviderProps): Opened | undefined {
   return outcome?.wanted === wanted ? outcome : undefined;
 }
 
-async function closeWhenSaved({ store, writes, login }: Provided): Promise<void> {
-  await login?.answered;
+async function closeWhenSaved({ store, writes }: Provided): Promise<void> {
+  const { doubt } = extensionHost(store, "TabringProvider").guest() ?? {};
+  await doubt?.hold(undefined, () => Promise.resolve());
   while (writes.size > 0) await Promise.all(writes);
   await store.close();
 }
 
-function provide(store: Store, login?: LoginWatch): Provided {
+function provide(store: Store): Provided {
   const status = liveStatus(store);
   const identity = JSON.stringify([status.current.cluster, status.current.person, store.invite.grant]);
-  return { store, identity, login, status, values: new WeakValues(), writes: new Set() };
+  return { store, identity, status, values: new WeakValues(), writes: new Set() };
 }

@@ -234,11 +234,16 @@ export class TabringStore implements Store {
 
   async put(key: string | Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult> {
     const bytes = parseValue(value);
-    return this.#put(clientKey(key), bytes, { ...requestOptions("put", options), isCallersId: true });
+    return this.#putAsCaller(clientKey(key), bytes, requestOptions("put", options));
   }
 
   async delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult> {
-    return this.#put(clientKey(key), null, { ...requestOptions("delete", options), isCallersId: true });
+    return this.#putAsCaller(clientKey(key), null, requestOptions("delete", options));
+  }
+
+  #putAsCaller(key: Key, value: Uint8Array | null, options: WriteOptions): Promise<PutResult> {
+    const put = (left: WriteOptions) => this.#put(key, value, { ...left, isCallersId: true });
+    return this.#parts.guest?.doubt?.hold(options, put) ?? put(options);
   }
 
   async #put(
@@ -297,15 +302,19 @@ export class TabringStore implements Store {
     name: string,
     options?: TypedBucketOptions<Value, Output, Input>,
   ): Bucket<Output, Input> {
+    const make = (given?: object, validator?: Validator) => {
+      const bucket = makeBucket(this.#buckets, name, given, validator);
+      return this.#parts.guest?.doubt?.guard(bucket, !("codec" in { ...given })) ?? bucket;
+    };
     const open = (given: object, validator: Validator | undefined = validatorIn(given, this.#onNewerValue)) =>
-      makeBucket(this.#buckets, name, given, validator);
+      make(given, validator);
     // A value type with its own write path, such as `record()`, wraps the bucket, so only its users load that code.
     const wrap = (options as Record<symbol, (...given: unknown[]) => unknown> | undefined)?.[
       Symbol.for("tabring.wrap-bucket")
     ];
     if (options !== undefined)
       return (wrap?.(this, open, options, name, this.#onNewerValue) ?? open(options)) as Bucket<Output, Input>;
-    if (!this.#plainBuckets.has(name)) this.#plainBuckets.set(name, makeBucket(this.#buckets, name, undefined));
+    if (!this.#plainBuckets.has(name)) this.#plainBuckets.set(name, make());
     return this.#plainBuckets.get(name) as Bucket<Output, Input>;
   }
 
@@ -605,6 +614,7 @@ export class TabringStore implements Store {
       host: this.#host,
       refusals: this.#refusals,
       close: (why) => void this.closeBecause(why, "signed-out"),
+      countCall: () => this.#buckets.device.outbox.countCall(),
     });
   }
 

@@ -17,7 +17,7 @@ const EDITS: Record<string, Edit<string>[]> = {
 
 test.each(Object.keys(EDITS))("%s typed behind a write in flight survive a reload", async (name) => {
   const { ada, member, cluster, reconnect } = await guestRoom();
-  const { shown, edit } = new EditedValue<string>(ada, "notes", "a", new Set(), undefined);
+  const { shown, edit } = new EditedValue<string>(ada, "notes", "a", new Set());
   subscribed(shown);
   await cluster.pass(500);
   ada.faults.addLatency(60_000);
@@ -30,7 +30,7 @@ test.each(Object.keys(EDITS))("%s typed behind a write in flight survive a reloa
 
 test("typing on a slow link sends few writes, and every edit resolves", async () => {
   const { ada, member, cluster } = await guestRoom();
-  const { shown, edit } = new EditedValue<string>(ada, "notes", "a", new Set(), undefined);
+  const { shown, edit } = new EditedValue<string>(ada, "notes", "a", new Set());
   let [sent, text] = [0, ""];
   member.on("trace", ({ note }) => void (note.what === "minted" && sent++));
   const others: (string | undefined)[] = [];
@@ -56,7 +56,7 @@ type List = { items: string[] };
 async function shownList() {
   const room = await guestRoom();
   await room.member.bucket("notes").put("a", { items: ["tea"] });
-  const edited = new EditedValue<List>(room.ada, "notes", "a", new Set(), undefined);
+  const edited = new EditedValue<List>(room.ada, "notes", "a", new Set());
   const rendered: string[] = [];
   onTestFinished(edited.shown.subscribe((list) => rendered.push(String(list?.items))));
   await room.cluster.pass(500);

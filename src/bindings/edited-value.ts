@@ -8,7 +8,6 @@ import type { Bucket, BucketPutResult, Live, Store } from "../api.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { exactJson } from "../store/json.ts";
 import { LiveSource } from "../store/live.ts";
-import type { LoginWatch } from "./login-watch.ts";
 
 /** A new value, a function that computes it from the current value, or undefined to delete the key. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);
@@ -27,7 +26,6 @@ export class EditedValue<Value> {
   readonly #key: string;
   readonly #stored: Live<Value | undefined>;
   readonly #writes: Set<Promise<void>>;
-  readonly #login: LoginWatch | undefined;
   /** The shown value as JSON. The page gets a copy, which it may mutate before it saves it. */
   #text: string | undefined;
   /** The number of edits whose writes have not settled. */
@@ -37,9 +35,8 @@ export class EditedValue<Value> {
   readonly #calls: Call[] = [];
 
   /** Each write stays in `writes` until it has settled. */
-  constructor(store: Store, bucket: string, key: string, writes: Set<Promise<void>>, login: LoginWatch | undefined) {
+  constructor(store: Store, bucket: string, key: string, writes: Set<Promise<void>>) {
     this.#bucket = store.bucket(bucket);
-    this.#login = login;
     this.#key = key;
     this.#writes = writes;
     const stored = (this.#stored = this.#bucket.live(key));
@@ -57,9 +54,6 @@ export class EditedValue<Value> {
     this.#unsaved = { value };
     this.#show();
     try {
-      // If the login names another user, the store has closed by then, and the write is rejected.
-      const answered = this.#login?.answered;
-      if (answered !== undefined) await answered;
       return await this.#save(value, change);
     } finally {
       if (--this.#edits === 0) this.#unsaved = undefined;

@@ -7,7 +7,8 @@
 
 import type { Login, Store } from "../api.ts";
 import { TokenBucket } from "../base/token-bucket.ts";
-import type { LoginAnswer } from "../store/access/guest-host.ts";
+import { WATCHED_LOGIN } from "../open/page-logins.ts";
+import type { GuestHost, LoginAnswer } from "../store/access/guest-host.ts";
 import { extensionHost } from "../store/extension-host.ts";
 
 const BURST = 5;
@@ -17,13 +18,11 @@ const CALL_TIMEOUT_MS = 30_000;
 const poll = () => new Promise<void>((resolve) => setTimeout(resolve, POLL_MS));
 
 export class LoginWatch {
-  /** Defined until the login has answered the latest `ask`. Never rejects. */
-  answered: Promise<void> | undefined;
   /** The outcome of the last call. */
   last: "somebody" | "nobody" | "failed" | undefined;
   readonly #login: Login;
   readonly #followsOthers: boolean;
-  #store: Store | undefined;
+  #guest: GuestHost | undefined;
   readonly #reopen: () => void;
   readonly #calls = new TokenBucket(1, BURST, performance.now());
   #last = Promise.resolve();
@@ -36,6 +35,7 @@ export class LoginWatch {
     this.#login = login;
     this.#followsOthers = followsOthers;
     this.#reopen = reopen;
+    Object.assign(this.call, { [WATCHED_LOGIN]: true });
   }
 
   /** The login to open the store with. */
@@ -51,16 +51,15 @@ export class LoginWatch {
   };
 
   watch(store: Store): void {
-    this.#store = store;
+    this.#guest = extensionHost(store, "TabringProvider").guest();
   }
 
+  /** The store's writes wait for the answer. */
   ask(): void {
     if (this.#isDue) return;
     this.#isDue = true;
     this.#last = this.#last.then(() => this.#call());
-    const answered = (this.answered = Promise.all([this.answered, this.#unlessOffline(this.#last)]).then(() => {
-      if (this.answered === answered) this.answered = undefined;
-    }));
+    this.#guest?.doubt?.until(this.#last);
   }
 
   async #call(): Promise<void> {
@@ -72,24 +71,17 @@ export class LoginWatch {
         .then(resolve)
         .finally(() => clearTimeout(timer));
     });
-    const isOther = answer === "other" && (this.#followsOthers || this.#store === undefined);
+    const isOther = answer === "other" && (this.#followsOthers || this.#guest === undefined);
     if (isOther || (answer === "same" && this.#hasSessionEnded)) this.#reopen();
     this.#hasSessionEnded ||= answer === "nobody";
   }
 
   async #answer(): Promise<LoginAnswer> {
-    if (this.#store !== undefined)
-      return extensionHost(this.#store, "TabringProvider").guest()!.checkLogin(this.#login);
+    if (this.#guest !== undefined) return this.#guest.checkLogin(this.#login);
     try {
       return (await this.#login()) === null ? "nobody" : "other";
     } catch {
       return "unknown";
     }
-  }
-
-  /** Without a network the login may hang, and edits must not wait in memory for it. */
-  async #unlessOffline(call: Promise<void>): Promise<void> {
-    const done = call.then(() => true);
-    while (!(await Promise.race([done, poll()]))) if (this.#store?.status.guest?.connection !== "online") return;
   }
 }

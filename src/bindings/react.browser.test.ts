@@ -344,6 +344,22 @@ test.each(Object.keys(LOGINS))("with %s, `signedOut` is rendered from signOut un
   expect([last().store.status.signedOut, last().text]).toEqual([undefined, undefined]);
 });
 
+test("without `user`, direct writes wait for a slow login, and are saved only if the user is the same", async () => {
+  const { last, signIn, login } = await diaryApp(() => ({}));
+  const { store } = last();
+  const diary = store.bucket<string>("diary");
+  const answer = login.getMockImplementation()!;
+  login.mockImplementation(() => new Promise((resolve) => setTimeout(() => resolve(answer()), 300)));
+  signIn("ada");
+  diary.put("today", "Ada's diary").catch(() => undefined);
+  await eventually(() => last().text).toBe("Ada's diary");
+  signIn("bob");
+  await expect(diary.put("today", "Bob's text")).rejects.toThrow("another user has signed in");
+  await eventually(() => last().user).toBe("bob");
+  signIn("ada");
+  await eventually(last).toMatchObject({ user: "ada", text: "Ada's diary" });
+});
+
 test("a new user whose login fails does not get the previous user's store", async () => {
   const { session, signIn, errors, rendered, login } = await diaryApp((user) => ({ user }));
   const calls = login.mock.calls.length;

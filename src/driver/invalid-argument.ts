@@ -19,7 +19,10 @@ const warned = new Set<string>();
 
 /** Warns on the console that an option has no effect, once for each call and option. */
 export function warnIgnored(call: string, option: string, advice = "Remove it."): void {
-  const text = `Tabring: ${call} ignores the option \`${option}\`. ${advice}`;
+  warnOnce(`Tabring: ${call} ignores the option \`${option}\`. ${advice}`);
+}
+
+export function warnOnce(text: string): void {
   if (warned.has(text)) return;
   if (warned.size >= WARNINGS_MAX) warned.clear();
   warned.add(text);

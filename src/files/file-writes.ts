@@ -159,7 +159,8 @@ export class FileWrites {
       if (isCounted && signal?.aborted !== true) uncount = outbox.countCall();
       before();
     };
-    return this.#turns.run(name, signal, (turn) => work(turn, count)).finally(() => count(false));
+    const run = () => this.#turns.run(name, signal, (turn) => work(turn, count));
+    return (this.#bucket.host.guest()?.doubt?.hold({ signal }, run) ?? run()).finally(() => count(false));
   }
 
   #isServed(name: string): boolean {

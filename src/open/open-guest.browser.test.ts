@@ -80,6 +80,21 @@ test("a restored page asks its login again, and stays closed if it was forgotten
   expect(await databases()).toEqual([]);
 });
 
+test.each(["answers", "fails"])(
+  "opening as another user stops the earlier store's writes, if its login %s",
+  async (how) => {
+    const disk = new DeviceDatabase(cluster, personOfUser(cluster, "ada"));
+    await disk.write([["met", []]], false).finally(() => disk.close());
+    const login = vi.fn<() => Promise<string>>(() => Promise.resolve(grantOf("a", "ada")));
+    const ada = await open(login);
+    login.mockImplementation(how === "fails" ? offline : () => Promise.resolve(grantOf("a", "bob")));
+    const opening = open(() => grantOf("a", "bob"));
+    await expect(ada.bucket("diary").put("today", "Bob's text")).rejects.toThrow("another user has signed in");
+    await opening;
+    expect((await open(() => grantOf("a", "ada"))).unspread.current).toBe(0);
+  },
+);
+
 test("a login that never returns can be aborted, and does not block the next store", async () => {
   const controller = new AbortController();
   const login = () => new Promise<never>(() => controller.abort(new Error("gave up")));

@@ -11,6 +11,7 @@ import type { Keyring } from "../store/access/keyring.ts";
 import { addCourier } from "./couriers.ts";
 import { guestDatabaseName, updateKeyring } from "./guest-database.ts";
 import { lightParts } from "./light-parts.ts";
+import { type LoginListener, loginListeners } from "./page-logins.ts";
 import { type Opening, PageStore } from "./page-store.ts";
 import { random } from "./secret.ts";
 
@@ -25,6 +26,7 @@ const loginChannelName = (cluster: string): string => `tabring/${cluster}/login`
 export interface IdentifiedGuest {
   /** Callers may share a store only if their guests have the same name. */
   readonly name: string;
+  readonly person: string;
   readonly open: () => Promise<PageStore>;
 }
 
@@ -51,6 +53,7 @@ export async function identifyGuest(options: GuestStoreOptions): Promise<Identif
   const courier = () => PageStore.open(() => opening(options, new Guest(credentials.detached())), undefined);
   return {
     name: JSON.stringify([cluster, typeof grant === "string" ? grant : rights, seal]),
+    person: credentials.person,
     open() {
       if (cache) addCourier(cluster, credentials.kind + rights, { person: credentials.person, open: courier });
       return openGuest(options, new Guest(credentials));
@@ -75,8 +78,15 @@ function openGuest(options: GuestStoreOptions, guest: Guest): Promise<PageStore>
     const channel = new BroadcastChannel(guestDatabaseName(options.cluster));
     channel.onmessage = () => closeBecause(FORGOTTEN, "signed-out");
     const logins = new BroadcastChannel(loginChannelName(options.cluster));
-    logins.onmessage = ({ data }) => void (data !== guest.person && guest.checkLogin());
+    logins.onmessage = ({ data }) => void guest.onSignIn(data as string | null);
+    const onOpening: LoginListener = (cluster, identifying) => {
+      if (cluster !== options.cluster) return;
+      const signedIn = identifying.then(({ person }) => person).catch(() => null);
+      guest.doubt?.until(signedIn.then((person) => guest.onSignIn(person)));
+    };
+    loginListeners.add(onOpening);
     const onClosed = (): void => {
+      loginListeners.delete(onOpening);
       channel.close();
       logins.close();
     };

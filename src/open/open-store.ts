@@ -39,6 +39,7 @@ import { Journal } from "../driver/journal.ts";
 import { onDemand } from "../driver/on-demand.ts";
 import { InvalidClusterOptionsError, openOptions } from "../store/open-options.ts";
 import { type CloseBecause, type MakeOpening, type Opening, PageStore } from "./page-store.ts";
+import { WATCHED_LOGIN, loginListeners } from "./page-logins.ts";
 import { addCourier } from "./couriers.ts";
 import { lightParts } from "./light-parts.ts";
 import { newCluster, parseSecret, random } from "./secret.ts";
@@ -118,7 +119,10 @@ async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
   assertPage();
   signal?.throwIfAborted();
   const identifying = guestCode().then((code) => code.identifyGuest(options));
-  const { name, open } = await untilAborted(identifying, signal);
+  const identified = untilAborted(identifying, signal);
+  if (typeof options.grant === "function" && !(WATCHED_LOGIN in options.grant))
+    for (const listener of loginListeners) listener(options.cluster, identified);
+  const { name, open } = await identified;
   // Even without a cache, eviction would cost the guest of a shared link its key, which is its identity.
   if (options.persist !== false) void askToPersist();
   return stores.open(name, () => open().then(announce), shared, signal);

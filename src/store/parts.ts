@@ -86,6 +86,8 @@ export interface RunningStore {
   };
   /** Closes the store permanently and empties its live values, because its person has gone. */
   close(why: string): void;
+  /** Counts a write in `unspread` until the result is called. */
+  countCall(): () => void;
 }
 
 /** The environment of a store's node. `openStore` builds it for a page, and `MemoryCluster` for tests. */

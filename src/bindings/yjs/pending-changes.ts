@@ -58,6 +58,7 @@ export class PendingChanges {
   readonly #foreign = new Map<Uint8Array, Source>();
   readonly #drafted = new WeakSet<Uint8Array>();
   readonly #held = new Map<Source, { updates: Uint8Array[]; count: number }>();
+  readonly #undrafted: Uint8Array[] = [];
   readonly #changes = { unsaved: 0, saving: 0, belowQuorum: 0 };
   #saving: Promise<void> = Promise.resolve();
   #isPaused = true;
@@ -185,9 +186,12 @@ export class PendingChanges {
   #draft(edits: readonly Uint8Array[]): void {
     const { name, stored } = this.#subject;
     if (this.#host.guest()?.refusal("write-document", name) !== undefined) return;
+    // Another user may have made these edits. The next save waits for the login, and includes them.
+    this.#undrafted.push(...edits);
+    if (this.#host.guest()?.doubt?.isHolding === true) return;
     const foreign = [...this.#foreign.keys()].filter((update) => !this.#drafted.has(update));
     for (const update of foreign) this.#drafted.add(update);
-    this.drafts.add([...stored.lacking(foreign), ...edits]);
+    this.drafts.add([...stored.lacking(foreign), ...this.#undrafted.splice(0)]);
   }
 
   /** Saves the foreign updates later if the store still lacks them, because their author may close its page first. */
@@ -221,6 +225,7 @@ export class PendingChanges {
       changes.saving = changes.unsaved + this.#relayed;
       changes.unsaved = 0;
       this.#foreign.clear();
+      this.#undrafted.length = 0;
       this.drafts.take();
       const reached = await this.#write(updates);
       stored.assertExists();

@@ -5,6 +5,7 @@ import type { AccessError } from "../../base/errors.ts";
 import type { Person } from "../../core/access/person.ts";
 import type { AccessAction, Rights } from "../../core/access/rights.ts";
 import type { OperationId } from "../../core/protocol/identifiers.ts";
+import type { LoginDoubt } from "./login-doubt.ts";
 
 /** Whom a login reports, compared with a store's person. "unknown" if the login fails. */
 export type LoginAnswer = "same" | "other" | "nobody" | "unknown";
@@ -18,6 +19,8 @@ export interface GuestHost {
   readonly rights: Rights | undefined;
   /** Set once access is revoked or has expired. An expired grant that a login can renew does not count. */
   readonly ended: AccessError | undefined;
+  /** Holds writes back while the user may have changed. Undefined unless the guest has a login. */
+  readonly doubt: LoginDoubt | undefined;
   /** Why members would refuse this action: `ended`, the rights or the size. Unknown rights refuse nothing. */
   refusal(action: AccessAction, target: string, bytes?: number): AccessError | undefined;
   /** Whether this tab may show an outbox entry, which another link of its person may have written. */

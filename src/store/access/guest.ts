@@ -24,22 +24,29 @@ import { GrantRenewal, type LoginOutcome, outcomeOf } from "./grant-renewal.ts";
 import type { GuestHost, LoginAnswer } from "./guest-host.ts";
 import { withGuestStatus } from "./guest-status.ts";
 import { termsText } from "./keyring.ts";
+import { LoginDoubt } from "./login-doubt.ts";
 
 /** How many members are dialled with a new grant, or after a refusal. The node dials the others that it needs. */
 const REDIALS_MAX = 3;
 const REDIAL_MS = 3_000;
 const CONNECTING_MS = 5_000;
+const OTHER_USER = "another user has signed in";
 
 export class Guest implements StoreGuest {
   readonly person: Person;
   readonly credentials: Credentials;
   /** The store's buckets get their guest code from here, so that it loads with this chunk. */
   readonly Buckets: typeof GuestBuckets = GuestBuckets;
+  readonly doubt: LoginDoubt | undefined;
   rights: Rights | undefined;
   readonly #listeners = new Listeners<{ change: undefined }>();
   /** Undefined while stopped. */
   #store: RunningStore | undefined;
+  /** The same, but kept after `stop`. */
+  #lastStore!: RunningStore;
   #renewal: GrantRenewal | undefined;
+  #onRenewed = (): void => undefined;
+  #isOnline = false;
   /** The members' last decision about the current grant. */
   #decision: "admitted" | "invalid-grant" | GuestRefusal | undefined;
   /** Whether the login has had one chance to replace a refused grant. Until then, the refusal is not reported. */
@@ -59,6 +66,13 @@ export class Guest implements StoreGuest {
     this.rights = terms && new Rights(terms);
     this.#hasRetried = entry.revoked === presented;
     if (this.#hasRetried) this.#decision = "revoked";
+    this.doubt =
+      credentials.login &&
+      new LoginDoubt({
+        clock: () => this.#lastStore.host.parts().clock,
+        isOnline: () => this.#store !== undefined && this.#isOnline,
+        countCall: () => this.#lastStore.countCall(),
+      });
   }
 
   get grant(): GuestHost["grant"] {
@@ -90,17 +104,19 @@ export class Guest implements StoreGuest {
   start(store: RunningStore): void {
     const { login, loginFailure } = this.credentials;
     const isRestored = this.#renewal !== undefined;
-    this.#store = store;
+    this.#store = this.#lastStore = store;
     this.#startConnecting();
     this.#renewal = login && new GrantRenewal(login, store.host, (outcome) => this.#onLogin(outcome));
     // In both cases, somebody else may be signed in by now.
     if (isRestored || loginFailure !== undefined) this.#renewal?.request();
+    if (isRestored) this.doubt?.until(new Promise<void>((resolve) => (this.#onRenewed = resolve)));
   }
 
   /** Resolves when the credentials are stored. */
   stop(): Promise<void> {
     this.#store = undefined;
     this.#renewal?.stop();
+    this.#onRenewed();
     this.#endConnecting?.();
     this.#cancelRedial();
     return this.credentials.flush();
@@ -147,7 +163,7 @@ export class Guest implements StoreGuest {
   status(base: StoreStatus, backlog: Pick<GuestStatus, "waiting" | "refused">, whyClosed?: string): StoreStatus {
     const { grant, isRemembered: remembered, loginFailure } = this.credentials;
     const { role, scopes, id } = grant;
-    const isOnline = this.#decision === "admitted" && base.reachable > 0;
+    const isOnline = (this.#isOnline = this.#decision === "admitted" && base.reachable > 0);
     // A guest that loses its connection soon after it has made it is offline too.
     if (isOnline) this.#endConnecting?.();
     const isConnecting = this.#endConnecting !== undefined && (!this.#isRefused || this.#access === "pending");
@@ -174,6 +190,18 @@ export class Guest implements StoreGuest {
     // A new grant with the same terms would only cost a handshake.
     if (this.#store && (answer !== "same" || termsText(grant!) !== termsText(this.grant))) this.#onLogin(outcome);
     return answer;
+  }
+
+  /** Another store of this browser has opened with a login that named this person, or nobody. */
+  onSignIn(person: string | null): Promise<void> | undefined {
+    if (person === this.person || this.#store === undefined) return undefined;
+    const checking = this.checkLogin().then((answer) => {
+      // A store whose login fails opens as the browser's last user, and that is no longer this one.
+      if (answer === "unknown" && person !== null && this.credentials.kind === "user-login")
+        this.#store?.close(OTHER_USER);
+    });
+    this.doubt?.until(checking);
+    return checking;
   }
 
   /** A member has sent its decision. This runs during a step of the node. */
@@ -247,13 +275,14 @@ export class Guest implements StoreGuest {
 
   #onLogin(outcome: LoginOutcome): void {
     const { credentials } = this;
+    this.#onRenewed();
     this.#hasRetried ||= this.#needsGrant;
     credentials.loginFailure = "failure" in outcome ? outcome.failure : undefined;
     if ("grant" in outcome) {
       const { grant } = outcome;
       void credentials.saveLogin(grant);
       if (grant === null) return this.#store?.close("the user has signed out");
-      if (!credentials.isOwn(grant)) return this.#store?.close("another user has signed in");
+      if (!credentials.isOwn(grant)) return this.#store?.close(OTHER_USER);
       if (grant.text !== credentials.grant.text) {
         credentials.grant = grant;
         return this.#present();

@@ -9,6 +9,7 @@ import { plainCopy } from "../../base/plain-copy.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { TableAsk, TableFailure, TableResult, TableSettings, VoteCount } from "../../core/tables/table-request.ts";
+import { timeLeft } from "../../driver/time-limit.ts";
 import type { StoreHost } from "../parts.ts";
 import { OperationIds } from "./operation-ids.ts";
 import { knownRefusal } from "./table-denials.ts";
@@ -89,9 +90,11 @@ export class TableSender {
 
   /** Retries within the timeout while this page reopens closed tabs that hold missing votes. */
   async send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
+    const guest = this.#host.guest();
+    if (guest?.doubt?.isHolding === true && "writes" in ask)
+      await guest.doubt.hold({ signal, timeoutMs: timeLeft(this.#host.parts().clock, end) }, () => Promise.resolve());
     this.#host.assertOpen();
     const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
-    const guest = this.#host.guest();
     const refusal = guest && knownRefusal(guest, ask);
     if (refusal !== undefined) throw refusal;
     // Errors keep naming the caller's operation id, because a generated id contains the index that a retry needs.
