@@ -15,6 +15,7 @@ import { download } from "./download.ts";
 import type { CollectOptions, CollectReport } from "./file-api.ts";
 import { type Current, type FileBucket, codeOf } from "./file-bucket.ts";
 import type { UploadRecord } from "./formats.ts";
+import { deviceFileOf } from "./local-chunks.ts";
 import { type UploadRecords, isCommitted } from "./upload-records.ts";
 
 const RETAIN_MS: Millis = 600_000;
@@ -177,8 +178,13 @@ export class Collector {
   /** A replaced file is kept until a successor that was written offline has arrived completely. */
   async #haveArrived(name: string, { versions }: Current, signal: AbortSignal | undefined): Promise<boolean> {
     try {
-      for (const { manifest } of versions)
-        if (manifest.offline) await download(this.#bucket, this.#chunks, name, manifest, { ...(signal && { signal }) });
+      for (const { manifest } of versions) {
+        if (!manifest.offline) continue;
+        await download(this.#bucket, this.#chunks, name, manifest, { ...(signal && { signal }) });
+        // The download may have found the chunks on their writer's node alone.
+        const file = deviceFileOf(this.#bucket, { ...manifest, name });
+        if (manifest.earlier !== undefined && !(await this.#bucket.host.files().spread(file))) return false;
+      }
       return true;
     } catch (error) {
       if (codeOf(error) === "missing-chunk" || codeOf(error) === "corrupt-chunk") return false;

@@ -351,6 +351,33 @@ test.each([true, false])(
   },
 );
 
+test("a member without a cache leaves the earlier content readable until its replacement has arrived", async () => {
+  [cluster, sealing] = [await testCluster(2), {}];
+  const writer = await cluster.add({ cache: false });
+  await at(0).put("x", OLD);
+  await cluster.pass(1_000);
+  await goOffline();
+  await cluster.pass(DORMANT_MS);
+  for (const blob of [LONG, NEW]) await at(WRITER).put("x", blob);
+  await expectFile(at(WRITER).get("x"), NEW);
+  // Its own node has all chunks, which proves nothing.
+  expect(await at(WRITER).collect(NOW)).toMatchObject({ collected: 0 });
+
+  // Only the metadata leaves before the page closes.
+  const [manifest] = (await writer.get("photos/files/x", { r: 1 })).values;
+  await writer.close();
+  cluster.heal();
+  const store = cluster.stores[0]!;
+  await store.put("photos/files/x", manifest!, { context: (await store.get("photos/files/x")).context });
+  const getting = expectFile(at(1).get("x"), OLD);
+  await Promise.all([getting, cluster.pass(10_000)]);
+  await cluster.restart(WRITER);
+  await cluster.pass(DORMANT_MS);
+  expect(await at(0).collect(NOW)).toMatchObject({ collected: 2 });
+  await cluster.stores[WRITER]!.close();
+  await expectFile(at(1).get("x"), NEW);
+});
+
 test("the last member publishes its files if it reaches its server, and so is not in a tunnel", async () => {
   await open("light client");
   Object.assign(internalsOf(cluster.stores[0]!)[0].parts().transport, { seedState: "connected" });

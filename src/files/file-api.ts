@@ -129,7 +129,7 @@ export interface Files {
   /**
    * Reads a file from the device or from nodes, and verifies it. Resolves with undefined if there is no such file or
    * version. Rejects with a `MissingChunkError` or a `CorruptChunkError` rather than return anything but the complete
-   * content of one put.
+   * content of one put. While the chunks from a member without a cache are missing, it returns the earlier version.
    *
    * ```ts
    * const file = await files(store, "photos").get("a.txt");

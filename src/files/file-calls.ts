@@ -12,7 +12,7 @@ import { type Current, type FileBucket, codeOf } from "./file-bucket.ts";
 import { NotAFileError } from "./file-errors.ts";
 import { FileLists, infoOf } from "./file-lists.ts";
 import { FileWrites } from "./file-writes.ts";
-import { type Manifest, TYPE_LENGTH_MAX } from "./formats.ts";
+import { type Manifest, TYPE_LENGTH_MAX, earlierOf } from "./formats.ts";
 import { LocalChunks, dropCopies } from "./local-chunks.ts";
 import { UploadRecords } from "./upload-records.ts";
 
@@ -54,6 +54,13 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
     });
   };
 
+  const fileOf = async (info: FileInfo, manifest: Manifest, options: TransferOptions): Promise<StoredFile> => {
+    const { name, size: _size, type, ...rest } = info;
+    const content = await read(name, manifest, options);
+    options.signal?.throwIfAborted();
+    return Object.assign(new File(content, name, { type, lastModified: rest.at }), rest) as StoredFile;
+  };
+
   const infosOf = (name: string, { versions, values, local }: Current): FileInfo[] => {
     if (versions.length === 0 && values.length > 0) throw new NotAFileError();
     const conflict = versions.length > 1;
@@ -78,17 +85,22 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
         const infos = infosOf(name, current);
         const at = options.version === undefined ? 0 : infos.findIndex(({ version }) => version === options.version);
         if (current.reached && !current.local)
-          void dropCopies(bucket, name, (id) => infos.every(({ version }) => version !== id));
+          void dropCopies(bucket, name, (id) => !current.versions.some(({ manifest }) => needs(manifest, id)));
         if (infos[at] === undefined) return undefined;
-        const { name: _name, size: _size, type, ...rest } = infos[at];
-        if (failed !== undefined && (failed.version === rest.version || restarts > RESTARTS_MAX)) throw failed.error;
+        const { manifest } = current.versions[at]!;
+        if (failed !== undefined && (failed.version === manifest.id || restarts > RESTARTS_MAX)) {
+          for (const earlier of options.version === undefined ? earlierOf(manifest) : []) {
+            const info = infoOf(name, earlier, { conflict: infos[at].conflict, local: current.local });
+            const file = await fileOf(info, earlier, options).catch(unlessMissing);
+            if (file !== undefined) return file;
+          }
+          throw failed.error;
+        }
         try {
-          const content = await read(name, current.versions[at]!.manifest, options);
-          options.signal?.throwIfAborted();
-          return Object.assign(new File(content, name, { type, lastModified: rest.at }), rest) as StoredFile;
+          return await fileOf(infos[at], manifest, options);
         } catch (error) {
-          if (codeOf(error) !== "missing-chunk") throw error;
-          failed = { version: rest.version, error };
+          unlessMissing(error);
+          failed = { version: manifest.id, error };
         }
       }
     },
@@ -121,6 +133,14 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
       return collector.collect({ ...options, prefix: options.prefix?.normalize("NFC") ?? "" });
     },
   };
+}
+
+const needs = (manifest: Manifest, id: string): boolean =>
+  [manifest, ...earlierOf(manifest)].some((one) => one.id === id);
+
+function unlessMissing(error: unknown): undefined {
+  if (codeOf(error) !== "missing-chunk") throw error;
+  return undefined;
 }
 
 /** Composes accents as plain buckets do, because macOS reports file names in the decomposed form. */

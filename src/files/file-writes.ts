@@ -17,7 +17,7 @@ import type { Bytes, Upload } from "./chunks.ts";
 import type { FilePutResult, TransferOptions } from "./file-api.ts";
 import { type Cipher, type FileBucket, type Version, codeOf } from "./file-bucket.ts";
 import { infoOf } from "./file-lists.ts";
-import { MANIFEST, type Manifest, contentOf } from "./formats.ts";
+import { EARLIER_MAX, MANIFEST, type Manifest, contentOf, earlierOf } from "./formats.ts";
 import { LocalChunks, deviceFileOf, dropCopies } from "./local-chunks.ts";
 import { NameTurns, type Turn } from "./name-turns.ts";
 import { FileUpload, type UploadParts } from "./upload.ts";
@@ -58,6 +58,8 @@ export class FileWrites {
   readonly #readings = new Map<string, Promise<unknown>>();
   /** For each name whose write is listed but not saved yet: resolves when it is, or has failed. */
   readonly #previews = new Map<string, Promise<void>>();
+  /** The ids of the published uploads whose chunks only this member's node has. */
+  readonly #unsent = new Set<string>();
 
   constructor(parts: UploadParts) {
     this.#parts = parts;
@@ -343,18 +345,22 @@ export class FileWrites {
     const { upload, reached, resumedBytes } = await new FileUpload(this.#parts, put.source, put).run(put.decide);
     const file = deviceFileOf(bucket, upload);
     // A member may have stored the chunks on its own node alone.
-    if (delivery.needsOtherNode && (!reached || bucket.quorum("w").wanted === 1))
-      if (!this.#isServed(name)) void delivery.countUntilSent(file);
-      else {
-        const known = { clock: before.clock, siblings: [] };
-        const start = { cipher: await bucket.cipher(), known, reading: Promise.resolve({ set: known, reached }) };
-        const final = { ...put, signal: new AbortController().signal, decide: () => undefined };
-        const written = await delivery.sending(file, async (sending) =>
-          (await this.#save(final, start, sending, upload, "committed"))(),
-        );
-        return { ...written, resumedBytes, replaced: before.versions };
-      }
-    const manifest = this.#manifestOf(put, upload, !reached);
+    const isUnsent = delivery.needsOtherNode && (!reached || bucket.quorum("w").wanted === 1);
+    if (isUnsent && this.#isServed(name)) {
+      const known = { clock: before.clock, siblings: [] };
+      const start = { cipher: await bucket.cipher(), known, reading: Promise.resolve({ set: known, reached }) };
+      const final = { ...put, signal: new AbortController().signal, decide: () => undefined };
+      const written = await delivery.sending(file, async (sending) =>
+        (await this.#save(final, start, sending, upload, "committed"))(),
+      );
+      return { ...written, resumedBytes, replaced: before.versions };
+    }
+    const earlier = isUnsent ? this.#standIns(before.versions) : undefined;
+    if (isUnsent) {
+      this.#unsent.add(upload.id);
+      void delivery.countUntilSent(file).then(() => this.#unsent.delete(upload.id));
+    }
+    const manifest = { ...this.#manifestOf(put, upload, !reached || isUnsent), earlier };
     const { local, ...result } = await this.#writeManifest(name, manifest, before.context);
     return {
       manifest,
@@ -363,6 +369,15 @@ export class FileWrites {
       resumedBytes,
       ...(local && { local }),
     };
+  }
+
+  /** The replaced versions that other devices may be able to read. */
+  #standIns(versions: readonly Version[]): Manifest[] {
+    return versions
+      .flatMap(({ manifest }) => [manifest, ...earlierOf(manifest)])
+      .filter(({ id }) => !this.#unsent.has(id))
+      .slice(0, EARLIER_MAX)
+      .map((manifest) => ({ ...manifest, earlier: undefined }));
   }
 
   /** Refuses a guest before anything is written, rather than after all chunks. */

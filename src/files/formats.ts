@@ -16,6 +16,7 @@ import { isPlain } from "../driver/arguments.ts";
 export const FILE_BYTES_MAX = 100 * 2 ** 20;
 export const CHUNKS_MAX = 8_192;
 export const TYPE_LENGTH_MAX = 255;
+export const EARLIER_MAX = 16;
 
 /** Locates and identifies the chunks of an upload. */
 export interface Content {
@@ -32,6 +33,11 @@ export interface Manifest extends Content {
   readonly at: number;
   /** The chunks may have been written without a quorum, so the manifest may reach other nodes before they do. */
   readonly offline: boolean;
+  /**
+   * Set by a member that had no outbox to hold this manifest back until the chunks had left it: the versions that it
+   * has replaced, newest first. Readers fall back to them. It is not validated; see `earlierOf`.
+   */
+  readonly earlier?: unknown;
 }
 
 /** See `upload-records.ts`. */
@@ -91,6 +97,12 @@ function codecOf<Value>(fits: (fields: Readonly<Record<string, unknown>>) => boo
 export const MANIFEST = codecOf<Manifest>(
   ({ id, type, at }) => isUploadId(id) && isText(type) && type.length <= TYPE_LENGTH_MAX && isCount(at),
 );
+
+/** The versions that stand in for a manifest while its chunks are missing. */
+export function earlierOf({ earlier }: Manifest): Manifest[] {
+  const listed: readonly unknown[] = Array.isArray(earlier) ? earlier.slice(0, EARLIER_MAX) : [];
+  return listed.flatMap((each) => MANIFEST.decode(MANIFEST.encode(each as Manifest)) ?? []);
+}
 
 export const RECORD = codecOf<UploadRecord>(
   ({ startedAt, retiredAt, witnesses, commits, withdrawn, closed, dots }) =>

@@ -137,6 +137,17 @@ export class FileDelivery {
     release();
   }
 
+  /** Makes one attempt to have each chunk of a file on more than one device. Returns whether it has succeeded. */
+  async spread({ prefix, count }: DeviceFile): Promise<boolean> {
+    for (let index = 0; index < count && this.needsOtherNode; index++) {
+      const key = `${prefix}${index}` as Key;
+      const w = this.#writersNow(key);
+      if (w === undefined || (await replicate(this.#host, this.device, key, w).catch(() => undefined)) === undefined)
+        return false;
+    }
+    return true;
+  }
+
   /** Whether a chunk that only this node has stored is still on this device although it could be elsewhere. */
   get needsOtherNode(): boolean {
     const { view } = this.device.contact;
