@@ -11,7 +11,7 @@ import type { Keyring } from "../store/access/keyring.ts";
 import { addCourier } from "./couriers.ts";
 import { guestDatabaseName, updateKeyring } from "./guest-database.ts";
 import { lightParts } from "./light-parts.ts";
-import { type LoginListener, loginListeners } from "./page-logins.ts";
+import type { LoginListener } from "./page-logins.ts";
 import { type Opening, PageStore } from "./page-store.ts";
 import { random } from "./secret.ts";
 
@@ -31,7 +31,10 @@ export interface IdentifiedGuest {
 }
 
 /** Determines who the guest is. With a login, that takes a call even if the page already has a shared store. */
-export async function identifyGuest(options: GuestStoreOptions): Promise<IdentifiedGuest> {
+export async function identifyGuest(
+  options: GuestStoreOptions,
+  loginListeners: Set<LoginListener>,
+): Promise<IdentifiedGuest> {
   const { cluster, grant, cache = true, seal } = options;
   const keyring: Keyring = {
     open: async (fresh) => (await updateKeyring(cluster, (record) => record, fresh))!,
@@ -56,12 +59,12 @@ export async function identifyGuest(options: GuestStoreOptions): Promise<Identif
     person: credentials.person,
     open() {
       if (cache) addCourier(cluster, credentials.kind + rights, { person: credentials.person, open: courier });
-      return openGuest(options, new Guest(credentials));
+      return openGuest(options, new Guest(credentials), loginListeners);
     },
   };
 }
 
-function openGuest(options: GuestStoreOptions, guest: Guest): Promise<PageStore> {
+function openGuest(options: GuestStoreOptions, guest: Guest, loginListeners: Set<LoginListener>): Promise<PageStore> {
   return PageStore.open(async (closeBecause, before) => {
     // A page in the back/forward cache misses the broadcast below.
     if (before !== undefined) {

@@ -118,7 +118,7 @@ async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
   parseParameters({ ...options, light: true });
   assertPage();
   signal?.throwIfAborted();
-  const identifying = guestCode().then((code) => code.identifyGuest(options));
+  const identifying = guestCode().then((code) => code.identifyGuest(options, loginListeners));
   const identified = untilAborted(identifying, signal);
   if (typeof options.grant === "function" && !(WATCHED_LOGIN in options.grant))
     for (const listener of loginListeners) listener(options.cluster, identified);

@@ -9,4 +9,5 @@ export const WATCHED_LOGIN = Symbol.for("tabring.watched-login");
 /** `identifying` resolves with the person whom the login has named. */
 export type LoginListener = (cluster: string, identifying: Promise<{ readonly person: string }>) => void;
 
+/** The guests' lazy chunk is given this set, because importing it would make a copy. */
 export const loginListeners = new Set<LoginListener>();

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { Login } from "../../api.ts";
+import type { Grant, Login } from "../../api.ts";
 import { add, counter, record } from "../../crdt.ts";
 import { files } from "../../files.ts";
 import { TabringProvider } from "../../yjs.ts";
@@ -17,7 +17,7 @@ async function signedIn() {
   const store = await cluster.add({ grant: login });
   const guest = extensionHost(store, "test").guest()!;
   const doubt = () => {
-    let answer = (_: string): void => undefined;
+    let answer = (_: Grant): void => undefined;
     guest.doubt!.until(guest.checkLogin(() => new Promise((resolve) => (answer = resolve))));
     return (user: keyof typeof grants) => answer(grants[user]);
   };

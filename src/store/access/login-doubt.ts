@@ -6,7 +6,6 @@
  * Limits: a write waits for the doubts that began before it, for at most ONLINE_MS, or OFFLINE_MS while offline.
  */
 
-import type { GetOptions } from "../../api.ts";
 import { TimedOutError } from "../../base/errors.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { Clock } from "../../driver/ports.ts";
@@ -31,7 +30,11 @@ export interface DoubtHost {
   countCall(): () => void;
 }
 
-type Limits = Pick<GetOptions, "timeoutMs" | "signal">;
+interface Limits {
+  readonly timeoutMs?: Millis | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
 type Call = (...given: unknown[]) => Promise<unknown>;
 
 export class LoginDoubt {
