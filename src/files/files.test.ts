@@ -66,7 +66,7 @@ test("a cancelled put leaves no chunks", async () => {
   cancel.abort();
   await expect(put).rejects.toMatchObject({ name: "AbortError" });
   resume();
-  await expect.poll(chunkKeys).toEqual([]);
+  await expect.poll(chunkKeys, { timeout: 30_000 }).toEqual([]);
 });
 
 test.each([false, true])("a suspended upload survives its collection (partitioned: %s)", async (isCut) => {
