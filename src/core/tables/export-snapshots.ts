@@ -9,6 +9,7 @@
 import type { Millis } from "../protocol/identifiers.ts";
 import { LEFT_BEHIND, tablePrefix } from "./address.ts";
 import { type Row, rowWeight } from "./entry.ts";
+import { RECEIPTS } from "./partitions/transaction-rows.ts";
 import type { Rows } from "./rows.ts";
 import type { TableAsk, TableReport, TableResult } from "./table-request.ts";
 
@@ -53,9 +54,11 @@ export class ExportSnapshots {
     if (snapshot === undefined) {
       if (from > 0) return { outcome: "failed", failure: { code: "changes-gone" } };
       if (this.#held.size >= SNAPSHOTS_MAX) return { outcome: "failed", failure: { code: "overloaded" } };
-      // Left-behind items belong to this cluster's history, not to its tables.
+      // Left-behind items and receipts belong to this cluster's history, not to its tables.
       const leftBehind = tablePrefix(LEFT_BEHIND);
-      const rows = committed.all().filter((row) => !row[0].startsWith(leftBehind));
+      const rows = committed
+        .all()
+        .filter(([address]) => !address.startsWith(leftBehind) && !address.startsWith(RECEIPTS));
       snapshot = { rows, report, heldUntil: 0 };
       this.#held.set(id, snapshot);
     }

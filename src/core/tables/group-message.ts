@@ -327,6 +327,7 @@ export const leftItem: Shape<LeftItem> = object({
   key: list(2, keyPart),
   version: count,
   item: or(null, deepItem),
+  halfApplied: maybe(flag),
 });
 export const leftItems = list(LIST_MAX, leftItem);
 
@@ -389,6 +390,8 @@ const archivedTable = object({
 export const partition = object({ group: count, from: text(0, 8), parent: count, bornAt: count, slot: count });
 const shares = list(BATCH_ITEMS_MAX, object({ group: count, positions }));
 export const transaction = object({ id: operation, shares, isRead: flag });
+const loggedSteps = list(BATCH_ITEMS_MAX, object({ group: count, operation, index: count, isPrepare: flag }));
+export const receipt = object({ addresses: list(BATCH_ITEMS_MAX, anyText), steps: loggedSteps });
 const vote = object({ failed: maybe(count), refused: maybe(positions), failure: maybe(failure) });
 const routing = object({
   route: maybe(
@@ -397,13 +400,14 @@ const routing = object({
       version: count,
       transaction: maybe(transaction),
       vote: maybe(vote),
+      receipt: maybe(receipt),
       admitted: maybe(list(BATCH_ITEMS_MAX, tableName)),
       isFree: maybe(flag),
     }),
   ),
 });
 const partitionStep = union<PartitionStep>("type", {
-  finish: { id: operation, commits: flag },
+  finish: { id: operation, commits: flag, receipt: maybe(anyText) },
   resolve: { id: operation },
   release: { id: operation },
   report: {
@@ -414,7 +418,7 @@ const partitionStep = union<PartitionStep>("type", {
     wanted: maybe(object({ group: count, max: count })),
   },
   retire: { group: count },
-  tick: {},
+  tick: { isAudit: maybe(flag), sought: maybe(loggedSteps) },
 });
 
 export const ask: Shape<TableAsk> = (given, path) => Object.assign(unroutedAsk(given, path), routing(given, path));
@@ -482,7 +486,14 @@ const report = object({
   units: maybe(finite),
 });
 const result = union<TableResult>("outcome", {
-  written: { failed: maybe(count), refused: maybe(positions), transaction: maybe(transaction), items, report },
+  written: {
+    failed: maybe(count),
+    refused: maybe(positions),
+    transaction: maybe(transaction),
+    receipt: maybe(anyText),
+    items,
+    report,
+  },
   read: {
     items,
     next: maybe(anyText),

@@ -117,6 +117,8 @@ export function leftRows(items: readonly LeftItem[], index: number, wall: Millis
       const table = left.typed === true ? TYPED + left.table : left.table;
       // Keep every distinct state of an item. The hash is needed because two branches can reuse a version.
       const name = JSON.stringify([table, left.key, left.version, hash52(JSON.stringify(left.item))]);
-      return [tablePrefix(LEFT_BEHIND) + left.era + name, JSON.stringify(left), index, wall + KEPT_MS];
+      // A present state is listed before the lost ones, so that writing the items again in order ends with a lost one.
+      const place = left.halfApplied === true ? `!${JSON.stringify([table, left.key])}` : left.era + name;
+      return [tablePrefix(LEFT_BEHIND) + place, JSON.stringify(left), index, wall + KEPT_MS];
     });
 }

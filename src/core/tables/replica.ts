@@ -290,7 +290,6 @@ export class Replica {
     const agreed = origin === undefined ? Infinity : agreedUpTo(log.history, log.last.index, origin);
     const surplus = this.surplus(Math.min(agreed, sharedUpTo(this.era, era)));
     for (const items of leftPages(surplus)) this.disk.set(`left/${this.left.push(items) - 1}`, JSON.stringify(items));
-    if (surplus.length > 0) this.note("left-behind");
     // An untrusted disk stays untrusted: if it was rolled back to before this era, it may have lost votes in it.
     this.#setEra(era, origin);
     this.log.clear(START, NO_CONFIG, NO_HISTORY);
@@ -348,6 +347,8 @@ export class Replica {
     if (this.left.at(-1) !== items) return;
     this.left.pop();
     this.disk.set(`left/${this.left.length}`, null);
+    // The warning points to `leftBehind()`, so it waits until that lists the items.
+    if (this.left.length === 0) this.note("left-behind");
   }
 
   // As a follower

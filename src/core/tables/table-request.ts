@@ -403,6 +403,11 @@ export interface LeftItem {
   readonly version: number;
   /** Null if the item was deleted. */
   readonly item: Item | null;
+  /**
+   * True if the item belongs to a transaction across partitions of which only a part has survived. `item` and `version`
+   * are then the item's state when that was noticed, not a lost state.
+   */
+  readonly halfApplied?: boolean | undefined;
 }
 
 /** A voter of the Raft group, with the number of votes that it holds. */
@@ -512,6 +517,8 @@ export type TableResult =
       readonly refused?: readonly number[] | undefined;
       /** Only for routers: the attempt that the home group has decided. */
       readonly transaction?: Transaction | undefined;
+      /** From the home group of a committed transaction: its `Receipt` as JSON. */
+      readonly receipt?: string | undefined;
       /**
        * The resulting state of each item; a deleted item has version 0. Empty if the operation was retried after its
        * log entry had been compacted.

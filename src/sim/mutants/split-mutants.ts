@@ -13,6 +13,15 @@ export const splitMutants = mutantsIn<Mutant>({
       replace: "if (false)",
     },
   },
+  "core/tables/partitions/receipts.ts": {
+    "half-applied-is-not-named": {
+      trap: "After a recovery the accounts no longer add up, and `leftBehind()` is empty.",
+      bug: "A recovered group does not ask the others to compare their receipts.",
+      caughtBy: ["scenario", "recovery"],
+      scenario: "commit-lost-by-a-recovery",
+      find: "if (isAudit === true) return [AUDIT.row({}, index)];",
+    },
+  },
   "core/tables/partitions/gate.ts": {
     "split-freezes-nothing": {
       trap: "A write during a split is lost.",

@@ -1,8 +1,10 @@
 /** The loss of a majority, the operator who recovers from it, and what must hold even after a loss of writes. */
 
-import { addressOf } from "../../core/tables/address.ts";
+import { LEFT_BEHIND, addressOf, tablePrefix } from "../../core/tables/address.ts";
 import { foundIn } from "../../core/tables/entry.ts";
 import { covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
+import { viewOf } from "../../core/tables/row-view.ts";
+import type { LeftItem } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type Account, TRIALS, stateOf, tableOf } from "./bank-history.ts";
 import { judgeBank } from "./bank-judge.ts";
@@ -28,6 +30,8 @@ export function* recoverIfNeeded(bank: Bank): Caller<boolean> {
     for (const { group } of plan.groups ?? []) bank.count(group === 0 ? "catalog recovered" : "partition recovered");
   return false;
 }
+
+const addressOfAccount = (account: Account): string => addressOf(tableOf(account), Object.values(keyOf(account)));
 
 /** A transfer that an account is known to have. */
 type Entry = readonly [account: Account, transfer: string];
@@ -74,14 +78,31 @@ export class BankLosses {
     const { simulator, firstEra, count } = this.#bank;
     const leaders = leadersIn(simulator);
     const partitions = [...leaders.values()].filter(({ group }) => group !== 0);
+    const find = (account: Account) => {
+      const address = addressOfAccount(account);
+      const { era, log } = partitions.find((each) => covers(partitionIn(each.log.rows)!, address)) ?? leaders.get(0)!;
+      return { era, transfers: stateOf(account, foundIn(log.rows.get(address))).transfers };
+    };
     const due = this.#hasRestore ? this.#readBeforeBackup! : this.#acknowledged();
     for (const [account, name] of due.filter(([each]) => tableOf(each) !== TRIALS)) {
-      const address = addressOf(tableOf(account), Object.values(keyOf(account)));
-      const { era, log } = partitions.find((each) => covers(partitionIn(each.log.rows)!, address)) ?? leaders.get(0)!;
+      const { era, transfers } = find(account);
       if (this.#hasRecovery && era !== firstEra) continue;
       if (this.#hasRestore) count("write from before a backup checked");
-      if (!stateOf(account, foundIn(log.rows.get(address))).transfers.includes(name))
+      if (!transfers.includes(name))
         throw new InvariantViolation("recovery", `${account} has lost ${name}, although its group was not recovered`);
+    }
+    // A restored voter can lose its last writes without any new era, which the manual admits.
+    if (this.#hasRestore) return;
+    const left = [...viewOf(leaders.get(0)!.log.rows).within(tablePrefix(LEFT_BEHIND))];
+    const named = left.map(([, text]) => JSON.parse(text!) as LeftItem).map(({ table, key }) => addressOf(table, key));
+    for (const { name, legs, isBatch } of this.#bank.history.transfers.values()) {
+      const written = legs.filter(
+        ({ account, cents }) => !isBatch && cents !== undefined && tableOf(account) !== TRIALS,
+      );
+      const lacking = written.filter(({ account }) => !find(account).transfers.includes(name));
+      for (const { account } of lacking.length < written.length ? lacking : [])
+        if (!named.includes(addressOfAccount(account)))
+          throw new InvariantViolation("recovery", `${name} is half applied, but nothing names ${account}`);
     }
   }
 

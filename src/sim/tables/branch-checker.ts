@@ -11,7 +11,8 @@ import { CAPACITY, INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../
 import { isDropMarker } from "../../core/tables/drop.ts";
 import type { Entry, LogPosition, Row } from "../../core/tables/entry.ts";
 import { CATALOG } from "../../core/tables/partitions/catalog.ts";
-import { DECISIONS } from "../../core/tables/partitions/transaction-rows.ts";
+import { AUDIT } from "../../core/tables/partitions/receipts.ts";
+import { isBookkeeping } from "../../core/tables/partitions/transaction-rows.ts";
 import type { Replica } from "../../core/tables/replica.ts";
 import type { Rows } from "../../core/tables/rows.ts";
 import type { LeftItem } from "../../core/tables/table-request.ts";
@@ -90,8 +91,8 @@ export class BranchChecker {
         checked.add(address);
         // A delete is remembered only while its entry is in the log.
         if (text === null || isDropMarker(row) || link.entry.operation === undefined) continue;
-        // The catalog and the decisions of two-phase commits are not application data.
-        if (address === CATALOG.address || address.startsWith(DECISIONS)) continue;
+        // The catalog, and the records of two-phase commits and their audits, are not application data.
+        if (address === CATALOG.address || address === AUDIT.address || isBookkeeping(row)) continue;
         if (!dropped.has(parseAddress(address).table) && !isLeft(row))
           throw new InvariantViolation(
             "nothing-overwritten",

@@ -76,6 +76,7 @@ function scopeOf({ groups }: RecoveryFacts): string[] {
   return [
     `The tables are partitioned, and ${groups.length} of their groups need${groups.length === 1 ? "s" : ""} recovery.`,
     "A transaction across groups can stay half applied if one of them loses writes.",
+    "`leftBehind` then lists its items.",
     "The following applies to the items of the group that may lose most.",
   ];
 }

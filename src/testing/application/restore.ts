@@ -42,12 +42,12 @@ export async function restoreServer(world: World, browsers: readonly Browser[]):
   await world.restartServer(n, backup);
   // As the manual says, the other copies meet the restored server before users do.
   if (!isAlone) await clock.pass(SETTLE_MS);
-  const isRecovered = await recoverIfNeeded(world, servers[n]!);
+  await recoverIfNeeded(world, servers[n]!);
   await write(atServers(), prng.between(0, 30));
   for (const { line } of sleepers) network.setSilence(line, "none");
   await write([...pages, ...atServers()], prng.between(0, 10));
   await clock.pass(SETTLE_MS);
-  await checkTransfers(world, isRecovered);
+  await checkTransfers(world);
   await checkPages(world, pages);
 }
 
@@ -70,10 +70,9 @@ async function openBank(world: World, browsers: readonly Browser[]): Promise<Ban
   return pages;
 }
 
-async function recoverIfNeeded(world: World, { store }: Application): Promise<boolean> {
+async function recoverIfNeeded(world: World, { store }: Application): Promise<void> {
   const plan = await world.wait(store.plan({ kind: "recover" }));
-  if (!plan.isNeeded) return false;
+  if (!plan.isNeeded) return;
   world.history.note("the tables are recovered");
   await world.wait(store.commit(plan, { accept: "loss" }));
-  return true;
 }

@@ -4,7 +4,7 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { addressOf, hashIn } from "../address.ts";
+import { REPLY_ADDRESS, addressOf, hashIn } from "../address.ts";
 import { firstIndexOf } from "../era.ts";
 import { deepItem, parsed } from "../group-message.ts";
 import { settingsAddress } from "../item.ts";
@@ -16,12 +16,21 @@ import { needsRouter } from "./needs-router.ts";
 import { DESCRIPTOR, isRoutedTo, partitionIn } from "./descriptor.ts";
 import { OpenTransactions } from "./open-transactions.ts";
 import type { PartitionStep } from "./partition-request.ts";
+import { Receipts } from "./receipts.ts";
 import { addressIn } from "./routes.ts";
 import { Splitter } from "./splitter.ts";
 import { STAMPS, localSince, withStamp } from "./stamps.ts";
 import { manageTables } from "./table-lifecycle.ts";
 import { ELSEWHERE, Tasks, failed } from "./tasks.ts";
-import { DECISIONS, type WritesAsk, finishRows, isPrepare, operationOf, ownWrites } from "./transaction-rows.ts";
+import {
+  DECISIONS,
+  RECEIPTS,
+  type WritesAsk,
+  finishRows,
+  isPrepare,
+  operationOf,
+  ownWrites,
+} from "./transaction-rows.ts";
 
 /** How long an export may hold back writes, and how long an ended hold is remembered so that it cannot begin again. */
 const HOLD_MS = 3_000;
@@ -41,6 +50,7 @@ export class Gate {
   readonly #pending: PendingEntries;
   readonly #tasks = new Tasks();
   readonly #open: OpenTransactions;
+  readonly #receipts: Receipts;
   readonly #splitter: Splitter | undefined;
   readonly #waiting = new WeakMap<TableAsk, Waiting>();
   /** The time at which each export's hold ends. */
@@ -53,6 +63,7 @@ export class Gate {
     this.#replica = replica;
     this.#pending = pending;
     this.#open = new OpenTransactions(replica, pending, this.#tasks, isCopied);
+    this.#receipts = new Receipts(replica, pending, this.#tasks);
     this.#splitter = replica.group === 0 ? undefined : new Splitter(replica, pending, this.#open);
     this.#tasks.start(this.#splitter?.run() ?? manageTables(replica, pending, this.#tasks));
   }
@@ -109,6 +120,7 @@ export class Gate {
 
   onAppended({ rows }: Decision): void {
     this.#open.onAppended(rows);
+    this.#receipts.onAppended(rows);
   }
 
   /** The entry for an internal step. These steps free space and locks, so no size limit applies to them. */
@@ -116,8 +128,18 @@ export class Gate {
     const { log, host } = this.#replica;
     const [{ view }, index] = [this.#pending, log.last.index + 1];
     const answer = (isYes: boolean): Decision => ({ rows: [], failed: isYes ? undefined : 0 });
-    if (step.type === "finish") return { rows: finishRows(step.id, step.commits, index, view) };
-    if (step.type === "resolve") return answer(view.at(DECISIONS + step.id) !== undefined);
+    if (step.type === "finish") {
+      const rows = finishRows(step.id, step.commits, index, view);
+      if (rows.length > 0 && step.receipt !== undefined) rows.push([RECEIPTS + step.id, step.receipt, index, 0]);
+      return { ...answer(step.commits), rows };
+    }
+    if (step.type === "resolve") {
+      // A receipt outlasts the decision, so a participant that has lost only its last step can repeat it.
+      const receipt = view.at(RECEIPTS + step.id)?.[1];
+      if (typeof receipt === "string") return { rows: [[REPLY_ADDRESS, receipt, 0, 0]] };
+      return answer(view.at(DECISIONS + step.id) !== undefined);
+    }
+    if (step.type === "tick") return { rows: this.#receipts.rowsOf(step, index) };
     if (step.type === "release") {
       const until = this.#holds.get(step.id) ?? 0;
       this.#holds.set(step.id, host.now);

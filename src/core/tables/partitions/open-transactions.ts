@@ -13,6 +13,7 @@ import {
   DECISIONS,
   INTENTS,
   type Intent,
+  RECEIPTS,
   finishAsk,
   intentIn,
   participantsIn,
@@ -79,14 +80,16 @@ export class OpenTransactions {
       const outcome = yield* call<"written">(host, home, resolveAsk(id, since));
       // A group is retired only after it has delivered all its decisions.
       if (isFailed(outcome) && !host.partitions!.isRetired(home)) continue;
-      yield* call(host, host.groupNumber!, finishAsk(id, !isFailed(outcome) && outcome.failed === undefined));
+      const commits = !isFailed(outcome) && outcome.failed === undefined;
+      yield* call(host, host.groupNumber!, finishAsk(id, commits, commits ? outcome.items[0]?.text : undefined));
     }
   }
 
   /** Deletes the decision once every participant has confirmed that it has applied its share. */
   *#deliver(row: Row): Task {
     const { host, log } = this.#replica;
-    const ask = finishAsk(row[0].slice(DECISIONS.length), true);
+    const id = row[0].slice(DECISIONS.length);
+    const ask = finishAsk(id, true, this.#pending.view.at(RECEIPTS + id)?.[1] ?? undefined);
     yield { until: () => log.commitIndex >= row[2] };
     for (let groups = participantsIn(row); groups.length > 0;) {
       yield { at: host.now + RETRY_MS };

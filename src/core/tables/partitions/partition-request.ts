@@ -55,6 +55,21 @@ export interface Transaction {
   readonly isRead: boolean;
 }
 
+/** A log entry of a transaction in one of its groups. */
+export interface LoggedStep {
+  readonly group: number;
+  readonly operation: string;
+  readonly index: number;
+  /** False for the home group's entry. */
+  readonly isPrepare: boolean;
+}
+
+/** The items that a transaction has written, and the entries that it rests on; see `receipts.ts`. */
+export interface Receipt {
+  readonly addresses: readonly string[];
+  readonly steps: readonly LoggedStep[];
+}
+
 /** Marks a request that a router has directed to a group. The group refuses it if it has another range or version. */
 export interface Route<Failure> {
   readonly to: string;
@@ -64,6 +79,8 @@ export interface Route<Failure> {
   readonly transaction?: Transaction | undefined;
   /** For the home group: what the participants have found. */
   readonly vote?: Vote<Failure> | undefined;
+  /** For the home group: the participants' part of the receipt. */
+  readonly receipt?: Receipt | undefined;
   /**
    * The tables for which an earlier group has admitted this request. This group charges for them without throttling,
    * or else a large request would always fail for the tokens that its own first part has used.
@@ -83,7 +100,7 @@ export interface Vote<Failure> {
 /** Each step is a log entry, answered by "written". */
 export type PartitionStep =
   /** To a participant: apply or discard the prepared writes, and unlock their items. */
-  | { readonly type: "finish"; readonly id: string; readonly commits: boolean }
+  | { readonly type: "finish"; readonly id: string; readonly commits: boolean; readonly receipt?: string | undefined }
   /** To the home group: abort the transaction unless it is committed. The result has `failed` if it is aborted. */
   | { readonly type: "resolve"; readonly id: string }
   /** Ends the hold of an export. The result has `failed` if the hold had ended before. */
@@ -91,5 +108,9 @@ export type PartitionStep =
   | ({ readonly type: "report" } & SplitReport)
   /** To group 0: a group that the catalog has lost has handed in its items, and may be deleted. */
   | { readonly type: "retire"; readonly group: number }
-  /** To group 0: an empty entry, which gives callers a higher `since`; see `stamps.ts`. */
-  | { readonly type: "tick" };
+  /** An empty entry, which gives callers a higher `since` (`stamps.ts`), or a request of an audit (`receipts.ts`). */
+  | {
+      readonly type: "tick";
+      readonly isAudit?: boolean | undefined;
+      readonly sought?: readonly LoggedStep[] | undefined;
+    };

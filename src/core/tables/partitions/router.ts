@@ -187,7 +187,13 @@ export class Router {
     const division = this.routes.divide(ask.writes);
     // The home group relies on `since` to refuse a commit whose abort it has forgotten.
     if (division.length > 1)
-      return transact(this.#host, { ...ask, since: ask.since ?? this.#committed }, division, deadline);
+      return transact(
+        this.#host,
+        { ...ask, since: ask.since ?? this.#committed },
+        division,
+        deadline,
+        this.routes.view,
+      );
     return call(this.#host, ...routed(division[0]![0], ask), deadline);
   }
 

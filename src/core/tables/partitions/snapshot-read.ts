@@ -68,7 +68,7 @@ export function* readSnapshot(
   const paid = division.map(
     ([each, positions]) => [{ ...each, route: { ...each.route, isFree: true } }, positions] as const,
   );
-  const result = yield* transact(host, checks, paid, deadline, true);
+  const result = yield* transact(host, checks, paid, deadline);
   if (isFailed(result)) return costed(result);
   return result.items.length === 0 ? ELSEWHERE : costed(found(result.items, result), bytesIn(result));
 }

@@ -28,7 +28,7 @@ import type { Routes } from "./routes.ts";
 import { LoadSampler, pointBySize } from "./split-point.ts";
 import { committed } from "./table-lifecycle.ts";
 import type { Task } from "./tasks.ts";
-import { DECISIONS } from "./transaction-rows.ts";
+import { isBookkeeping } from "./transaction-rows.ts";
 
 const SYNC_PAUSE_MS = 50;
 const SYNC_RETRY_MS = 1_000;
@@ -150,7 +150,7 @@ export class Splitter {
     const { base, pages } = log.snapshot();
     const isMoved = ([address]: Row): boolean => covers(child, address);
     const isKept = (row: Row): boolean =>
-      row[0].startsWith(tablePrefix(child.table)) ? isMoved(row) : !row[0].startsWith(DECISIONS);
+      row[0].startsWith(tablePrefix(child.table)) ? isMoved(row) : !isBookkeeping(row);
     const own = DESCRIPTOR.row(child, log.commitIndex);
     const copied = pages.map((page): Page => ({
       ...page,

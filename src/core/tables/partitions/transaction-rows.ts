@@ -9,7 +9,6 @@ import { REPLY_ADDRESS } from "../address.ts";
 import { type Entry, type Row, foundIn } from "../entry.ts";
 import * as shapes from "../group-message.ts";
 import { decide } from "../item.ts";
-import type { Decision } from "../pending-entries.ts";
 import { Refused } from "../refused.ts";
 import type { RowView } from "../row-view.ts";
 import { BATCH_ITEMS_MAX, type ItemWrite, type TableAsk, type TableFailure } from "../table-request.ts";
@@ -17,11 +16,14 @@ import { GROUPS_MAX, type Vote } from "./partition-request.ts";
 
 export type WritesAsk = Extract<TableAsk, { kind: "write" | "batch" }>;
 export type Verdict = Vote<TableFailure>;
+type Decision = Pick<Entry, "rows" | "failed">;
 
 /** The prefixes of reserved tables. A transaction's id follows. */
 export const INTENTS = "!intent\0";
 export const DECISIONS = "!decision\0";
-export const isBookkeeping = ([address]: Row): boolean => address.startsWith(INTENTS) || address.startsWith(DECISIONS);
+export const RECEIPTS = "*receipt\0";
+export const isBookkeeping = ([address]: Row): boolean =>
+  [INTENTS, DECISIONS, RECEIPTS].some((prefix) => address.startsWith(prefix));
 const valueAddress = (id: string, i: number): string => `!value\0${id}${i}`;
 
 const intentItem = object({
@@ -40,9 +42,9 @@ export const participantsIn = (row: Row): number[] => shapes.parsed(list(8 * GRO
 export const operationOf = (id: string, step: "prepare" | "finish" | "resolve"): string =>
   id.slice(0, -1) + { prepare: 0, finish: 1, resolve: 2 }[step];
 
-export const finishAsk = (id: string, commits: boolean): TableAsk => ({
+export const finishAsk = (id: string, commits: boolean, receipt?: string): TableAsk => ({
   kind: "partition",
-  step: { type: "finish", id, commits },
+  step: { type: "finish", id, commits, receipt },
   operation: operationOf(id, "finish"),
 });
 
@@ -87,7 +89,17 @@ export function transactionEntry(ask: WritesAsk, group: number, index: number, v
   if (isRead || !commits({ failed, refused }))
     return { rows: [...own.rows.map(([address]) => unchanged(address, view)), reply], failed };
   const participants = JSON.stringify(shares.slice(0, -1).map((share) => share.group));
-  return { rows: [...own.rows, [DECISIONS + id, participants, index, 0], reply], failed };
+  const decision: Row = [DECISIONS + id, participants, index, 0];
+  return { rows: [...own.rows, decision, ...receiptRows(ask, group, index, own.rows), reply], failed };
+}
+
+/** Completes the participants' receipt with the home group's share. */
+function receiptRows({ route, operation }: WritesAsk, group: number, index: number, rows: readonly Row[]): Row[] {
+  const { receipt, transaction } = route!;
+  if (receipt === undefined) return [];
+  const addresses = [...receipt.addresses, ...rows.flatMap((row) => (row[2] === index ? row[0] : []))];
+  const steps = [...receipt.steps, { group, operation, index, isPrepare: false }];
+  return [[RECEIPTS + transaction!.id, JSON.stringify({ addresses, steps }), index, 0]];
 }
 
 const unchanged = (address: string, view: Pick<RowView, "at">): Row => view.at(address) ?? [address, null, 0, 0];
@@ -121,5 +133,8 @@ export function transactionResult({ rows, failed }: Entry) {
   const [address, text] = rows.at(-1) ?? [];
   const noted = address === REPLY_ADDRESS && text?.startsWith("{") === true ? shapes.parsed(note, text) : undefined;
   const count = noted?.transaction?.shares.at(-1)?.positions.length ?? 0;
-  return noted && { ...noted, failed, items: rows.slice(0, count).map(foundIn) };
+  const receipt = rows.at(-2)?.[0].startsWith(RECEIPTS) === true ? rows.at(-2)![1]! : undefined;
+  return (
+    noted && { ...noted, ...(receipt !== undefined && { receipt }), failed, items: rows.slice(0, count).map(foundIn) }
+  );
 }

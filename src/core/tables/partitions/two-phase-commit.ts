@@ -9,9 +9,10 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import type { GroupHost } from "../group-host.ts";
+import type { RowView } from "../row-view.ts";
 import type { FoundItem, TableResult } from "../table-request.ts";
-import type { Share, Transaction } from "./partition-request.ts";
-import type { Target } from "./routes.ts";
+import type { LoggedStep, Share, Transaction } from "./partition-request.ts";
+import { type Target, addressIn } from "./routes.ts";
 import {
   BACKGROUND_MS,
   ELSEWHERE,
@@ -38,15 +39,16 @@ export function withEffect({ failure }: Failed, isPossible: boolean): Failed {
   return failed({ code: "no-majority", mayTakeEffect: true, hasTables: true, needed: 1, reached: [], missing: [] });
 }
 
+/** `view` has the settings of the partitioned tables. Without it, the transaction only reads. */
 export function* transact(
   host: GroupHost,
   ask: WritesAsk & { readonly since: number },
   division: readonly (readonly [Target, readonly number[]])[],
   deadline: Millis,
-  isRead = false,
+  view?: RowView,
 ): Task<ResultOf<"written">> {
   const shares = division.map(([{ group }, positions]) => ({ group, positions }));
-  const transaction: Transaction = { id: randomId(host), shares, isRead };
+  const transaction: Transaction = { id: randomId(host), shares, isRead: view === undefined };
   const asked: Share[] = [];
   const abort = (): void => {
     for (const { group } of asked) host.call!(group, finishAsk(transaction.id, false), BACKGROUND_MS, () => undefined);
@@ -54,6 +56,7 @@ export function* transact(
   let vote: Verdict = {};
   let admitted: string[] = [];
   const prepared: TableResult[] = [];
+  const receipt = { addresses: [] as string[], steps: [] as LoggedStep[] };
   for (const [{ group, route }, positions] of division.slice(0, -1)) {
     asked.push({ group, positions });
     const writes = positions.map((position) => ask.writes[position]!);
@@ -63,6 +66,11 @@ export function* transact(
     let result = yield* call<"written">(host, group, prepare, deadline);
     admitted = [...new Set([...admitted, ...writes.map(({ table }) => table)])];
     prepared.push(result);
+    const changed = writes.filter(({ kind }) => kind !== "check");
+    if (view !== undefined && ask.kind === "write" && !isFailed(result) && changed.length > 0) {
+      receipt.addresses.push(...changed.flatMap(({ table, item }) => addressIn(view, table, item) ?? []));
+      receipt.steps.push({ group, operation, index: result.report.index, isPrepare: true });
+    }
     // A repeated request whose entry has been compacted does not say which writes were refused.
     if (!isFailed(result) && ask.kind === "batch" && result.refused === undefined) result = ELSEWHERE;
     if (!isFailed(result)) vote = combined(vote, result, ask.kind === "batch");
@@ -76,7 +84,10 @@ export function* transact(
     }
   }
   const [home] = division.at(-1)!;
-  const commit = { ...ask, route: { ...home.route, transaction, vote, admitted } };
+  const commit = {
+    ...ask,
+    route: { ...home.route, transaction, vote, admitted, ...(receipt.steps.length > 0 && { receipt }) },
+  };
   const decided = yield* call<"written">(host, home.group, commit, deadline);
   if (isFailed(decided)) {
     if (!mayTakeEffect(decided)) abort();
@@ -94,9 +105,9 @@ export function* transact(
 
 /** Tells the participants of the deciding attempt its outcome, and collects their items for the reply. */
 function* finish(host: GroupHost, decided: Exclude<ResultOf<"written">, Failed>, deadline: Millis) {
-  const { transaction, ...result } = decided;
+  const { transaction, receipt, ...result } = decided;
   const { id, shares } = transaction!;
-  const ask = finishAsk(id, commits(decided));
+  const ask = finishAsk(id, commits(decided), receipt);
   const replies = yield* callAll<"written">(
     host,
     shares.slice(0, -1).map(({ group }) => [group, ask]),

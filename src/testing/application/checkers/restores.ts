@@ -5,15 +5,15 @@ import type { World } from "../world.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
 
-/** Half of a transfer may be missing only if `leftBehind()` names that account, or an operator has accepted a loss. */
-export async function checkTransfers(world: World, isRecovered: boolean): Promise<void> {
+/** Half of a transfer may be missing only if `leftBehind()` names that account, even after a recovery. */
+export async function checkTransfers(world: World): Promise<void> {
   const { store } = world.servers[0]!;
   const { items } = await world.wait(store.table<Account>("accounts").scan(PATIENT));
   const named = (await world.wait(store.leftBehind(PATIENT))).map(({ key }) => key[0]);
   for (const account of items)
     for (const [transfer, other] of Object.entries(account).filter(([name]) => isTransfer(name))) {
       const isWhole = items.find(({ id }) => id === other)?.[transfer] === account.id;
-      if (!isWhole && !named.includes(other) && !isRecovered)
+      if (!isWhole && !named.includes(other))
         world.history.fail(
           "serializable",
           `the account ${account.id} has ${transfer}, but the account ${other} lacks it`,

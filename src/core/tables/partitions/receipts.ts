@@ -1,0 +1,198 @@
+/**
+ * A recovery or a restore can cost one group its share of a transaction that the others keep, and the lost disk may
+ * never return. So each group keeps a **receipt** of its latest transactions. A group that begins a new era asks all
+ * groups for an **audit**: each compares its receipts with the operation ids that the others remember, and hands in the
+ * items of every incomplete transaction for `leftBehind()`.
+ *
+ * Both requests are optional fields of the step "tick", which a leader of protocol 4 answers without doing anything.
+ *
+ * Limits: RECEIPTS_WEIGHT_MAX of receipts in each group.
+ */
+
+import { list, object } from "../../protocol/shapes.ts";
+import { REPLY_ADDRESS, parseAddress } from "../address.ts";
+import { type Row, WRITTEN, batchesOf, rowWeight } from "../entry.ts";
+import { firstIndexOf } from "../era.ts";
+import * as shapes from "../group-message.ts";
+import { keyItem } from "../item.ts";
+import { leftPages } from "../left-behind.ts";
+import type { PendingEntries } from "../pending-entries.ts";
+import type { Replica } from "../replica.ts";
+import { PAGE_WEIGHT } from "../rows.ts";
+import { BATCH_ITEMS_MAX, type LeftItem, TRANSACTION_ITEMS_MAX, type TableAsk } from "../table-request.ts";
+import { partitionIn } from "./descriptor.ts";
+import { JsonRow } from "./json-row.ts";
+import type { LoggedStep, PartitionStep } from "./partition-request.ts";
+import { MAIN, Routes } from "./routes.ts";
+import { type Task, type Tasks, call, callAll, isFailed, randomId } from "./tasks.ts";
+import { RECEIPTS, operationOf } from "./transaction-rows.ts";
+
+/** Enough for about a thousand transactions of two items. */
+const RECEIPTS_WEIGHT_MAX = 512 * 1_024;
+/** Lets the other groups settle their own histories first. */
+const PAUSE_MS = 1_000;
+
+type Tick = Extract<PartitionStep, { type: "tick" }>;
+
+/** The last era for which this group has asked all groups for an audit. */
+const ANNOUNCED = new JsonRow("announced", shapes.era);
+/** Present while this group owes an audit. */
+export const AUDIT = new JsonRow("audit", object({}));
+const positions = list(BATCH_ITEMS_MAX, shapes.count);
+
+export class Receipts {
+  readonly #replica: Replica;
+  readonly #pending: PendingEntries;
+  /** At least the weight of the stored receipts. */
+  #weight = 0;
+
+  /** All entries of earlier leaders must be committed. */
+  constructor(replica: Replica, pending: PendingEntries, tasks: Tasks) {
+    this.#replica = replica;
+    this.#pending = pending;
+    this.onAppended(this.#stored());
+    for (const task of [this.#evict(), this.#announce(), this.#audit()]) tasks.start(task);
+  }
+
+  onAppended(rows: readonly Row[]): void {
+    for (const row of rows) if (row[0].startsWith(RECEIPTS)) this.#weight += rowWeight(row);
+  }
+
+  /** The rows of a tick's entry. The reply lists the positions of the `sought` steps that this group has lost. */
+  rowsOf({ isAudit, sought }: Tick, index: number): Row[] {
+    if (isAudit === true) return [AUDIT.row({}, index)];
+    if (sought === undefined) return [];
+    const lost = [...sought.keys()].filter((i) => this.#hasLost(sought[i]!));
+    return [[REPLY_ADDRESS, JSON.stringify(lost), 0, 0]];
+  }
+
+  #hasLost({ operation, index, isPrepare }: LoggedStep): boolean {
+    const { rows } = this.#replica.log;
+    // A home that had lost its decision for a while may have told this participant to abort.
+    if (isPrepare && (rows.outcomeOf(operationOf(operation, "finish"))?.[2] ?? WRITTEN) !== WRITTEN) return true;
+    return index > rows.forgottenUpTo && this.#pending.indexOf(operation) !== index;
+  }
+
+  #stored(): Row[] {
+    return [...this.#pending.view.within(RECEIPTS)].filter(([, text]) => text !== null);
+  }
+
+  #delete(rows: readonly Row[]): void {
+    for (const run of batchesOf(rows, ([address]) => rowWeight([address, null, 0, 0]), PAGE_WEIGHT))
+      this.#pending.append({ rows: run.map(([address]) => [address, null, this.#replica.log.last.index + 1, 0]) });
+  }
+
+  #tick(fields: Omit<Tick, "type">): TableAsk {
+    return { kind: "partition", step: { type: "tick", ...fields }, operation: randomId(this.#replica.host) };
+  }
+
+  *#pause(): Task {
+    yield { at: this.#replica.host.now + PAUSE_MS };
+  }
+
+  *#evict(): Task {
+    for (;;) {
+      yield { until: () => this.#weight > 1.125 * RECEIPTS_WEIGHT_MAX };
+      const rows = this.#stored().sort((a, b) => a[2] - b[2]);
+      this.#weight = rows.reduce((sum, row) => sum + rowWeight(row), 0);
+      let count = 0;
+      while (this.#weight > RECEIPTS_WEIGHT_MAX) this.#weight -= rowWeight(rows[count++]!);
+      this.#delete(rows.slice(0, count));
+    }
+  }
+
+  *#announce(): Task {
+    const { host, log, era } = this.#replica;
+    // A partition that has lost everything, even its era, looks like a new one as soon as it has its range again.
+    if (this.#replica.group !== 0 && partitionIn(log.rows) === undefined)
+      this.#pending.append({ rows: [ANNOUNCED.row("", log.last.index + 1)] });
+    const announced = ANNOUNCED.in(log.rows, this.#pending.rows);
+    if (announced === undefined ? firstIndexOf(era) === 0 : announced === era) return;
+    for (const asked = new Set<number>(); ;) {
+      yield* this.#pause();
+      const catalog = yield* call<"rows">(host, 0, { kind: "catalog", isEventual: false });
+      if (isFailed(catalog)) continue;
+      const groups = [MAIN, ...new Routes(catalog.rows).all].flatMap(({ group }) => (asked.has(group) ? [] : group));
+      const results = yield* callAll(
+        host,
+        groups.map((group) => [group, this.#tick({ isAudit: true })]),
+      );
+      for (const [i, result] of results.entries()) if (!isFailed(result)) asked.add(groups[i]!);
+      if (!results.some(isFailed)) break;
+    }
+    this.#pending.append({ rows: [ANNOUNCED.row(era, log.last.index + 1)] });
+  }
+
+  *#audit(): Task {
+    const due = (): Row | undefined => {
+      const row = this.#pending.rows.get(AUDIT.address) ?? this.#replica.log.rows.get(AUDIT.address);
+      return row?.[1] === null ? undefined : row;
+    };
+    for (;;) {
+      yield { until: () => due() !== undefined };
+      const request = due()!;
+      // An unavailable group must not delay what the others have to say.
+      const done = new Set([this.#replica.group]);
+      for (let isOpen = true; isOpen && due() === request;) {
+        yield* this.#pause();
+        isOpen = false;
+        const receipts = this.#stored().flatMap((row) => {
+          const receipt = shapes.parsed(shapes.receipt, row[1]);
+          return receipt?.steps.map((step) => ({ row, step, addresses: receipt.addresses })) ?? [];
+        });
+        for (const group of new Set(receipts.map(({ step }) => step.group))) {
+          if (done.has(group) || this.#replica.host.partitions!.isRetired(group)) continue;
+          if (yield* this.#compare(receipts.filter(({ step }) => step.group === group))) done.add(group);
+          else isOpen = true;
+        }
+      }
+      if (due() === request) this.#delete([request]);
+    }
+  }
+
+  /** Names the items of the transactions whose steps their group has lost. Returns false if that must be repeated. */
+  *#compare(receipts: readonly { row: Row; step: LoggedStep; addresses: readonly string[] }[]): Task<boolean> {
+    for (const run of batchesOf(receipts, () => 1, BATCH_ITEMS_MAX)) {
+      const ask = this.#tick({ sought: run.map(({ step }) => step) });
+      const reply = yield* call<"written">(this.#replica.host, run[0]!.step.group, ask);
+      if (isFailed(reply)) return false;
+      const torn = (shapes.parsed(positions, reply.items[0]?.text) ?? []).flatMap((position) => run[position] ?? []);
+      if (torn.length === 0) continue;
+      if (!(yield* this.#handIn(new Set(torn.flatMap(({ addresses }) => addresses))))) return false;
+      this.#delete(torn.map(({ row }) => row));
+    }
+    return true;
+  }
+
+  /** Nobody has the lost states, so the items are listed as they are now. */
+  *#handIn(addresses: ReadonlySet<string>): Task<boolean> {
+    const { host } = this.#replica;
+    const listed = yield* call<"tables">(host, 0, { kind: "tables", isEventual: false });
+    if (isFailed(listed)) return false;
+    const keys = [...addresses].map(parseAddress).flatMap(({ table, key }) => {
+      const settings = listed.tables.find(({ name, typed }) => name === table && !typed)?.settings;
+      return settings === undefined ? [] : { table, key, item: keyItem(settings, key) };
+    });
+    let hasNamed = false;
+    for (const run of batchesOf(keys, () => 1, TRANSACTION_ITEMS_MAX)) {
+      const reads = yield* callAll<"read">(
+        host,
+        run.map(({ table, item }) => [0, { kind: "get", keys: [{ table, key: item }], isEventual: false }]),
+      );
+      const items: LeftItem[] = [];
+      for (const [i, read] of reads.entries()) {
+        // The table has been dropped, or created again with other keys.
+        if (isFailed(read) && ["invalid", "no-table"].includes(read.failure.code)) continue;
+        if (isFailed(read)) return false;
+        const [{ table, key }, { version, text }] = [run[i]!, read.items[0]!];
+        const item = shapes.parsed(shapes.deepItem, text) ?? null;
+        items.push({ era: read.report.era, table, key, version, item, halfApplied: true });
+      }
+      for (const page of leftPages(items))
+        if (isFailed(yield* call(host, 0, { kind: "hand-in", items: page }))) return false;
+      hasNamed ||= items.length > 0;
+    }
+    if (hasNamed) this.#replica.note("left-behind");
+    return true;
+  }
+}
