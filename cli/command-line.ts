@@ -15,6 +15,7 @@ import { list } from "./list.ts";
 import { jsonLine } from "./printable.ts";
 import { put, remove } from "./put.ts";
 import { restore } from "./restore.ts";
+import { rewind } from "./rewind.ts";
 import { snapshot } from "./snapshot.ts";
 import { status } from "./status.ts";
 import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
@@ -29,6 +30,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   watch,
   export: exportArchive,
   restore,
+  rewind,
   snapshot,
 };
 

@@ -11,8 +11,8 @@ export const snapshot: Command = {
   summary: "copy a server's data folder, with tables and roles, while it runs",
   operands: ["FOLDER"],
   details: `Copies the data folder of --data to FOLDER, which must be new or empty, and verifies both. The server may be
-running or stopped. The copy is a data folder with the cluster's secret and this server's identity: start a server on it
-only in place of the original.
+running or stopped. The copy is a data folder with the cluster's secret and this server's identity. To start a server
+on it other than in place of the original, first create an empty file tabring.copy in it.
 
   tabring snapshot /var/backups/monday --data /var/lib/tabring
   tabring snapshot /var/lib/tabring --data /var/backups/monday`,
