@@ -1,18 +1,21 @@
 /** `tabring/files`: Blobs of up to 100 MiB, stored in verified chunks. `files/formats.ts` describes what is stored. */
 
 import type { Store } from "./api.ts";
+import { spellingsOf } from "./base/spellings.ts";
 import { ANY, FLAG, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import type { Files, FilesOptions } from "./files/file-api.ts";
 import { FileBucket } from "./files/file-bucket.ts";
 import { fileCalls } from "./files/file-calls.ts";
+import { spelledFiles } from "./files/spelled-files.ts";
 import { extensionHost } from "./store/extension-host.ts";
 
 export type * from "./files/file-api.ts";
 export * from "./files/file-errors.ts";
 
 const NOTHING = "Nothing was sent.";
+const NAME_PATTERN = /^[^/]{1,64}$/;
 const NAME = kind('a string of 1 to 64 characters without "/"', (name) => {
-  return typeof name === "string" && /^[^/]{1,64}$/.test(name);
+  return typeof name === "string" && NAME_PATTERN.test(name);
 });
 /** The bucket validates the seal, without quoting it. */
 const OPTIONS = { seal: ANY, sealedAs: ANY, autoCollect: FLAG };
@@ -39,6 +42,10 @@ export function files(store: Store, bucket: string, options?: FilesOptions): Fil
   const key = JSON.stringify([name, autoCollect, "seal" in sealing, given]);
   const known = opened.get(store) ?? new Map<string, Files>();
   opened.set(store, known);
-  if (!known.has(key)) known.set(key, fileCalls(new FileBucket(store, host, name, sealing), autoCollect));
+  if (!known.has(key)) {
+    const spellings = spellingsOf(name).filter((spelling) => NAME_PATTERN.test(spelling));
+    const buckets = spellings.map((spelling) => new FileBucket(store, host, spelling, sealing));
+    known.set(key, spelledFiles(buckets.map((each) => ({ bucket: each, calls: fileCalls(each, autoCollect) }))));
+  }
   return known.get(key)!;
 }

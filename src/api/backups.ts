@@ -62,7 +62,7 @@ export interface ArchiveManifestInfo {
   readonly beganAt: number;
   /** When the export finished, in milliseconds since 1970. */
   readonly endedAt: number;
-  /** The archive contains only keys that start with this prefix. */
+  /** The archive contains only keys that start with this prefix, in any Unicode spelling. */
   readonly prefix: string;
   readonly chunks: number;
   readonly bytes: number;

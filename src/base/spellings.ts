@@ -9,3 +9,6 @@ export const composed = (name: string): string => name.normalize("NFC");
 
 /** The spellings under which a name may be stored. The typed one comes first, in case several exist. */
 export const spellingsOf = (name: string): string[] => [...new Set([name, composed(name), name.normalize("NFD")])];
+
+/** Whether the key's first segment is a spelling of the bucket's name. */
+export const isInBucket = (key: string, bucket: string): boolean => composed(key).startsWith(`${composed(bucket)}/`);

@@ -1,6 +1,7 @@
 /** The bucket of one `files` object: its keys, its manifests, and the quorums and retries of its requests. */
 
 import type { Bucket, BucketGetResult, BucketOptions, Codec, ReadSibling, Store } from "../api.ts";
+import { composed } from "../base/spellings.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { type BucketSeal, sealOf } from "../store/buckets/bucket-seal.ts";
 import type { ExtensionHost } from "../store/extension-host.ts";
@@ -71,13 +72,17 @@ export class FileBucket {
     return `${this.name}/files/${name}` as Key;
   }
 
-  /** Opens the bucket twice: with and without the device's cache and outbox. */
+  /**
+   * Opens the bucket twice: with and without the device's cache and outbox. Only lists may include the keys under other
+   * spellings of the bucket's name; see `spelled-files.ts`.
+   */
   open<Value>(
     codec: Codec<Value>,
     reconcile: NonNullable<BucketOptions<Value>["reconcile"]>,
+    keys: "exact" | "composed" = "exact",
   ): Record<"keep" | "fail", Bucket<Value>> {
     // Last-write-wins from `setBucket` would drop a concurrent file, or a commit that a collector must see.
-    const options = { ...this.#sealing, codec, reconcile, policy: "siblings" } as const;
+    const options = { ...this.#sealing, codec, reconcile, keys, policy: "siblings" } as const;
     const open = (offline: "keep" | "fail") => this.store.bucket(this.name, { ...options, offline });
     return { keep: open("keep"), fail: open("fail") };
   }
@@ -99,7 +104,7 @@ export class FileBucket {
   /** The bucket's quorum, and the part of it that the reachable nodes can supply. */
   quorum(kind: "r" | "w"): { readonly wanted: number; readonly possible: number } {
     const { parameters, reachable } = this.store.status;
-    const settings = this.store.buckets().find(({ name }) => name === this.name)?.properties;
+    const settings = this.store.buckets().find(({ name }) => composed(name) === composed(this.name))?.properties;
     const { contact } = this.host.files().device;
     const wanted = kind === "w" ? contact.writersOf(this.keyOf(""), undefined) : (settings?.r ?? parameters?.r ?? 1);
     return { wanted, possible: Math.max(1, Math.min(wanted, reachable)) };

@@ -44,6 +44,7 @@ export class FileLists {
         const authored = siblings.map(({ manifest }, i) => ({ manifest, author: siblings.authors?.[i] }));
         return authored.sort((a, b) => newestFirst(a.manifest, b.manifest))[0]!;
       },
+      "composed",
     ).keep;
   }
 

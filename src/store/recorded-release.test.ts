@@ -6,10 +6,12 @@
 
 import { randomBytes } from "node:crypto";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { GuestInvite } from "../api.ts";
 import { dynamodbConfig } from "../dynamodb.ts";
+import { files } from "../files.ts";
 import { TabringStore } from "../store.ts";
+import { testCluster } from "../testing.ts";
 import { version4 } from "../testing/recorded-release.ts";
 import { Credentials } from "./access/credentials.ts";
 import { Guest } from "./access/guest.ts";
@@ -167,4 +169,45 @@ test("names that the release stored in another Unicode spelling stay addressable
   expect((await cluster.run(teams.get(`${nfc}/address`))).value).toBe("here");
   await cluster.run(cluster.stock(1).update({ isbn: nfc }, { add: { left: 1 } }));
   expect((await cluster.run(cluster.stock(1).scan())).items).toEqual([{ isbn: nfd, left: 2 }]);
+});
+
+test.each(["notes", "stock"])("a user whose decomposed id has data in %s keeps that person", async (place) => {
+  const { cluster, addGuest, restart } = await mixedCluster("old");
+  const grantOf = (user: string) => cluster.run(cluster.at(1).grant({ role: "own", user, expiresMs: 3_600_000 }));
+  await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
+  await cluster.run(cluster.at(1).setRole("own", { write: ["notes/"], tables: { write: ["stock/{self}"] } }));
+  const [nfc, nfd] = [await grantOf("Jos\u00e9"), await grantOf("Jose\u0301")];
+  const guest = await addGuest("old", nfd);
+  if (place === "notes") await cluster.run(guest.bucket("notes").put("signed", "by its author only"));
+  else await cluster.run(guest.table("stock").put({ isbn: nfd.person! }));
+  await cluster.run(guest.close());
+
+  await restart(1, "new");
+  expect([(await grantOf("Jos\u00e9")).person, (await grantOf("Jose\u0301")).person]).toEqual([nfc.person, nfd.person]);
+  expect((await grantOf("Zoe\u0308")).person).toBe((await grantOf("Zo\u00eb")).person);
+});
+
+test("what the release stored under both spellings of a bucket stays readable under each", async () => {
+  const spellings = ["Jos\u00e9", "Jose\u0301"];
+  const { cluster, restart } = await mixedCluster("old");
+  // The recording has no `files`, so the keys of real files are written through its store.
+  const source = await testCluster(1);
+  onTestFinished(() => source.close());
+  for (const [i, name] of spellings.entries()) {
+    await files(source.stores[0]!, `files${i}`).put("a", new Blob([String(i)]));
+    const codec = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
+    for (const { key, value } of await source.stores[0]!.bucket(`files${i}`, { codec }).list())
+      await cluster.run(cluster.at(1).put(`${name} files/${key}`, value));
+    await cluster.run(cluster.at(1).bucket(name).put("a", i));
+  }
+  await restart(1, "new");
+  for (const [i, name] of spellings.entries()) {
+    expect((await cluster.run(cluster.at(1).bucket(name).get("a"))).value).toBe(i);
+    const own = files(cluster.at(1), `${name} files`, { autoCollect: false });
+    expect(await (await cluster.run(own.get("a")))?.text()).toBe(String(i));
+    expect(await cluster.run(own.collect({ retainMs: 0, abandonedAfterMs: 0 }))).toMatchObject({ collected: 0 });
+    const { version } = await cluster.run(own.put("a", new Blob(["new"])));
+    expect(await cluster.run(own.list())).toMatchObject([{ version }]);
+    await cluster.run(own.collect({ retainMs: 0 }));
+  }
 });

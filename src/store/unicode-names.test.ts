@@ -5,6 +5,9 @@ import * as Y from "yjs";
 import type { Store, TableSettings } from "../api.ts";
 import { files } from "../files.ts";
 import { liveQuery } from "../bindings/live-query.ts";
+import { newSealKey } from "../index.ts";
+import { MemoryCluster } from "../memory-cluster.ts";
+import { presence } from "../presence.ts";
 import { testCluster } from "../testing.ts";
 import { TabringProvider, deleteDocument } from "../yjs.ts";
 import { guestRoom, subscribed } from "./buckets/testing/guest-room.ts";
@@ -35,10 +38,15 @@ describe.each(ORDERS)("%j and %j", (one, other) => {
     expect(cluster.stores.at(-1)!.can("write", `${other}/key`)).toBe(true);
   });
 
-  test("are revoked together as users, and keep their persons", async () => {
-    const { member, issue } = await guestRoom();
-    expect((await issue({ user: one })).person).not.toBe((await issue({ user: other })).person);
+  test("are one user, with one {self} and one revocation", async () => {
+    const { cluster, member, issue } = await guestRoom({ write: ["notes/{self}"] });
+    const first = await cluster.add({ grant: await issue({ user: one }) });
+    await first.bucket("notes").put(first.status.person!, "mine");
+    const second = await cluster.add({ grant: await issue({ user: other }) });
+    expect((await second.bucket("notes").get(second.status.person!)).value).toBe("mine");
     await member.revoke({ user: one });
+    await cluster.pass(1_000);
+    await expect(second.get(`notes/${second.status.person}`)).rejects.toMatchObject({ reason: "revoked" });
     await expect(issue({ user: other })).rejects.toMatchObject({ reason: "revoked" });
   });
 
@@ -59,6 +67,37 @@ describe.each(ORDERS)("%j and %j", (one, other) => {
       expect(entries.map(({ key, value }) => `${key} ${String(value)}`)).toEqual(["new 4", "stored 5"]);
     expect((await b.bucket(other).list({ after: "new", limit: 1 })).map(({ key }) => key)).toEqual(["stored"]);
     expect(await a.listBuckets()).toHaveLength(1);
+  });
+
+  test("are one bucket for an export, a restore and a rewind", async () => {
+    const cluster = await MemoryCluster.of(1, "test", { w: 1, r: 1 }, { history: { [one]: { keepMs: 3_600_000 } } });
+    const store = cluster.stores[0]!;
+    onTestFinished(() => cluster.clock.during(store.close()));
+    const valuesIn = async (name: string) => (await store.bucket(name).list()).map(({ value }) => value);
+    const run = async (): Promise<void> => {
+      await store.bucket(one).put("a", 1);
+      await store.bucket(other).put("b", 2);
+      await store.bucket("Josef").put("c", 3);
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of store.export({ bucket: one })) chunks.push(chunk);
+      const archive = Buffer.concat(chunks);
+      await store.restore(archive, { bucket: other, into: "copy" });
+      expect([await valuesIn("copy"), (await store.verifyArchive(archive)).records]).toEqual([[1, 2], 2]);
+    };
+    await cluster.clock.during(run());
+    const at = cluster.clock.wall();
+    await cluster.clock.pass(1_000);
+    for (const key of ["a", "b"]) await cluster.clock.during(store.bucket(one).put(key, 0));
+    await cluster.clock.during(store.rewind(other, at));
+    expect(await cluster.clock.during(valuesIn(one))).toEqual([1, 2]);
+  });
+
+  test("are one room", async () => {
+    const { cluster, a, b } = await members();
+    const others = subscribed(presence(a, { is: "a" }, one).others);
+    presence(b, { is: "b" }, other);
+    await cluster.pass(3_000);
+    expect(others.current).toHaveLength(1);
   });
 
   test("are one channel", async () => {
@@ -94,6 +133,28 @@ describe.each(ORDERS)("%j and %j", (one, other) => {
     const { a, b } = await members();
     await files(a, "photos").put(one, new Blob(["hello"]));
     expect(await (await files(b, "photos").get(other))?.text()).toBe("hello");
+  });
+
+  test.each([undefined, newSealKey()])("are one bucket of files (seal: %#)", async (seal) => {
+    const { cluster, a, b } = await members();
+    const options = { autoCollect: false, ...(seal && { seal }) };
+    const [first, second] = [files(a, one, options), files(b, other, options)];
+    const texts = () => Promise.all([first, second].map(async (each) => (await each.get("a"))?.text()));
+    const live = subscribed(first.live());
+    await first.put("a", new Blob(["1"]));
+    await first.put("b", new Blob(["1"]));
+    await second.put("a", new Blob(["2"]));
+    expect(await texts()).toEqual(["2", "2"]);
+    await first.put("a", new Blob(["3"]));
+    expect(await texts()).toEqual(["3", "3"]);
+    expect((await second.list()).map(({ name, conflict }) => `${name} ${conflict}`)).toEqual(["a false", "b false"]);
+    await cluster.pass(1_000);
+    expect(live.current).toEqual([...(await second.list())]);
+    for (const name of ["a", "b"]) await second.delete(name);
+    expect([await texts(), [...(await first.list())]]).toEqual([[undefined, undefined], []]);
+    await cluster.pass(3_000);
+    expect(await second.collect({ retainMs: 0 })).toMatchObject({ collected: 4, bytes: 4 });
+    expect(await a.bucket(one, { codec: { encode: () => new Uint8Array(), decode: () => 0 } }).list()).toHaveLength(0);
   });
 
   test.each<TableSettings["partitions"]>([undefined, "auto"])(

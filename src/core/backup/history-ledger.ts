@@ -15,6 +15,7 @@
 
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { md5Of } from "../../base/md5.ts";
+import { composed, spellingsOf } from "../../base/spellings.ts";
 import { historyAddress } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
@@ -144,14 +145,17 @@ export class HistoryLedger {
 
   /** A hash of the set of buckets that keep history. If it changes between runs, the history may have gaps. */
   get #policy(): OperationId {
-    const buckets = Object.keys(this.#config.history).sort();
+    const buckets = Object.keys(this.#config.history).flatMap(spellingsOf).sort();
     return toHex(md5Of(utf8Encode(JSON.stringify(buckets)))) as OperationId;
   }
 }
 
 /** How long replaced records of this key are retained. Undefined if its bucket keeps no history. */
 export function keepMsOf({ history }: Config, key: Key): Millis | undefined {
-  return history[bucketOf(key)]?.keepMs;
+  const bucket = bucketOf(key);
+  const names = Object.keys(history);
+  const name = names.includes(bucket) ? bucket : names.find((each) => composed(each) === composed(bucket));
+  return name === undefined ? undefined : history[name]?.keepMs;
 }
 
 function bucketOf(key: Key): string {

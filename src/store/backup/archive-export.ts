@@ -9,6 +9,7 @@
 import type { ExportOptions } from "../../api.ts";
 import { toHex } from "../../base/bytes.ts";
 import { IncompleteGatheringError, NotReadyError, OverloadedError } from "../../base/errors.ts";
+import { isInBucket, spellingsOf } from "../../base/spellings.ts";
 import type { Gathering } from "../../core/backup/partition-read.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
 import { dormantMembers } from "../../core/membership/dormant-entries.ts";
@@ -35,6 +36,9 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
   const writer = new ArchiveWriter(id);
   let roleRecords = 0;
   const prefix = options.bucket === undefined ? "" : `${options.bucket}/`;
+  // Members filter by an exact prefix, which can cover only the part of the name that all its spellings share.
+  const sharedPrefix = spellingsOf(prefix).length === 1 ? prefix : /^[ -~]*/.exec(prefix)![0].slice(0, -1);
+  const isWanted = ({ key }: { readonly key: string }) => sharedPrefix === prefix || isInBucket(key, options.bucket!);
   const partitions = view.claims.length;
   const w = options.w ?? view.parameters.w;
   const dormant = () => dormantMembers(host.driver().view ?? view).map((member) => member.node);
@@ -42,7 +46,7 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
     const wanted: Gathering = {
       partition,
       stores: ["hints", "records"],
-      prefix,
+      prefix: sharedPrefix,
       moment: 0,
       w,
       timeoutMs: options.partTimeoutMs ?? PART_TIMEOUT_MS,
@@ -81,7 +85,7 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
           throw what.code === "overloaded"
             ? new OverloadedError()
             : new NotReadyError("The export timed out because its stream was not being read. Export again.");
-        if (what.outcome === "page") yield* writer.recordsOf(partition, mergedByKey(what.records));
+        if (what.outcome === "page") yield* writer.recordsOf(partition, mergedByKey(what.records.filter(isWanted)));
         else {
           const { part } = what;
           const endedAt = host.wall();

@@ -11,6 +11,7 @@
 
 import type { ArchiveManifestInfo, ArchiveSource, RestoreOptions, RestoreReport, Store } from "../../api.ts";
 import { ArchiveError, ChangedArchiveError, InvalidKeyError, NoTableError } from "../../base/errors.ts";
+import { isInBucket } from "../../base/spellings.ts";
 import type { Key, Partition } from "../../core/protocol/identifiers.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { callAside } from "../../driver/request-errors.ts";
@@ -121,7 +122,7 @@ function renamer({ bucket, table, into }: RestoreOptions): (key: Key) => string 
     // Each node has its own canary key, and the archive's roles are restored separately.
     if (key.startsWith(`${CANARY_BUCKET}/`)) return undefined;
     if (bucket === undefined) return key;
-    if (!key.startsWith(`${bucket}/`)) return undefined;
-    return into === undefined ? key : `${into}${key.slice(bucket.length)}`;
+    if (!isInBucket(key, bucket)) return undefined;
+    return into === undefined ? key : [into, ...key.split("/").slice(bucket.split("/").length)].join("/");
   };
 }

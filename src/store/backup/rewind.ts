@@ -15,6 +15,7 @@ import { isExpiry } from "../buckets/versions.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
 import { IncompleteGatheringError, MomentNotCoveredError, NotReadyError, OverloadedError } from "../../base/errors.ts";
+import { composed, spellingsOf } from "../../base/spellings.ts";
 import { isGone } from "../../core/membership/membership.ts";
 import type { Key, Millis, Partition } from "../../core/protocol/identifiers.ts";
 import { stateAt } from "../../core/backup/point-in-time.ts";
@@ -117,17 +118,20 @@ async function* statesOf(
   if (view === undefined)
     throw new NotReadyError("This node has not joined its cluster yet. Nothing was changed. Wait for `ready()`.");
   const { history = {}, light } = host.parts();
-  if (!Object.hasOwn(history, bucket)) {
+  const hasOlder = view.members.some((member) => !isGone(member) && member.protocolMax < NAMES_HISTORY_SINCE);
+  // Older members keep history only for the exact spelling in their options.
+  const spellings = hasOlder ? [bucket] : spellingsOf(bucket);
+  if (!Object.keys(history).some((name) => (hasOlder ? name === bucket : composed(name) === composed(bucket)))) {
     if (light !== true || bucket.includes("/")) throw new MomentNotCoveredError(bucket, at, undefined, NO_HISTORY);
-    if (view.members.some((member) => !isGone(member) && member.protocolMax < NAMES_HISTORY_SINCE))
-      throw new MomentNotCoveredError(bucket, at, undefined, OLDER_MEMBER);
+    if (hasOlder) throw new MomentNotCoveredError(bucket, at, undefined, OLDER_MEMBER);
   }
   if (!(at <= host.wall())) throw new MomentNotCoveredError(bucket, at, undefined, "that moment is not in the past");
   const documents = new Map<string, KeyStates[]>();
-  for (let partition = 0; partition < view.claims.length; partition++) {
-    const read = await readPartition(host, bucket, at, partition, options.w ?? view.parameters.w, options);
-    yield { ...read, states: read.states.filter((state) => !addToDocument(documents, state)) };
-  }
+  for (let partition = 0; partition < view.claims.length; partition++)
+    for (const spelling of spellings) {
+      const read = await readPartition(host, spelling, at, partition, options.w ?? view.parameters.w, options);
+      yield { ...read, states: read.states.filter((state) => !addToDocument(documents, state)) };
+    }
   for (const [document, states] of documents)
     for (const step of documentSteps(host.wall(), document, states)) yield { states: step, coveredFrom: 0 };
 }

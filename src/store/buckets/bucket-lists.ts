@@ -223,9 +223,14 @@ export class BucketLists<Value> {
 
   #page<Listed>(keys: ListedKeys, options: ListOptions, entryOf: (shown: Shown) => Listed | undefined): Listed[] {
     const entries: Listed[] = [];
+    let lastKey: string | undefined;
     for (const address of this.#wanted(keys.addresses(), options)) {
-      const entry = entryOf(keys.shown(address)!);
-      if (entry !== undefined && entries.push(entry) === options.limit) break;
+      const key = keyWithin(this.#name, address);
+      // A key that exists under two spellings of the bucket's name is listed once, with the value that a get returns.
+      const entry = key === lastKey ? undefined : entryOf(keys.shown(address)!);
+      if (entry === undefined) continue;
+      lastKey = key;
+      if (entries.push(entry) === options.limit) break;
     }
     return entries;
   }

@@ -9,10 +9,11 @@ import type { FollowedKeys, Shown } from "./followed-keys.ts";
 import type { FollowedPrefixes, Watched } from "./followed-prefixes.ts";
 import { formsOf, isKey, keyWithin, spellingIn } from "./key-forms.ts";
 
-/** Compares addresses by their keys, however they spell the bucket's name. */
+/** Compares addresses by their keys, however they spell the bucket's name. Of equal keys, `bucket`'s comes first. */
 export function listOrder(bucket: string, reverse: boolean | undefined): (a: string, b: string) => number {
   return (a, b) => {
     const [first, second] = [keyWithin(bucket, a), keyWithin(bucket, b)];
+    if (first === second) return Number(b.startsWith(`${bucket}/`)) - Number(a.startsWith(`${bucket}/`));
     return (reverse === true ? -1 : 1) * (Number(first > second) - Number(first < second));
   };
 }
