@@ -11,6 +11,8 @@ groups:
       - alert: TabringAlmostFull
         expr: tabring_data_bytes / tabring_data_limit_bytes > 0.8
         for: 30m
+      - alert: TabringClockJumped
+        expr: tabring_clock_jump_seconds != 0
       - alert: TabringBackupIsOld
         # The metric is absent until a backup has succeeded, and in the future after one with a wrong clock.
         expr: >-

@@ -304,3 +304,21 @@ test("channels and presence continue when the page comes back", async () => {
   expect(others.current).toEqual([{ node: nodeId(2), state: { name: "Ada" } }]);
   await other.close();
 });
+
+test("a tab that leads the tables believes a week of sleep, but not a jump of a year", async () => {
+  const [day, { clock }] = [86_400_000, browser];
+  const trueWall = clock.wall;
+  const page = await opened();
+  await clock.during(page.setTable("holds", { partition: "id", expires: "until" }));
+  const holds = page.table("holds");
+  for (const id of [1, 30]) await clock.during(holds.put({ id, until: clock.wall() + id * day }));
+  const idsAfter = async (shiftMs: number) => {
+    clock.wall = () => trueWall() + shiftMs;
+    return (await clock.during(holds.scan())).items.map(({ id }) => id);
+  };
+  expect(await idsAfter(7 * day)).toEqual([30]);
+  expect(await idsAfter(372 * day)).toEqual([30]);
+  expect(page.status.reason).toContain("365 days ahead");
+  expect(await idsAfter(7 * day)).toEqual([30]);
+  expect(page.status).not.toHaveProperty("clockJumpMs");
+});

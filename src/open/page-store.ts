@@ -13,6 +13,7 @@ import { watchPage } from "../browser/page-lifecycle.ts";
 import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { NodeObserver } from "../driver/driver.ts";
+import { ABSENCE_MS_MAX, GuardedClock } from "../driver/guarded-clock.ts";
 import { TabringStore } from "../store.ts";
 import type { StoreParts } from "../store/parts.ts";
 import type { Closure } from "../store/status.ts";
@@ -23,6 +24,12 @@ export interface Opening {
   readonly parts: StoreParts;
   /** The cluster's parameters, if this node should create the cluster. */
   readonly found: ClusterParameters | undefined;
+}
+
+/** A member may expire items and admit guests. A page cannot measure sleep, so it doubts only very large jumps. */
+function withGuardedClock(parts: StoreParts): StoreParts {
+  if (parts.light === true) return parts;
+  return { ...parts, clock: new GuardedClock(parts.clock, { toleranceMs: ABSENCE_MS_MAX }) };
 }
 
 /** Closes the store permanently because its disk is gone. Takes the reason, and what happened to the data. */
@@ -48,7 +55,7 @@ export class PageStore extends TabringStore {
   #canary: { readonly options: { intervalMs?: Millis }; current: Canary } | undefined;
 
   private constructor(parts: StoreParts, make: MakeOpening, watch: typeof watchPage) {
-    super(parts);
+    super(withGuardedClock(parts));
     this.#make = make;
     this.#watch = watch;
     this.#keepObservers();
@@ -153,7 +160,7 @@ export class PageStore extends TabringStore {
       if (isOver()) return;
       const { parts, found } = await this.#make((...why) => void this.closeBecause(...why), super.status.node);
       if (isOver()) return void (await parts.onClosed?.());
-      this.begin(parts);
+      this.begin(withGuardedClock(parts));
       this.#keepObservers();
       await this.open(found);
       this.setHidden(this.#hidden);
