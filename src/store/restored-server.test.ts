@@ -9,6 +9,7 @@ import { PIECES } from "../bindings/yjs/pieces.ts";
 import { storedText, type } from "../bindings/yjs/testing/editors.ts";
 import { nodeId } from "../memory-cluster.ts";
 import { backupOf } from "../testing/disk-backup.ts";
+import { version4 } from "../testing/recorded-release.ts";
 import { TabringProvider } from "../yjs.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";
 
@@ -85,6 +86,73 @@ test.each(TABLES)("the cursors of %s are refused only if their history is lost",
   await restart("restored", () => sell(server(), 1, "bob").then(() => sellMany(server())));
   for (const { cursor } of late) expect(await cluster.failure(next(cursor))).toBeInstanceOf(ChangesGoneError);
   expect((await cluster.run(next(early))).item?.owner).toBe("bob");
+});
+
+test.each(TABLES)("a version from the lost history of %s does not match a new state", async (_, settings) => {
+  const { cluster, server, page, backUp, restart } = await theatre(false, settings);
+  const seats = seatsOf(page);
+  const keys = [1, 2, 3, 4].map((seat) => ({ show: "a", seat }));
+  const sellAll = (store: Store, owner: string) =>
+    store.batch(keys.slice(0, 3).map((key) => ({ table: seatsOf(store), put: { ...key, owner } })));
+  await backUp();
+  // Both histories begin with a start, so that the same writes get the same versions.
+  await restart("kept", () => Promise.resolve());
+  const feed = seats.changes()[Symbol.asyncIterator]();
+  await cluster.clock.pass(100);
+  const sell = async (store: Store, last: Store, owner: string) => [
+    (await sellAll(store, owner))[0]!.version,
+    (await seatsOf(last).put({ ...keys[3]!, owner })).version,
+  ];
+  const versions = await cluster.run(sell(server(), page, "ada"));
+  const [version, ofPut] = versions;
+  await cluster.run(Promise.all([feed.next(), seats.get(keys[1]!), page.together([{ table: seats, get: keys[2]! }])]));
+  await restart("restored", async () => expect(await sell(server(), server(), "bob")).toEqual(versions));
+  // Reading the new state does not show which of the two states the caller means.
+  await cluster.run(seats.get(keys[0]!));
+  const results = await cluster.run(
+    Promise.all([
+      seats.delete(keys[0]!, { version }),
+      page.transact([{ table: seats, update: keys[1]!, change: { set: { owner: "cy" } }, version }]),
+      page.batch([{ table: seats, put: { ...keys[2]!, owner: "cy" }, version }]),
+      seats.put({ ...keys[3]!, owner: "cy" }, { version: ofPut }),
+    ]),
+  );
+  expect(results.flat()).toMatchObject(keys.map(() => ({ written: false, item: { owner: "bob" } })));
+  expect((await cluster.run(seats.delete(keys[0]!, { version: results[0].version }))).written).toBe(true);
+});
+
+test("an update under a schema is evaluated again if the item that it has read is lost", async () => {
+  const { cluster, server, page, backUp, restart } = await theatre(false);
+  let onRead = (): void => undefined;
+  const validate = (value: unknown) => (onRead(), { value: { paid: 1, ...(value as Seat) } });
+  const seats = page.table("seats", { schema: { "~standard": { version: 1, validate } } });
+  await backUp();
+  await restart("kept", () => sell(server(), 1, "ada"));
+  const restored = new Promise<void>((resolve) => {
+    onRead = () => {
+      onRead = () => undefined;
+      cluster.hub.cut(nodeId(1), page.status.node);
+      resolve();
+    };
+  });
+  const update = seats.update({ show: "a", seat: 1 }, { add: { paid: 5 } }, { timeoutMs: 120_000 });
+  await cluster.run(restored);
+  await restart("restored", () => seatsOf(server()).put({ show: "a", seat: 1, owner: "bob", paid: 10 } as Seat));
+  expect((await cluster.run(update)).item).toMatchObject({ owner: "bob", paid: 15 });
+});
+
+test.each(TABLES)("a tab of 0.3.0 continues from a newer tab's cursor of %s", async (_, settings) => {
+  const { cluster, server, page, backUp, restart } = await theatre(false, settings);
+  cluster.buildOf = (n) => (n === 1 ? undefined : version4);
+  const older = await cluster.open(3, true);
+  const next = (store: Store, since: string) => seatsOf(store).changes({ since })[Symbol.asyncIterator]().next();
+  await backUp();
+  await restart("kept", () => sell(server(), 1, "ada"));
+  const { cursor } = await cluster.run(seatsOf(page).scan());
+  await cluster.run(sell(server(), 2, "ada"));
+  expect((await cluster.run(next(older, cursor))).value).toMatchObject({ key: { seat: 2 } });
+  await restart("restored", () => sellMany(server()));
+  expect((await cluster.failure(next(older, cursor))).name).toBe("ChangesGoneError");
 });
 
 test.each([true, false])("live lists and values drop the lost writes (guest: %s)", async (isGuest) => {

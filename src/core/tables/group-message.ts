@@ -351,6 +351,7 @@ const write = object({
   condition: maybe((given, path) => (given === "absent" || given === "present" ? given : tests(given, path))),
   version: maybe(count),
   readVersion: maybe(count),
+  textHash: maybe(count),
   knowsPaths: maybe(flag),
 });
 const planFields = {
@@ -472,7 +473,7 @@ const unroutedAsk = union<TableAsk>("kind", {
   recover: { plan },
 });
 
-const found = { version: count, text: maybe(anyText) };
+const found = { version: count, text: maybe(anyText), keyNames: maybe(list(2, anyText)) };
 const items = list(LIST_MAX, object(found));
 const report = object({
   by: node,

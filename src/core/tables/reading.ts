@@ -2,8 +2,10 @@
 
 import type { Millis } from "../protocol/identifiers.ts";
 import { addressOf, parseAddress } from "./address.ts";
+import { untagged } from "./cursor-tags.ts";
 import { type Row, foundIn, rowWeight } from "./entry.ts";
 import { type RowAt, assertPage, keyItem, keyOf, settingsOf } from "./item.ts";
+import { withKeyNames } from "./item-versions.ts";
 import { KeyChecker } from "./key-checker.ts";
 import { hasItemIn, spelledItem } from "./key-spellings.ts";
 import type { Log } from "./log.ts";
@@ -48,7 +50,8 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
         return row;
       });
       assertPage(found);
-      return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
+      const items = found.map((row) => foundIn(isShown(row) ? row : undefined));
+      return { outcome: "read", items: withKeyNames(items, (i) => ask.keys[i]!.table, rows), report };
     }
     return { outcome: "read", ...pageOf(ask, rows, isShown), report };
   } catch (error) {
@@ -62,7 +65,7 @@ function changesOf({ table, since }: AskOf<"changes">, log: Log, era: string, ro
     settingsOf(table, rowAt);
     return { outcome: "changes", changes: [], cursor: cursorAt(era, log.commitIndex + 1) };
   }
-  const [, ofEra, from, skipped] = /^([\d.a-f]+):(\d{1,16}):(\d{1,6})$/.exec(since) ?? [];
+  const [, ofEra, from, skipped] = /^([\d.a-f]+):(\d{1,16}):(\d{1,6})$/.exec(untagged(since)) ?? [];
   // A cursor with group numbers is from an earlier, partitioned table of this name.
   if (/^\d+=/.test(since)) throw new Refused({ code: "changes-gone" });
   if (ofEra === undefined) throw new Refused("`since` must be the cursor of a previous change");

@@ -18,6 +18,7 @@ import { TokenBuckets } from "./capacity/token-buckets.ts";
 import { readWithTags } from "./cursor-tags.ts";
 import type { Entry } from "./entry.ts";
 import { ExportSnapshots } from "./export-snapshots.ts";
+import { withKeyNames } from "./item-versions.ts";
 import type { Leader } from "./leader.ts";
 import { digestOfAsk } from "./operations.ts";
 import { guardFailure } from "./partition-guard.ts";
@@ -290,8 +291,11 @@ export class Service {
     const { log } = this.#replica;
     const votes = votersOf(log.config).filter((node) => this.#leader.has(node, index));
     const report = { ...this.#report("log", votes), index, ...(units !== undefined && { units }) };
-    if (entry !== undefined) return resultOfEntry(ask, entry, report);
-    return resultOfOutcome(ask, log.rows.outcomeOf("operation" in ask ? ask.operation : ""), report);
+    if (entry === undefined)
+      return resultOfOutcome(ask, log.rows.outcomeOf("operation" in ask ? ask.operation : ""), report);
+    const result = resultOfEntry(ask, entry, report);
+    if (result.outcome !== "written" || !("writes" in ask || ask.kind === "partition")) return result;
+    return { ...result, items: withKeyNames(result.items, (i) => entry.rows[i]![0].split("\0", 1)[0]!, log.rows) };
   }
 
   #report(proof: TableReport["proof"], votes: readonly NodeId[]): TableReport {

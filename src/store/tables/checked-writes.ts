@@ -17,6 +17,7 @@ import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { OperationReusedError, OutcomeUnknownError, TimedOutError } from "../../base/errors.ts";
 import { md5Of } from "../../base/md5.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
+import { hashOf } from "../../core/tables/item-versions.ts";
 import { digestOf } from "../../core/tables/operations.ts";
 import type { FoundItem, ItemWrite, TableResult } from "../../core/tables/table-request.ts";
 import { parseOperation } from "../../driver/request.ts";
@@ -53,6 +54,8 @@ interface Attempt {
   readonly digest: number;
   /** For each write, the version that was added to it as a condition. */
   readonly versions: readonly (number | undefined)[];
+  /** For each write, the hash of the item at that version. */
+  readonly hashes: readonly (number | undefined)[];
   /** For each write, what is sent in its place because the stored item differs from the one that reads show. */
   readonly substitutes: readonly (ItemWrite | undefined)[];
 }
@@ -69,12 +72,12 @@ export class CheckedWrites {
     let operation: string | undefined = given === undefined ? undefined : parseOperation(given);
     for (let tries = 1; ; tries++) {
       const earlier = operation === undefined ? undefined : this.#attempts.get(operation);
-      const { versions, substitutes } = earlier?.digest === digest ? earlier : await evaluated(steps, requests);
+      const { versions, hashes, substitutes } = earlier?.digest === digest ? earlier : await evaluated(steps, requests);
       // A generated id contains the latest known log index, which the read has just brought up to date.
       const id: string = (operation ??= requests.newOperation());
-      this.#attempts.set(id, { digest, versions, substitutes });
+      this.#attempts.set(id, { digest, versions, hashes, substitutes });
       const writes = steps.map((step, at) => {
-        const write = substitutes[at] ?? step.write;
+        const write = { ...(substitutes[at] ?? step.write), textHash: hashes[at] };
         return requests.isBatch
           ? { ...write, readVersion: versions[at] }
           : { ...write, version: versions[at] ?? write.version };
@@ -90,7 +93,8 @@ export class CheckedWrites {
       if (requests.isBatch && refused?.length !== 0) return outcome;
       // If the item still has the version that was read, the caller's own condition has failed.
       if (failed === undefined || versions[failed] === undefined) return outcome;
-      if (items[failed]?.version === versions[failed] && steps[failed]!.write.condition !== undefined) return outcome;
+      const isAsRead = items[failed]?.version === versions[failed] && hashOf(items[failed]) === hashes[failed];
+      if (isAsRead && steps[failed]!.write.condition !== undefined) return outcome;
       if (tries === ATTEMPTS_MAX || !(await requests.backOff(tries * AGAIN_MS)))
         throw new TimedOutError("other devices to stop writing the item");
       operation = successorOf(id, toHex(md5Of(utf8Encode(id))));
@@ -109,10 +113,15 @@ async function evaluated(steps: readonly Step[], requests: WriteRequests): Promi
     const found = write.version === 0 ? ABSENT : (items[checked.indexOf(step)] ?? ABSENT);
     return {
       version: write.version === undefined ? found.version : undefined,
+      hash: write.version === undefined ? hashOf(found) : undefined,
       substitute: (write.version ?? found.version) === found.version ? writeOnShown(table, write, found) : undefined,
     };
   });
-  return { versions: results.map(({ version }) => version), substitutes: results.map(({ substitute }) => substitute) };
+  return {
+    versions: results.map(({ version }) => version),
+    hashes: results.map(({ hash }) => hash),
+    substitutes: results.map(({ substitute }) => substitute),
+  };
 }
 
 function unknownOutcome(operation: string): OutcomeUnknownError {

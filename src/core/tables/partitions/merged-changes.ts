@@ -19,9 +19,9 @@ export type Positions = Map<number, string>;
 const KEPT_MS = 5_000;
 /** Below the share that a leader waits, so that the reply reaches a light client in time. */
 const WAIT_SHARE = 0.7;
-const POSITION = /^(\d{1,16})=(?:([\d.a-f]*)(:\d{1,16}:\d{1,6}(?:@\w{1,16})?))?$/;
+const POSITION = /^(\d{1,16})=(?:([\d.a-f]*)(:\d{1,16}:\d{1,6}))?$/;
 
-/** Has the form `group=era:index:row@tag,…`, without an era that equals the previous one. */
+/** Has the form `group=era:index:row,…`, without an era that equals the previous one. */
 export function cursorOf(positions: Positions): string {
   let previous = "";
   const parts = [...positions].map(([group, cursor]) => {

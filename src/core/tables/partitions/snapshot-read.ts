@@ -116,6 +116,8 @@ function snapshotIn(rounds: readonly (readonly Share[])[]): readonly Share[] | u
 /** An absent item has no version, and may have existed in between unless its group has committed nothing. */
 function isUnchanged(a: Share, b: Share): boolean {
   if (a.report.era !== b.report.era) return false;
+  // A server that was restored between the two reads uses indexes again.
+  if (a.items.some(({ text }, i) => text !== b.items[i]!.text)) return false;
   return (
     a.report.index === b.report.index ||
     a.items.every(({ version }, i) => version > 0 && version === b.items[i]!.version)

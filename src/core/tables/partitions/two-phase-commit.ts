@@ -84,10 +84,8 @@ export function* transact(
     }
   }
   const [home] = division.at(-1)!;
-  const commit = {
-    ...ask,
-    route: { ...home.route, transaction, vote, admitted, ...(receipt.steps.length > 0 && { receipt }) },
-  };
+  const more = receipt.steps.length > 0 && { receipt };
+  const commit = { ...ask, route: { ...home.route, transaction, vote, admitted, ...more } };
   const decided = yield* call<"written">(host, home.group, commit, deadline);
   if (isFailed(decided)) {
     if (!mayTakeEffect(decided)) abort();
