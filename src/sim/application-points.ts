@@ -7,6 +7,7 @@ export const applicationPoints = [
   "guess is kept beside the real value",
   "guess runs again",
   "key is written after its eviction",
+  "late delete meets a newer value",
   "member is dormant",
   "old outbox has an entry that one server stored",
   "old release is told to reload",

@@ -52,6 +52,18 @@ function freshKey({ keys }: World, { kind }: KeyPlan): KeyPlan {
   return keys.at(-1)!;
 }
 
+/** A page whose clock is ahead deletes a key offline, and a server writes it afterwards. Chance rarely does this. */
+export async function deleteBeforePut(world: World, browser: Browser): Promise<void> {
+  const [app] = browser.apps;
+  if (app === undefined || app.isOver || app.visit.isOldBuild || browser.isBusy) return;
+  const key = freshKey(world, keyOf(world.prng.pick(["record", "file"] as const)!, ""));
+  world.network.setSilence(browser.line, "both");
+  await world.wait(app.write(key, "delete"));
+  await world.clock.pass(1_000);
+  await world.wait(world.servers[0]!.write(key, "put"));
+  world.history.reached("late delete meets a newer value");
+}
+
 /** A page whose writes are acknowledged in a steady stream saves them later than other pages do. */
 async function importSometimes(world: World, browser: Browser, app: Application): Promise<void> {
   const like = pickKey(world, app);

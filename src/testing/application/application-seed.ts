@@ -8,7 +8,7 @@ import { setMaxListeners } from "node:events";
 import { Prng } from "../../base/prng.ts";
 import type { SeedOrder, SeedReport } from "../../sim/seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../sim/swarm.ts";
-import { ACTIONS } from "./actions.ts";
+import { ACTIONS, deleteBeforePut } from "./actions.ts";
 import type { Application } from "./application.ts";
 import { Browser } from "./browser.ts";
 import { DiskChecker } from "./checkers/disks.ts";
@@ -90,6 +90,7 @@ async function run(world: World, seed: number, without: readonly string[]): Prom
     for (const app of browsers.flatMap(({ apps }) => apps)) app.checkUnspread();
     history.throwIfFailed();
   }
+  if (plan.browsers[0]!.aheadMs > 0) await deleteBeforePut(world, browsers[0]!);
   await endSeed(world, browsers);
   if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);
   if (seed % 3 === 0 && !without.includes("deployment")) await deployRelease(world, browsers);
