@@ -5,7 +5,7 @@ import { recordedClock } from "../signaling/node/server-clock.ts";
 import { DEFAULT_DATA_FOLDER } from "../signaling/server-options.ts";
 import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
 import { NoMajorityError, TabringError } from "../src/base/errors.ts";
-import { distanceOf } from "../src/driver/guarded-clock.ts";
+import { distanceOf, serverAdvice } from "../src/driver/guarded-clock.ts";
 import { DATA_AWAY, linksSettled } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
@@ -51,8 +51,9 @@ export const status: Command = {
         ["State:", harmless(`${state}. ${reason}`)],
         ["Quorum:", `n = ${parameters?.n}, r = ${parameters?.r}, w = ${parameters?.w}`],
         ["Tables:", shownTables(tables)],
-        ...(clockJumpMs ? [["Clock:", `${distanceOf(clockJumpMs)} the server's own time. See its output.`]] : []),
       ];
+      if (clockJumpMs !== undefined)
+        facts.push(["Clock:", `${distanceOf(clockJumpMs)} the server's own time. ${serverAdvice(Date.now())}`]);
       const rows = nodes.map(({ node, kind, state, partitionsHeld, lastContact, label = "" }) => [
         node.slice(0, 6),
         kind,

@@ -70,7 +70,7 @@ export interface ServerOptions {
   readonly salvage?: boolean | undefined;
   /**
    * Today's date, such as "2027-09-01". Confirms that the system clock is right, although it has jumped or the server
-   * was stopped for over 30 days. It has no effect more than a day from that date, so it can stay in the configuration.
+   * was stopped for over 120 days. It has no effect over a day from that date, so it can stay in the configuration.
    */
   readonly acceptClock?: string | undefined;
   /**

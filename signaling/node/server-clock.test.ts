@@ -9,6 +9,7 @@ import { openStore } from "tabring";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { settingsFrom } from "../../cli/settings.ts";
 import { CommandRun } from "../../cli/testing/command-run.ts";
+import { accessCallsOf, serveAccessCalls } from "../../src/bindings/access-relay.ts";
 import { COUNTERS, keyOf } from "../../src/dynamodb/testing/requests.ts";
 import { ownCertificate } from "../http/certificate.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../store-server.ts";
@@ -113,6 +114,15 @@ test("a year between two runs deletes nothing and admits no expired link, until 
     await expect(grantOf(server)).rejects.toThrow(/365 days ahead.*No grant was issued/);
     await server.close();
   }
+  server = await start();
+  serveAccessCalls(server.store);
+  const page = await openStore({ ...server.invite, light: true });
+  onTestFinished(() => page.close());
+  const relayed = accessCallsOf(page).grant({ role: "reader", expiresMs: DAY });
+  await expect(relayed).rejects.toThrow(`restart the server with --accept-clock ${today()}`);
+  expect((await new CommandRun(["status", "--data", dataFolder]).ended).output).toContain(`--accept-clock ${today()}`);
+  expect((await new CommandRun(["list", "notes", "--data", dataFolder]).ended).code).toBe(0);
+  await Promise.all([page.close(), server.close()]);
   server = await start(settingsFrom(["--accept-clock", today()]).node);
   expect(await contentsOf(server)).toEqual(EXPIRED);
   expect(await verdictOn(server, await grantOf(server))).toBe("admitted");
@@ -141,9 +151,9 @@ test("a restart does not turn a jump of a week into downtime", async () => {
   expect(await contentsOf(await start())).toEqual(KEPT);
 });
 
-test("a week of downtime, or a year of sleep that the system has counted, is believed", async () => {
+test("a summer of downtime, or a year of sleep that the system has counted, is believed", async () => {
   await (await stocked()).close();
-  shiftMs = 7 * DAY;
+  shiftMs = 100 * DAY;
   const server = await start();
   expect(await contentsOf(server)).toEqual(EXPIRED);
   const { uptime } = os;

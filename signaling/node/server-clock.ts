@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import os from "node:os";
 import { join } from "node:path";
 import * as v from "valibot";
-import { type ClockRecord, DAY_MS, GuardedClock, distanceOf } from "../../src/driver/guarded-clock.ts";
+import { type ClockRecord, DAY_MS, GuardedClock, distanceOf, serverAdvice } from "../../src/driver/guarded-clock.ts";
 import type { Clock, ClockJump } from "../../src/driver/ports.ts";
 import { writePrivate } from "../storage/private-files.ts";
 
@@ -73,7 +73,6 @@ function noticeOf(jump: ClockJump | undefined): string {
     jump.doubtMs > 0 ? "No grants are issued, and guests are checked against the later time" : "Grants work as before";
   return (
     `The system clock shows ${now}, which is ${distanceOf(jump.byMs)} ${since}. Data expires only by the earlier of ` +
-    `the two times. ${grants}. If the clock is wrong, correct it. If it is right, restart the server with ` +
-    `--accept-clock ${now.slice(0, 10)} (the option acceptClock).`
+    `the two times. ${grants}. ${serverAdvice(Date.now())}`
   );
 }

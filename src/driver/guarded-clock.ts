@@ -9,8 +9,11 @@ import type { Millis } from "../core/protocol/identifiers.ts";
 import type { Clock, ClockJump } from "./ports.ts";
 
 export const DAY_MS: Millis = 86_400_000;
-/** The longest time for which a node is believed to have been stopped or asleep, if nothing has measured that time. */
-export const ABSENCE_MS_MAX: Millis = 30 * DAY_MS;
+/**
+ * The longest time for which a node is believed to have been stopped or asleep, if nothing has measured that time. It
+ * covers a school's summer holidays.
+ */
+export const ABSENCE_MS_MAX: Millis = 120 * DAY_MS;
 /** A jump ahead may have been a sleep, so the own time advances by more than a lease of the tables lasts. */
 const LEASE_OVER_MS: Millis = 5_000;
 /** Smaller differences between the two clocks are not worth a question to the operating system. */
@@ -109,7 +112,18 @@ function jumpOf(byMs: Millis, isMeasured: boolean): ClockJump {
 }
 
 export function jumpMessage({ byMs }: Pick<ClockJump, "byMs">): string {
-  return `The system clock is ${distanceOf(byMs)} this node's own time, and data expires only by the earlier one.`;
+  return (
+    `The system clock is ${distanceOf(byMs)} this node's own time, and data expires only by the earlier one. ` +
+    "If the clock is right, reload the page, or restart a server with --accept-clock."
+  );
+}
+
+/** What the operator of a server can do about a jump, given the system's time. */
+export function serverAdvice(systemWall: Millis): string {
+  return (
+    "If the clock is wrong, correct it. If it is right, restart the server with " +
+    `--accept-clock ${new Date(systemWall).toISOString().slice(0, 10)} (the option acceptClock).`
+  );
 }
 
 /** Such as "365 days ahead of". */

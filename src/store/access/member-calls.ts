@@ -21,7 +21,7 @@ import {
   parseOptions,
   rejectOptions,
 } from "../../driver/arguments.ts";
-import { distanceOf } from "../../driver/guarded-clock.ts";
+import { distanceOf, serverAdvice } from "../../driver/guarded-clock.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { parseSecret } from "../../open/secret.ts";
 import { type GrantIssuer, issueGrant, personOfUser, readGrant, scopesFault } from "../../wire/grant.ts";
@@ -102,10 +102,11 @@ function certainTime(host: StoreHost): number {
   const wall = host.wall();
   const { jump } = host.parts().clock;
   if (jump === undefined || jump.doubtMs === 0) return wall;
-  throw new NotReadyError(
-    `The system clock is ${distanceOf(jump.byMs)} this node's own time. ${NO_GRANT} If the clock is wrong, correct ` +
-      "it. If it is right, reload the page, or restart the server with `acceptClock` (--accept-clock).",
-  );
+  const [whose, advice] =
+    host.parts().tableArchive === undefined
+      ? ["this page's", "If the clock is wrong, correct it. If it is right, reload the page."]
+      : ["the server's", serverAdvice(wall + Math.max(0, jump.byMs))];
+  throw new NotReadyError(`The system clock is ${distanceOf(jump.byMs)} ${whose} own time. ${NO_GRANT} ${advice}`);
 }
 
 function grantOptions(given: unknown): GrantOptions {

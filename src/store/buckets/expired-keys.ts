@@ -10,12 +10,13 @@
 
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import type { DvvSet } from "../../core/replica/dvvset.ts";
-import { ABSENCE_MS_MAX, DAY_MS } from "../../driver/guarded-clock.ts";
+import { DAY_MS } from "../../driver/guarded-clock.ts";
 import { hasExpired } from "../expiry.ts";
 import { encodeContext } from "../../wire/context.ts";
 import type { RequestHost } from "./request-host.ts";
 
 const KEYS_MAX = 10_000;
+const LONG_AGO_MS = 30 * DAY_MS;
 
 export class ExpiredKeys {
   readonly #host: RequestHost;
@@ -33,7 +34,7 @@ export class ExpiredKeys {
     const first = (this.#firstRead ??= { wall, now });
     for (const { at } of set.siblings) if (at < first.wall - DAY_MS) this.#confirmed = Math.max(this.#confirmed, at);
     if (!hasExpired(wall, set.siblings)) return;
-    const isLongAgo = hasExpired(wall - ABSENCE_MS_MAX, set.siblings);
+    const isLongAgo = hasExpired(wall - LONG_AGO_MS, set.siblings);
     if (isLongAgo && !hasExpired(this.#confirmed + now - first.now, set.siblings)) return;
     if (this.#waiting.has(key) || this.#waiting.size >= KEYS_MAX) return;
     if (this.#waiting.set(key, set).size === 1) void this.#deleteAll();
