@@ -16,8 +16,7 @@ export interface GrantOptions {
   readonly expiresMs: number;
   /**
    * A user id of your application. Whoever holds the grant is that user's person, on every device, so give it to that
-   * user only. Without `user`, each browser that opens the grant is a person of its own. Ids that are equal after
-   * `normalize()` are one user, so your application must not give them to different accounts.
+   * user only. Without `user`, each browser that opens the grant is a person of its own.
    *
    * An explicit undefined or null is rejected, so that a missing session cannot produce a grant.
    */

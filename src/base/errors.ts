@@ -389,7 +389,7 @@ export class UnseenValueError extends TabringError {
     super(
       "unseen-value",
       `A delete or removal in ${JSON.stringify(key)} was made offline, before this device had read the key. The key ` +
-        "has a value that may be newer, so that value was kept. Read the key, and repeat the call if you still want it.",
+        "has a value that may be newer, so that value was kept. To remove it, read the key and repeat the call.",
     );
   }
 }

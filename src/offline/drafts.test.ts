@@ -13,10 +13,14 @@ const cards = (store: Store) => store.bucket("cards", record());
 const votes = (store: Store) => store.bucket("votes", counter());
 const tags = (store: Store) => store.bucket("tags", setOf<string>());
 const sealed = (store: Store) => store.bucket("sealed", { seal });
-const BUCKETS = { cleared: (store) => store.bucket("cleared"), notes, sealed, cards, votes, tags } as unknown as Record<
-  string,
-  (store: Store) => Bucket<unknown>
->;
+const BUCKETS = {
+  cleared: (store: Store) => store.bucket("cleared"),
+  notes,
+  sealed,
+  cards,
+  votes,
+  tags,
+} as unknown as Record<string, (store: Store) => Bucket<unknown>>;
 const plus = (by: number) => (count: unknown) => Number(count ?? 0) + by;
 const CARD = { title: "Tent", column: "todo" };
 

@@ -171,22 +171,6 @@ test("names that the release stored in another Unicode spelling stay addressable
   expect((await cluster.run(cluster.stock(1).scan())).items).toEqual([{ isbn: nfd, left: 2 }]);
 });
 
-test.each(["notes", "stock"])("a user whose decomposed id has data in %s keeps that person", async (place) => {
-  const { cluster, addGuest, restart } = await mixedCluster("old");
-  const grantOf = (user: string) => cluster.run(cluster.at(1).grant({ role: "own", user, expiresMs: 3_600_000 }));
-  await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
-  await cluster.run(cluster.at(1).setRole("own", { write: ["notes/"], tables: { write: ["stock/{self}"] } }));
-  const [nfc, nfd] = [await grantOf("Jos\u00e9"), await grantOf("Jose\u0301")];
-  const guest = await addGuest("old", nfd);
-  if (place === "notes") await cluster.run(guest.bucket("notes").put("signed", "by its author only"));
-  else await cluster.run(guest.table("stock").put({ isbn: nfd.person! }));
-  await cluster.run(guest.close());
-
-  await restart(1, "new");
-  expect([(await grantOf("Jos\u00e9")).person, (await grantOf("Jose\u0301")).person]).toEqual([nfc.person, nfd.person]);
-  expect((await grantOf("Zoe\u0308")).person).toBe((await grantOf("Zo\u00eb")).person);
-});
-
 test("what the release stored under both spellings of a bucket stays readable under each", async () => {
   const spellings = ["Jos\u00e9", "Jose\u0301"];
   const { cluster, restart } = await mixedCluster("old");

@@ -38,15 +38,10 @@ describe.each(ORDERS)("%j and %j", (one, other) => {
     expect(cluster.stores.at(-1)!.can("write", `${other}/key`)).toBe(true);
   });
 
-  test("are one user, with one {self} and one revocation", async () => {
-    const { cluster, member, issue } = await guestRoom({ write: ["notes/{self}"] });
-    const first = await cluster.add({ grant: await issue({ user: one }) });
-    await first.bucket("notes").put(first.status.person!, "mine");
-    const second = await cluster.add({ grant: await issue({ user: other }) });
-    expect((await second.bucket("notes").get(second.status.person!)).value).toBe("mine");
+  test("are revoked together as users, and keep their persons", async () => {
+    const { member, issue } = await guestRoom();
+    expect((await issue({ user: one })).person).not.toBe((await issue({ user: other })).person);
     await member.revoke({ user: one });
-    await cluster.pass(1_000);
-    await expect(second.get(`notes/${second.status.person}`)).rejects.toMatchObject({ reason: "revoked" });
     await expect(issue({ user: other })).rejects.toMatchObject({ reason: "revoked" });
   });
 

@@ -5,7 +5,7 @@ import { unreachable } from "../../base/assert.ts";
 import { toHex } from "../../base/bytes.ts";
 import { AccessError, NotReadyError, OverloadedError, StorageError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
-import { composed, spellingsOf } from "../../base/spellings.ts";
+import { spellingsOf } from "../../base/spellings.ts";
 import { type AccessList, REVOCATIONS_MAX, ROLES_MAX } from "../../core/access/access-list.ts";
 import { type AccessChange, expiryOfGrant } from "../../core/access/guest-protocol.ts";
 import { isPerson } from "../../core/access/person.ts";
@@ -21,13 +21,15 @@ import {
   parseOptions,
   rejectOptions,
 } from "../../driver/arguments.ts";
+<<<<<<< ours
 import { distanceOf, serverAdvice } from "../../driver/guarded-clock.ts";
 import { onDemand } from "../../driver/on-demand.ts";
+=======
+import { distanceOf } from "../../driver/guarded-clock.ts";
+>>>>>>> theirs
 import { parseSecret } from "../../open/secret.ts";
 import { type GrantIssuer, issueGrant, personOfUser, readGrant, scopesFault } from "../../wire/grant.ts";
 import type { StoreHost } from "../parts.ts";
-
-const loadUserPersons = onDemand("grant", () => import("./user-persons.ts"));
 
 const NOTHING = "Nothing was changed.";
 const NO_GRANT = "No grant was issued.";
@@ -87,8 +89,8 @@ export async function grant(host: StoreHost, given: unknown, extra: unknown): Pr
   const { role, expiresMs, user, scope: scopes = [] } = grantOptions(given);
   const list = await currentList(host);
   const { cluster, invite, secretBytes, random } = host.parts();
+  const person = user === undefined ? undefined : personOfUser(cluster, user);
   assertGrantable(list, role, user === undefined ? [] : personsOf(cluster, user));
-  const person = user === undefined ? undefined : await personFor(host, user);
   const seconds = Math.min(EXPIRY_SECONDS_MAX, Math.ceil((certainTime(host) + expiresMs) / 1_000));
   const id = toHex(random(6)) + seconds.toString(16).padStart(8, "0");
   if (!issuers.has(host)) issuers.set(host, { cluster, secret: secretBytes ?? parseSecret(invite!.secret)! });
@@ -121,12 +123,7 @@ function grantOptions(given: unknown): GrantOptions {
   return { ...options, scope };
 }
 
-async function personFor(host: StoreHost, user: string): Promise<string> {
-  if (user === composed(user)) return personOfUser(host.parts().cluster, user);
-  return (await loadUserPersons()).personOfSpelling(host, user);
-}
-
-/** Earlier releases gave each spelling of a user's id its own person. A revocation covers them all. */
+/** Stored keys contain persons, so each spelling of a user's id keeps its own. A revocation covers them all. */
 function personsOf(cluster: string, user: string): string[] {
   return spellingsOf(user).map((spelling) => personOfUser(cluster, spelling));
 }
