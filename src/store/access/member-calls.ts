@@ -21,12 +21,7 @@ import {
   parseOptions,
   rejectOptions,
 } from "../../driver/arguments.ts";
-<<<<<<< ours
 import { distanceOf, serverAdvice } from "../../driver/guarded-clock.ts";
-import { onDemand } from "../../driver/on-demand.ts";
-=======
-import { distanceOf } from "../../driver/guarded-clock.ts";
->>>>>>> theirs
 import { parseSecret } from "../../open/secret.ts";
 import { type GrantIssuer, issueGrant, personOfUser, readGrant, scopesFault } from "../../wire/grant.ts";
 import type { StoreHost } from "../parts.ts";
