@@ -1,6 +1,8 @@
-/** Notifies the operator when the server's replica of the tables is corrupt or has diverged from another replica. */
+/** Notifies the operator of the store's warnings: corrupt or diverged tables, and keys with too many siblings. */
 
 import type { Store, StoreEvents } from "../../src/api.ts";
+
+const NAMED_KEYS_MAX = 100;
 
 const NOTICES: Partial<Record<StoreEvents["warning"]["kind"], string>> = {
   diverged:
@@ -15,7 +17,12 @@ const NOTICES: Partial<Record<StoreEvents["warning"]["kind"], string>> = {
 };
 
 export function noticeTables(store: Store, notice: (text: string) => void): void {
-  store.on("warning", ({ kind }) => {
+  const named = new Set<string>();
+  store.on("warning", ({ kind, key, count }) => {
+    if (kind === "many-siblings" && !named.has(key) && named.size < NAMED_KEYS_MAX) {
+      named.add(key);
+      notice(`The key ${JSON.stringify(key)} has ${count} siblings. Replace them with a put, or delete the key.`);
+    }
     const text = NOTICES[kind];
     if (text !== undefined) notice(text);
   });

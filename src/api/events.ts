@@ -20,7 +20,8 @@ export interface StoreEvents {
    *
    * For these kinds, `key` is the affected key and `count` is the size of the problem:
    * - "many-siblings": the key has 25 or more siblings. Read it and write with the context of that read, because at 100
-   *   siblings puts fail with a `TooManySiblingsError`. Repair is not subject to this limit.
+   *   siblings puts fail with a `TooManySiblingsError`. Repair is not subject to this limit. It also fires if the key's
+   *   siblings are too large to send to another node together.
    * - "long-clock": the key's version vector has 64 or more writers.
    * - "clocks-differ": in a last-write-wins bucket, a put replaced a version whose timestamp is `count` milliseconds
    *   later than its own, which is more than ten seconds. One of the two writers has a wrong clock.

@@ -18,6 +18,9 @@ export const MESSAGE_BYTES_MAX = 16 * 1_048_576;
  */
 export const LARGE_MESSAGE_BYTES_MAX = 256 * 1_048_576;
 
+/** The maximum size of a message to a peer that reads up to this protocol version. */
+export const messageBytesMax = (version: number): number => (version < 5 ? MESSAGE_BYTES_MAX : LARGE_MESSAGE_BYTES_MAX);
+
 /**
  * If a timer fires this late, the local side was busy or frozen, and the awaited reply may already be in its queue. The
  * local side therefore waits once more before it gives up.

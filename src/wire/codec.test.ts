@@ -202,7 +202,7 @@ describe("round trip", () => {
     const siblings = Array.from("0123456789abcdef", (digit) => sibling({ operation: operation(digit), value }));
     const put = putOf([dot("1", 2)], ...siblings);
     expect(() => encodeMessage(put, 1, 4)).toThrow(OversizedError);
-    expect(() => encodeMessage(put, 1, 4)).toThrow(/siblings of the key ".*reload/);
+    expect(() => encodeMessage(put, 1, 4)).toThrow(/over protocol 4.s limit/);
     expect(encodeMessage(put, 1).length).toBeGreaterThan(MESSAGE_BYTES_MAX);
   });
 });

@@ -15,13 +15,11 @@ import { OversizedError, ProtocolVersionError, UnknownMessageError } from "../ba
 import type { Epoch } from "../core/protocol/identifiers.ts";
 import type { Message, RoutableMessage } from "../core/protocol/message.ts";
 import { formOf, FORMS, isRoutable, PROTOCOL_MIN, PROTOCOL_VERSION } from "../core/protocol/protocol-versions.ts";
-import type { DvvSet } from "../core/replica/dvvset.ts";
-import { recordBytes } from "../core/replica/record-size.ts";
 import { accessMessage } from "./access-messages.ts";
 import { channelMessage } from "./channel-messages.ts";
 import type { Field } from "./fields.ts";
 import * as follow from "./follow-messages.ts";
-import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from "../base/limits.ts";
+import { LARGE_MESSAGE_BYTES_MAX, messageBytesMax } from "../base/limits.ts";
 import * as membership from "./membership-messages.ts";
 import * as overlay from "./overlay-messages.ts";
 import {
@@ -42,8 +40,6 @@ import * as requests from "./request-messages.ts";
 import * as statistics from "./statistics-messages.ts";
 import { tableMessage } from "./table-messages.ts";
 import * as transfer from "./transfer-messages.ts";
-
-const LARGE_MESSAGES_SINCE = 5;
 
 type Kind = Message["kind"];
 interface Entry<M extends Message> {
@@ -156,12 +152,11 @@ export function lendMessage(message: Message, epoch: Epoch, version: number = PR
   writeUint(encoder, epoch);
   body.write(encoder, message, form, undefined);
   const length = lengthOf(encoder);
-  const bytesMax = version < LARGE_MESSAGES_SINCE ? MESSAGE_BYTES_MAX : LARGE_MESSAGE_BYTES_MAX;
+  const bytesMax = messageBytesMax(version);
   if (length > bytesMax) {
     throw new OversizedError(
       `A ${message.kind} would have ${length} bytes, over protocol ${version}'s limit of ${bytesMax}. It was not ` +
-        `sent; stored data is unaffected. Reconcile the siblings of ${largestKeyIn(message)}` +
-        (version < LARGE_MESSAGES_SINCE ? ", or reload the receiver's tab." : "."),
+        "sent; stored data is unaffected. Reconcile siblings, or split the value.",
     );
   }
   return lendEncoding(encoder);
@@ -210,15 +205,6 @@ function innerMessage(): Field<RoutableMessage> {
       return body.read(decoder, form, undefined) as RoutableMessage;
     },
   };
-}
-
-/** Names the key that makes a message too large. A reply to a get does not carry its key. */
-function largestKeyIn(message: Message): string {
-  if (message.kind === "routed") return largestKeyIn(message.message);
-  const records = "records" in message && Array.isArray(message.records) ? (message.records as readonly object[]) : [];
-  const sized = records.filter((each): each is { key: string; set: DvvSet } => "set" in each);
-  const { key } = "key" in message ? message : (sized.sort((a, b) => recordBytes(b.set) - recordBytes(a.set))[0] ?? {});
-  return key === undefined ? "its key" : `the key ${JSON.stringify(key)}`;
 }
 
 function protocolVersionError(theirs: number): ProtocolVersionError {

@@ -18,6 +18,8 @@ import { memberOf } from "../membership/membership.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type { ArchivePage, ArchiveRequest, ArchiveStore } from "../protocol/message.ts";
 import { type Environment, scan } from "../protocol/environment.ts";
+import { PROTOCOL_VERSION } from "../protocol/protocol-versions.ts";
+import { fitted } from "../replica/oversized.ts";
 import { type HistoryLedger, keepMsOf } from "./history-ledger.ts";
 
 const PAGES_MAX = 64;
@@ -132,7 +134,8 @@ export class PartitionReadServer {
     const coveredFrom = asked.store === "history" ? (history?.coveredFrom ?? Number.MAX_SAFE_INTEGER) : 0;
     const { request } = asked;
     const page = { kind: "archive-page", request, ring: digest, ...found, counted, coveredFrom } as const;
-    this.#node.reply(to, page, epoch);
+    // A chunk of an archive holds no more than a message, so this node's own export is limited too.
+    this.#node.reply(to, to === this.#env.self ? fitted(this.#env, page, PROTOCOL_VERSION)! : page, epoch);
   }
 }
 

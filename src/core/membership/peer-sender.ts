@@ -9,6 +9,7 @@ import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, NodeId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
 import { PROTOCOL_VERSION, reads, versionBetween } from "../protocol/protocol-versions.ts";
+import { fitted } from "../replica/oversized.ts";
 import { ofOneStart } from "./epochs.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 
@@ -36,17 +37,19 @@ export class PeerSender {
   }
 
   /** See `Environment.send`. */
-  send(to: NodeId, message: Message, lane: Lane, asked?: Epoch): boolean {
+  send(to: NodeId, whole: Message, lane: Lane, asked?: Epoch): boolean {
     const routes = this.#routes?.routes(to) === true ? this.#routes : undefined;
     const epoch = routes?.epochOf(to) ?? this.#detector.epochOf(to);
     if (epoch === undefined || (routes === undefined && !this.#detector.reachable(to))) return false;
     if (asked !== undefined && asked !== epoch && !this.#wasRouted(to, asked, epoch)) return false;
     const version = this.versionWith(to);
-    if (!reads(version, message.kind)) {
-      this.#env.note({ what: "not-read", by: to, message: message.kind });
+    if (!reads(version, whole.kind)) {
+      this.#env.note({ what: "not-read", by: to, message: whole.kind });
       return false;
     }
-    if (!this.#events.mayReceive(to, message)) return false;
+    // A routed message must also fit through the members on its way.
+    const message = fitted(this.#env, whole, routes === undefined ? version : Math.min(version, this.#env.protocol));
+    if (message === undefined || !this.#events.mayReceive(to, message)) return false;
     const effect = { kind: "send", to, epoch, lane, message } as const;
     if (routes === undefined) this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
     else if (!routes.send(to, message, lane)) return false;

@@ -20,6 +20,7 @@ import { DEPTH, FANOUT, LEAVES_PER_PARTITION } from "./merkle-forest.ts";
 import type { Digest, Leaf, MerkleForest, Observation } from "./merkle-forest.ts";
 import type { FetchReply, LeafReply, PutPurpose, ReplicaGetReply, TreeReply } from "../protocol/message.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
+import { mayBeOversized } from "../replica/oversized.ts";
 import type { Replica } from "../replica/replica.ts";
 
 export const EXCHANGES_MAX = 32;
@@ -96,7 +97,7 @@ interface Exchange {
   /** The number of consecutive refusals, and the time until which sending is paused. */
   refusals: number;
   pausedUntil: Millis;
-  /** Whether a record that had to be sent could not be read. */
+  /** Whether a record that had to be sent could not be read, or is too large. The other records are still sent. */
   unreadable: boolean;
   differing: number;
   lastAnswerAt: Millis;
@@ -489,11 +490,10 @@ export class TreeExchange {
       const ttlMs = this.#env.config.transferTimeoutMs;
       const { puts: purpose } = exchange;
       const put = { kind: "replica-put", request, ring: ring.digest, ttlMs, purpose, key, set } as const;
-      exchange.sent.set(request, { key, theirs });
-      if (!this.#send(exchange, request, { ...put, hintFor: undefined, durability: "strict" })) {
-        this.#end(exchange, "failed");
-        return;
-      }
+      if (this.#send(exchange, request, { ...put, hintFor: undefined, durability: "strict" }))
+        exchange.sent.set(request, { key, theirs });
+      else if (mayBeOversized(set)) exchange.unreadable = true;
+      else return this.#end(exchange, "failed");
     }
     this.#advance(exchange);
   }

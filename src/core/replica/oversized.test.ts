@@ -1,0 +1,45 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import type { Actor, Key, OperationId } from "../protocol/identifiers.ts";
+import type { Note } from "../protocol/effect.ts";
+import type { FetchReply } from "../protocol/message.ts";
+import { type DvvSet, EMPTY, covers, sync, update } from "./dvvset.ts";
+import { fitted, partOf } from "./oversized.ts";
+
+/** One sibling for each of `actors`. */
+function piled(actors: readonly number[], value: Uint8Array): DvvSet {
+  return actors.reduce((set: DvvSet, actor, i) => {
+    const version = { operation: `${(i * 7) % 10} ${i}` as OperationId, at: 0, value, checksum: 0 };
+    return update(set, [], String(actor) as Actor, version).set;
+  }, EMPTY);
+}
+
+test("a part has just over the given bytes, and its clock covers none of the other siblings", () => {
+  fc.assert(
+    fc.property(fc.array(fc.nat(3), { minLength: 1 }), fc.nat(10), (actors, bytes) => {
+      const whole = piled(actors, Uint8Array.of(1));
+      const part = partOf(whole, bytes);
+      expect(part.siblings).toHaveLength(Math.min(actors.length, bytes + 1));
+      expect(whole.siblings.filter(({ dots }) => covers(part.clock, dots[0]!))).toEqual(part.siblings);
+      expect(sync(part, whole)).toEqual(whole);
+    }),
+  );
+});
+
+test.each([
+  [4, 15, 15],
+  [4, 16, 9],
+  [5, 255, 255],
+  [5, 300, 129],
+])("protocol %i carries a key of %i MiB with %i siblings, and always its neighbours", (version, mib, carried) => {
+  const set = piled(new Array<number>(mib).fill(0), new Uint8Array(1_048_576));
+  const records = [
+    { key: "small" as Key, set: piled([0], new Uint8Array()) },
+    { key: "big" as Key, set },
+  ];
+  const notes: Note[] = [];
+  const page: FetchReply = { kind: "fetch-reply", request: 1, records, answered: 2 };
+  const sent = fitted({ note: (note) => notes.push(note) }, page, version);
+  expect(sent?.records.map((record) => record.set.siblings.length)).toEqual([1, carried]);
+  expect(notes).toEqual(carried === mib ? [] : [{ what: "many-siblings", key: "big", siblings: mib }]);
+});
