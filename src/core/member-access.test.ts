@@ -131,6 +131,31 @@ describe("what a guest's requests cost", () => {
     expect(guest.received("follow-page")).toMatchObject([{ records: [{ key: "p/ada" }] }]);
     expect(get()).toBe("failed");
   });
+
+  test("changes that are pushed to a guest have a rate of their own, and a later page has what was withheld", () => {
+    const { bench, a, guest } = classroom({ read: ["p/"], write: ["shared/"], limits: { requestsPerSecond: 5 } });
+    for (const prefix of ["p/", "p/a"]) guest.follow(prefix, false);
+    for (let i = 0; i < 8; i++) bench.put(a, `p/a${i}`, "x".repeat(400_000));
+    expect(guest.received("follow-news")).toHaveLength(4);
+    expect(guest.put("shared/k")).toBe("put");
+    expect(guest.follow("p/a7")?.records).toHaveLength(1);
+  });
+
+  test("a list that is abandoned after its first page costs all that the member has gathered for it", () => {
+    const { bench, a, guest } = classroom({ read: ["p/"], limits: { requestsPerSecond: 10 } });
+    for (let i = 0; i < 16; i++) bench.put(a, `p/${i}`, "x".repeat(600_000));
+    expect(guest.follow("p/", false, 1)?.next).toBeDefined();
+    guest.send({ kind: "follow-end", id: 1 });
+    bench.run(3_000);
+    expect(guest.follow("p/1")?.outcome).toBe("refused");
+  });
+
+  test("a list costs its keys, even if their values are empty", () => {
+    const { bench, a, guest } = classroom({ read: ["p/"], limits: { requestsPerSecond: 1 } });
+    for (let i = 0; i < 500; i++) bench.put(a, `p/${hex(i, 1_000)}`, "");
+    expect(guest.follow("p/", false)?.records).toHaveLength(500);
+    expect(guest.follow("p/", false)?.outcome).toBe("refused");
+  });
 });
 
 describe("what a guest claims", () => {

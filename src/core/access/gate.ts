@@ -10,7 +10,16 @@ import { refusalOf } from "../load/refusals.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Millis, NodeId } from "../protocol/identifiers.ts";
-import type { ChannelMessage, FollowRequest, Message, Ping, Pong, Probe, ViewRequest } from "../protocol/message.ts";
+import type {
+  ChannelMessage,
+  FollowNews,
+  FollowRequest,
+  Message,
+  Ping,
+  Pong,
+  Probe,
+  ViewRequest,
+} from "../protocol/message.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { GuestFollows } from "./guest-follows.ts";
@@ -21,12 +30,14 @@ import type { Guest, GuestSessions } from "./guest-sessions.ts";
 
 /** How long a request for a page of a list may wait for its person's debt to be paid. */
 const HELD_MS: Millis = 2_000;
+/** What a record takes in a message besides its key and values. */
+const RECORD_OVERHEAD_BYTES = 64;
 
 export interface GateParts {
   readonly detector: Pick<FailureDetector, "passes">;
   readonly sessions: Pick<GuestSessions, "admitted" | "sendStanding">;
   readonly requests: Pick<GuestRequests, "onRequest">;
-  readonly follows: Pick<GuestFollows, "onRequest" | "onRenew" | "onEnd">;
+  readonly follows: Pick<GuestFollows, "onRequest" | "onPage" | "onRenew" | "onEnd">;
   tables(): Tables | undefined;
   /** Handles the message like one from a light client. */
   pass(from: NodeId, message: ViewRequest | Probe | ChannelMessage): void;
@@ -92,10 +103,12 @@ export class Gate {
         // A reply does not name its key, so `guest-requests.ts` has made this check.
         return true;
       case "follow-news":
-        return rights.can("read", message.key);
+        // The guest learns of a withheld change when it renews its lease, and then reads the key's latest version.
+        return rights.can("read", message.key) && this.#budgetOf(guest!).tryPush(bytesOf(message));
       case "follow-page":
+        this.#parts.follows.onPage(to, message);
         this.#budgetOf(guest!).charge({
-          read: message.records.reduce((sum, { set }) => sum + recordBytes(set), 0),
+          read: message.records.reduce((sum, each) => sum + bytesOf(each), 0),
           written: 0,
         });
         return message.records.every(({ key }) => rights.can("read", key));
@@ -203,8 +216,9 @@ export class Gate {
 
   /** A long list is slowed down rather than refused, so that it still completes. */
   #onFollow(guest: Guest, asked: FollowRequest, until: Millis): void {
-    const readyAt = this.#budgetOf(guest).readyAt(false);
-    if (readyAt <= this.#env.now) this.#parts.follows.onRequest(guest, asked);
+    const budget = this.#budgetOf(guest);
+    const readyAt = budget.readyAt(false);
+    if (readyAt <= this.#env.now) this.#parts.follows.onRequest(guest, asked, budget);
     else if (readyAt <= until) this.#held.push({ node: guest.node, asked, until });
     else this.#throttle(guest.node, asked);
   }
@@ -226,6 +240,10 @@ export class Gate {
     const refusal = refusalOf(message, this.#env.ring?.digest ?? 0);
     if (refusal !== undefined) this.#env.send(node, refusal.message, refusal.lane);
   }
+}
+
+function bytesOf({ key, set }: Pick<FollowNews, "key" | "set">): number {
+  return RECORD_OVERHEAD_BYTES + key.length + recordBytes(set);
 }
 
 function costOf(message: Message): readonly [GuestWork, bytes: number] {

@@ -7,17 +7,20 @@
  */
 
 import { emptyPage } from "../follow/empty-page.ts";
-import type { FollowRelay } from "../follow/follow-relay.ts";
+import { type FollowRelay, heldBytes } from "../follow/follow-relay.ts";
 import { LEASE_MS, nameOf } from "../follow/followed.ts";
 import { windowOf } from "../follow/leases.ts";
 import type { Environment } from "../protocol/environment.ts";
-import type { Millis, NodeId } from "../protocol/identifiers.ts";
-import type { FollowRenew, FollowRequest, FollowedWindow } from "../protocol/message.ts";
+import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { FollowPage, FollowRenew, FollowRequest, FollowedWindow } from "../protocol/message.ts";
+import type { Budget } from "./guest-rates.ts";
 import type { Guest } from "./guest-sessions.ts";
 import { type Person, personIn } from "./person.ts";
 import type { Rights } from "./rights.ts";
 
 const MEMORY_FACTOR = 4;
+/** The relay goes on gathering a window after its lease has ended, so the window's size is taken this much later. */
+const ABANDONED_MS: Millis = 2_000;
 
 type Usage = ReturnType<FollowRelay["usageOf"]>;
 
@@ -25,6 +28,12 @@ interface Lease {
   readonly asked: FollowedWindow;
   endsAt: Millis;
   usage?: Usage;
+  /** The latest request for a page. */
+  request: RequestId;
+  /** Set if the window was gathered for this lease. The guest then also pays for what it leaves unread. */
+  readonly payer: Budget | undefined;
+  /** The size of the window at its first page, less the pages that were sent. */
+  unread?: number;
 }
 
 type Relay = Pick<FollowRelay, "onMessage" | "release" | "usageOf">;
@@ -37,6 +46,8 @@ export class GuestFollows {
   readonly #leases = new Map<NodeId, Map<number, Lease>>();
   /** Persons whose windows used too much memory, with the time until which they get no new lease. */
   readonly #barred = new Map<Person, Millis>();
+  /** Unpaid leases that have ended, oldest first. The rate of requests bounds their number. */
+  readonly #abandoned: Lease[] = [];
   #count = 0;
 
   constructor(env: Environment, relay: Relay, denied: (node: NodeId, asked: FollowRequest) => void) {
@@ -46,10 +57,10 @@ export class GuestFollows {
   }
 
   get memory(): unknown {
-    return [this.#leases, this.#barred];
+    return [this.#leases, this.#barred, this.#abandoned];
   }
 
-  onRequest({ node, rights }: Guest, asked: FollowRequest): void {
+  onRequest({ node, rights }: Guest, asked: FollowRequest, budget: Budget): void {
     if (asked.window === undefined || !mayFollow(rights, asked)) {
       this.#denied(node, asked);
       this.#env.send(node, emptyPage(asked, "refused"), "foreground");
@@ -65,11 +76,22 @@ export class GuestFollows {
         this.#env.send(node, { ...emptyPage(asked, "refused"), isFull: true }, "foreground");
         return;
       }
-      this.#leases.set(node, leases.set(id, { asked, endsAt: this.#env.now + LEASE_MS }));
+      const payer = this.#relay.usageOf(asked) === undefined ? budget : undefined;
+      this.#leases.set(node, leases.set(id, { asked, endsAt: this.#env.now + LEASE_MS, request: 0, payer }));
       this.#count++;
     }
+    const lease = this.#leases.get(node)!.get(id)!;
+    lease.request = asked.request;
     this.#relay.onMessage(node, asked);
-    this.#leases.get(node)!.get(id)!.usage = this.#relay.usageOf(asked);
+    lease.usage = this.#relay.usageOf(asked);
+  }
+
+  /** The page is being sent to the guest. */
+  onPage(node: NodeId, { request, outcome, records }: FollowPage): void {
+    const lease = [...(this.#leases.get(node)?.values() ?? [])].find((each) => each.request === request);
+    if (lease === undefined || outcome !== "page") return;
+    const unread = lease.unread ?? this.#relay.usageOf(lease.asked)?.bytes ?? 0;
+    lease.unread = records.reduce((left, { set }) => Math.max(0, left - heldBytes(set)), unread);
   }
 
   /**
@@ -90,6 +112,8 @@ export class GuestFollows {
     if (leases.size === 0) this.#leases.delete(node);
     this.#count--;
     this.#relay.release(node, lease.asked);
+    if (lease.payer !== undefined && lease.unread !== 0)
+      this.#abandoned.push({ ...lease, endsAt: this.#env.now + ABANDONED_MS });
   }
 
   /** `rights` is undefined if the guest has left or is no longer admitted. */
@@ -102,6 +126,10 @@ export class GuestFollows {
     for (const [node, leases] of this.#leases)
       for (const [id, { endsAt }] of leases) if (endsAt <= this.#env.now) this.onEnd(node, id);
     for (const [person, until] of this.#barred) if (until <= this.#env.now) this.#barred.delete(person);
+    while ((this.#abandoned[0]?.endsAt ?? Infinity) <= this.#env.now) {
+      const { payer, usage, unread } = this.#abandoned.shift()!;
+      payer!.charge({ read: unread ?? usage?.bytes ?? 0, written: 0 });
+    }
     this.#limitMemory();
   }
 

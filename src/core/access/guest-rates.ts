@@ -36,6 +36,11 @@ export interface Budget {
   /** When the person's debts are paid. Reads do not wait for the debts of writes. */
   readyAt(isWrite: boolean): Millis;
   charge(cost: Cost): void;
+  /**
+   * Charges a change that is pushed to a live query, unless earlier ones have left a debt. Pushes have a rate of their
+   * own, or a busy key would starve the person's requests.
+   */
+  tryPush(bytes: number): boolean;
 }
 
 export class GuestRates {
@@ -61,9 +66,10 @@ export class GuestRates {
   }
 
   budgetOf({ person, grant }: GuestPass, limits: RoleLimits, clock: { readonly now: Millis }): Budget {
-    const rates = { read: READ_BYTES_PER_REQUEST * limits.requestsPerSecond, written: limits.bytesPerSecond };
+    const readRate = READ_BYTES_PER_REQUEST * limits.requestsPerSecond;
+    const rates = { read: readRate, pushed: readRate, written: limits.bytesPerSecond };
     /** Returns how long the debt takes to pay. */
-    const take = (kind: keyof Cost, bytes: number): Millis => {
+    const take = (kind: keyof typeof rates, bytes: number): Millis => {
       const burst = Math.max(BURST_SECONDS * rates[kind], limits.valueBytes);
       const from = (who: string, factor: number, cost: number): Millis =>
         this.#bucket(`${who} ${kind}`, factor * rates[kind], factor * burst, clock.now).take(cost, clock.now);
@@ -75,6 +81,11 @@ export class GuestRates {
       charge({ read, written }) {
         take("read", read);
         take("written", written);
+      },
+      tryPush(bytes) {
+        const isPaid = take("pushed", 0) === 0;
+        if (isPaid) take("pushed", bytes);
+        return isPaid;
       },
     };
   }

@@ -42,7 +42,7 @@ export interface RoleLimits {
   readonly valueBytes: number;
   /**
    * The average rate of requests and, counted separately, of channel messages. The default is 50. A person may also
-   * read 64 KiB a second for each.
+   * read 64 KiB a second for each, and get as much again as changes of its live values and lists.
    */
   readonly requestsPerSecond: number;
   /** The average rate of bytes sent and, counted separately, of bytes that writes store. The default is 256 KiB. */

@@ -123,7 +123,7 @@ export class FollowRelay {
     const clients = new Set(relayed.hasAnswered ? [...relayed.leases.values()].map(({ node }) => node) : []);
     for (const { key, set } of records) {
       dropRecord(relayed, key);
-      relayed.bytes += RECORD_OVERHEAD_BYTES + recordBytes(set);
+      relayed.bytes += heldBytes(set);
       relayed.records.set(key, { set, position: (relayed.position = ++this.#position) });
       for (const node of clients) this.#node.tell(node, { kind: "follow-news", prefix: wanted.prefix, key, set });
     }
@@ -242,8 +242,11 @@ export class FollowRelay {
   }
 }
 
+/** The approximate size of a record in a window. */
+export const heldBytes = (set: DvvSet): number => RECORD_OVERHEAD_BYTES + recordBytes(set);
+
 function dropRecord(relayed: Relayed, key: Key): void {
   const known = relayed.records.get(key);
-  if (known !== undefined) relayed.bytes -= RECORD_OVERHEAD_BYTES + recordBytes(known.set);
+  if (known !== undefined) relayed.bytes -= heldBytes(known.set);
   relayed.records.delete(key);
 }

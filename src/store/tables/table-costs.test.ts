@@ -68,6 +68,8 @@ async function served(cluster: TableCluster, count: number, call: () => Promise<
 
 test.each<[string, (guest: Store) => Promise<unknown>]>([
   ["a small change", (guest) => pagesOf(guest).update({ id: 0 }, { add: { n: 1 } })],
+  ["a batch", (guest) => guest.batch([{ table: pagesOf(guest), update: { id: 0 }, change: { add: { n: 1 } } }])],
+  ["a check", (guest) => guest.transact([{ table: pagesOf(guest), check: { id: 0 }, if: "present" }])],
   ["a put whose condition fails", (guest) => pagesOf(guest).put({ id: 0 }, { if: "absent" })],
 ])("%s costs a guest the whole item, and delays neither its reads nor members", async (_, call) => {
   const { cluster, owner, guestWith } = await library(1, 240_000);
@@ -77,6 +79,13 @@ test.each<[string, (guest: Store) => Promise<unknown>]>([
   expect(await served(cluster, 20, () => call(owner))).toBe(20);
   await cluster.clock.pass(20_000);
   expect(await served(cluster, 150, () => stockOf(guest).put({ isbn: "a" }))).toBe(150);
+});
+
+test.each(["batch", "transact"] as const)("a %s across groups costs a guest its whole items", async (call) => {
+  const { cluster, guestWith } = await library(4, 240_000, { partitions: { splitAtBytes: 500_000 } });
+  const guest = await guestWith({ tables: { write: ["pages"] } });
+  const writes = IDS.slice(0, 4).map((id) => ({ table: pagesOf(guest), update: { id }, change: { add: { n: 1 } } }));
+  expect(await served(cluster, 18, () => guest[call](writes))).toBeLessThan(6);
 });
 
 test("a guest's large reads are limited, and a sequential reader is slowed but not refused", async () => {
