@@ -45,13 +45,16 @@ export function allows(terms: Terms, action: Action, target: string, bytes = 0):
   if (bytes > (limits?.valueBytes ?? 65_536)) return false;
   const changes = action === "write" || action === "send" || action === "write-table";
   const isIn = (name: string, ...lists: (readonly string[] | undefined)[]): boolean =>
-    /^[^$]/.test(name) && lists.some((list) => list?.some((pattern) => expressionOf(pattern, terms).test(name)));
+    /^[^$]/.test(name) &&
+    lists.some((list) => list?.some((pattern) => expressionOf(pattern.normalize(), terms).test(name.normalize())));
   const isGranted = (name: string, patterns: Role["tables"]): boolean =>
     isIn(name, patterns?.write, changes ? undefined : patterns?.read);
 
   if (action === "read-table" || action === "write-table")
     return isGranted(target, tables) || isGranted(target.split("/")[0]!, tables);
   if (action === "read" || action === "write") {
+    const [, bucket, file] = /^(.*?)\/\$chunks\/(.+)\/[\da-f]{32}\/\d+$/.exec(target) ?? [];
+    if (file !== undefined && !isGranted(`${bucket}/files/${file}`, { read, write })) return false;
     const [, document] = /^\$yjs\/"([^"]*)"\//.exec(target) ?? [];
     return document === undefined ? isGranted(target, { read, write }) : isGranted(document, documents);
   }

@@ -21,6 +21,7 @@ import { historyMutants } from "./history-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
+import { limitMutants } from "./limit-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
 import type { SeedsReport } from "./run-to-failure.ts";
@@ -54,6 +55,7 @@ export const mutants = [
   ...backupMutants,
   ...linkMutants,
   ...guestMutants,
+  ...limitMutants,
   ...splitMutants,
   ...combinedMutants,
   ...archiveMutants,

@@ -107,6 +107,8 @@ export class ScenarioChecks {
         return valuesOf(this.#clients.get(node, key, more));
       case "disk":
         return valuesOf(this.#recordOf(node, key));
+      case "siblings":
+        return this.#recordOf(node, key)?.siblings.length ?? 0;
       case "heard":
         return this.#cluster.heard.flatMap((one) => (one.node === node ? [one.text] : [])).join(" ") || "nothing";
       case "follows": {

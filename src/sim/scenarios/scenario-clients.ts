@@ -75,7 +75,8 @@ export class ScenarioClients {
         this.get(node, key, rest);
         continue;
       }
-      const bytes = value === undefined ? null : utf8Encode(times === 1 ? value : value.replace("#", String(i)));
+      const text = times === 1 ? value : value?.replace("#", String(i));
+      const bytes = text === undefined ? null : utf8Encode(text.padEnd(1_024 * (numbersOf(rest).get("kib") ?? 0)));
       this.sendRequest(node, rest.includes("later"), (done) => this.#write(node, key, bytes, rest, done));
     }
   }

@@ -196,7 +196,10 @@ export class ScenarioCluster {
   light([name = "", via, ...rest]: readonly string[], guest?: Pick<HostOptions, "id" | "pass">): void {
     if (!/^[a-z][a-z0-9]{0,15}$/.test(name) || this.nodes.has(name) || via !== "via")
       throw new ScenarioError(`cannot add light client "${name}": expected a valid, unused name followed by "via"`);
-    const config = { ...this.#config, linksMax: numbersOf(rest).get("links") ?? this.#config.linksMax };
+    const [linksMax = this.#config.linksMax, protocolMax = this.#config.protocolMax] = ["links", "protocol"].map(
+      (option) => numbersOf(rest).get(option),
+    );
+    const config = { ...this.#config, linksMax, protocolMax };
     const seeds = this.several(rest.filter((word) => !word.includes("=")));
     this.nodes.set(name, this.simulator.add({ name, id: idOf(name), config, seeds, light: true, ...guest }));
   }

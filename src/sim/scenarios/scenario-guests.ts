@@ -13,7 +13,7 @@ import { RawLinks } from "../guests/raw-links.ts";
 import { WALL_START } from "../world/host.ts";
 import type { ScenarioClients } from "./scenario-clients.ts";
 import type { ScenarioCluster } from "./scenario-cluster.ts";
-import { ScenarioError, duration, idOf } from "./scenario-words.ts";
+import { ScenarioError, duration, idOf, numbersOf } from "./scenario-words.ts";
 
 export class ScenarioGuests {
   readonly #cluster: ScenarioCluster;
@@ -61,8 +61,10 @@ export class ScenarioGuests {
   }
 
   #setRole(member: string, [name = "", ...rest]: readonly string[]): void {
-    const [read, write] = ["read", "write"].map((right) => optionIn(rest, right)?.split(","));
-    this.#change(member, { kind: "set-role", name, role: { read, write } });
+    const [read, write, tables] = ["read", "write", "tables"].map((right) => optionIn(rest, right)?.split(","));
+    const [requestsPerSecond, bytesPerSecond] = ["requests", "bytes"].map((limit) => numbersOf(rest).get(limit));
+    const role = { read, write, tables: { write: tables }, limits: { requestsPerSecond, bytesPerSecond } };
+    this.#change(member, { kind: "set-role", name, role });
   }
 
   #revoke(member: string, [what, name = "", how]: readonly string[]): void {

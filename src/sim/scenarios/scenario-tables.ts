@@ -4,6 +4,7 @@
  */
 
 import { Prng } from "../../base/prng.ts";
+import { operationPrefix, personIn } from "../../core/access/person.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { TYPED, tablePrefix } from "../../core/tables/address.ts";
 import { DISK_PREFIX } from "../../core/tables/table-disk.ts";
@@ -262,12 +263,14 @@ export class ScenarioTables {
       const what = verb === "put" ? { item: { ...key, ...set } } : { item: key, change: { set, add } };
       return { table, kind: verb === "batch" ? "update" : verb, ...what, condition: tests };
     });
-    this.#sendRequest(node, { kind: verb === "batch" ? verb : "write", writes, ...this.#operationFor(all) }, all);
+    this.#sendRequest(node, { kind: verb === "batch" ? verb : "write", writes, ...this.#operationFor(all, node) }, all);
   }
 
-  #operationFor(words: readonly string[]): { readonly operation: string; readonly since: number } {
+  #operationFor(words: readonly string[], by = ""): { readonly operation: string; readonly since: number } {
     const name = words.find((word) => word.startsWith("op="));
-    const operation = this.#operations.get(name ?? "") ?? { operation: this.#prng.hex(16), since: this.#committed };
+    const prefix = operationPrefix(personIn(by) ?? "");
+    const fresh = () => ({ operation: prefix + this.#prng.hex(16).slice(prefix.length), since: this.#committed });
+    const operation = this.#operations.get(name ?? "") ?? fresh();
     if (name !== undefined) this.#operations.set(name, operation);
     return operation;
   }

@@ -164,11 +164,11 @@ export class Host {
     return WALL_START + Math.floor(this.#world.queue.now * this.#wallRate) + this.wallSkewMs;
   }
 
-  /** What peers learn in the handshake: a guest's pass, or the protocol range of an older build. */
+  /** What peers learn in the handshake: a guest's pass, and the protocol range of an older build. */
   get greeting(): { readonly protocol?: ProtocolRange; readonly guest?: GuestPass } {
-    if (this.#options.pass !== undefined) return { guest: this.#options.pass() };
+    const guest = this.#options.pass === undefined ? {} : { guest: this.#options.pass() };
     const { protocolMax } = this.#options.config;
-    return protocolMax < PROTOCOL_VERSION ? { protocol: { min: PROTOCOL_MIN, max: protocolMax } } : {};
+    return protocolMax < PROTOCOL_VERSION ? { ...guest, protocol: { min: PROTOCOL_MIN, max: protocolMax } } : guest;
   }
 
   inspect(): NodeView | undefined {
