@@ -7,12 +7,13 @@
  */
 
 import { emptyPage } from "../follow/empty-page.ts";
-import { type FollowRelay, heldBytes } from "../follow/follow-relay.ts";
+import type { FollowRelay } from "../follow/follow-relay.ts";
 import { LEASE_MS, nameOf } from "../follow/followed.ts";
 import { windowOf } from "../follow/leases.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { FollowPage, FollowRenew, FollowRequest, FollowedWindow } from "../protocol/message.ts";
+import { heldBytes } from "../replica/record-size.ts";
 import type { Budget } from "./guest-rates.ts";
 import type { Guest } from "./guest-sessions.ts";
 import { type Person, personIn } from "./person.ts";

@@ -21,10 +21,9 @@ import { partitionsOf } from "./follow-sources.ts";
 import { type Followed, LEASE_MS, RENEWED_MAX, type WantedKeys, isBeyond, nameOf } from "./followed.ts";
 import type { Follower } from "./follower.ts";
 import { leaseName, windowOf } from "./leases.ts";
-import { recordBytes } from "../replica/record-size.ts";
+import { heldBytes, recordBytes } from "../replica/record-size.ts";
 
 const RELAYED_FACTOR = 4;
-const RECORD_OVERHEAD_BYTES = 400;
 const WAITING_MAX = 256;
 const RECORDS_PER_PAGE_MAX = 1_024;
 
@@ -241,9 +240,6 @@ export class FollowRelay {
     };
   }
 }
-
-/** The approximate size of a record in a window. */
-export const heldBytes = (set: DvvSet): number => RECORD_OVERHEAD_BYTES + recordBytes(set);
 
 function dropRecord(relayed: Relayed, key: Key): void {
   const known = relayed.records.get(key);
