@@ -5,7 +5,8 @@
  */
 
 import { type IDBPDatabase, deleteDB, openDB } from "idb";
-import type { DeviceDisk, DeviceEntry, DeviceListener } from "../driver/device-disk.ts";
+import { BLOB, type DeviceDisk, type DeviceEntry, type DeviceListener } from "../driver/device-disk.ts";
+import { forgetBlobs, readBlob, writeBlob } from "./device-blobs.ts";
 
 /** For lazy chunks, which must not import a package that the page has loaded at startup. */
 export { openDB };
@@ -33,6 +34,7 @@ export class DeviceDatabase implements DeviceDisk {
   }
 
   read(prefix: string): Promise<DeviceEntry[]> {
+    if (prefix.endsWith(BLOB)) return readBlob(this.#name, prefix).then((blob) => (blob ? [[prefix, blob]] : []));
     return this.#use(async (database) => {
       const { store } = database.transaction(STORE);
       const range = IDBKeyRange.bound(prefix, `${prefix}\uffff\uffff`);
@@ -42,6 +44,14 @@ export class DeviceDatabase implements DeviceDisk {
   }
 
   write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void> {
+    const isBlob = ([name]: DeviceEntry): boolean => name.endsWith(BLOB);
+    if (this.#isClosed || !entries.some(isBlob)) return this.#transact(entries, isStrict);
+    const blobs = entries.filter(isBlob).map(([name, blob]) => writeBlob(this.#name, name, blob as Blob | undefined));
+    const others = entries.filter((entry) => !isBlob(entry));
+    return Promise.all([this.#transact(others, isStrict), ...blobs]).then(() => undefined);
+  }
+
+  #transact(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void> {
     return this.#use(async (database) => {
       const transaction = database.transaction(STORE, "readwrite", { durability: isStrict ? "strict" : "relaxed" });
       const { store } = transaction;
@@ -100,8 +110,9 @@ export class DeviceDatabase implements DeviceDisk {
 }
 
 /** Deletes the cache and the outbox. Open tabs close their connections; a frozen tab only delays the deletion. */
-export function forgetDevice(cluster: string, person?: string): Promise<void> {
-  return new Promise((resolve, reject) => {
+export async function forgetDevice(cluster: string, person?: string): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
     deleteDB(nameOf(cluster, person), { blocked: () => resolve() }).then(resolve, reject);
   });
+  await forgetBlobs(nameOf(cluster, person));
 }

@@ -8,6 +8,12 @@ import { StorageError } from "../base/errors.ts";
 /** A name and its plain data. In a write, undefined deletes the name. */
 export type DeviceEntry = readonly [name: string, value: unknown];
 
+/**
+ * The value of a name that ends with this is a Blob. It is read only by its full name, and its write is neither atomic
+ * nor ordered with those of other names.
+ */
+export const BLOB = "\0blob";
+
 export interface DeviceListener {
   /** Another tab has announced these changes. */
   changed(entries: readonly DeviceEntry[]): void;

@@ -31,6 +31,12 @@ export function onDemand<Module>(what: string, load: () => Promise<Module>): () 
   };
 }
 
+/** Makes virtual test clocks wait for other work that takes real time, as they do for a load. */
+export function inRealTime<Result>(work: Promise<Result>): Promise<Result> {
+  inFlight.add(work);
+  return work.finally(() => inFlight.delete(work));
+}
+
 /**
  * Resolves when the current loads finish; undefined if there are none. Virtual test clocks use this, because they must
  * not advance while code loads in real time.

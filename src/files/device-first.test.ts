@@ -162,6 +162,72 @@ test("a small file is listed at once, and survives a reload as soon as its Blob 
   await expectFile(at(0).get("x"), NEW);
 });
 
+describe("a put whose page closes while it reads the Blob", () => {
+  const unreadable = (source: Blob) => {
+    const blob = source.slice();
+    vi.spyOn(blob, "slice").mockReturnValue({ arrayBuffer: () => new Promise(ignore) } as Blob);
+    return blob;
+  };
+  const savedBlobs = async () =>
+    (await diskOf(cluster.stores[WRITER]!).read(UNLISTED)).filter(([, value]) => value instanceof Blob);
+
+  test.each(KINDS)("is shown, counted once and sent by the next visit of a %s", async (kind) => {
+    await open(kind);
+    await at(WRITER).put("x", OLD);
+    await goOffline();
+    const shown = at(WRITER).live("x");
+    shown.subscribe(ignore);
+    const before = unspread();
+    at(WRITER).put("x", unreadable(LONG)).catch(ignore);
+    await cluster.pass(200);
+    expect([shown.current, unspread() - before]).toMatchObject([{ size: LONG.size, conflict: false, local: true }, 1]);
+    await cluster.restart(WRITER);
+    if (kind === "guest") await expectFile(at(WRITER).get("x"), LONG);
+    await goOnline();
+    expect(unspread()).toBe(0);
+    expect(await at(0).versions("x")).toHaveLength(1);
+    await expectFile(at(0).get("x"), LONG);
+    expect(await savedBlobs()).toEqual([]);
+    await at(0).delete("x");
+    expect(await at(0).collect(NOW)).toMatchObject({ collected: 2, undecided: 0 });
+  });
+
+  test("is reported if the Blob has not reached the disk, and keeps the unsent file before it", async () => {
+    await open("light client");
+    await goOffline();
+    await at(WRITER).put("x", OLD);
+    at(WRITER).put("x", unreadable(LONG)).catch(ignore);
+    await cluster.pass(200);
+    await diskOf(cluster.stores[WRITER]!).write([[(await savedBlobs())[0]![0], undefined]], false);
+    const reported: unknown[] = [];
+    const again = await cluster.restart(WRITER);
+    again.on("undeliverable", ({ key }) => reported.push(key));
+    await goOnline();
+    expect([reported, unspread()]).toEqual([["photos/files/x"], 0]);
+    await expectFile(at(0).get("x"), OLD);
+  });
+
+  test("is not sent if it was cancelled", async () => {
+    await open("light client");
+    const cancel = new AbortController();
+    at(WRITER).put("x", unreadable(LONG), { signal: cancel.signal }).catch(ignore);
+    await cluster.pass(200);
+    cancel.abort();
+    await cluster.restart(WRITER);
+    await cluster.pass(10_000);
+    expect([await at(0).list(), unspread()]).toEqual([[], 0]);
+  });
+
+  test("leaves no plaintext of a sealed file, and has not listed it", async () => {
+    await open("light client", { seal: newSealKey() });
+    const shown = at(WRITER).live("x");
+    shown.subscribe(ignore);
+    at(WRITER).put("x", unreadable(LONG)).catch(ignore);
+    await cluster.pass(200);
+    expect([await savedBlobs(), shown.current, unspread()]).toEqual([[], undefined, 1]);
+  });
+});
+
 test("a put is saved at once after the delete of a name that the device has never seen", async () => {
   await open("light client");
   await at(0).put("x", OLD);

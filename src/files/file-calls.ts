@@ -47,6 +47,7 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
   /** Downloads a version, or takes it from the device. */
   const read = async (name: string, manifest: Manifest, options: TransferOptions) => {
     const copy = new LocalChunks(bucket, await bucket.cipher(), { ...manifest, name });
+    if (manifest.digest === "") return [await copy.uncut()];
     return download(bucket, chunks, name, manifest, options, copy).catch(async (error: unknown) => {
       // A chunk can match its own hash and yet belong to another file. A restore must be able to repair that.
       if (codeOf(error) === "corrupt-chunk") await copy.drop();
@@ -88,7 +89,8 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
           void dropCopies(bucket, name, (id) => !current.versions.some(({ manifest }) => needs(manifest, id)));
         if (infos[at] === undefined) return undefined;
         const { manifest } = current.versions[at]!;
-        if (failed !== undefined && (failed.version === manifest.id || restarts > RESTARTS_MAX)) {
+        const version = manifest.id + manifest.digest;
+        if (failed !== undefined && (failed.version === version || restarts > RESTARTS_MAX)) {
           for (const earlier of options.version === undefined ? earlierOf(manifest) : []) {
             const info = infoOf(name, earlier, { conflict: infos[at].conflict, local: current.local });
             const file = await fileOf(info, earlier, options).catch(unlessMissing);
@@ -100,7 +102,7 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
           return await fileOf(infos[at], manifest, options);
         } catch (error) {
           unlessMissing(error);
-          failed = { version: manifest.id, error };
+          failed = { version, error };
         }
       }
     },

@@ -7,7 +7,7 @@
 
 import type { Context } from "../api.ts";
 import { withoutDeadline } from "../core/replica/deadline.ts";
-import { type Clock, type DvvSet, EMPTY, descends, joinClocks, sync } from "../core/replica/dvvset.ts";
+import { type Clock, type Dot, type DvvSet, EMPTY, descends, joinClocks, sync } from "../core/replica/dvvset.ts";
 import type { FileSending } from "../offline/file-sending.ts";
 import { CLEARS_NOTHING, released } from "../offline/outbox-row.ts";
 import { fastForward } from "../store/fast-forward.ts";
@@ -24,8 +24,10 @@ import { FileUpload, type UploadParts } from "./upload.ts";
 
 /** The errors with which the device declines a file. */
 const NO_ROOM = new Set<unknown>(["storage", "outbox-full", "file-too-large"]);
-/** Up to this size, a put lists the file at once, and hands it to the disk as soon as it has read the Blob. */
+/** Up to this size, a file is listed at once even if its Blob cannot be saved, and needs no wait for the disk. */
 const SMALL_BYTES = 2 ** 20;
+/** The Blobs that are copied to the disk at one time. The device would have no room for the chunks of more. */
+const UNCUT_BYTES_MAX = 256 * 2 ** 20;
 
 /** What a write starts from. */
 interface Start {
@@ -38,7 +40,8 @@ interface Start {
 
 interface Put extends Turn, TransferOptions {
   readonly source: ChunkSource;
-  readonly type: string;
+  readonly blob: Blob;
+  readonly at: number;
   /** Whether the call itself counts in `unspread`. */
   readonly count: (isCounted: boolean) => void;
 }
@@ -60,6 +63,7 @@ export class FileWrites {
   readonly #previews = new Map<string, Promise<void>>();
   /** The ids of the published uploads whose chunks only this member's node has. */
   readonly #unsent = new Set<string>();
+  #uncutBytes = 0;
 
   constructor(parts: UploadParts) {
     this.#parts = parts;
@@ -75,7 +79,7 @@ export class FileWrites {
     const bucket = this.#bucket;
     return this.#counted(name, options.signal, async (turn, count) => {
       const source = new ChunkSource(bucket, name, blob, options);
-      const put = { ...options, ...turn, source, type: blob.type, count };
+      const put = { ...options, ...turn, source, blob, at: Math.round(bucket.host.wall()), count };
       const queued = this.#isServed(name) ? await this.#putQueued(put) : undefined;
       const { manifest, replaced, ...outcome } = queued ?? (await this.#putDirectly(put));
       source.report(blob.size);
@@ -198,28 +202,29 @@ export class FileWrites {
     const local = new LocalChunks(bucket, start.cipher, named);
     const delivery = bucket.host.files();
     let isSaved = false;
-    const unhashed = this.#manifestOf(put, { ...named, digest: "" }, true);
-    const value = start.cipher.seal(local.file.key, MANIFEST.encode(unhashed));
-    const hide = size <= SMALL_BYTES ? this.#preview(name, value) : undefined;
+    const unhashed = { ...named, digest: "" };
+    const plain = MANIFEST.encode(this.#manifestOf(put, unhashed, true));
+    const value = start.cipher.seal(local.file.key, plain);
+    // A Blob is plaintext, which must not reach the disk for a sealed bucket.
+    const isUncut = resumed === undefined && value === plain && this.#maySaveUncut(put.blob);
+    const hide = isUncut || size <= SMALL_BYTES ? this.#preview(name, value) : undefined;
     try {
       return await delivery.sending(local.file, async (sending) => {
-        const small: Bytes[] = [];
-        const save = async (index: number, chunk: Bytes) =>
-          size <= SMALL_BYTES ? void (small[index] = chunk) : local.save(index, chunk);
-        if (resumed === undefined && size > SMALL_BYTES) await local.admit();
-        const content = resumed ?? (await source.hash(save));
-        // The disk completes its writes in order, even if the page closes. So the manifest need not wait for these.
-        const writing = Promise.all([...small.map((chunk, index) => local.write(index, chunk)), local.admit()]);
-        writing.catch(() => undefined);
-        const upload = { ...named, ...contentOf(content) };
-        const send = await this.#save(
-          put,
-          start,
-          sending,
-          upload,
-          resumed === undefined ? "queued" : "resumed",
-          writing,
-        );
+        const saveChunks = async () => {
+          const small: Bytes[] = [];
+          const save = async (index: number, chunk: Bytes) =>
+            size <= SMALL_BYTES ? void (small[index] = chunk) : local.save(index, chunk);
+          if (resumed === undefined && size > SMALL_BYTES) await local.admit();
+          const content = resumed ?? (await source.hash(save));
+          // The disk completes its writes in order, even if the page closes. So the manifest need not wait for these.
+          const writing = Promise.all([...small.map((chunk, index) => local.write(index, chunk)), local.admit()]);
+          writing.catch(() => undefined);
+          const upload = { ...named, ...contentOf(content) };
+          return this.#save(put, start, sending, upload, resumed === undefined ? "queued" : "resumed", writing);
+        };
+        const recordOf = (dot: Dot) => this.#parts.records.queued(unhashed, dot, start.cipher);
+        if (isUncut) sending.saveUncut(put.blob, value, start.known.clock, recordOf);
+        const send = await (isUncut ? this.#whileUncut(put, sending, saveChunks) : saveChunks());
         isSaved = true;
         hide?.();
         return send();
@@ -235,6 +240,36 @@ export class FileWrites {
           ({ manifest }) => manifest.id === named.id,
         );
       if (!(await isCurrent().catch(() => false))) await local.drop();
+    }
+  }
+
+  /** Only a secure context can keep a Blob, or finish its put. */
+  #maySaveUncut(blob: Blob): boolean {
+    const isNative = /^\[object (Blob|File)\]$/.test(Object.prototype.toString.call(blob));
+    const isSecure = (globalThis.crypto as Partial<Crypto> | undefined)?.subtle !== undefined;
+    const fits = blob.size > 0 && this.#uncutBytes + blob.size <= UNCUT_BYTES_MAX;
+    return isNative && isSecure && fits;
+  }
+
+  /** Runs `saveChunks`, while the file's uncut entry counts for the call. Withdraws that entry if the call fails. */
+  async #whileUncut<Result>(put: Put, sending: FileSending, saveChunks: () => Promise<Result>): Promise<Result> {
+    const delivery = this.#bucket.host.files();
+    const withdraw = (): void => void sending.withdrawUncut();
+    this.#uncutBytes += put.blob.size;
+    put.count(false);
+    put.signal?.addEventListener("abort", withdraw);
+    try {
+      put.signal?.throwIfAborted();
+      return await saveChunks();
+    } catch (error) {
+      if (!delivery.device.isOpen) delivery.assertOpen();
+      put.count(true);
+      await sending.withdrawUncut();
+      throw error;
+    } finally {
+      this.#uncutBytes -= put.blob.size;
+      put.signal?.removeEventListener("abort", withdraw);
+      void sending.dropBlob();
     }
   }
 
@@ -324,7 +359,7 @@ export class FileWrites {
     };
   }
 
-  /** Lists a file that is not in the outbox yet, until the result is called. */
+  /** Lists a file whose chunks are not saved yet, until the result is called. */
   #preview(name: string, manifest: Uint8Array): () => void {
     const hide = this.#bucket.host.preview(this.#bucket.keyOf(name), manifest);
     let end = hide;
@@ -393,8 +428,8 @@ export class FileWrites {
     if (refusal !== undefined) throw refusal;
   }
 
-  #manifestOf({ type }: Put, upload: Upload, offline: boolean): Manifest {
-    return { format: 1, ...contentOf(upload), id: upload.id, type, at: Math.round(this.#bucket.host.wall()), offline };
+  #manifestOf({ blob, at }: Put, upload: Upload, offline: boolean): Manifest {
+    return { format: 1, ...contentOf(upload), id: upload.id, type: blob.type, at, offline };
   }
 
   #writeManifest(name: string, manifest: Manifest | null, context: Context | undefined) {

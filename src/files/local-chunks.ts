@@ -4,8 +4,11 @@ import { StorageError } from "../base/errors.ts";
 import type { DeviceFile, DeviceFiles } from "../offline/device-files.ts";
 import { type Bytes, type Upload, isIntact, keyOf } from "./chunks.ts";
 import type { Cipher, FileBucket } from "./file-bucket.ts";
-import { FileTooLargeError } from "./file-errors.ts";
+import { FileTooLargeError, MissingChunkError } from "./file-errors.ts";
 import { chunkCount } from "./formats.ts";
+
+/** How long to wait for a Blob that is on its way to the disk, or for the entry that has replaced it. */
+const UNCUT_MS = 5_000;
 
 type Named = Omit<Upload, "digest">;
 
@@ -54,6 +57,20 @@ export class LocalChunks {
     } catch {
       return undefined;
     }
+  }
+
+  /** The Blob of a file that another tab, or an earlier visit, has not cut into chunks yet. */
+  async uncut(): Promise<Blob> {
+    const [bucket, { key, prefix }] = [this.#bucket, this.file];
+    const { outbox } = bucket.host.files().device;
+    const isUncut = () => outbox.rowsOf(key).some(({ file }) => file?.prefix === prefix && file.isUncut);
+    for (const endsAt = bucket.host.now() + UNCUT_MS; isUncut() && bucket.host.now() < endsAt;) {
+      const blob = await this.#files.blobOf(this.file).catch(() => undefined);
+      if (blob !== undefined) return blob;
+      if (bucket.host.over.aborted) break;
+      await bucket.pause(UNCUT_MS / 100);
+    }
+    throw new MissingChunkError(this.#name, 0);
   }
 
   /** Never rejects. */

@@ -7,7 +7,7 @@
  */
 
 import type { Actor, Key, Millis, NodeId, OperationId } from "../core/protocol/identifiers.ts";
-import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
+import { BLOB, type DeviceDisk, type DeviceEntry } from "../driver/device-disk.ts";
 
 const FILES_MAX = 1_000;
 const FILES_BYTES_MAX = 256 * 2 ** 20;
@@ -31,6 +31,8 @@ export interface DeviceFile {
   readonly prefix: string;
   readonly count: number;
   readonly size: number;
+  /** Set in an outbox entry while the device has only the file's Blob; see `file-cutting.ts`. */
+  readonly isUncut?: true;
 }
 
 /** The state of an unsent file's delivery; see `file-sending.ts`. */
@@ -50,6 +52,7 @@ export interface Progress {
 type Saved = DeviceFile & { readonly usedAt: Millis };
 
 const nameOf = (kind: string, { prefix }: DeviceFile, index: number | "" = ""): string => `${kind}${prefix}${index}\0`;
+const blobNameOf = ({ prefix }: DeviceFile): string => CHUNK + prefix + BLOB;
 
 export class DeviceFiles {
   readonly #wall: () => Millis;
@@ -125,6 +128,20 @@ export class DeviceFiles {
     return this.#read(nameOf(CHUNK, file, index));
   }
 
+  /**
+   * Hands a file's Blob to the disk in this task, or deletes it. Never rejects, because the Blob is needed only if the
+   * page closes before it has saved the chunks.
+   */
+  async setBlob(file: DeviceFile, blob: Blob | undefined): Promise<void> {
+    const entries = [[blobNameOf(file), blob] as const, ...(blob ? [this.#entryOf(file)] : [])];
+    await this.#disk?.write(entries, false).catch(() => undefined);
+  }
+
+  async blobOf(file: DeviceFile): Promise<Blob | undefined> {
+    const blob = await this.#read<Blob>(blobNameOf(file));
+    return blob?.size === file.size ? blob : undefined;
+  }
+
   /** Marks a file as recently used. Never rejects. */
   async touch(file: DeviceFile): Promise<void> {
     await this.#disk?.write([this.#entryOf(file)], false).catch(() => undefined);
@@ -178,7 +195,7 @@ export class DeviceFiles {
 
 function namesOf(file: DeviceFile): string[] {
   const chunks = Array.from({ length: file.count }, (_, index) => nameOf(CHUNK, file, index));
-  return [nameOf(FILE, file), nameOf(PROGRESS, file), ...chunks];
+  return [nameOf(FILE, file), nameOf(PROGRESS, file), blobNameOf(file), ...chunks];
 }
 
 function deletionsOf(file: DeviceFile): DeviceEntry[] {

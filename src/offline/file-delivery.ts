@@ -194,6 +194,7 @@ export class FileDelivery {
     const { prefix } = row.file!;
     if (this.#claims.has(prefix) || this.#resuming.has(prefix)) return false;
     if ((this.#retryAt.get(row) ?? 0) > this.#host.now()) return false;
+    if (row.file!.isUncut) return true;
     return this.#writersNow(row.key) !== undefined && (this.#host.guest()?.outbox.deferralOf(row) ?? 0) <= 0;
   }
 

@@ -10,10 +10,12 @@ import { OverloadedError, StorageError } from "../base/errors.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, covers, descends } from "../core/replica/dvvset.ts";
+import { inRealTime } from "../driver/on-demand.ts";
 import { isAbsence, pause } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import { type DeviceFile, LEASE_MS, type Progress } from "./device-files.ts";
 import type { Device } from "./device.ts";
+import { cutFile } from "./file-cutting.ts";
 import { type Row, dotOf, widened } from "./outbox-row.ts";
 
 const CHUNKS_IN_FLIGHT = 4;
@@ -49,6 +51,7 @@ export class FileSending {
   #progress: Progress;
   #cancelRenewal = (): void => undefined;
   #hasFailed = false;
+  #uncut: { readonly row: Row; readonly saving: Promise<void> } | undefined;
 
   constructor(host: SendingHost, device: Device, file: DeviceFile, progress: Progress | undefined) {
     this.file = file;
@@ -90,11 +93,31 @@ export class FileSending {
     return this.#progress.sent;
   }
 
+  /**
+   * Hands the Blob and a manifest without a digest to the disk, so that another tab can finish the put. The entry
+   * displaces no earlier one yet, because the Blob may not arrive.
+   */
+  saveUncut(blob: Blob, value: Uint8Array, seen: Clock, recordOf: (dot: Dot) => UploadRecord): void {
+    const { prefix, count, size } = this.file;
+    const blank = this.#rowOf(value, seen);
+    const row: Row = { ...blank, file: { prefix, count, size, record: recordOf(dotOf(blank)), isUncut: true } };
+    this.#uncut = { row, saving: this.#device.files.setBlob(this.file, blob) };
+    this.#device.outbox.amend(row, row);
+  }
+
+  /** Takes back `saveUncut`, unless `save` has followed. A closed store leaves the file to the next visit. */
+  async withdrawUncut(): Promise<void> {
+    if (this.#uncut === undefined || this.entry?.file!.isUncut !== true || !this.#device.isOpen) return;
+    await this.withdraw([]);
+  }
+
   /** Saves the manifest in the outbox, in place of the versions and entries that `seen` covers. */
   async save(value: Uint8Array, seen: Clock, recordOf: (dot: Dot) => UploadRecord): Promise<void> {
     const { prefix, count, size } = this.file;
-    const row = this.#rowOf(value, seen);
-    const record = this.entry?.file!.record ?? recordOf(dotOf(row));
+    const uncut = this.#uncut?.row;
+    // An uncut entry is never sent, so its dot can take the complete manifest.
+    const row = uncut ? { ...uncut, write: { ...uncut.write!, value } } : this.#rowOf(value, seen);
+    const record = (uncut ? undefined : this.entry?.file!.record) ?? recordOf(dotOf(row));
     await this.#device.outbox.queue({ ...row, file: { prefix, count, size, record } }, false);
   }
 
@@ -116,6 +139,7 @@ export class FileSending {
 
   /** Sends the record and the remaining chunks. Returns whether all of them have reached their quorum. */
   async sendChunks(onSent: (chunks: number) => void, signal?: AbortSignal): Promise<boolean> {
+    if (this.#row?.file!.isUncut) await this.#cut(this.#row);
     const record = this.#row?.file!.record;
     if (this.#progress.isComplete) return this.#progress.reached;
     await this.#sendAll(record, onSent, signal);
@@ -152,6 +176,29 @@ export class FileSending {
     const { files } = this.#device;
     const isUnsent = this.#device.hasEntryFor(this.file);
     await files.setProgress(this.file, isUnsent ? { ...this.#progress, claim: undefined } : undefined);
+  }
+
+  /** Deletes the Blob of `saveUncut`, unless its entry still needs it. */
+  async dropBlob(): Promise<void> {
+    await this.#uncut?.saving;
+    if (this.entry?.file!.isUncut !== true) await this.#device.files.setBlob(this.file, undefined);
+  }
+
+  async #cut(uncut: Row): Promise<void> {
+    const { files, outbox } = this.#device;
+    const row = await inRealTime(cutFile(files, this.file, uncut));
+    // Another tab may have finished the entry, and deleted the Blob.
+    await this.#device.refresh(this.file.key);
+    if (this.#row !== uncut || this.#ended.signal.aborted) throw PAUSED;
+    if (row === undefined) {
+      await this.withdraw([]);
+      throw new StorageError(
+        `The page closed before this device had saved the file ${JSON.stringify(this.file.key)}. Its name keeps its ` +
+          "earlier content. Put the file again.",
+      );
+    }
+    await outbox.queue(row, false);
+    await files.setBlob(this.file, undefined);
   }
 
   #rowOf(value: Uint8Array, context: Clock): Row {

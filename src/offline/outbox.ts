@@ -331,6 +331,7 @@ function isSame(a: Row | undefined, b: Row | undefined): boolean {
     fields.every((field) => a[field] === b[field]) &&
     a.refusal?.message === b.refusal?.message &&
     a.write?.actor === b.write?.actor &&
+    a.file?.isUncut === b.file?.isUncut &&
     clocksEqual(a.clock, b.clock)
   );
 }
