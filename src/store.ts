@@ -81,6 +81,7 @@ import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "./core/statist
 import { FUNCTION, OBJECT, parseArgument, rejectOptions, parseOptions } from "./driver/arguments.ts";
 import { Driver } from "./driver/driver.ts";
 import { FreezableInput } from "./driver/freezable-input.ts";
+import { reworded } from "./driver/guest-errors.ts";
 import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum, parseKey, parseOperation, parseValue } from "./driver/request.ts";
 import { loadedWithin, timeLeft } from "./driver/time-limit.ts";
@@ -304,7 +305,7 @@ export class TabringStore implements Store {
   ): Bucket<Output, Input> {
     const make = (given?: object, validator?: Validator) => {
       const bucket = makeBucket(this.#buckets, name, given, validator);
-      return this.#parts.guest?.doubt?.guard(bucket, !("codec" in { ...given })) ?? bucket;
+      return this.#parts.guest?.guard(bucket, !("codec" in { ...given })) ?? bucket;
     };
     const open = (given: object, validator: Validator | undefined = validatorIn(given, this.#onNewerValue)) =>
       make(given, validator);
@@ -530,8 +531,7 @@ export class TabringStore implements Store {
       if (guest?.ended) throw guest.ended;
       const isAwaitingLink = !linkTimeout.signal.aborted;
       if (state === "starting" || state === "waiting") {
-        if (giveUpTimeout.signal.aborted)
-          throw guest?.verdict ?? this.#refusals.lastVerdict ?? new NobodyThereError(this.#refusals.whyNobody);
+        if (giveUpTimeout.signal.aborted) throw guest?.verdict ?? this.#refusals.lastVerdict ?? this.#nobodyThere();
         // Until the link timeout, ignore rejections: a member that accepts this node may still join the room.
         const refusal = isAwaitingLink ? undefined : (guest ?? this.#refusals).verdict;
         if (refusal !== undefined) throw refusal;
@@ -550,6 +550,12 @@ export class TabringStore implements Store {
     await this.#until(isReady, [signal, linkTimeout.signal, giveUpTimeout.signal]).finally(() => {
       for (const cancel of timers) cancel();
     });
+  }
+
+  #nobodyThere(): NobodyThereError {
+    const why = this.#refusals.whyNobody;
+    const error = new NobodyThereError(why);
+    return this.#parts.guest ? reworded(error, `${why} This device is offline, and keeps trying to connect.`) : error;
   }
 
   /**
@@ -614,7 +620,7 @@ export class TabringStore implements Store {
       host: this.#host,
       refusals: this.#refusals,
       close: (why) => void this.closeBecause(why, "signed-out"),
-      countCall: () => this.#buckets.device.outbox.countCall(),
+      device: this.#buckets.device,
     });
   }
 

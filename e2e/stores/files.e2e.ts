@@ -85,3 +85,36 @@ test("a guest reads its files after an offline reload, and a page without `files
   expect((await (await photos.get("own"))?.text()) === `${TEXT}!`).toBe(true);
   expect([(await photos.versions("own")).length, phone.errors]).toEqual([1, []]);
 });
+
+test("a file whose page reloads before it has read the Blob arrives whole", async ({ tabring }) => {
+  const { store: server } = tabring.server;
+  const limits = { valueBytes: 2 ** 19, bytesPerSecond: 2 ** 26 };
+  await server.setRole("writer", { write: ["/"], limits });
+  const phone = await tabring.device("phone", { link: await tabring.guestLink({ role: "writer" }) });
+  await tabring.online();
+  await phone.page.addScriptTag({ url: "/files.js" });
+  await phone.setOffline(true);
+  const size = await phone.evaluate(async (store, text) => {
+    const blob = new Blob(Array.from({ length: 20 }, () => text));
+    // The page never gets to read a chunk.
+    blob.slice = () => ({ arrayBuffer: () => new Promise(() => undefined) }) as Blob;
+    bundle
+      .files(store, "photos")
+      .put("large", blob)
+      .catch(() => undefined);
+    return blob.size;
+  }, TEXT);
+  const isHandedOver = async () => {
+    const [name] = await caches.keys();
+    return name !== undefined && (await (await caches.open(name)).keys()).length > 0;
+  };
+  await expect.poll(() => phone.page.evaluate(isHandedOver)).toBe(true);
+  await phone.page.reload();
+  await phone.setOffline(false);
+
+  const photos = filesModule.files(server, "photos");
+  await expect.poll(() => photos.list(), { timeout: 120_000 }).toMatchObject([{ name: "large", size }]);
+  expect((await (await photos.get("large"))?.text()) === TEXT.repeat(20)).toBe(true);
+  await expect.poll(() => phone.page.evaluate(isHandedOver)).toBe(false);
+  expect(phone.errors).toEqual([]);
+});

@@ -23,6 +23,7 @@ import {
   TabringError,
   UnknownMessageError,
 } from "../base/errors.ts";
+import { personIn } from "../core/access/person.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
 import { observed, type ObservedEffect } from "../core/protocol/observed-effect.ts";
 import type { Followed, WantedKeys } from "../core/follow/followed.ts";
@@ -45,6 +46,7 @@ import type { DiskRecords } from "./disk-records.ts";
 import { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
+import { forGuest } from "./guest-errors.ts";
 import { type AskedNode, asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
 import type { ArchivePort, TablesWatch } from "./table-start.ts";
 import { loadedWithin } from "./time-limit.ts";
@@ -65,7 +67,7 @@ const TABLE_MESSAGES_MAX = 32;
 const LOAD_AGAIN_MS = 5_000;
 
 const CLOSED =
-  "This node was closed while the request was in flight. A put may still take effect; acknowledged writes are safe.";
+  "The store was closed while the request was in flight. A put may still take effect; acknowledged writes are safe.";
 const CLOSED_IN_CHANGE =
   "This node was closed while storing a membership change. The change may or may not have been applied: " +
   "check `nodes()`. No data was lost.";
@@ -504,7 +506,8 @@ export class Driver {
       if (result.outcome !== "failed") return result as Result;
       if (result.failure.code === "overloaded") return this.#overloaded();
       const node = { id: this.#options.id, view: this.view, inspect: () => this.inspect() };
-      return requestError(what, timeoutMs, result, { ...node, denialError: this.#denialError });
+      const error = requestError(what, timeoutMs, result, { ...node, denialError: this.#denialError });
+      return personIn(node.id) === undefined ? error : forGuest(error, this.isLinked);
     };
     const request = this.#callers.nextRequest();
     const event: Happening =
@@ -512,6 +515,11 @@ export class Driver {
         ? { kind: "client-get", request, key: what.key, r: what.r, pr: what.pr, timeoutMs }
         : { kind: "client-put", request, key: what.key, write: what.write, prefer, timeoutMs };
     return this.#submit(event, read, { request, signal });
+  }
+
+  /** Whether any peer is believed to be up. */
+  get isLinked(): boolean {
+    return this.inspect()?.peers.some(({ reachability }) => reachability === "up") === true;
   }
 
   /** All rejections in one turn share one error object, because capturing a stack trace is their main cost. */

@@ -1,8 +1,10 @@
 /** Tests that a teacher's link and a pupil's link stay apart in one browser, also with what 0.3.0 stored there. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
+import * as Y from "yjs";
 import type { Grant, Store } from "../api.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
+import { files } from "../files.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import { Credentials } from "../store/access/credentials.ts";
 import { Guest } from "../store/access/guest.ts";
@@ -10,6 +12,7 @@ import { MemoryKeyring } from "../store/access/keyring.ts";
 import { randomBytes } from "../testing/memory-nodes.ts";
 import { version4 } from "../testing/recorded-release.ts";
 import { issueGrant } from "../wire/grant.ts";
+import { TabringProvider } from "../yjs.ts";
 
 const grades = (store: Store) => store.bucket<string>("grades");
 
@@ -172,4 +175,74 @@ test("after signOut, the disk has nothing of the link", async () => {
   await run(tabs[0]!.signOut());
   await pass();
   expect([...device.values.keys()]).toEqual([]);
+});
+
+test("a first visit counts every write that it shows, and rejects them without a word about nodes", async () => {
+  const { pupil, start, pass, setOnline } = await school();
+  setOnline(false);
+  const store = await start(pupil);
+  const notes = store.bucket<string>("class");
+  const live = notes.live();
+  live.subscribe(() => undefined);
+  const calls = Promise.allSettled([
+    notes.put("a", "tea"),
+    notes.update("b", () => "milk"),
+    notes.putMany([["c", "jam"]]),
+    files(store, "class").put("d", new Blob(["eggs"])),
+    notes.get("e"),
+    store.table("seats").get({ id: 1 }),
+    store.ready(),
+  ]);
+  await pass(200);
+  expect(store.unspread.current).toBe(4);
+  await pass(60_000);
+  const messages = (await calls).map((call) => (call.status === "rejected" ? String(call.reason) : "resolved"));
+  expect(messages.filter((text) => !/offline|online|connect/.test(text) || /node|quorum |vote/.test(text))).toEqual([]);
+  expect([live.current, store.unspread.current]).toEqual([[], 0]);
+});
+
+test("a first visit counts the edits of a Yjs document, and saves them once the guest is admitted", async () => {
+  const { server, pupil, start, run, pass, setOnline } = await school();
+  await run(server.setRole("pupil", { documents: { write: ["text"] } }));
+  setOnline(false);
+  const store = await start(pupil);
+  const { doc } = new TabringProvider(store, "text", new Y.Doc(), { onError: () => undefined });
+  doc.getText().insert(0, "tea");
+  const counts = new Set<boolean>();
+  for (let step = 0; step < 20; step++) await pass(100).then(() => counts.add(store.unspread.current > 0));
+  expect([...counts]).toEqual([true]);
+  setOnline(true);
+  await pass(60_000);
+  const reader = new TabringProvider(server, "text", new Y.Doc());
+  await run(reader.synced);
+  expect([reader.doc.getText().toJSON(), store.unspread.current]).toEqual(["tea", 0]);
+});
+
+test("a write that is called before the first admission is on the device once the guest is admitted", async () => {
+  const { server, pupil, start, open, run, pass, setOnline } = await school();
+  const store = await start(pupil);
+  const writing = store.bucket("class").put("a", "tea");
+  writing.catch(() => undefined);
+  while (store.status.guest?.access !== "admitted") await pass(1);
+  setOnline(false);
+  expect(await run(writing)).toHaveProperty("reached");
+  await run(store.close());
+  setOnline(true);
+  await open(pupil);
+  expect((await run(server.bucket("class").get("a"))).values).toEqual(["tea"]);
+});
+
+test("a guest's errors say that it is offline, and keep their codes", async () => {
+  const { pupil, open, run, pass, setOnline } = await school();
+  const store = await open(pupil);
+  const notes = store.bucket<string>("class", { offline: "fail" });
+  setOnline(false);
+  for (const waitMs of [0, 30_000]) {
+    await pass(waitMs);
+    const calls = await run(Promise.allSettled([notes.get("a"), store.put("class/a", Uint8Array.of(1))]));
+    const message = expect.stringMatching(/^(?!.*(node|copies|repl)).*(offline|connection)/) as unknown;
+    expect(calls).toMatchObject(
+      [false, true].map((mayTakeEffect) => ({ reason: { code: "quorum", message, mayTakeEffect } })),
+    );
+  }
 });

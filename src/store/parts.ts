@@ -10,6 +10,7 @@ import type { Ring } from "../core/ring/ring.ts";
 import type { VoteCount } from "../core/tables/table-request.ts";
 import type { DeviceDisk } from "../driver/device-disk.ts";
 import type { Driver } from "../driver/driver.ts";
+import type { Device } from "../offline/device.ts";
 import type { Clock, Storage, Transport } from "../driver/ports.ts";
 import type { ArchivePort } from "../driver/table-start.ts";
 import type { Credentials } from "./access/credentials.ts";
@@ -70,6 +71,8 @@ export interface StoreGuest extends GuestHost {
   readonly verdict: Error | undefined;
   readonly mayUseDevice: boolean;
   ownPart(disk: DeviceDisk): DeviceDisk;
+  /** See `access/guarded-bucket.ts`. */
+  guard<Bucket extends object>(bucket: Bucket, isJson: boolean): Bucket;
   start(store: RunningStore): void;
   stop(): Promise<void>;
   status(base: StoreStatus, backlog: Pick<GuestStatus, "waiting" | "refused">, whyClosed?: string): StoreStatus;
@@ -86,8 +89,7 @@ export interface RunningStore {
   };
   /** Closes the store permanently and empties its live values, because its person has gone. */
   close(why: string): void;
-  /** Counts a write in `unspread` until the result is called. */
-  countCall(): () => void;
+  readonly device: Pick<Device, "isUsable" | "outbox">;
 }
 
 /** The environment of a store's node. `openStore` builds it for a page, and `MemoryCluster` for tests. */

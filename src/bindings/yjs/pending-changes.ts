@@ -67,6 +67,8 @@ export class PendingChanges {
   /** Whether the document has content that was refused, and has not been saved since. */
   #hasRefused = false;
   #hasReported = false;
+  #isCounted = false;
+  #uncount: (() => void) | undefined;
 
   constructor(store: Store, host: ExtensionHost, subject: Subject) {
     this.#store = store;
@@ -90,6 +92,7 @@ export class PendingChanges {
     subject.ended.addEventListener("abort", () => {
       uncount();
       unwatch?.();
+      this.#countUndrafted(false);
       void this.settled().then(() => {
         this.#twins.leave(subject.stored);
         this.count.end();
@@ -185,10 +188,11 @@ export class PendingChanges {
   /** The draft includes the foreign updates that the store lacks, because the edits may depend on them. */
   #draft(edits: readonly Uint8Array[]): void {
     const { name, stored } = this.#subject;
-    if (this.#host.guest()?.refusal("write-document", name) !== undefined) return;
-    // Another user may have made these edits. The next save waits for the login, and includes them.
+    const guest = this.#host.guest();
+    if (guest?.refusal("write-document", name) !== undefined) return;
+    // Another user may have made these edits, or there is no outbox yet. The next save includes them.
     this.#undrafted.push(...edits);
-    if (this.#host.guest()?.doubt?.isHolding === true) return;
+    if (guest?.doubt?.isHolding === true || guest?.lacksOutbox === true) return;
     const foreign = [...this.#foreign.keys()].filter((update) => !this.#drafted.has(update));
     for (const update of foreign) this.#drafted.add(update);
     this.drafts.add([...stored.lacking(foreign), ...this.#undrafted.splice(0)]);
@@ -285,5 +289,17 @@ export class PendingChanges {
     if (this.#store.unspread.current === 0 && this.#subject.stored.deleted === undefined) changes.belowQuorum = 0;
     const held = [...this.#held.values()].reduce((sum, { count }) => sum + count, 0);
     this.count.set(held + changes.unsaved + this.#relayed + changes.saving + changes.belowQuorum);
+    this.#countUndrafted(changes.unsaved + changes.saving > 0);
+  }
+
+  /** `unspread` must count the edits of a guest that has no draft of them. Counting calls `#show` again. */
+  #countUndrafted(hasEdits: boolean): void {
+    const guest = this.#host.guest();
+    const lacksDraft = guest !== undefined && (guest.lacksOutbox || this.#undrafted.length > 0);
+    const isCounted = hasEdits && lacksDraft && !this.#hasRefused && !this.#subject.ended.aborted;
+    if (isCounted === this.#isCounted) return;
+    this.#isCounted = isCounted;
+    if (isCounted) this.#uncount = this.#host.files().device.outbox.countCall();
+    else this.#uncount?.();
   }
 }

@@ -21,6 +21,8 @@ export interface GuestHost {
   readonly ended: AccessError | undefined;
   /** Holds writes back while the user may have changed. Undefined unless the guest has a login. */
   readonly doubt: LoginDoubt | undefined;
+  /** True before the first admission, and without a cache. Writes are then not saved on the device. */
+  readonly lacksOutbox: boolean;
   /** Why members would refuse this action: `ended`, the rights or the size. Unknown rights refuse nothing. */
   refusal(action: AccessAction, target: string, bytes?: number): AccessError | undefined;
   /** Whether this tab may show an outbox entry, which another link of its person may have written. */

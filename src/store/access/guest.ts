@@ -21,6 +21,7 @@ import { Listeners } from "../listeners.ts";
 import type { RunningStore, StoreGuest } from "../parts.ts";
 import type { Credentials } from "./credentials.ts";
 import { GrantRenewal, type LoginOutcome, outcomeOf } from "./grant-renewal.ts";
+import { guardedBucket } from "./guarded-bucket.ts";
 import type { GuestHost, LoginAnswer } from "./guest-host.ts";
 import { withGuestStatus } from "./guest-status.ts";
 import { termsText } from "./keyring.ts";
@@ -71,7 +72,7 @@ export class Guest implements StoreGuest {
       new LoginDoubt({
         clock: () => this.#lastStore.host.parts().clock,
         isOnline: () => this.#store !== undefined && this.#isOnline,
-        countCall: () => this.#lastStore.countCall(),
+        countCall: () => this.#lastStore.device.outbox.countCall(),
       });
   }
 
@@ -93,6 +94,15 @@ export class Guest implements StoreGuest {
       kind === "link" ? termsText(grant) : undefined,
       (key) => this.rights?.can("read", key) === true,
     );
+  }
+
+  guard<Bucket extends object>(bucket: Bucket, isJson: boolean): Bucket {
+    const countIfUnsaved = () => (this.lacksOutbox ? this.#lastStore.device.outbox.countCall() : undefined);
+    return guardedBucket(bucket, isJson, { doubt: this.doubt, countIfUnsaved });
+  }
+
+  get lacksOutbox(): boolean {
+    return !this.#lastStore.device.isUsable;
   }
 
   /** A new node id, and the credentials, in the form of a transport's options. */

@@ -11,17 +11,11 @@ import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { Clock } from "../../driver/ports.ts";
 import { asError } from "../../driver/request-errors.ts";
 import { timeLeft } from "../../driver/time-limit.ts";
-import { exactJson } from "../json.ts";
 
 const ONLINE_MS: Millis = 30_000;
 /** Without a network the login may hang, and writes must not wait in memory for it. */
 const OFFLINE_MS: Millis = 2_000;
 const POLL_MS: Millis = 100;
-
-/** The position of the options among the arguments of each call of a bucket. */
-const WRITES = { put: 2, create: 2, update: 2, delete: 1, putMany: 1, deleteMany: 1, clear: 0 };
-const READS = { get: 1, getMany: 1, list: 0 };
-const PUT_CHANGES = Symbol.for("tabring.put-changes");
 
 export interface DoubtHost {
   clock(): Pick<Clock, "now" | "after">;
@@ -30,12 +24,10 @@ export interface DoubtHost {
   countCall(): () => void;
 }
 
-interface Limits {
+export interface Limits {
   readonly timeoutMs?: Millis | undefined;
   readonly signal?: AbortSignal | undefined;
 }
-
-type Call = (...given: unknown[]) => Promise<unknown>;
 
 export class LoginDoubt {
   readonly #host: DoubtHost;
@@ -90,22 +82,12 @@ export class LoginDoubt {
     return this.isHolding ? this.#enqueue(this.#begun, limits, call) : call(limits);
   }
 
-  /** Returns a bucket whose writes are held back. Reads wait only for the held writes, which they must find. */
-  guard<Bucket extends object>(bucket: Bucket, isJson: boolean): Bucket {
-    const calls = bucket as Record<string | symbol, Call>;
-    const guarded = { ...calls };
-    const wrap = (name: string | symbol, optionsAt: number, isWrite: boolean): void => {
-      guarded[name] = (...given) => {
-        if (isWrite ? !this.isHolding : this.#held.size === 0) return calls[name]!(...given);
-        const before = Array.from({ length: optionsAt }, (_, at) => (isJson ? copyOf(given[at]) : given[at]));
-        const call = (limits: unknown) => calls[name]!(...before, limits);
-        return this.#enqueue(isWrite ? this.#begun : 0, given[optionsAt] as Limits | undefined, call);
-      };
-    };
-    for (const [name, optionsAt] of Object.entries(WRITES)) wrap(name, optionsAt, true);
-    for (const [name, optionsAt] of Object.entries(READS)) wrap(name, optionsAt, false);
-    wrap(PUT_CHANGES, 1, true);
-    return guarded as Bucket;
+  /** Starts a read, after the held writes that it must find. */
+  afterHeld<Result, Given extends Limits | undefined>(
+    limits: Given,
+    call: (limits: Given) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#held.size > 0 ? this.#enqueue(0, limits, call) : call(limits);
   }
 
   /** The limits are not validated yet. Invalid ones are left to the call. */
@@ -148,14 +130,5 @@ export class LoginDoubt {
       if (oldest <= upTo) return;
       start();
     }
-  }
-}
-
-/** The caller may modify a value while its write is held. Whatever JSON cannot copy is left to the call. */
-function copyOf(given: unknown): unknown {
-  try {
-    return exactJson().decode(exactJson().encode(given));
-  } catch {
-    return given;
   }
 }

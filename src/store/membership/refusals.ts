@@ -75,6 +75,7 @@ export class Refusals {
     if (loadError !== undefined) return loadError.message;
     if (this.otherVersion !== undefined) return this.otherVersion.message;
     const silent = this.#undecided().filter((node) => !this.#isLinked(node)).length;
+    if (silent > 0 && this.#host.guest()) return "No member responded in time.";
     if (silent > 0)
       return (
         `No member responded in time: could not connect to ${silent} of the nodes that are online. ` +

@@ -9,6 +9,7 @@ import { plainCopy } from "../../base/plain-copy.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { TableAsk, TableFailure, TableResult, TableSettings, VoteCount } from "../../core/tables/table-request.ts";
+import { forGuest } from "../../driver/guest-errors.ts";
 import { timeLeft } from "../../driver/time-limit.ts";
 import type { StoreHost } from "../parts.ts";
 import { OperationIds } from "./operation-ids.ts";
@@ -55,7 +56,7 @@ export class TableSender {
         return this.write(options, end, askOf);
       }
     }
-    throw tableError(plainCopy(failure), ask, this.#host.guest());
+    throw this.#errorOf(plainCopy(failure), ask);
   }
 
   /**
@@ -71,7 +72,7 @@ export class TableSender {
       if (result.outcome !== "failed") return;
       const failure = plainCopy(result.failure);
       if (failure.code === "no-majority" && isInDoubt) throw tableError({ ...failure, mayTakeEffect: true }, ask);
-      if (failure.code !== "forgotten") throw tableError(failure, ask, this.#host.guest());
+      if (failure.code !== "forgotten") throw this.#errorOf(failure, ask);
       isInDoubt ||= failure.mayTakeEffect;
       this.operations.onCommitted(failure.index);
     }
@@ -83,9 +84,15 @@ export class TableSender {
     end = this.endOf(options),
   ): Promise<Outcome<Name>> {
     const result = await this.send(ask, options.signal, end);
-    if (result.outcome === "failed") throw tableError(plainCopy(result.failure), ask, this.#host.guest());
+    if (result.outcome === "failed") throw this.#errorOf(plainCopy(result.failure), ask);
     // The kind of the request decides the kind of its answer.
     return result as Outcome<Name>;
+  }
+
+  #errorOf(failure: TableFailure, ask: TableAsk): Error {
+    const guest = this.#host.guest();
+    const error = tableError(failure, ask, guest);
+    return guest ? forGuest(error, this.#host.driver().isLinked) : error;
   }
 
   /** Retries within the timeout while this page reopens closed tabs that hold missing votes. */
