@@ -10,7 +10,6 @@ import type { Ring } from "../core/ring/ring.ts";
 import type { VoteCount } from "../core/tables/table-request.ts";
 import type { DeviceDisk } from "../driver/device-disk.ts";
 import type { Driver } from "../driver/driver.ts";
-import type { Device } from "../offline/device.ts";
 import type { Clock, Storage, Transport } from "../driver/ports.ts";
 import type { ArchivePort } from "../driver/table-start.ts";
 import type { Credentials } from "./access/credentials.ts";
@@ -89,7 +88,7 @@ export interface RunningStore {
   };
   /** Closes the store permanently and empties its live values, because its person has gone. */
   close(why: string): void;
-  readonly device: Pick<Device, "isUsable" | "outbox">;
+  readonly device: { readonly isUsable: boolean; readonly outbox: { countCall(): () => void } };
 }
 
 /** The environment of a store's node. `openStore` builds it for a page, and `MemoryCluster` for tests. */
