@@ -13,6 +13,15 @@ export const splitMutants = mutantsIn<Mutant>({
       replace: "if (false)",
     },
   },
+  "core/tables/serving.ts": {
+    "step-is-answered-before-it-is-copied": {
+      trap: "After one of two servers is restored, the accounts no longer add up.",
+      bug: "The only voter of a partition replies to a step of a transaction before any copy has it.",
+      caughtBy: ["scenario"],
+      scenario: "commit-waits-for-a-copy",
+      find: "if (isStepOfTransaction(ask) && !this.#leader.isCopied(index)) continue;",
+    },
+  },
   "core/tables/partitions/receipts.ts": {
     "half-applied-is-not-named": {
       trap: "After a recovery the accounts no longer add up, and `leftBehind()` is empty.",
