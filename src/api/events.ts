@@ -27,9 +27,10 @@ export interface StoreEvents {
    *   later than its own, which is more than ten seconds. One of the two writers has a wrong clock.
    *
    * For these kinds, `key` is the era of the tables and `count` is 1:
-   * - "left-behind": some writes in this node's copy were dropped from the tables' history. `leftBehind()` lists them.
+   * - "left-behind": some writes in this node's copy were dropped from the tables' history, or this node has found a
+   *   half-applied transaction. `leftBehind()` lists the items.
    * - "diverged": this node found a copy of the tables with a different history, because a disk was restored from a
-   *   backup. One history continues, and `leftBehind()` lists the writes of the other.
+   *   backup. One history continues, and "left-behind" follows if the other had writes of its own.
    * - "doubtful": this node's copy of the tables is untrusted, because it is corrupt or was rolled back. The node
    *   cannot vote until it has a new copy.
    *
