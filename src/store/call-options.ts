@@ -34,8 +34,9 @@ import {
   parseOptions,
   warnIgnored,
 } from "../driver/arguments.ts";
-import { exactJson } from "./json.ts";
+import { exactJson, readsJson } from "./json.ts";
 import { SCHEMA_OPTIONS, type Validator, validatorOf } from "./schema.ts";
+import { marking } from "./version-marks.ts";
 
 /** The options of get, put and delete together: `update` passes the same object to both, and callers may too. */
 export type RequestOptions = GetOptions & PutOptions & { readonly intervalMs?: number };
@@ -193,15 +194,17 @@ export function bucketOptions<Value>(
     "refused",
   );
   const { codec } = options;
+  const [chosen, checks] = [codec ?? exactJson<Value>(), validator ?? validatorOf(options)];
+  const needsMark = checks?.fixedIn && ((value: Value) => checks.fixedIn!(value).length > 0);
   const deletesAll = options.overwrites !== "nothing";
   return {
     unreadable: options.schema ? "report" : "throw",
     ...(codec === undefined ? FRIENDLY : STRICT),
     ...options,
     sealedAs,
-    codec: codec ?? exactJson(),
+    codec: needsMark && readsJson(chosen) ? marking(chosen, needsMark) : chosen,
     deletesAll,
-    validator: validator ?? validatorOf(options),
+    validator: checks,
   };
 }
 

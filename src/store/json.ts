@@ -17,8 +17,11 @@ import { InvalidArgumentError, rejectOptions, describeValue } from "../driver/in
  */
 export function json<Value>(): Codec<Value> {
   rejectOptions("json", arguments[0]);
-  return { encode: (value) => encode(value), decode: (bytes) => decode(bytes) as Value };
+  return { encode: (value) => encode(value), decode: decode as (bytes: Uint8Array) => Value };
 }
+
+/** Whether a codec reads the JSON text of `json`. */
+export const readsJson = (codec: Partial<Codec<unknown>> | null): boolean => codec?.decode === decode;
 
 /** The default codec of a bucket. */
 export function exactJson<Value>(): Codec<Value> {

@@ -18,7 +18,7 @@ const DISTANCES = Array.from({ length: 32 }, (_, i) => i + 1);
 export const isVersionName = (name: string): boolean => VERSION_NAME.test(name);
 
 /** A name such as `v` often has other meanings, so it counts only if a schema fixes its value. */
-const isPlainly = (name: string): boolean => /version/i.test(name);
+export const isPlainly = (name: string): boolean => /version/i.test(name);
 
 export function versionsIn(value: unknown): [name: string, version: number][] {
   const fields = isPlain(value) ? Object.entries(value) : [];
@@ -34,14 +34,14 @@ export function fixes(accepts: Accepts, value: Fields, name: string, version: nu
   return [-1, 0, 1].every((distance) => accepts(value, name, version + distance) === (distance === 0));
 }
 
-/** Whether the schema rejects the value's version, and takes only lower ones or none. */
-export function hasHigherVersion(accepts: Accepts, value: unknown): boolean {
+/** Whether the schema rejects the value's version, and takes only lower ones. With `orNone`, or only its absence. */
+export function hasHigherVersion(accepts: Accepts, value: unknown, orNone: boolean): boolean {
   return versionsIn(value).some(([name, version]) => {
     const takes = (other?: number) => accepts(value as Fields, name, other);
     if (takes(version) || DISTANCES.some((distance) => takes(version + distance))) return false;
     const lower = DISTANCES.map((distance) => version - distance).find((other) => takes(other));
     if (!isPlainly(name)) return lower !== undefined && fixes(accepts, value as Fields, name, lower);
-    return lower !== undefined || (version > 1 && takes());
+    return lower !== undefined || (orNone && version > 1 && takes());
   });
 }
 

@@ -187,6 +187,8 @@ test("asynchronous validators, other objects, and `upgrade` without a schema are
   expect(() => store.table("a", { shema: ZOD } as never)).toThrow("Did you mean `schema`?");
 });
 
+const THIRD = z.object({ version: z.literal(3), price: z.number() });
+
 describe.each([
   ["no version", z.object({ price: z.number() })],
   ["no version, in Valibot", v.object({ price: v.number() })],
@@ -200,13 +202,54 @@ describe.each([
   test("neither shows, upgrades nor updates a value of version 3, and the store reports it", async () => {
     const old = await cluster.open(++nodes, true);
     const prices = old.bucket(name, { schema, upgrade: (stored) => ({ ...(stored as object), version: 2 }) });
-    await run(other.bucket(name).putMany(Object.entries({ bad: { price: "" }, tea: { version: 3, price: 1_000 } })));
+    await run(other.bucket(name).put("bad", { price: "" }));
+    await run(other.bucket(name, { schema: THIRD }).put("tea", { version: 3, price: 1_000 }));
     expect([await failure(prices.get("bad")), old.status.outdated]).toMatchObject([{ newer: false }, undefined]);
     for (const call of [() => prices.get("tea"), () => prices.update("tea", (tea) => ({ ...tea, price: 12 }))])
       expect(await failure(call())).toMatchObject({ ...invalid("read"), newer: true });
-    expect(await failure(prices.put("new", { version: 3, price: 1 }))).toMatchObject(invalid("write"));
     expect(old.status.outdated).toBe(true);
   });
+});
+
+test.each([
+  ["plain", {}],
+  ["json", { codec: json() }],
+  ["sealed", { seal: newSealKey() }],
+  ["record", record()],
+] as const)(
+  "an application's own `version` in a %s bucket is data, even if its schema omits it",
+  async (name, more) => {
+    const own = await cluster.open(++nodes, true);
+    const open = (options: object) => own.bucket<Record<string, unknown>>(`own-${name}`, { ...more, ...options });
+    const docs = open({ schema: z.object({ title: z.string() }) });
+    await run(docs.put("a", { title: "Draft", version: 2 }));
+    await run(
+      open({ schema: z.object({ title: z.string(), version: z.number() }) }).put("b", { title: "", version: 7 }),
+    );
+    for (const key of ["a", "b"]) await run(docs.update(key, (doc) => ({ ...doc, title: "Final" })));
+    expect((await run(docs.list())).map(({ value }) => value)).toEqual(
+      [2, 7].map((version) => ({ title: "Final", version })),
+    );
+    // An upgrade may drop the field, or change its type.
+    for (const version of [{}, { version: z.string().optional() }]) {
+      const next = open({
+        schema: z.strictObject({ title: z.string(), ...version }),
+        upgrade: () => ({ title: "New" }),
+      });
+      expect((await run(next.get("b"))).value).toEqual({ title: "New" });
+    }
+    expect(own.status.outdated).toBeUndefined();
+  },
+);
+
+test("a version that a union converts to is newer for a tab whose schema has none", async () => {
+  const euros = z.object({ price: z.number() });
+  const schema = z.union([THIRD, euros.transform(({ price }) => ({ version: 3 as const, price: price * 100 }))]);
+  for (const [name, more] of Object.entries({ united: {}, "united-record": record() })) {
+    const open = (at: Store, options: object) => at.bucket<object>(name, { ...more, ...options });
+    await run(open(other, { schema }).put("tea", { price: 10 }));
+    expect(await failure(open(store, { schema: euros }).get("tea"))).toMatchObject({ newer: true });
+  }
 });
 
 test("a `version` that the schema accepts, and a number over its maximum, do not mean a newer release", async () => {

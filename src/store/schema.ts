@@ -3,7 +3,7 @@
  * because live values and merges are.
  */
 
-import type { Schema, SchemaOptions } from "../api.ts";
+import type { Codec, Schema, SchemaOptions } from "../api.ts";
 import { SchemaError, type SchemaIssue } from "../base/errors.ts";
 import {
   FUNCTION,
@@ -14,8 +14,16 @@ import {
   parseArgument,
   parseOptions,
 } from "../driver/arguments.ts";
-import { isJson } from "./json.ts";
-import { type Accepts, type Fields, hasHigherVersion, unnamedVersion, versionsIn } from "./schema-version.ts";
+import { isJson, readsJson } from "./json.ts";
+import {
+  type Accepts,
+  type Fields,
+  hasHigherVersion,
+  isPlainly,
+  unnamedVersion,
+  versionsIn,
+} from "./schema-version.ts";
+import { isMarked } from "./version-marks.ts";
 
 export const SCHEMA_OPTIONS: Kinds<SchemaOptions> = {
   schema: kind(
@@ -36,19 +44,25 @@ export interface Validator {
    * not validate, so `read` the value first.
    */
   conversionOf?(stored: unknown): ((stored: unknown) => unknown) | undefined;
+  /** The names of the value's versions above 1 that the schema fixes; see `version-marks.ts`. */
+  fixedIn?(value: unknown): string[];
 }
 
 export interface SchemaValidator extends Required<Validator> {
   readonly accepts: Accepts;
+  /** Returns an issue if a valid value has a version above 1 that the schema does not name. */
+  unnamedIn(value: unknown): SchemaIssue[] | undefined;
 }
 
 /**
  * Returns undefined if the options, which are already parsed, have no schema. `onNewer` is called for each stored
- * value that a newer version of the application has written.
+ * value that a newer version of the application has written. With `hasMarks`, a version that the schema does not name
+ * counts only in a marked value. Otherwise it is reported, but the value is shown, because the field may be plain data.
  */
 export function validatorOf(
   { schema, upgrade }: Partial<SchemaOptions>,
   onNewer?: () => void,
+  hasMarks = false,
 ): SchemaValidator | undefined {
   if (upgrade) parseArgument("The `schema` for `upgrade`", schema, SCHEMA_OPTIONS.schema, "Nothing was sent.");
   if (schema === undefined) return undefined;
@@ -77,11 +91,26 @@ export function validatorOf(
   };
   return {
     accepts,
+    unnamedIn(value) {
+      const result = versionsIn(value).some(([, version]) => version > 1) ? validate(value) : undefined;
+      return result && !result.issues ? unnamedVersion(accepts, value, result.value) : undefined;
+    },
+    fixedIn(value) {
+      const keeps = (name: string, version: number): boolean => {
+        try {
+          const result = validate({ ...(value as Fields), [name]: version });
+          return !result.issues && (result.value as Fields | undefined)?.[name] === version;
+        } catch {
+          return false;
+        }
+      };
+      const versions = versionsIn(value).filter(([name, version]) => isPlainly(name) && version > 1);
+      return versions.flatMap(([name, version]) => (keeps(name, version) && !keeps(name, version + 1) ? [name] : []));
+    },
     write(subject, value) {
       const result = validate(value);
-      const issues = result.issues ?? unnamedVersion(accepts, value, result.value);
-      if (issues) throw new SchemaError(subject, issues, "write", value);
-      return storable(value, (result as { value: unknown }).value);
+      if (result.issues) throw new SchemaError(subject, result.issues, "write", value);
+      return storable(value, result.value);
     },
     read(subject, stored) {
       const invalid = (issues: readonly SchemaIssue[], isNewer: boolean) => {
@@ -90,8 +119,12 @@ export function validatorOf(
       };
       let [value, result] = [stored, validate(stored)];
       // An upgrade expects older values, and would convert a newer one a second time.
-      if (result.issues && hasHigherVersion(accepts, stored)) throw invalid(result.issues, true);
-      const isNewer = result.issues !== undefined && unnamedVersion(accepts, stored) !== undefined;
+      if (result.issues && hasHigherVersion(accepts, stored, isMarked(stored))) throw invalid(result.issues, true);
+      const mayBeNewer = isMarked(stored) || !hasMarks;
+      const isNewer =
+        mayBeNewer &&
+        result.issues !== undefined &&
+        (unnamedVersion(accepts, stored) !== undefined || hasHigherVersion(accepts, stored, true));
       if (result.issues && upgrade) {
         try {
           value = upgrade(stored);
@@ -101,8 +134,9 @@ export function validatorOf(
         result = validate(synchronous(value));
       }
       if (result.issues) throw invalid(result.issues, isNewer);
-      const unnamed = unnamedVersion(accepts, value, result.value);
-      if (unnamed) throw invalid(unnamed, true);
+      const unnamed = mayBeNewer ? unnamedVersion(accepts, value, result.value) : undefined;
+      if (unnamed && isMarked(stored)) throw invalid(unnamed, true);
+      if (unnamed) onNewer?.();
       return withUnknownFields(value, result.value);
     },
     conversionOf(stored) {
@@ -116,9 +150,13 @@ export function validatorOf(
 }
 
 /** Like `validatorOf`, for the options of a bucket as the caller gave them. */
-export function validatorIn(given: Partial<SchemaOptions> | null, onNewer?: () => void): SchemaValidator | undefined {
-  const { schema, upgrade } = given ?? {};
-  return validatorOf(parseOptions("bucket", { schema, upgrade }, SCHEMA_OPTIONS), onNewer);
+export function validatorIn(
+  given: (Partial<SchemaOptions> & { readonly codec?: Codec<unknown> }) | null,
+  onNewer?: () => void,
+): SchemaValidator | undefined {
+  const { schema, upgrade, codec } = given ?? {};
+  const hasMarks = codec === undefined || readsJson(codec);
+  return validatorOf(parseOptions("bucket", { schema, upgrade }, SCHEMA_OPTIONS), onNewer, hasMarks);
 }
 
 function synchronous<Result>(result: Result | Promise<Result>): Result {

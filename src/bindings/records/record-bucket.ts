@@ -12,7 +12,7 @@ import { PUT_CHANGES, type PutChanges, entriesOf } from "../../store/buckets/bul
 import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CODEC_RUNS } from "../../store/change-traits.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json } from "../../store/json.ts";
-import { type Validator, validatorIn } from "../../store/schema.ts";
+import { type SchemaValidator, type Validator, validatorIn } from "../../store/schema.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
 import { LastViews, type ViewCall } from "./last-views.ts";
 import { RecordSchema } from "./record-schema.ts";
@@ -46,6 +46,7 @@ export interface FieldEdit {
 type Change = ((value: Fields | undefined) => Fields) & { [CHANGE_INTENT]?: unknown; [FIELD_EDIT]?: FieldEdit };
 
 const viewsOfStores = new WeakMap<object, LastViews>();
+const schemasOfStores = new WeakMap<object, Map<string, SchemaValidator>>();
 
 const showRecord = (record: FieldRecord): Fields => withHistory(shownFields(record), record, () => shownFields(record));
 
@@ -108,7 +109,9 @@ export function recordBucket(
   // The schema is applied here, because the bucket would hand out its results without their history.
   const { schema, upgrade, ...rest } = given as Options & Partial<SchemaOptions>;
   const validator = validatorIn({ schema, upgrade } as Partial<SchemaOptions>, onNewer);
-  const shapes = new RecordSchema(validator, upgrade !== undefined, onNewer);
+  const schemas = schemasOfStores.get(store) ?? new Map<string, SchemaValidator>();
+  schemasOfStores.set(store, validator ? schemas.set(bucket, validator) : schemas);
+  const shapes = new RecordSchema(validator, upgrade !== undefined, onNewer, () => schemas.get(bucket));
   const plain: Options = { ...(validator && { unreadable: "report" }), ...rest };
   const addressOf = (key: string): string => `${bucket}/${String(key)}`;
   const toStore = (address: string, value: unknown) => (validator ? validator.write(address, value) : value);

@@ -189,6 +189,20 @@ test.each([
   expect([await read(newer), cluster.stores[0]!.unspread.current]).toEqual([[value, {}], 0]);
 });
 
+test("a store that has the current schema can also write its records without one", async () => {
+  const { at, read, apart } = await open();
+  await at(0, EUROS).put("tea", TEA);
+  await apart(
+    () => at(0, EUROS).update("tea", set({ price: 12 })),
+    () => at(1, CENTS).update("tea", set({ title: "Green tea" })),
+  );
+  // Only the bucket with the schema can convert the older sibling.
+  await expect(at(1, {}).update("tea", set({ note: "" }))).rejects.toMatchObject(NEWER);
+  await at(1, CENTS).update("tea", set({ title: "Black tea" }));
+  await at(1, {}).update("tea", set({ note: "" }));
+  expect(await read(CENTS)).toEqual([{ version: 2, title: "Black tea", price: 1_200, note: "" }, {}]);
+});
+
 test("a put does not leave an old field beside its unseen successor", async () => {
   const { at, read } = await open();
   const newer = { schema: RENAMED, upgrade: (old: Item) => ({ title: old["title"], ...converted(old) }) };

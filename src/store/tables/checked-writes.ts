@@ -60,8 +60,11 @@ interface Attempt {
   readonly substitutes: readonly (ItemWrite | undefined)[];
 }
 
-export const isChecked = ({ table, write }: Step): boolean =>
-  table.validator !== undefined && (write.kind === "update" || typeof write.condition === "object");
+export function isChecked({ table: { validator }, write }: Step): boolean {
+  if (validator === undefined) return false;
+  const mayKeepVersion = () => write.kind === "put" && validator.unnamedIn(write.item) !== undefined;
+  return write.kind === "update" || typeof write.condition === "object" || mayKeepVersion();
+}
 
 export class CheckedWrites {
   readonly #attempts = new BoundedMap<string, Attempt>(REMEMBERED_MAX);
@@ -72,7 +75,8 @@ export class CheckedWrites {
     let operation: string | undefined = given === undefined ? undefined : parseOperation(given);
     for (let tries = 1; ; tries++) {
       const earlier = operation === undefined ? undefined : this.#attempts.get(operation);
-      const { versions, hashes, substitutes } = earlier?.digest === digest ? earlier : await evaluated(steps, requests);
+      const { versions, hashes, substitutes } =
+        earlier?.digest === digest ? earlier : await evaluated(steps, requests, given !== undefined);
       // A generated id contains the latest known log index, which the read has just brought up to date.
       const id: string = (operation ??= requests.newOperation());
       this.#attempts.set(id, { digest, versions, hashes, substitutes });
@@ -102,8 +106,15 @@ export class CheckedWrites {
   }
 }
 
-/** A write gets the version that it was evaluated against, unless the caller has named a version itself. */
-async function evaluated(steps: readonly Step[], requests: WriteRequests): Promise<Omit<Attempt, "digest">> {
+/**
+ * A write gets the version that it was evaluated against, unless the caller has named a version itself. With the
+ * caller's own operation id, a write that the leader can evaluate goes unchanged, so that any store can retry it.
+ */
+async function evaluated(
+  steps: readonly Step[],
+  requests: WriteRequests,
+  isCallersId: boolean,
+): Promise<Omit<Attempt, "digest">> {
   const checked = steps.filter(isChecked);
   const items = await requests.read(checked.map(({ write }) => write));
   const results = steps.map((step) => {
@@ -111,11 +122,10 @@ async function evaluated(steps: readonly Step[], requests: WriteRequests): Promi
     const { table, write } = step;
     // Version 0 is the only one that an item can have again, because the item may be deleted after the read.
     const found = write.version === 0 ? ABSENT : (items[checked.indexOf(step)] ?? ABSENT);
-    return {
-      version: write.version === undefined ? found.version : undefined,
-      hash: write.version === undefined ? hashOf(found) : undefined,
-      substitute: (write.version ?? found.version) === found.version ? writeOnShown(table, write, found) : undefined,
-    };
+    const isCurrent = (write.version ?? found.version) === found.version;
+    const substitute = isCurrent ? writeOnShown(table, write, found) : undefined;
+    const isPinned = write.version === undefined && !(isCallersId && write.kind !== "update" && !substitute);
+    return { version: isPinned ? found.version : undefined, hash: isPinned ? hashOf(found) : undefined, substitute };
   });
   return {
     versions: results.map(({ version }) => version),

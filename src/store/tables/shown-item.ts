@@ -40,9 +40,11 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
       return isAsStored
         ? undefined
         : { ...write, condition: "absent", knowsPaths: undefined, change: write.change && {} };
+    if (write.kind === "put") assertOwnVersion(table, shown, write.item);
     if (write.kind !== "update") return isAsStored ? undefined : { ...write, condition: undefined };
     const item = shown === undefined ? createdItem(table, write) : changedItem(write, shown);
     itemToStore(table, structuredClone(item));
+    assertOwnVersion(table, shown, item);
     if (isAsStored && (shown !== undefined || isEqual(item, changedItem(write, write.item)))) return undefined;
     const before = stored ?? write.item;
     // A key cannot change, so it keeps its spelling even if the schema normalizes it.
@@ -60,6 +62,17 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
       `${(error.failure as { fault: string }).fault}. ${NOTHING} Correct the request.`,
     );
   }
+}
+
+/**
+ * An item has no mark that tells a schema's version from plain data. But an old tab keeps a version that it does not
+ * know, whereas an application that counts revisions in it changes it with every edit.
+ */
+function assertOwnVersion({ name, validator }: TableHandle, before: Item | undefined, after: Item): void {
+  const issues = validator!.unnamedIn(before);
+  const field = issues?.[0]!.path![0] as string;
+  if (issues && before![field] === after[field] && !isEqual(before, after))
+    throw new SchemaError(subjectOf(name), issues, "read", before, true);
 }
 
 /** The item as a put of it would store it. An invalid item stays as it is, so that an update can repair it. */

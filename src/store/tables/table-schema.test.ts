@@ -96,14 +96,30 @@ test("nested defaults are seen beside a transform and a normalized key", async (
   }
 });
 
-test("an old tab is told of a newer item, and can neither update it nor test it", async () => {
+test("an old tab is told of an item whose version its schema omits, and cannot edit it under that version", async () => {
   const [old, key] = [cluster.stores[1]!, await stored({ version: 2, price: 1_000 })];
   const table = old.table("users", { schema: EUROS });
-  for (const call of [
-    () => table.update(key, { set: { price: 12 } }),
-    () => table.delete(key, { if: { price: { atLeast: 500 } } }),
-    () => table.get(key),
-  ])
+  const { item } = await table.get(key);
+  expect(old.status.outdated).toBe(true);
+  for (const call of [() => table.update(key, { set: { price: 12 } }), () => table.put({ ...item!, price: 12 })])
     await expect(call()).rejects.toMatchObject({ name: "SchemaError", newer: true });
-  expect([old.status.outdated, await raw(key)]).toEqual([true, { ...key, version: 2, price: 1_000 }]);
+  expect(await raw(key)).toEqual({ ...key, version: 2, price: 1_000 });
+});
+
+test("an application may count revisions in a `version` that its schema omits", async () => {
+  const [table, key] = [store.table("users", { schema: EUROS as z.ZodType<Item, Item> }), { id: "revised" }];
+  await table.put({ ...key, price: 1, version: 2 });
+  await table.update(key, { set: { price: 2 }, add: { version: 1 } }, { if: { version: 2 } });
+  await table.put({ ...key, price: 3, version: 4 }, { if: { version: 3 } });
+  expect((await table.get(key)).item).toEqual({ ...key, price: 3, version: 4 });
+});
+
+test("another store can retry a conditional put or delete under a schema", async () => {
+  const [put, deleted] = [await stored({ credits: 1 }), await stored({ credits: 1 })];
+  const options = (digit: string) => ({ if: { credits: 1 }, operation: digit.repeat(32) });
+  for (const each of cluster.stores.slice(0, 2)) {
+    const table = each.table("users", { schema: CREDITS });
+    const results = [await table.put({ ...put, credits: 2 }, options("b")), await table.delete(deleted, options("c"))];
+    expect(results).toMatchObject([{ written: true }, { written: true }]);
+  }
 });
