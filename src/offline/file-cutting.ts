@@ -1,7 +1,7 @@
 /**
  * Finishes a put whose page closed while it was reading the Blob. That page has left the Blob itself on the device, and
- * an outbox entry whose manifest and record lack the digest. `files/formats.ts` describes these formats, but any tab has
- * to do this, even one that has not loaded `tabring/files`. Sealed files never get here, because a Blob is plaintext.
+ * an outbox entry whose manifest and record lack the digest. `files/formats.ts` describes these formats, but any tab
+ * has to do this, even one without `tabring/files`. Sealed files never get here, because a Blob is plaintext.
  */
 
 import { toHex, utf8Decode, utf8Encode } from "../base/bytes.ts";

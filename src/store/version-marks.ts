@@ -1,7 +1,7 @@
 /**
  * Tells a schema's version from an application's own field of that name. A writer whose schema fixes the version marks
  * the stored value. In a bucket of JSON the mark is a tab after the text, which every build's JSON parser skips. A
- * record has it in its history (`bindings/records/record-schema.ts`). Table items and other codecs have no place for it.
+ * record has it in its history (`bindings/records/record-schema.ts`). Table items and other codecs have none.
  */
 
 import type { Codec } from "../api.ts";

@@ -2,8 +2,8 @@
  * Keeps the fields of different schema versions apart in a bucket of records. Older siblings are upgraded before they
  * are merged, and newer ones are refused.
  *
- * A writer whose schema fixes the version marks the record's version field in the history. That mark also stops a page whose
- * schema is loose or missing, which could not tell the version from an ordinary field.
+ * A writer whose schema fixes the version marks the record's version field in the history. That mark also stops a
+ * page whose schema is loose or missing, which could not tell the version from an ordinary field.
  */
 
 import { SchemaError } from "../../base/errors.ts";

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
-import type { Store } from "../../api.ts";
+import type { Store, Table } from "../../api.ts";
 import { type TestCluster, testCluster } from "../../testing.ts";
 
 type Item = Record<string, unknown>;
@@ -96,7 +96,7 @@ test("nested defaults are seen beside a transform and a normalized key", async (
   }
 });
 
-test("an old tab is told of an item whose version its schema omits, and cannot edit it under that version", async () => {
+test("an old tab is told of a version that its schema omits, and cannot edit the item under it", async () => {
   const [old, key] = [cluster.stores[1]!, await stored({ version: 2, price: 1_000 })];
   const table = old.table("users", { schema: EUROS });
   const { item } = await table.get(key);
@@ -107,7 +107,7 @@ test("an old tab is told of an item whose version its schema omits, and cannot e
 });
 
 test("an application may count revisions in a `version` that its schema omits", async () => {
-  const [table, key] = [store.table("users", { schema: EUROS as z.ZodType<Item, Item> }), { id: "revised" }];
+  const [table, key] = [store.table("users", { schema: EUROS }) as Table<Item>, { id: "revised" }];
   await table.put({ ...key, price: 1, version: 2 });
   await table.update(key, { set: { price: 2 }, add: { version: 1 } }, { if: { version: 2 } });
   await table.put({ ...key, price: 3, version: 4 }, { if: { version: 3 } });
