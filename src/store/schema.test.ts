@@ -220,7 +220,8 @@ test.each([
   "an application's own `version` in a %s bucket is data, even if its schema omits it",
   async (name, more) => {
     const own = await cluster.open(++nodes, true);
-    const open = (options: object) => own.bucket<object>(`own-${name}`, { ...(more as object), ...options });
+    const shared: object = more;
+    const open = (options: object) => own.bucket<object>(`own-${name}`, { ...shared, ...options });
     const docs = open({ schema: z.object({ title: z.string() }) });
     await run(docs.put("a", { title: "Draft", version: 2 }));
     await run(
