@@ -73,6 +73,8 @@ function quorumWords(error: QuorumError): string {
   const safe = error.mayTakeEffect
     ? "The change may still take effect; your saved data is safe."
     : "Nothing was changed.";
+  if (error.atDataLimit.length > 0)
+    return `The server has reached its data limit. ${safe} Delete some data, or ask its operator to raise the limit.`;
   if (operation === "put" && refused.length > 0)
     return `The disk is full or failing on ${count(refused.length, "node")}. ${safe} Free some space there.`;
   const few =

@@ -4,9 +4,10 @@
  * and tombstones in order to free space. Tables and history have their own limits.
  */
 
-import { StorageError, TabringError } from "../../src/base/errors.ts";
+import { type StorageError, TabringError } from "../../src/base/errors.ts";
 import type { Sibling } from "../../src/core/replica/dvvset.ts";
 import { storedBytes } from "../../src/driver/memory-storage.ts";
+import { NoRoomError } from "../../src/driver/no-room.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
 import { decodeRecord } from "../../src/wire/record.ts";
 import { type LogContents, bytesOfWrite, isBucketStore } from "./log-contents.ts";
@@ -62,7 +63,7 @@ export class DataLimit {
         if (after <= this.#bytesMax) hasAdded = true;
         else if (!isDelete(before, value) || (!before && after > this.#bytesMax + TOMBSTONE_RESERVE_BYTES)) {
           this.#refusedAtBytes = bytes;
-          return (refusal ??= new StorageError(`This write was not stored. ${this.advice}`));
+          return (refusal ??= new NoRoomError("data-limit", `This write was not stored. ${this.advice}`));
         }
       }
       for (const [name, value] of own) accepted.set(name, value);

@@ -18,6 +18,8 @@ import { StorageError } from "../../src/base/errors.ts";
 import { InvalidArgumentError } from "../../src/driver/arguments.ts";
 import type { KeyRange } from "../../src/core/ring/key-range.ts";
 import { keysInRange } from "../../src/driver/keys-in-range.ts";
+import { NoRoomError } from "../../src/driver/no-room.ts";
+import { META_KEY } from "../../src/driver/node-disk.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageWrite, StoreName } from "../../src/driver/ports.ts";
 import { DataLimit } from "./data-limit.ts";
 import { lockFolder } from "./folder-lock.ts";
@@ -26,7 +28,7 @@ import { copyOfWrite, encodeEntry } from "./log-format.ts";
 import { type LogOwner, openLog } from "./log-opening.ts";
 import { LogRewrite } from "./log-rewrite.ts";
 import { WatermarkFile } from "./log-watermark.ts";
-import { LOG_FILE, causeOf, messageOf, restrictFiles, syncFolder, writeAll } from "./private-files.ts";
+import { LOG_FILE, causeOf, isDiskFull, messageOf, restrictFiles, syncFolder, writeAll } from "./private-files.ts";
 
 const WAITING_BYTES_MAX = 64 * 1_048_576;
 const WAITING_COMMITS_MAX = 65_536;
@@ -75,6 +77,8 @@ export class FileStorage implements Storage {
   #number = 0;
   /** Whether the last group failed to be written. `onNotice` has then been called already. */
   #fails = false;
+  /** The node serves nothing until it has stored its new incarnation, so that commit may use the reserve. */
+  #isStarting = true;
   #reportedFullAt = -Infinity;
   #waiting: WaitingCommit[] = [];
   #waitingBytes = 0;
@@ -125,6 +129,7 @@ export class FileStorage implements Storage {
       this.#hasTables = this.#disk.hasTables;
       this.#watermark = await WatermarkFile.open(`${this.#logPath}.end`);
       await this.#watermark.set({ lastStart: log.lastStart, end: log.end, hasTables: this.#hasTables });
+      await this.#watermark.fillReserve();
       await syncFolder(folder);
       this.#state = "open";
     } catch (error) {
@@ -275,8 +280,12 @@ export class FileStorage implements Storage {
     const log = this.#log!;
     this.#assertOwnLog(log);
     const entry = encodeEntry(this.#number, writes);
+    const isStart = this.#isStarting && writes.some(({ store, key }) => store === "meta" && key === META_KEY);
     try {
-      await writeAll(log, entry, this.#end);
+      await writeAll(log, entry, this.#end).catch(async (error: unknown) => {
+        if (!isStart || !isDiskFull(error) || !(await this.#watermark!.release(entry.length))) throw error;
+        await writeAll(log, entry, this.#end);
+      });
     } catch (error) {
       // Nothing was flushed, so truncating the partial entry restores the log to its previous state.
       if (await this.#truncateTail(log)) throw error;
@@ -287,6 +296,7 @@ export class FileStorage implements Storage {
     } catch (error) {
       throw this.#break(error);
     }
+    if (isStart) this.#isStarting = false;
     this.counts.flushes++;
     this.#number++;
     const lastStart = this.#end;
@@ -415,8 +425,8 @@ function openingErrorOf(error: unknown, folder: string): Error {
 
 function writingErrorOf(error: unknown, log: string): StorageError {
   if (error instanceof StorageError) return error;
-  return new StorageError(
+  const message =
     `${log} cannot be written: ${causeOf(error)}. This write was not stored; acknowledged writes are safe, and ` +
-      "reads still work. Writes resume automatically once the cause is fixed.",
-  );
+    "reads still work. Writes resume automatically once the cause is fixed.";
+  return isDiskFull(error) ? new NoRoomError("disk-full", message) : new StorageError(message);
 }

@@ -4,8 +4,11 @@
  *
  * The watermark is updated after each flush of the log, but is not flushed with it. It is therefore exact after a
  * crash of the process, and a lower bound after a power failure.
+ *
+ * The rest of the file is a reserve of disk space, which a server gives up in order to start on a full disk.
  */
 
+import { randomBytes } from "node:crypto";
 import { constants, writeSync } from "node:fs";
 import { open, readFile, type FileHandle } from "node:fs/promises";
 import { crc32 } from "../../src/base/crc32.ts";
@@ -21,6 +24,9 @@ export interface Watermark {
 
 const CHECKSUM_AT = 17;
 const BYTES = CHECKSUM_AT + 4;
+const BLOCK_BYTES = 4_096;
+/** A start usually takes one block. */
+const RESERVE_BYTES = 32 * BLOCK_BYTES;
 
 /** Undefined if the file is missing or corrupt. */
 export async function readWatermark(path: string): Promise<Watermark | undefined> {
@@ -54,6 +60,19 @@ export class WatermarkFile {
   async set(watermark: Watermark): Promise<void> {
     await writeAll(this.#file, encode(watermark), 0);
     await this.#file.datasync();
+  }
+
+  /** Takes as much of the reserve as the disk has room for. Zeros would take none on a disk that compresses. */
+  async fillReserve(): Promise<void> {
+    const { size } = await this.#file.stat();
+    if (size < RESERVE_BYTES) await writeAll(this.#file, randomBytes(RESERVE_BYTES - size), size).catch(() => {});
+  }
+
+  /** Frees the blocks for this many bytes. Returns false if the reserve is too small. */
+  async release(bytes: number): Promise<boolean> {
+    const blocks = Math.ceil((await this.#file.stat()).size / BLOCK_BYTES) - Math.ceil(bytes / BLOCK_BYTES);
+    if (blocks > 0) await this.#file.truncate(blocks * BLOCK_BYTES);
+    return blocks > 0;
   }
 
   close(): Promise<void> {

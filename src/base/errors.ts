@@ -140,6 +140,9 @@ interface Shortfall {
   readonly coordinator: string | undefined;
   /** The nodes in `silent` that did reply, but with a disk error. */
   readonly refused: readonly string[];
+  /** The servers in `refused` that have reached their data limit, and those whose disk is full. */
+  readonly atDataLimit: readonly string[];
+  readonly onFullDisk: readonly string[];
   /** The nodes in `silent` that the caller's node cannot reach. */
   readonly unreachable: readonly string[];
   /** The nodes in `silent` that did not reply in time. */
@@ -164,6 +167,8 @@ export class QuorumError extends TabringError {
   readonly silent: readonly string[];
   /** The nodes in `silent` that did reply, but with a disk error. */
   readonly refused: readonly string[];
+  /** The servers in `refused` that have reached their data limit. Their disks are sound. */
+  readonly atDataLimit: readonly string[];
   /** The number of replies required from owners that hold the partition (`pr` or `pw`). */
   readonly ownersNeeded: number;
   /** The number of such owners that replied. */
@@ -185,7 +190,8 @@ export class QuorumError extends TabringError {
   ) {
     const { refused = [], unreachable = [], counted = 0, replicas = needed, unsent = false } = circumstances;
     const { coordinator, late = silent.filter((node) => !refused.includes(node)) } = circumstances;
-    const known = { coordinator, refused, unreachable, late, counted, replicas, unsent };
+    const { atDataLimit = [], onFullDisk = [] } = circumstances;
+    const known = { coordinator, refused, atDataLimit, onFullDisk, unreachable, late, counted, replicas, unsent };
     const facts = { operation, needed, answered, silent, owners, strict, ...known };
     const mayTakeEffect = operation === "put" && !unsent;
     const safe = mayTakeEffect
@@ -197,6 +203,7 @@ export class QuorumError extends TabringError {
     this.answered = answered;
     this.silent = silent;
     this.refused = refused;
+    this.atDataLimit = atDataLimit;
     this.ownersNeeded = owners.needed;
     this.ownersAnswered = owners.answered;
     this.strictNeeded = strict.needed;
@@ -206,8 +213,9 @@ export class QuorumError extends TabringError {
 }
 
 function shortfallMessage(facts: Shortfall): string {
-  const { operation, needed, answered, silent, owners, strict, coordinator, refused, counted, unsent } = facts;
-  const { unreachable, late } = facts;
+  const { operation, needed, answered, silent, owners, strict, coordinator, counted, unsent } = facts;
+  const { unreachable, late, atDataLimit, onFullDisk } = facts;
+  const refused = facts.refused.filter((node) => !atDataLimit.includes(node) && !onFullDisk.includes(node));
   const isPut = operation === "put";
   const disks = refused.length === 1 ? "The disk" : "The disks";
   const [one, many] = isPut ? ["copy", "copies"] : ["reply", "replies"];
@@ -227,6 +235,8 @@ function shortfallMessage(facts: Shortfall): string {
       ? ""
       : `It needed ${owners.needed} from the key's owners (${option}) and got ${owners.answered}.`,
     strict.needed === 0 ? "" : `It needed ${strict.needed} flushed to disk (dw) and got ${strict.answered}.`,
+    ...atDataLimit.map((node) => `The server ${shortNames([node])} has reached its data limit.`),
+    ...onFullDisk.map((node) => `The disk of the server ${shortNames([node])} is full.`),
     refused.length === 0
       ? ""
       : isPut
@@ -249,9 +259,13 @@ function shortfallAdvice(facts: Shortfall): string {
   if (unsent) return `Retry when more owners are back or have copied the partition, or lower ${isPut ? "pw" : "pr"}.`;
   if (onlyFallbacksAnswered(facts)) return `Retry when one of ${shortNames(silent)} is back.`;
   const away = [...facts.unreachable, ...facts.late];
+  const atLimit = "Delete keys or restart the server with a larger --data-limit";
+  const limits = facts.atDataLimit.length;
+  const makeRoom =
+    limits === 0 ? "Free disk space" : limits < refused.length ? `${atLimit}, or free disk space` : atLimit;
   const first =
     isPut && refused.length > 0
-      ? `Free disk space${away.length > 0 ? " or bring the others back" : ""}, then retry with the same operation id`
+      ? `${makeRoom}${away.length > 0 ? " or bring the others back" : ""}, then retry with the same operation id`
       : refused.length > 0
         ? "Retry: a corrupt copy is repaired as soon as an intact copy is read"
         : away.length > 0

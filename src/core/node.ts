@@ -35,7 +35,7 @@ import type { Effect, NodePhase, Note, ScannedRecord } from "./protocol/effect.t
 import type { Completion, Environment, Origin } from "./protocol/environment.ts";
 import type { Happening, NodeEvent } from "./protocol/event.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId, Ticket } from "./protocol/identifiers.ts";
-import type { ArchivePage, Message, Ping, Pong } from "./protocol/message.ts";
+import type { ArchivePage, Message, Ping, Pong, NoRoom } from "./protocol/message.ts";
 import { PROTOCOL_VERSION, reads } from "./protocol/protocol-versions.ts";
 import { type NodeTimer, parseTimerName, type RequestTimer, TimerTable } from "./protocol/timers.ts";
 import type { DvvSet } from "./replica/dvvset.ts";
@@ -376,7 +376,7 @@ export class MemberNode {
       this.access?.lists.onStored(ticket, true);
       this.#maybeReady();
     },
-    "storage-failed": ({ ticket, reason }) => this.#onStorageFailed(ticket, reason),
+    "storage-failed": ({ ticket, reason, noRoom }) => this.#onStorageFailed(ticket, reason, noRoom),
     scanned: ({ ticket, entries, done }) => this.#onScanned(ticket, entries, done),
     "keys-listed": ({ ticket, keys }) => this.#parts.followServer.onListed(ticket, keys),
     "leaves-loaded": ({ ticket, leaves }) => {
@@ -515,7 +515,7 @@ export class MemberNode {
     return scrubbed;
   }
 
-  #onStorageFailed(ticket: Ticket, reason: string): void {
+  #onStorageFailed(ticket: Ticket, reason: string, noRoom: NoRoom | undefined): void {
     this.#note({ what: "storage-failed", reason });
     this.#parts.admission.onDiskAnswered(ticket, true);
     const known =
@@ -531,7 +531,7 @@ export class MemberNode {
       this.#parts.scrub.onFailed(ticket) ||
       this.access?.lists.onStored(ticket, false) === true ||
       this.#parts.release.onFailed(ticket);
-    if (!known) this.#parts.replica.onStorageFailed(ticket);
+    if (!known) this.#parts.replica.onStorageFailed(ticket, noRoom);
   }
 
   #maybeReady(): void {

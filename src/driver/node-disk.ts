@@ -14,6 +14,7 @@ import type { DiskRecords } from "./disk-records.ts";
 import type { Happening } from "./freezable-input.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { KeyListing } from "./key-listing.ts";
+import { NoRoomError } from "./no-room.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, ScanPage, Storage, StorageWrite } from "./ports.ts";
 import { asError } from "./request-errors.ts";
@@ -112,7 +113,10 @@ export class NodeDisk {
       if (--this.#storesInFlight === 0) this.#slab?.reuse();
       this.#keys.onCommitted(encoded, error === undefined);
       if (needsRoom) this.#setRefusal(error?.message);
-      if (error !== undefined) return this.#handlers.ended({ kind: "storage-failed", ticket, reason: error.message });
+      if (error !== undefined) {
+        const cause = error instanceof NoRoomError && { noRoom: error.why };
+        return this.#handlers.ended({ kind: "storage-failed", ticket, reason: error.message, ...cause });
+      }
       this.#handlers.stored(writes);
       this.#handlers.ended({ kind: "stored", ticket });
     });

@@ -14,7 +14,7 @@ import {
 } from "../base/errors.ts";
 import type { AnswerOf, BucketRefusal } from "../core/protocol/answer.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
-import type { Denial, RequestReport } from "../core/protocol/message.ts";
+import type { Denial, RequestReport, NoRoom } from "../core/protocol/message.ts";
 import type { View } from "../core/membership/membership.ts";
 import type { NodeView } from "../core/node.ts";
 import type { ForwardedRequest } from "../core/requests/forwarded-request.ts";
@@ -92,6 +92,7 @@ function quorumError(
   // A request that cannot succeed fails immediately. The reachable nodes then had no time to reply, so they must not be
   // reported as late.
   const isOver = elapsedMs >= timeoutMs || away.length + refused.length === 0;
+  const lacking = (why: NoRoom) => report.noRoom?.flatMap((each) => (each.why === why ? [each.node] : [])) ?? [];
   return new QuorumError(
     what.kind,
     needed,
@@ -102,6 +103,8 @@ function quorumError(
     {
       coordinator: counted === 0 ? undefined : coordinator,
       refused,
+      atDataLimit: lacking("data-limit"),
+      onFullDisk: lacking("disk-full"),
       unreachable: away,
       late: isOver ? others.filter((each) => !away.includes(each)) : [],
       counted,

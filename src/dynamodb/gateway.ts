@@ -195,7 +195,10 @@ export class Gateway {
   }
 
   /** Pauses and returns true if the request should be sent again. Tables fail early while voters are reconnecting. */
-  async #waitsAfter({ failure: { code } }: Failed, { end }: Limits): Promise<boolean> {
+  async #waitsAfter({ failure }: Failed, { end }: Limits): Promise<boolean> {
+    const { code } = failure;
+    // Waiting frees no space, and the last attempt could be too short to learn the cause again.
+    if (code === "no-majority" && failure.failedDisk?.isFull === true) return false;
     // A store that is not closed throws while its page is being restored, or if it cannot load the code for tables.
     const isTransient = code === "stopped" ? !this.#over.aborted : code === "no-majority" || code === "not-ready";
     if (!isTransient) return false;

@@ -9,7 +9,7 @@ import { DynamoDbError } from "../core/dynamodb/errors.ts";
 import { TYPED } from "../core/tables/address.ts";
 import { isEnough } from "../core/tables/quorum.ts";
 import { type DynamoDbReply, GROUP_BYTES_MAX, type TableFailure } from "../core/tables/table-request.ts";
-import { voteMessage } from "../store/tables/table-errors.ts";
+import { diskFault, voteMessage } from "../store/tables/table-errors.ts";
 
 export interface DynamoDbResponse {
   readonly statusCode: number;
@@ -55,6 +55,10 @@ export function errorOf(failure: Failure, doubt: Doubt): DynamoDbError {
   const unavailable = (happened: string, advice: string) => transient("ServiceUnavailable", happened, advice);
   switch (failure.code) {
     case "no-majority":
+      if (failure.failedDisk !== undefined && isEnough(failure)) {
+        const { happened, advice } = diskFault(failure.failedDisk);
+        return unavailable(`${happened} ${advice}.`, "Then retry.");
+      }
       return failure.reached.length > 0 && isEnough(failure)
         ? unavailable("The tables did not respond in time. They may be electing a leader, or be overloaded.", "Retry.")
         : unavailable(voteMessage(failure), "Retry when the missing nodes are back, or recover the tables.");

@@ -7,6 +7,7 @@ import {
   type Durability,
   MEMBERS_MAX,
   SIBLINGS_DECODED_MAX,
+  type NodeId,
 } from "../core/protocol/identifiers.ts";
 import type {
   ClientResult,
@@ -21,20 +22,23 @@ import type {
   ReplicaPutReply,
   RequestFailure,
   RequestReport,
+  NoRoom,
 } from "../core/protocol/message.ts";
-import { DENIALS } from "../core/protocol/message.ts";
+import { DENIALS, NO_ROOM } from "../core/protocol/message.ts";
 import {
   boolean,
   byte,
   choice,
   type Field,
   fromForm,
+  list,
   message,
   millis,
   optional,
   struct,
   uint,
   variant,
+  when,
 } from "./fields.ts";
 import { readChoice, readUint, writeByte, writeChoice } from "./primitives.ts";
 import { actor, clock, dvvSet, key, nodeId, nodeIds, operationId, request, ring, ttlMs, value } from "./values.ts";
@@ -111,9 +115,13 @@ export const replicaPut: Field<ReplicaPut> = {
   },
 };
 
+const lackOfRoom = choice("why a server lacks room", NO_ROOM);
+const causeOfRefusal = fromForm(5, optional("whether a server lacks room", lackOfRoom), undefined);
+
 /**
  * Layout: `request ring outcome owner counted*`, where `counted` lists the quorum members. From form 2 on, 4 is added
- * to the outcome if the record is stored strictly, and 8 if it is only in memory.
+ * to the outcome if the record is stored strictly, and 8 if it is only in memory. From form 5 on, a refusal ends with
+ * `noRoom?`.
  */
 export const replicaPutReply: Field<ReplicaPutReply> = {
   write(encoder, reply, form, whole) {
@@ -123,11 +131,12 @@ export const replicaPutReply: Field<ReplicaPutReply> = {
     writeByte(encoder, STORED.indexOf(reply.outcome) + STORED.length * kept);
     owner.write(encoder, reply.owner);
     counted.write(encoder, reply.counted, form, whole);
+    if (reply.outcome === "refused") causeOfRefusal.write(encoder, reply.noRoom, form, whole);
   },
   read(decoder, form, whole) {
     const [id, digest] = [request.read(decoder), ring.read(decoder)];
     const code = readUint(decoder, "the outcome of a put", 0, STORED.length * (form < 2 ? 1 : DURABILITIES.length) - 1);
-    return {
+    const reply: ReplicaPutReply = {
       kind: "replica-put-reply",
       request: id,
       ring: digest,
@@ -136,6 +145,8 @@ export const replicaPutReply: Field<ReplicaPutReply> = {
       durability: DURABILITIES[Math.floor(code / STORED.length)]!,
       counted: counted.read(decoder, form, whole),
     };
+    const noRoom = reply.outcome === "refused" ? causeOfRefusal.read(decoder, form, whole) : undefined;
+    return noRoom === undefined ? reply : { ...reply, noRoom };
   },
 };
 
@@ -231,6 +242,13 @@ export const coordinatePut = message<CoordinatePut>("coordinate-put", {
 const siblings = uint("the number of siblings", 0, SIBLINGS_DECODED_MAX);
 const nodeCount = (what: string) => uint(what, 0, MEMBERS_MAX);
 
+const servers = list(
+  "servers that lack room",
+  MEMBERS_MAX,
+  17,
+  struct<{ node: NodeId; why: NoRoom }>({ node: nodeId, why: lackOfRoom }),
+);
+
 const report = struct<RequestReport>({
   coordinator: nodeId,
   needed: nodeCount("the replies needed"),
@@ -243,6 +261,11 @@ const report = struct<RequestReport>({
   answered: nodeIds("nodes that answered"),
   silent: nodeIds("silent nodes"),
   refused: fromForm(3, nodeIds("nodes that refused"), []),
+  noRoom: fromForm(
+    5,
+    when(({ refused }) => refused.length > 0, optional("whether servers lack room", servers), undefined),
+    undefined,
+  ),
   hintedFor: nodeIds("nodes hinted for"),
   elapsedMs: millis("the time elapsed"),
 });

@@ -10,7 +10,7 @@ import type { Config } from "./config.ts";
 import type { Dot, DvvSet } from "../replica/dvvset.ts";
 import type { Effect, Lane, Note, RecordStore, Write } from "./effect.ts";
 import type { Durability, Epoch, Key, Millis, NodeId, RequestId, RingDigest, Ticket } from "./identifiers.ts";
-import type { Message } from "./message.ts";
+import type { Message, NoRoom } from "./message.ts";
 import type { AddressRange } from "../ring/address.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { TimerTable } from "./timers.ts";
@@ -78,6 +78,7 @@ export type Completion =
       readonly key: Key;
       readonly refusal: Refusal;
       readonly siblings: number;
+      readonly noRoom?: NoRoom | undefined;
     };
 
 /** Work that no client waits for, named after its mechanism. "pages" and "listings" are reads on behalf of peers. */

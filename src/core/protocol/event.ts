@@ -9,7 +9,7 @@ import type { WantedKeys } from "../follow/followed.ts";
 import type { Epoch, Key, Millis, NodeId, Partition, RequestId, Ticket } from "./identifiers.ts";
 import type { MembershipChange } from "../membership/membership-change.ts";
 import type { Digest, Leaf } from "../repair/merkle-forest.ts";
-import type { ChannelPost, ClientWrite, Message } from "./message.ts";
+import type { ChannelPost, ClientWrite, Message, NoRoom } from "./message.ts";
 import type { ProtocolRange } from "./protocol-versions.ts";
 import type { TableAsk } from "../tables/table-request.ts";
 
@@ -104,7 +104,7 @@ export type NodeEvent = {
     /** The transaction is durable. */
     | { readonly kind: "stored"; readonly ticket: Ticket }
     /** The operation failed. A failed transaction may still have reached the disk. */
-    | { readonly kind: "storage-failed"; readonly ticket: Ticket; readonly reason: string }
+    | { readonly kind: "storage-failed"; readonly ticket: Ticket; readonly reason: string; readonly noRoom?: NoRoom }
     | {
         readonly kind: "scanned";
         readonly ticket: Ticket;

@@ -137,6 +137,10 @@ export interface ReplicaPut {
   /** The minimum durability for a client's write. Other records are stored strictly, as senders may drop theirs. */
   readonly durability: AskedDurability;
 }
+/** Why a server cannot store a write. The order defines the wire encoding. */
+export const NO_ROOM = ["disk-full", "data-limit"] as const;
+export type NoRoom = (typeof NO_ROOM)[number];
+
 export interface ReplicaPutReply {
   readonly kind: "replica-put-reply";
   readonly request: RequestId;
@@ -146,6 +150,8 @@ export interface ReplicaPutReply {
    * key yet. "hinted": the sender is not a quorum member for the key, and keeps the record as hints for the owners.
    */
   readonly outcome: "stored" | "early" | "hinted" | "refused";
+  /** Since protocol 5: the cause of a refusal, if it is a server's lack of room. */
+  readonly noRoom?: NoRoom | undefined;
   /** True if, in its own ring, the sender owns the key and holds its partition. Only such replies count for pw. */
   readonly owner: boolean;
   /** How durably the record is stored. Meaningless if the outcome is "refused". */
@@ -722,6 +728,8 @@ export interface RequestReport {
   readonly silent: readonly NodeId[];
   /** The nodes in `silent` that did reply, but with a disk failure. */
   readonly refused: readonly NodeId[];
+  /** Since protocol 5: the servers in `refused` that lack room. Absent if there are none. */
+  readonly noRoom?: readonly { readonly node: NodeId; readonly why: NoRoom }[] | undefined;
   /** Owners for which another node keeps a hint. */
   readonly hintedFor: readonly NodeId[];
   /** From the start of coordination to the answer. */

@@ -18,6 +18,7 @@
  *       `dormantAfterMs` in a member's entry; routing and liveness gossip in large rings (`overlay/overlay.ts`);
  *       guests, roles and revocations (`access/`)
  *   5   messages with one large record may exceed 16 MiB; roles match every Unicode spelling of a name
+ *       Refused puts and failed table requests say whether a server's disk is full, or it is at its data limit
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
@@ -56,12 +57,12 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "gossip-news": [1, 2, 4],
   "gossip-entry": [4],
   "replica-put": [1, 2, 3],
-  "replica-put-reply": [1, 2],
+  "replica-put-reply": [1, 2, 5],
   "replica-get": [1, 3],
   "replica-get-reply": [1, 3],
   "coordinate-get": [1, 2],
   "coordinate-put": [1, 2, 3],
-  "coordinate-reply": [1, 2, 3, 4],
+  "coordinate-reply": [1, 2, 3, 4, 5],
   "transfer-request": [1],
   "transfer-page": [1],
   "release-request": [1],

@@ -12,7 +12,7 @@ import { type DvvSet, EMPTY } from "./dvvset.ts";
 import type { Durability, Epoch, Key, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import { hasDeparted, memberOf } from "../membership/membership.ts";
-import type { Message, ReplicaGet, ReplicaGetReply, ReplicaPut, ReplicaPutReply } from "../protocol/message.ts";
+import type { Message, ReplicaGet, ReplicaGetReply, ReplicaPut, ReplicaPutReply, NoRoom } from "../protocol/message.ts";
 import type { Completion, Origin, Environment } from "../protocol/environment.ts";
 import type { Replica } from "./replica.ts";
 
@@ -106,7 +106,7 @@ export class ReplicaServer {
       // Send only one refusal. The other hints are kept, but do not count as an acknowledgement.
       if (origin.hints !== undefined && origin.hints.left < 0) return;
       if (origin.hints !== undefined) origin.hints.left = -1;
-      this.#replyPut(origin, "refused", "relaxed", key);
+      this.#replyPut(origin, "refused", "relaxed", key, completion.noRoom);
     } else if (completion.kind === "read") this.#replyGet(origin, completion.outcome, completion.set, key);
   }
 
@@ -141,12 +141,19 @@ export class ReplicaServer {
     this.#env.send(to, { ...message, ...passed }, "foreground");
   }
 
-  #replyPut(origin: PeerOrigin, outcome: ReplicaPutReply["outcome"], durability: Durability, key: Key): void {
+  #replyPut(
+    origin: PeerOrigin,
+    outcome: ReplicaPutReply["outcome"],
+    durability: Durability,
+    key: Key,
+    noRoom?: NoRoom,
+  ): void {
     const { from, epoch, request } = origin;
     const ring = this.#env.ring?.digest ?? 0;
     const owner = this.#ownsAndHolds(key);
     const counted = this.#countedUnknownTo(origin, key);
-    this.#node.answer(from, { kind: "replica-put-reply", request, ring, outcome, owner, durability, counted }, epoch);
+    const reply: ReplicaPutReply = { kind: "replica-put-reply", request, ring, outcome, owner, durability, counted };
+    this.#node.answer(from, noRoom === undefined ? reply : { ...reply, noRoom }, epoch);
   }
 
   #replyGet(origin: PeerOrigin, outcome: ReplicaGetReply["outcome"], found: DvvSet, key: Key): void {

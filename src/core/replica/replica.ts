@@ -27,7 +27,7 @@ import { type Digest, type Leaf, type MerkleForest, recordDigest } from "../repa
 import { CLOCK_ENTRIES_WARN, SIBLINGS_WARN } from "../protocol/identifiers.ts";
 import type { Actor, AskedDurability, Durability, Key, Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
 import { isGone, memberOf } from "../membership/membership.ts";
-import type { ClientWrite, PutPurpose } from "../protocol/message.ts";
+import type { ClientWrite, PutPurpose, NoRoom } from "../protocol/message.ts";
 import { actorToContinue, earlierMint, isBloated, mint, reusesOperation } from "./mint.ts";
 import type { Completion, Origin, Refusal, Environment } from "../protocol/environment.ts";
 import { SharedFlush } from "./shared-flush.ts";
@@ -346,7 +346,7 @@ export class Replica {
    * A failed store may or may not have reached the disk. This node therefore stops using its earlier actors, and
    * reloads the key unless a later store overwrites the same record or hint.
    */
-  onStorageFailed(ticket: Ticket): void {
+  onStorageFailed(ticket: Ticket, noRoom?: NoRoom): void {
     const store = this.#stores.get(ticket);
     if (store === undefined) {
       this.sharedFlush.onFailed(ticket, this.#env.now);
@@ -368,7 +368,7 @@ export class Replica {
       state.needsReload = true;
       state.waiting ??= [];
     }
-    for (const { origin } of store.waiters) this.#refuse(state.key, origin, "storage");
+    for (const { origin } of store.waiters) this.#refuse(state.key, origin, "storage", 0, noRoom);
     if (this.#buffer.settle(ticket) && store.record !== null) this.#mergeAgain(state, store.record.set);
     for (const { key, origin } of this.#heldReads.release(ticket, false)) this.read(key, origin);
     this.#settle(state);
@@ -707,8 +707,8 @@ export class Replica {
     else this.#refuse(state.key, work.origin, "storage");
   }
 
-  #refuse(key: Key, origin: Origin, refusal: Refusal, siblings = 0): void {
-    this.#env.complete({ kind: "refused", origin, key, refusal, siblings });
+  #refuse(key: Key, origin: Origin, refusal: Refusal, siblings = 0, noRoom?: NoRoom): void {
+    this.#env.complete({ kind: "refused", origin, key, refusal, siblings, ...(noRoom && { noRoom }) });
   }
 }
 

@@ -17,7 +17,7 @@ import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../rep
 import { BusyNodes, isOverload, isQueue } from "../load/busy-nodes.ts";
 import type { Hedging } from "./hedging.ts";
 import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport } from "../protocol/message.ts";
+import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport, NoRoom } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import { type Quorum, ownersNeeded } from "./request-quorum.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -72,7 +72,7 @@ interface Put {
   readonly hintedFor: Map<NodeId, NodeId>;
   readonly answeredBy: Set<NodeId>;
   /** Nodes that failed to store their own copy because of a disk error. */
-  readonly refusedBy: NodeId[];
+  readonly refusedBy: { readonly node: NodeId; readonly why: NoRoom | undefined }[];
   /** All nodes that were sent the write. */
   readonly asked: NodeId[];
   set: DvvSet | undefined;
@@ -228,7 +228,7 @@ export class PutCoordinator {
         this.#answered(put, this.#env.self, put.ownCopyFor, completion.durability);
         break;
       case "refused":
-        if (completion.refusal === "storage") put.refusedBy.push(this.#env.self);
+        if (completion.refusal === "storage") put.refusedBy.push({ node: this.#env.self, why: completion.noRoom });
         put.ownInFlight = false;
         put.spareFor = undefined;
         put.owners.withdraw(this.#env.self);
@@ -250,12 +250,12 @@ export class PutCoordinator {
     }
   }
 
-  onReply(from: NodeId, { request, outcome, owner, durability, counted }: ReplicaPutReply): void {
+  onReply(from: NodeId, { request, outcome, owner, durability, counted, noRoom }: ReplicaPutReply): void {
     const put = this.#bySent.get(request);
     const sent = put?.sent.get(request);
     if (put === undefined || sent?.node !== from) return;
     this.#hedging.record("replica-put", this.#env.now - sent.at);
-    if (outcome === "refused" && owner) put.refusedBy.push(from);
+    if (outcome === "refused" && owner) put.refusedBy.push({ node: from, why: noRoom });
     // The replica may name quorum members that this node does not know. They need a copy before the client is
     // answered.
     this.#extend(put, counted);
@@ -577,6 +577,8 @@ export class PutCoordinator {
 
   #report(put: Put): RequestReport {
     const silent = [...put.counted].filter((node) => !put.answeredBy.has(node));
+    const refusals = silent.flatMap((node) => put.refusedBy.find((each) => each.node === node) ?? []);
+    const noRoom = refusals.flatMap(({ node, why }) => (why === undefined ? [] : { node, why }));
     return {
       coordinator: this.#env.self,
       needed: Math.max(put.tally.needed, put.owners.needed, put.strict.needed),
@@ -588,7 +590,8 @@ export class PutCoordinator {
       inMemory: put.inMemory,
       answered: [...put.answeredBy],
       silent,
-      refused: silent.filter((node) => put.refusedBy.includes(node)),
+      refused: refusals.map(({ node }) => node),
+      ...(noRoom.length > 0 && { noRoom }),
       hintedFor: [...put.hintedFor.keys()],
       elapsedMs: this.#env.now - put.startedAt,
     };

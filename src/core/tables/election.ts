@@ -13,6 +13,7 @@ import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { isNewer } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
+import { isOnlyVoter } from "./leader.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
 
@@ -97,6 +98,19 @@ export class Election {
     replica.vote = replica.host.self;
     this.#isTransfer = isTransfer;
     this.#campaign("standing");
+  }
+
+  /**
+   * Returns true if this node has won although its disk cannot store its vote. The only voter has no rival to whom it
+   * could give that vote after a crash. It serves only reads, and tells no follower of the term, until the disk works.
+   */
+  winsUnflushed(): boolean {
+    const replica = this.#replica;
+    const { disk, leads, isDoubtful } = replica;
+    if (!disk.isFailing || leads || isDoubtful || !disk.lacksOnlyState || !isOnlyVoter(replica)) return false;
+    this.becomeCandidate();
+    this.oldLeaseEndsAt = replica.ackedAt + LEASES_WAITED * replica.host.leaseMs;
+    return true;
   }
 
   onVote(from: NodeId, { term, last, isTrial: isPreVote, insists }: MessageOf<"vote">): void {

@@ -70,6 +70,8 @@ export interface GroupHost {
   readonly isLight: boolean;
   /** Whether this node asks not to be made a voter. While it is one, it votes normally. */
   readonly isSpare?: boolean;
+  /** Whether this node is a server whose last failed write found the disk full. */
+  isDiskFull?(): boolean;
   /** The incarnation number of this start, according to the node's own disk. */
   readonly incarnation: number;
   /** The node's latest incarnation according to gossip; 0 if unknown. */

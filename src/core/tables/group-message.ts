@@ -260,7 +260,13 @@ const denial = union<TableDenial>("why", {
   claim: {},
 });
 const failure = union<TableFailure>("code", {
-  "no-majority": { mayTakeEffect: flag, hasTables: flag, countedBy: maybe(node), ...voteCount },
+  "no-majority": {
+    mayTakeEffect: flag,
+    hasTables: flag,
+    countedBy: maybe(node),
+    failedDisk: maybe(object({ node, isFull: flag })),
+    ...voteCount,
+  },
   invalid: { fault: anyText, isReused: maybe(flag) },
   forgotten: { mayTakeEffect: flag, index: count },
   elsewhere: { mayTakeEffect: flag },

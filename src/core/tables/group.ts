@@ -165,7 +165,8 @@ export class Group {
   }
 
   resign(timeoutMs: Millis, reply: (result: TableResult) => void): void {
-    this.#resignation.begin(reply, timeoutMs, this.#leadership?.reconfiguration);
+    const leadership = this.replica.disk.isFailing ? undefined : this.#leadership;
+    this.#resignation.begin(reply, timeoutMs, leadership?.reconfiguration);
   }
 
   /** A request from this node's router or from another of its groups. */
@@ -220,7 +221,10 @@ export class Group {
     const wasFailing = disk.isFailing;
     const held = disk.onStored(ticket, isStored);
     for (const [to, message] of held ?? []) this.replica.deliver(to, message);
-    if (wasFailing && !disk.isFailing) this.#election.schedule();
+    if (wasFailing && !disk.isFailing) {
+      this.#election.schedule();
+      this.#leadership?.leader.onDiskRecovered();
+    } else if (held !== undefined && disk.isFailing) this.#requests.onDiskFailed();
     return held !== undefined;
   }
 
@@ -318,13 +322,8 @@ export class Group {
       leadership?.leader.requestRound();
       // The sender may have missed its `dismiss` and still believe that it is a voter.
       if (leadership?.leader.followers.includes(from) === false) leadership.reconfiguration.onChange(from, true);
-    } else if (message.type === "vote-reply" && this.#election.onReply(from, message)) {
-      const leader = new Leader(replica, this.#election.oldLeaseEndsAt);
-      const service = new Service(replica, leader, this.#requests.admission, (request, result) =>
-        this.#requests.onResult(this.#host.self, request, result),
-      );
-      this.#leadership = { leader, service, reconfiguration: new Reconfiguration(replica, leader, this.#ledUntil) };
-    } else if (message.type === "news") {
+    } else if (message.type === "vote-reply" && this.#election.onReply(from, message)) this.#lead();
+    else if (message.type === "news") {
       if (this.#divergence.onStatus(from, message)) return this.#beginEra();
       replica.onStatus(from, message);
       leadership?.reconfiguration.onChange(from, message.isHolding);
@@ -333,6 +332,15 @@ export class Group {
       if (leadership !== undefined && !message.isHolding && this.#host.hasDeparted(from)) replica.sendStatus(from);
       if (!this.#isClosing) this.#election.schedule();
     }
+  }
+
+  #lead(): void {
+    const { replica } = this;
+    const leader = new Leader(replica, this.#election.oldLeaseEndsAt);
+    const service = new Service(replica, leader, this.#requests.admission, (request, result) =>
+      this.#requests.onResult(this.#host.self, request, result),
+    );
+    this.#leadership = { leader, service, reconfiguration: new Reconfiguration(replica, leader, this.#ledUntil) };
   }
 
   #beginEra(): void {
@@ -352,6 +360,7 @@ export class Group {
       this.#divergence.advance();
       // Step down first: `evaluate` must not return a leader to service that has just stopped trusting its disk.
       this.#dropLeadershipIfLost();
+      if (this.#election.winsUnflushed()) this.#lead();
       this.#leadership?.leader.evaluate();
       this.#dropLeadershipIfLost();
       this.#reactToChanges();
@@ -378,7 +387,8 @@ export class Group {
     this.#divergence.compareStatuses(leader);
     if (this.#isPaused) return;
     service.advance(reconfiguration.isTransferring);
-    reconfiguration.advance();
+    // New voters could not be committed, and the leader would have to step down.
+    if (!this.replica.disk.isFailing || reconfiguration.isTransferring) reconfiguration.advance();
   }
 
   #dropLeadershipIfLost(): void {

@@ -7,6 +7,9 @@
  * round that a quorum has acknowledged, and lasts `leaseMs` from when that round was sent. It is measured on both the
  * monotonic clock and the wall clock, because the monotonic clock may stand still while the computer sleeps.
  *
+ * A leader whose disk fails steps down, unless it is the only voter. Nobody could replace that one, so it goes on
+ * serving reads from the entries that its disk has.
+ *
  * Limits: one follower for each voter and learner; BATCH_WEIGHT per message, or one heavier entry.
  */
 
@@ -65,6 +68,12 @@ interface Progress {
   mayLead: boolean;
   /** The follower's wall clock minus the leader's monotonic clock. */
   wallOffsetMs: Millis;
+}
+
+/** Whether no other node can be elected, or overwrite an entry that this node's disk has. */
+export function isOnlyVoter({ log, host }: Replica): boolean {
+  const voters = [...votersOf(log.config), ...votersOf(log.committedConfig)];
+  return log.hasRows && voters.length > 0 && voters.every((node) => node === host.self);
 }
 
 export class Leader {
@@ -156,6 +165,11 @@ export class Leader {
     follower.inFlight = follower.transfer = undefined;
     if (follower.history === "accepted") follower.history = "unchecked";
     follower.sentCommitIndex = -1;
+  }
+
+  /** The leader's own acknowledgement may have been dropped while it waited for the disk, so it is repeated. */
+  onDiskRecovered(): void {
+    this.#ownFlushIndex = this.#ownMatchIndex;
   }
 
   // Follower progress
@@ -287,8 +301,12 @@ export class Leader {
       log.commit(index);
       if (this.#followers.size > 0) this.#noticeAt = Math.min(this.#noticeAt, host.now + COMMIT_NOTICE_MS);
     }
-    if (replica.disk.isFailing || !isQuorum(log.config, answers)) return replica.follow();
-    if (replica.role === "leading" || log.commitIndex < this.#noOpIndex || host.now < this.#oldLeaseEndsAt) return;
+    const { isFailing } = replica.disk;
+    if ((isFailing && !isOnlyVoter(replica)) || !isQuorum(log.config, answers)) return replica.follow();
+    // The entries before the no-op were flushed before the election, and may have been acknowledged.
+    if (isFailing) log.commit(this.#noOpIndex - 1);
+    else if (log.commitIndex < this.#noOpIndex) return;
+    if (replica.role === "leading" || host.now < this.#oldLeaseEndsAt) return;
     replica.role = "leading";
     replica.served = this.term;
     replica.ackedAt = -Infinity;
@@ -313,6 +331,11 @@ export class Leader {
     }
     const isNoticeDue = now >= this.#noticeAt;
     if (isNoticeDue) this.#noticeAt = Infinity;
+    // The term may not be on disk, so no follower may adopt it; see `Election.winsUnflushed`.
+    if (replica.disk.isFailing && this.#ownMatchIndex < this.#noOpIndex) {
+      for (const follower of this.#followers.values()) follower.inFlight = undefined;
+      return;
+    }
     const round = { number: this.nextRound, at: now, wall };
     const lastToSend = this.#lastToSend;
     for (const [node, follower] of this.#followers) {

@@ -26,7 +26,7 @@ import type { Recovery } from "./recovery.ts";
 import type { Replica } from "./replica.ts";
 import { protocolOf } from "./request-protocol.ts";
 import { SLICE_PAUSE_MS } from "./rows.ts";
-import type { Service } from "./serving.ts";
+import { type Service, isRelease } from "./serving.ts";
 import type { TableAsk, TableFailure, TableResult, VoteCount } from "./table-request.ts";
 
 const REQUESTS_MAX = 10_000;
@@ -68,6 +68,8 @@ interface Request {
   avoidsOlder?: true;
   /** The last "no-majority" failure from another node, with that node's vote count. */
   refusal: NoMajority | undefined;
+  /** A voter that has replied that it cannot write. */
+  failedDisk?: NoMajority["failedDisk"];
 }
 
 export interface RequestParts {
@@ -81,6 +83,8 @@ export interface RequestParts {
 }
 
 const isWrite = (ask: TableAsk): boolean => "operation" in ask || ask.kind === "recover";
+const needsEntry = (ask: TableAsk): boolean =>
+  isWrite(ask) || ["define", "hand-in", "set-votes", "partition"].includes(ask.kind);
 const failed = (failure: TableFailure): TableResult => ({ outcome: "failed", failure });
 
 export class Requests {
@@ -181,6 +185,10 @@ export class Requests {
     if (failure.code === "no-majority") {
       request.mayTakeEffect ||= failure.mayTakeEffect;
       if (from !== this.#replica.host.self) request.refusal = { ...failure, countedBy: failure.countedBy ?? from };
+      request.failedDisk = failure.failedDisk ?? request.failedDisk;
+      // No other node can take a write that the only voter has no room for.
+      const isOnlyVoter = failure.missing.length === 0 && failure.reached.length === 1;
+      if (failure.failedDisk?.isFull === true && isOnlyVoter && needsEntry(request.ask)) return this.#fail(request);
     }
     this.#wake(request, this.#replica.host.now);
   }
@@ -188,6 +196,11 @@ export class Requests {
   /** This node stepped down while it was serving this attempt. */
   onAbandoned(number: RequestId, mayTakeEffect: boolean): void {
     this.onResult(this.#replica.host.self, number, this.#noMajority(mayTakeEffect));
+  }
+
+  /** Some deadlines are earlier now; see `#deadlineOf`. */
+  onDiskFailed(): void {
+    this.#dueAt = this.#replica.host.now;
   }
 
   /** The group is retired, so its routers must read the catalog again. */
@@ -222,7 +235,7 @@ export class Requests {
     if (now < this.#dueAt) return;
     this.#dueAt = Infinity;
     for (const request of this.#requests)
-      if (now >= request.deadline) this.#fail(request);
+      if (now >= this.#deadlineOf(request)) this.#fail(request);
       else if (now >= request.retryAt) this.#route(request);
       else this.#wake(request, request.retryAt);
   }
@@ -260,6 +273,9 @@ export class Requests {
       return replica.role === "leading"
         ? this.#end(request, { outcome: "granted", ...service.buckets.grant(ask) })
         : this.#wake(request, host.now + RETRY_MS);
+    // A write that the leader has not taken is certain not to take effect. Two kinds may need no entry.
+    if (service !== undefined && replica.disk.isFailing && needsEntry(ask) && ask.kind !== "define" && !isRelease(ask))
+      return this.#wake(request, host.now + RETRY_MS);
     if (service !== undefined && ask.kind !== "plan-recovery" && ask.kind !== "draw")
       return service.take(this.#attempt(request, host.self), ask, request.deadline - host.now);
     // A long poll is already waiting at the leader, so the lack of a reply is no reason to retry.
@@ -431,25 +447,39 @@ export class Requests {
 
   #wake(request: Request, at: Millis): void {
     request.retryAt = at;
-    this.#dueAt = Math.min(this.#dueAt, at, request.deadline);
+    this.#dueAt = Math.min(this.#dueAt, at, this.#deadlineOf(request));
+  }
+
+  /** A leader whose disk fails gives up early: on writes if the disk is full, and in time to tell a peer the cause. */
+  #deadlineOf({ ask, caller, startedAt, deadline }: Request): Millis {
+    const { disk, leads, host } = this.#replica;
+    if (!disk.isFailing || !leads) return deadline;
+    const earliest = Math.min(deadline, startedAt + EARLIEST_MS);
+    if (needsEntry(ask) && host.isDiskFull?.() === true) return earliest;
+    return caller.kind === "peer" && ask.kind !== "changes" ? Math.max(earliest, deadline - RETRY_MS) : deadline;
   }
 
   #mayTakeEffect({ ask, mayTakeEffect, open }: Request): boolean {
     return isWrite(ask) && (mayTakeEffect || open.size > 0);
   }
 
-  #noMajority(mayTakeEffect: boolean): TableResult {
-    return failed({ code: "no-majority", mayTakeEffect, hasTables: this.#replica.era !== "", ...this.count });
+  #noMajority(mayTakeEffect: boolean, reported?: NoMajority["failedDisk"]): TableResult {
+    const { disk, era, isVoter, host } = this.#replica;
+    const isOwn = disk.isFailing && (isVoter || era === "");
+    const failedDisk = isOwn ? { node: host.self, isFull: host.isDiskFull?.() === true } : reported;
+    const facts = { mayTakeEffect, hasTables: era !== "", ...this.count, ...(failedDisk && { failedDisk }) };
+    return failed({ code: "no-majority", ...facts });
   }
 
   #fail(request: Request): void {
     const mayTakeEffect = this.#mayTakeEffect(request);
     // A light client knows the voters only through members. Also prefer a peer's count if it lacks a quorum and ours
     // does not: a voter with fewer links than this node explains the failure.
-    const { refusal } = request;
+    const { refusal, failedDisk } = request;
     const isBetter = refusal !== undefined && !isEnough(refusal) && isEnough(this.count);
     const told = this.#replica.host.isLight || isBetter ? refusal : undefined;
-    this.#end(request, told === undefined ? this.#noMajority(mayTakeEffect) : failed({ ...told, mayTakeEffect }));
+    if (told === undefined) this.#end(request, this.#noMajority(mayTakeEffect, failedDisk));
+    else this.#end(request, failed({ ...told, mayTakeEffect, ...(failedDisk && { failedDisk }) }));
   }
 
   /** A node of protocol 3 would drop "throttled", so it gets the nearest failure that makes the same promise. */

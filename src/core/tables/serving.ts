@@ -24,7 +24,7 @@ import { digestOfAsk } from "./operations.ts";
 import { guardFailure } from "./partition-guard.ts";
 import { CATALOG } from "./partitions/catalog.ts";
 import { Gate } from "./partitions/gate.ts";
-import { PendingEntries } from "./pending-entries.ts";
+import { type Decision, PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
 import type { Replica } from "./replica.ts";
@@ -67,6 +67,8 @@ const REUSED: TableResult = {
 
 const isRead = (ask: ServedAsk): ask is AnyReadAsk =>
   "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind" || ask.kind === "export";
+
+export const isRelease = (ask: TableAsk): boolean => ask.kind === "partition" && ask.step.type === "release";
 
 /** Other groups act on the reply to such a request, so its entry must outlive a restore of this server. */
 const isStepOfTransaction = (ask: ServedAsk): boolean =>
@@ -149,6 +151,13 @@ export class Service {
     let isUndecided = false;
     for (const [request, served] of this.#served) {
       const { ask } = served;
+      if (this.#replica.disk.isFailing && !isRead(ask)) {
+        const decision = this.#withoutEntry(ask, served.index);
+        const report = this.#report("lease", [host.self]);
+        if (decision !== undefined)
+          this.#end(request, { outcome: "written", failed: decision.failed, items: [], report });
+        continue;
+      }
       if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
       const verdict = this.#gate?.admit(ask);
       if (verdict !== undefined) {
@@ -193,6 +202,29 @@ export class Service {
     this.#gate?.advance(isTransferring);
   }
 
+  /**
+   * Decides a write that changes no row while the only voter cannot write: the end of an export's hold, or a `define`
+   * such as applications repeat at every start. `index` is that of its entry, if it has one already.
+   */
+  #withoutEntry(ask: WriteAsk, index: number | undefined): Decision | undefined {
+    const { log } = this.#replica;
+    if (ask.kind === "partition" && isRelease(ask))
+      return index === undefined ? this.#gate?.decisionOf(ask.step) : log.entry(index);
+    if (ask.kind !== "define" || this.#sweeper.isDropping) return undefined;
+    const decision = decisionOf(ask, this.#replica, this.#pending, 0);
+    const isSame = decision.failure === undefined && decision.rows.every((row) => row === log.rows.get(row[0]));
+    return isSame ? decision : undefined;
+  }
+
+  /** Whether the read has the same result with and without the expired rows, which a failing disk cannot delete. */
+  #ignoresExpired(ask: AnyReadAsk, report: TableReport, clock: Millis): boolean {
+    const { log, disk } = this.#replica;
+    if (!disk.isFailing) return false;
+    // An archive has the expiry time of each item, and typed tables expire their items separately.
+    if (ask.kind === "export" || ask.kind === "dynamodb-read") return true;
+    return JSON.stringify(read(ask, log, report, clock)) === JSON.stringify(read(ask, log, report, 0));
+  }
+
   #openGate(isNeeded = false): void {
     const { group, log } = this.#replica;
     if (this.#gate === undefined && (isNeeded || group !== 0 || CATALOG.in(log.rows, this.#pending.rows) !== undefined))
@@ -201,7 +233,7 @@ export class Service {
 
   #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
     const { log, host } = this.#replica;
-    if (this.#sweeper.hasExpired(served.clock!, this.#gate))
+    if (this.#sweeper.hasExpired(served.clock!, this.#gate) && !this.#ignoresExpired(ask, report, served.clock!))
       return void this.#sweeper.expire(served.clock!, this.#gate);
     if (ask.kind === "export") return this.#end(request, this.#exports.read(ask, log.rows, report, host.now));
     const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;

@@ -59,6 +59,11 @@ export class TableDisk {
     return this.#failures >= FAILURES_MAX;
   }
 
+  /** Whether the disk has every entry and page that memory has, and no transaction is running. */
+  get lacksOnlyState(): boolean {
+    return this.#running === undefined && [...this.#next.writes.keys()].every((key) => key.endsWith("/state"));
+  }
+
   /** Writes or deletes a key. Later messages wait until this change is flushed. */
   set(key: string, text: string | null): void {
     this.#next.writes.set(diskPrefix(this.#host.groupNumber) + key, text);

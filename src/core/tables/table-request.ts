@@ -471,6 +471,12 @@ export interface RecoveryPlan extends VoteCount {
   readonly groups?: readonly (Omit<RecoveryPlan, "groups"> & { readonly group: number })[] | undefined;
 }
 
+/** Since protocol 5: a voter that cannot write. Only a server can tell that its disk is full. */
+export interface FailedDisk {
+  readonly node: NodeId;
+  readonly isFull: boolean;
+}
+
 export type TableFailure =
   /**
    * `mayTakeEffect` is false for reads, and for a write that cannot have reached a leader. `countedBy` is the node that
@@ -481,6 +487,7 @@ export type TableFailure =
       readonly mayTakeEffect: boolean;
       readonly hasTables: boolean;
       readonly countedBy?: NodeId | undefined;
+      readonly failedDisk?: FailedDisk | undefined;
     } & VoteCount)
   /**
    * Nothing was written. `fault` is a sentence without a full stop. A reused operation id has no code of its own,

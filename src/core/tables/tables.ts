@@ -52,6 +52,7 @@ export class Tables {
   readonly #changes = new Set<NodeId | undefined>();
   /** Created at the first table message from a guest. */
   #guests: GuestRequests | undefined;
+  #isDiskFull = false;
   #isTouched = false;
   #wakeAt: Millis = Infinity;
   #members: { readonly view: View | undefined; readonly list: readonly GroupMember[] } = { view: undefined, list: [] };
@@ -89,6 +90,7 @@ export class Tables {
 
   onEvent(event: Happening): void {
     const { hosted } = this;
+    if (event.kind === "storage-failed") this.#isDiskFull = event.noRoom === "disk-full";
     if (event.kind === "client-table") {
       const { request, ask, timeoutMs = this.#env.config.requestTimeoutMs } = event;
       if (!this.#node.isStarted()) this.#env.emit({ kind: "answer", request, what: NO_TABLES });
@@ -213,6 +215,7 @@ export class Tables {
       tableVotes: env.config.tableVotes,
       isLight: node.isLight,
       isSpare: env.config.isSpare,
+      isDiskFull: () => this.#isDiskFull,
       incarnation: node.incarnation,
       incarnationOf: (id) => (isOver(id) ? 0 : (entryOf(id)?.incarnation ?? 0)),
       members: () => this.#membersNow(),

@@ -76,7 +76,7 @@ export const splitMutants = mutantsIn<Mutant>({
       bug: "A snapshot is taken while intents are open.",
       caughtBy: ["scenario"],
       scenario: "commit-holds-back-an-export",
-      find: "(intents > 0 || this.#pending.weight > 0)",
+      find: "(intents > 0 || (this.#pending.weight > 0 && !isFailing))",
       replace: "this.#pending.weight > 0",
     },
     "partition-forgets-silently": {

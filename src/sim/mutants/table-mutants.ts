@@ -76,7 +76,14 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: SOLD_TWICE,
       bug: "A new leader serves before it knows what its predecessor has committed.",
       ...by("new-leader-commits-first"),
-      find: " || log.commitIndex < this.#noOpIndex",
+      find: "else if (log.commitIndex < this.#noOpIndex) return;",
+    },
+    "serves-without-flushed-entries": {
+      trap: STALE,
+      bug: "The only voter, whose disk fails, serves reads without the entries whose commit it had not stored.",
+      ...by("only-voter-cannot-write"),
+      find: "log.commit(this.#noOpIndex - 1)",
+      replace: "log.commit(0)",
     },
     "lease-from-the-answer": {
       trap: STALE,

@@ -184,7 +184,7 @@ function fail(cluster: ScenarioCluster, words: readonly string[]): void {
   if (!/^\d+$/.test(count)) throw new ScenarioError("fail needs an integer count: fail NODE reads|commits COUNT");
   if (what === "reads") return disk.failReads(Number(count));
   if (what !== "commits") throw new ScenarioError('fail needs "reads" or "commits" after the node name');
-  const stores: readonly Write["store"][] = ["records", "hints", "meta", "leaves"];
+  const stores: readonly Write["store"][] = ["records", "hints", "meta", "leaves", "table"];
   const store = stores.find((one) => how.includes(one));
   disk.failCommits(Number(count), store, how.includes("applied"));
 }

@@ -140,6 +140,7 @@ export class HistoryChecker {
     if (asOrdinaryWrite(ask) !== ask) return;
     if ("report" in reply) {
       if (isRead(ask)) this.#checkRead(call, ask, reply);
+      else if (ask.kind === "define" && reply.report.proof === "lease") this.#checkUnloggedDefine(call, ask, reply);
       else if (isWrite(ask)) this.#checkWrite(call, ask, reply);
     } else if (reply.outcome === "failed") this.#onFailure(call, reply.failure);
     else if (reply.outcome === "changes" && ask.kind === "changes") this.#checkChanges(call, ask, reply);
@@ -228,6 +229,17 @@ export class HistoryChecker {
       const expected = ask.writes.map(({ table, item }) => find(moment.state, table, item));
       assertSame(call, items.map(describeItem), expected.map(describeItem), `after entry ${moment.index}`);
     }
+  }
+
+  /** Such a reply is a strong read, which claims that the table already has these settings. */
+  #checkUnloggedDefine(call: Call, ask: WriteRequest, { report: { era, index } }: Reported): void {
+    const moment = this.#committedAt(call, era, index);
+    if (index < (call.shown.get(era)?.index ?? 0)) fail(call, `was answered from entry ${index}, which was stale`);
+    const { state, rejection } = afterWrite(moment.state, ask, index + 1);
+    const [before, after] = [moment.state, state].map((each) => listIn(each, { kind: "tables", isEventual: false }));
+    if (rejection !== undefined || before!.join() !== after!.join())
+      fail(call, `succeeded without an entry, but the model has other settings after entry ${index}`);
+    this.#show(era, moment);
   }
 
   #checkRead(call: Call, ask: ReadRequest, reply: Reported): void {

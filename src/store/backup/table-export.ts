@@ -21,7 +21,7 @@ import {
 } from "../../core/tables/table-request.ts";
 import type { TableContents } from "../../wire/archive.ts";
 import type { StoreHost } from "../parts.ts";
-import { voteMessage } from "../tables/table-errors.ts";
+import { diskFault, voteMessage } from "../tables/table-errors.ts";
 import { type Outcome, TableSender } from "../tables/table-sender.ts";
 import { type TablesGap, hasHeardOfTables } from "./table-signs.ts";
 
@@ -123,8 +123,8 @@ async function readPage(host: StoreHost, sender: TableSender, name: SnapshotName
     if (result.outcome !== "failed") return result as Outcome<"rows">;
     const { code } = result.failure;
     // The last attempt has the least time to find out which voters are missing.
-    if (failure?.code !== "no-majority" || code !== "no-majority" || result.failure.missing.length > 0)
-      failure = result.failure;
+    const saysWhy = code !== "no-majority" || result.failure.missing.length > 0 || result.failure.failedDisk;
+    if (failure?.code !== "no-majority" || saysWhy) failure = result.failure;
     // The member that knew of no tables may be the last to hear of them.
     if (code === "changes-gone" || code === "older-node" || (code === "no-table" && !hasHeardOfTables(host))) break;
     await sender.pause();
@@ -133,6 +133,10 @@ async function readPage(host: StoreHost, sender: TableSender, name: SnapshotName
 }
 
 function gapOf(failure: TableFailure): TablesGap {
+  if (failure.code === "no-majority" && failure.failedDisk !== undefined && failure.missing.length === 0) {
+    const { happened, advice } = diskFault(failure.failedDisk);
+    return { why: `${happened} ${advice}.`, unread: [failure.failedDisk.node], areKnown: failure.hasTables };
+  }
   if (failure.code === "no-majority")
     return { why: voteMessage(failure), unread: failure.missing.map(({ node }) => node), areKnown: failure.hasTables };
   if (failure.code === "older-node") {

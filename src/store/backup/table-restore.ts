@@ -27,7 +27,7 @@ import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import type { TableContents } from "../../wire/archive.ts";
 import type { StoreHost } from "../parts.ts";
-import { tableError, voteMessage } from "../tables/table-errors.ts";
+import { diskFault, tableError, voteMessage } from "../tables/table-errors.ts";
 import { type Outcome, TableSender } from "../tables/table-sender.ts";
 
 const dynamoDbCode = onDemand("DynamoDB's requests", () => import("../../core/dynamodb/engine.ts"));
@@ -211,12 +211,12 @@ function restoreError(failure: TableFailure, ask: TableAsk, state: string): Erro
         `The node ${failure.node.slice(0, 6)} runs an older version of Tabring, which cannot restore tables. ` +
           `${state} Reload that tab, upgrade that server, ${without}.`,
       );
-    case "no-majority":
-      return new NoMajorityError(
-        `The tables did not answer in time. ${voteMessage(failure)} ${state} ` +
-          `Retry when they are available, ${without}.`,
-        { ...failure, operation: undefined },
-      );
+    case "no-majority": {
+      const disk = failure.failedDisk && diskFault(failure.failedDisk);
+      const happened = disk?.happened ?? `The tables did not answer in time. ${voteMessage(failure)}`;
+      const advice = disk ? `${disk.advice} and retry` : "Retry when they are available";
+      return new NoMajorityError(`${happened} ${state} ${advice}, ${without}.`, { ...failure, operation: undefined });
+    }
     default:
       return tableError(failure, ask);
   }

@@ -15,6 +15,7 @@ import {
 } from "../../base/errors.ts";
 import {
   GROUP_BYTES_MAX,
+  type FailedDisk,
   type Seat,
   type TableAsk,
   type TableFailure,
@@ -38,6 +39,13 @@ export function voteMessage(
   const names = missing.map(({ node, votes }) => node.slice(0, 6) + (votes === 1 ? "" : ` (${votes} votes)`));
   const count = `${who} ${needed} of ${all} vote${all === 1 ? "" : "s"}, and ${by} reaches ${votesOf(reached)}.`;
   return names.length === 0 ? count : `${count} Missing: ${names.join(", ")}.`;
+}
+
+/** Says which voter cannot write, and what to do about it, without a full stop. */
+export function diskFault({ node, isFull }: FailedDisk): { readonly happened: string; readonly advice: string } {
+  const name = node.slice(0, 6);
+  const state = isFull ? `The disk of the server ${name} is full` : `The disk of ${name} is full or failing`;
+  return { happened: `${state}, so the tables cannot store anything there.`, advice: "Free disk space" };
 }
 
 export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHost): Error {
@@ -136,6 +144,7 @@ function noMajority(failure: TableFailure & { code: "no-majority" }, ask: TableA
   const operation = "writes" in ask || ask.kind === "drop" ? ask.operation : undefined;
   const isEnough = reached.length > 0 && votesOf(reached) >= needed;
   const who = hasTables ? undefined : "No tables are known yet. Finding or creating them needs";
+  const disk = failure.failedDisk && diskFault(failure.failedDisk);
   const happened = isEnough
     ? "The tables did not respond within the time limit, although enough voters are connected. They may be electing " +
       "a leader, or be overloaded."
@@ -149,5 +158,7 @@ function noMajority(failure: TableFailure & { code: "no-majority" }, ask: TableA
   const advice =
     isEnough || missing.length === 0 ? `${retry}.` : `${retry} when the missing nodes are back. ${otherwise}`;
   const facts = { needed, reached, missing, mayTakeEffect, operation };
+  if (disk !== undefined && isEnough)
+    return new NoMajorityError(`${disk.happened} ${safe} ${disk.advice}, then r${retry.slice(1)}.`, facts);
   return new NoMajorityError(`${happened} ${safe} ${advice}`, facts);
 }

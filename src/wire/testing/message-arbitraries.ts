@@ -235,6 +235,7 @@ const clientWrite: fc.Arbitrary<ClientWrite> = record({
   siblingsMax: maybe(fc.nat(1)),
 });
 
+const lackOfRoom = fc.constantFrom("disk-full", "data-limit");
 const report: fc.Arbitrary<RequestReport> = record({
   coordinator: nodeId,
   needed: fc.nat(16),
@@ -249,7 +250,12 @@ const report: fc.Arbitrary<RequestReport> = record({
   refused: nodeIds,
   hintedFor: nodeIds,
   elapsedMs: uint,
-});
+}).chain((plain) =>
+  maybe(lackOfRoom).map((why) => ({
+    ...plain,
+    noRoom: why && plain.refused.length > 0 ? plain.refused.map((node) => ({ node, why })) : undefined,
+  })),
+);
 
 const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   record({ code: fc.constantFrom("quorum", "not-ready", "overloaded", "storage", "operation-reused") }),
@@ -405,7 +411,9 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     owner: fc.boolean(),
     durability,
     counted: nodeIds,
-  }),
+  }).chain((plain) =>
+    maybe(lackOfRoom).map((noRoom) => (noRoom && plain.outcome === "refused" ? { ...plain, noRoom } : plain)),
+  ),
   "replica-get": record({ ...timed, counts: fc.boolean(), has: maybe(fc.integer({ min: 1, max: 2 ** 52 - 1 })) }),
   "replica-get-reply": fc.oneof(
     record({ ...header, outcome: fc.constant("found"), owner: fc.boolean(), counted: nodeIds, set: dvvSet }),

@@ -55,6 +55,8 @@ export class Gate {
   readonly #waiting = new WeakMap<TableAsk, Waiting>();
   /** The time at which each export's hold ends. */
   readonly #holds = new Map<string, Millis>();
+  /** The holds that did not wait for uncommitted entries, because the disk fails. They end when it recovers. */
+  readonly #heldByDisk = new Set<string>();
   #priorityUntil: Millis = 0;
   #isPaused = false;
 
@@ -80,6 +82,11 @@ export class Gate {
     if (!isTransferring) this.#tasks.advance(now);
     if (this.#open.intents === 0) this.#priorityUntil = 0;
     for (const [id, until] of this.#holds) if (now > until + HOLD_REMEMBERED_MS) this.#holds.delete(id);
+    for (const id of this.#heldByDisk) {
+      if (this.#replica.disk.isFailing && this.#holds.has(id)) continue;
+      this.#heldByDisk.delete(id);
+      this.#holds.set(id, now);
+    }
   }
 
   /** Returns a result that ends the request, or undefined if the request may be served in this step. */
@@ -201,7 +208,9 @@ export class Gate {
     const { locks, intents } = this.#open;
     if (ask.kind === "export") {
       if (!this.#holds.has(ask.id)) this.#holds.set(ask.id, now + HOLD_MS);
-      return now < this.#holds.get(ask.id)! && (intents > 0 || this.#pending.weight > 0);
+      const { isFailing } = this.#replica.disk;
+      if (isFailing) this.#heldByDisk.add(ask.id);
+      return now < this.#holds.get(ask.id)! && (intents > 0 || (this.#pending.weight > 0 && !isFailing));
     }
     const waiting = this.#waiting.get(ask) ?? this.#arrive(ask, splitter);
     const { scope } = waiting;

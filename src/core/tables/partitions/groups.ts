@@ -156,7 +156,12 @@ export class Groups {
       reachesLeader: () => this.main.replica.reachesLeader && !this.#node.isOlder(this.main.replica.leader!),
       // A group that the catalog has lost needs a leader too: to hand in its items, and to end its transactions.
       groups: () => [...new Set([...this.all.keys(), ...this.routes!.all.map(({ group }) => group)])],
-      timedOut: () => failed({ code: "no-majority", mayTakeEffect: false, hasTables: true, ...this.main.count }),
+      timedOut: () => {
+        const { host } = this.main.replica;
+        const isFailing = [...this.all.values()].some(({ replica }) => replica.isVoter && replica.disk.isFailing);
+        const disk = isFailing && { failedDisk: { node: host.self, isFull: host.isDiskFull?.() === true } };
+        return failed({ code: "no-majority", mayTakeEffect: false, hasTables: true, ...this.main.count, ...disk });
+      },
     }));
   }
 
