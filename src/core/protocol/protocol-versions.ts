@@ -17,8 +17,9 @@
  *       knows of tables (`membership/acquaintance.ts`); dormant members (`membership/dormant-entries.ts`); `label` and
  *       `dormantAfterMs` in a member's entry; routing and liveness gossip in large rings (`overlay/overlay.ts`);
  *       guests, roles and revocations (`access/`)
- *   5   messages with one large record may exceed 16 MiB; roles match every Unicode spelling of a name
- *       Refused puts and failed table requests say whether a server's disk is full, or it is at its data limit
+ *   5   messages with one large record may exceed 16 MiB; roles match every Unicode spelling of a name; refused
+ *       puts and failed table requests say whether a server's disk is full, or it is at its data limit; tagged cursors,
+ *       receipts of transactions and hashes of versioned items
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
