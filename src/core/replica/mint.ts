@@ -9,7 +9,7 @@
  * applies this rule; if it returns no actor, the node generates a new one.
  */
 
-import { SIBLING_BYTES_MAX } from "../../base/limits.ts";
+import { SIBLINGS_MAX, SIBLING_BYTES_MAX } from "../../base/limits.ts";
 import { isGuestId } from "../access/person.ts";
 import { isSameValue } from "./deadline.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks, update } from "./dvvset.ts";
@@ -77,12 +77,19 @@ export function mint(all: DvvSet, write: ClientWrite, actor: Actor, checksum: nu
   return { set: latest(all, set, write), dot, aheadMs };
 }
 
-/** Whether a put leaves too many bytes in the record. A put that replaces all siblings never does. */
-export function isBloated({ siblings }: DvvSet, { actor, value }: ClientWrite): boolean {
+/**
+ * Whether a write leaves too many siblings, or too many bytes in them. A write that shrinks the record never does,
+ * because its writer may have been able to read only a part of the siblings (`oversized.ts`).
+ */
+export function isBloated(before: DvvSet, after: DvvSet, { actor, value, siblingsMax }: ClientWrite): boolean {
+  const count = after.siblings.length;
+  if (count > (siblingsMax ?? Math.max(SIBLINGS_MAX, before.siblings.length - 1))) return true;
   if (value === null) return false;
   const bytesMax = SIBLING_BYTES_MAX[actor !== undefined && isGuestId(actor) ? "guest" : "member"];
-  return siblings.reduce((bytes, sibling) => bytes + (sibling.value?.length ?? 0), 0) > bytesMax;
+  return valueBytes(after) > bytesMax && valueBytes(after) >= valueBytes(before);
 }
+
+const valueBytes = ({ siblings }: DvvSet): number => siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 
 /** The clock of what the write replaces: what its caller has read or, under last-write-wins, all known versions. */
 function replacedBy(write: ClientWrite, all: DvvSet): Clock {

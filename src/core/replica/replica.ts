@@ -12,7 +12,6 @@
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
-import { SIBLINGS_MAX } from "../../base/limits.ts";
 import { hintAddress, recordAddress } from "../ring/address.ts";
 import { durabilityOf } from "../protocol/config.ts";
 import { type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, spareEntries, sync } from "./dvvset.ts";
@@ -562,11 +561,7 @@ export class Replica {
     const { set, dot, aheadMs } = mint(all, write, actor, checksum);
     if (aheadMs > CLOCKS_DIFFER_MS) this.#env.note({ what: "clocks-differ", key: state.key, byMs: aheadMs });
     const siblings = set.siblings.length;
-    if (siblings > (write.siblingsMax ?? SIBLINGS_MAX)) {
-      this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
-      return;
-    }
-    if (isBloated(set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
+    if (isBloated(all, set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });
     const entries = set.clock.length;

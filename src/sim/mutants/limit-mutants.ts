@@ -11,6 +11,12 @@ const FEED = by("feed-outlives-the-log");
 
 export const limitMutants = mutantsIn<Mutant>({
   "core/replica/mint.ts": {
+    "part-cannot-be-replaced": {
+      trap: "A client that can read only a part of a key can never repair it.",
+      bug: "A put that shrinks a record is rejected if the rest is too large.",
+      ...LARGE_KEY,
+      find: " && valueBytes(after) >= valueBytes(before)",
+    },
     "members-pile-up-siblings": {
       trap: "Acknowledged puts make a key too large to read.",
       bug: "Only the siblings that guests leave are limited.",
