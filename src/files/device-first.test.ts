@@ -2,6 +2,7 @@
 
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../api.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
 import { type FileProgress, type FilesOptions, files } from "../files.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import { UNLISTED } from "../offline/device-files.ts";
@@ -86,6 +87,9 @@ describe.each(KINDS)("a %s", (kind) => {
     expect(unspread()).toBe(4);
     await until(() => all.current.map(({ name, local }) => name + local).join() === "newtrue,replacedtrue");
     await until(() => all.current.every(({ size }) => size === NEW.size));
+    // A sealed file is saved only once its Blob has been read.
+    const { outbox } = internalsOf(cluster.stores[WRITER]!)[1];
+    await until(() => ["new", "replaced"].every((name) => outbox.rowsOf(`photos/files/${name}` as Key).length > 0));
     frozen.mockRestore();
     await cluster.restart(WRITER);
     await cluster.pass(DORMANT_MS);

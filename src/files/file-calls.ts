@@ -42,7 +42,7 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
   const records = new UploadRecords(bucket);
   const collector = new Collector(bucket, chunks, records, autoCollect);
   const writes = new FileWrites({ bucket, chunks, records, collector });
-  const lists = new FileLists(bucket);
+  const lists = new FileLists(bucket, (name) => writes.saving(name) !== undefined);
 
   /** Downloads a version, or takes it from the device. */
   const read = async (name: string, manifest: Manifest, options: TransferOptions) => {

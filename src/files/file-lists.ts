@@ -26,12 +26,15 @@ export function infoOf(
 
 export class FileLists {
   readonly #host: FileBucket["host"];
+  readonly #isUnsaved: (name: string) => boolean;
   readonly #manifests: Bucket<Shown>;
   readonly #live = new WeakValues<Live<unknown>>();
   /** An unchanged file keeps its object identity, so that frameworks need not re-render it. */
   readonly #infos = new WeakMap<Entry<Shown>, FileInfo>();
 
-  constructor(bucket: FileBucket) {
+  /** `isUnsaved` says whether a name shows a put of this page that is still saving its chunks. */
+  constructor(bucket: FileBucket, isUnsaved: (name: string) => boolean) {
+    this.#isUnsaved = isUnsaved;
     const decode = (bytes: Uint8Array): Shown => {
       const manifest = MANIFEST.decode(bytes);
       if (manifest === null) throw new NotAFileError();
@@ -98,9 +101,10 @@ export class FileLists {
   }
 
   #infoOf(entry: Entry<Shown>): FileInfo {
-    const { key, value, author = value.author, conflict, local } = entry;
-    const info =
-      this.#infos.get(entry) ?? infoOf(key.slice(PREFIX.length), value.manifest, { author, conflict, local });
+    const { key, value, author = value.author, conflict } = entry;
+    const name = key.slice(PREFIX.length);
+    const local = entry.local ?? (this.#isUnsaved(name) || undefined);
+    const info = this.#infos.get(entry) ?? infoOf(name, value.manifest, { author, conflict, local });
     this.#infos.set(entry, info);
     return info;
   }

@@ -361,14 +361,14 @@ export class FileWrites {
 
   /** Lists a file whose chunks are not saved yet, until the result is called. */
   #preview(name: string, manifest: Uint8Array): () => void {
-    const hide = this.#bucket.host.preview(this.#bucket.keyOf(name), manifest);
-    let end = hide;
+    let end = (): void => undefined;
     const ended = new Promise<void>((resolve) => (end = resolve));
     this.#previews.set(name, ended);
+    const hide = this.#bucket.host.preview(this.#bucket.keyOf(name), manifest);
     return () => {
+      if (this.#previews.get(name) === ended) this.#previews.delete(name);
       hide();
       end();
-      if (this.#previews.get(name) === ended) this.#previews.delete(name);
     };
   }
 
