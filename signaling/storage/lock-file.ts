@@ -33,7 +33,7 @@ export interface Lock {
 const LABEL = "tabring.lock=";
 
 /** The same through symbolic links, hard links and bind mounts, but not for a copy. */
-export const fileIdOf = ({ dev, ino }: BigIntStats): string => `${dev.toString(36)}/${ino.toString(36)}`;
+const fileIdOf = ({ dev, ino }: BigIntStats): string => `${dev.toString(36)}/${ino.toString(36)}`;
 
 export async function readLock(path: string): Promise<Lock | undefined> {
   const handle = await unlessMissing(open(path, "r"));
