@@ -16,8 +16,7 @@ import {
   OverloadedError,
 } from "../base/errors.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
-import { tagsIn } from "../core/tables/cursor-tags.ts";
-import { PAGE_ITEMS_MAX } from "../core/tables/table-request.ts";
+import { PAGE_ITEMS_MAX, tagsIn } from "../core/tables/table-request.ts";
 import { type ExtensionHost, extensionHost } from "../store/extension-host.ts";
 import { composed } from "../base/spellings.ts";
 

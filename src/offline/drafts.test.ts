@@ -397,3 +397,12 @@ test.each(["online", "from the outbox"])("a write that one of two servers stores
   await cluster.setOffline(second, false, 60_000);
   expect([phone.store.unspread.current, [...outbox.keys()]]).toEqual([0, []]);
 });
+
+test("signOut deletes an entry that a server has, although it still waits for its quorum", async () => {
+  const cluster = await OfflineCluster.withServers(2);
+  const phone = await cluster.light();
+  await cluster.setOffline(cluster.tabs[1]!, true, 0);
+  expect(await cluster.during(notes(phone.store).put("a", "tea"))).toMatchObject({ reached: false });
+  await cluster.during(phone.store.signOut());
+  expect([...phone.device!.values.keys()]).toEqual([]);
+});

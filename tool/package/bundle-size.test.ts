@@ -68,7 +68,7 @@ function loadedWith(chunks: readonly Chunk[], ...modules: readonly string[]): Ch
 const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code }) => sum + gzipSync(code).length, 0);
 const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
-/** The limits leave about 10% of slack, so they catch a large module in the wrong chunk but not ordinary growth. */
+/** The limits leave some slack, so they catch a large module in the wrong chunk but not ordinary growth. */
 const BYTES_MAX = { start: 188_000, linked: 249_000, groups: 65_000 };
 
 test("openStore stays within its limits, and starts without WebRTC, archives, tables and guests", async () => {

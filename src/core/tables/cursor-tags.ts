@@ -9,13 +9,9 @@
  */
 
 import type { Log } from "./log.ts";
-import { type TableAsk, type TableResult, cursorAt } from "./table-request.ts";
+import { CURSOR_TAG, type TableAsk, type TableResult, cursorAt, tagsIn } from "./table-request.ts";
 
-const TAG = /\.\.[\da-f]+/g;
-
-export const tagsIn = (cursor: string): string => cursor.match(TAG)?.join("") ?? "";
-
-export const untagged = (cursor: string): string => cursor.replace(TAG, "");
+export const untagged = (cursor: string): string => cursor.replace(CURSOR_TAG, "");
 
 /** The fields with which a request for changes continues from this cursor, or starts now. */
 export const continuing = (cursor: string | undefined) => ({ since: cursor && untagged(cursor), tagged: cursor ?? "" });

@@ -619,3 +619,7 @@ export type GroupChange =
 
 /** A change cursor has the form `era:index:row`, and points to the next row of the log to read. */
 export const cursorAt = (era: string, index: number, row = 0): string => `${era}:${index}:${row}`;
+
+/** A cursor's era may end with a tag; see `cursor-tags.ts`. */
+export const CURSOR_TAG = /\.\.[\da-f]+/g;
+export const tagsIn = (cursor: string): string => cursor.match(CURSOR_TAG)?.join("") ?? "";

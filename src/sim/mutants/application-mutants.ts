@@ -12,7 +12,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "draft-stays-in-memory": {
       trap: "A write that the page has shown is lost in a reload on a silent link.",
       bug: "A write reaches the device's disk only when its call gives up on the network.",
-      ...by(5, "no-lost-write", "unspread"),
+      ...by(8, "no-lost-write", "unspread"),
       find: "this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });",
     },
   },
@@ -90,7 +90,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "cursor-outlives-its-history": {
       trap: "A page that slept through a restore shows a seat that belongs to somebody else.",
       bug: "A change cursor names only an index, which the restored server uses again.",
-      ...by(7, "convergence"),
+      ...by(10, "convergence"),
       find: "wall === undefined ? cursor :",
       replace: "cursor !== undefined || wall === undefined ? cursor :",
     },

@@ -123,8 +123,12 @@ export class PersonalData {
         leaving?.isCaller === false ? [...this.#written].filter((name) => name !== MET) : await namesOfFiles(read);
       // A departed member has only its cached files left to delete.
       if (leaving?.isCaller) names.push(...(await read("")).map(([name]) => name));
-      const unsentFiles = (await read(ROW)).flatMap(([, row]) => (row as Row).file?.prefix ?? []);
-      const isUnsent = (name: string) => name.startsWith(ROW) || unsentFiles.some((prefix) => name.includes(prefix));
+      const rows = new Map((await read(ROW)) as [string, Row][]);
+      const unsentFiles = [...rows.values()].flatMap(({ file, isOnServer }) =>
+        file && !isOnServer ? file.prefix : [],
+      );
+      const isUnsent = (name: string) =>
+        name.startsWith(ROW) ? !rows.get(name)?.isOnServer : unsentFiles.some((prefix) => name.includes(prefix));
       const deleted = names.filter((name) => leaving?.discards === true || !isUnsent(name));
       if (deleted.length > 0)
         await disk?.write(

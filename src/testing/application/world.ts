@@ -64,9 +64,7 @@ export class World {
   /** Starts a server that was killed, on a disk that no checker watches. */
   async restartServer(n: number, disk: MemoryDisk): Promise<void> {
     const { store, visit } = this.servers[n]!;
-    await this.wait(
-      this.#newServer(n, visit.name, store.status.node as NodeId, new MemoryStorage({ disk })).open(undefined),
-    );
+    await this.wait(this.#newServer(n, visit.name, store.status.node, new MemoryStorage({ disk })).open(undefined));
   }
 
   #newServer(n: number, name: string, node: NodeId, storage: MemoryStorage): TabringStore {
