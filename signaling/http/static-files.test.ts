@@ -174,7 +174,7 @@ describe("the fallback to index.html", () => {
 });
 
 test("hidden files and the data folder are never served, also with ranges and the fallback", async () => {
-  const hidden = { ".env": "private", ".git/config": "private" };
+  const hidden = { ".env": "private", ".git/config": "private", "old/tabring.history/table": "private" };
   const { folder, get } = await site({ ...hidden, ".well-known/a.txt": "public" }, { spa: true });
   const data = await readdir(join(folder, "data"));
   expect(data).toContain("tabring.log");

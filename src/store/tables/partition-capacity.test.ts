@@ -44,6 +44,17 @@ test.each([
   },
 );
 
+test("a read across partitions that have their own buckets is not throttled by its own first round", async () => {
+  const { cluster, store, table } = await split({ reads: 4, writes: 1, burstSeconds: 1, allocation: "per-partition" });
+  const idByGroup = new Map<unknown, number>();
+  for (const id of IDS) {
+    idByGroup.set((await cluster.run(table.get({ id }))).report.group, id);
+    await cluster.clock.pass(2_000);
+  }
+  const found = await cluster.run(store.together([...idByGroup.values()].map((id) => ({ table, get: { id } }))));
+  expect([found.length, found[0]!.report.units]).toEqual([4, 8]);
+});
+
 test("a request across partitions is admitted once, charged once per item, and can be retried", async () => {
   const capacity = { reads: 1, writes: 1, burstSeconds: 1 };
   const { cluster, store, table } = await split(capacity);

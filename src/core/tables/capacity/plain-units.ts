@@ -26,7 +26,9 @@ export function chargeRead(ask: TableAsk, items: readonly FoundItem[], charge: C
   const isConsistent = !("isEventual" in ask && ask.isEventual);
   const sizes = items.map(({ text }) => bytesIn(text));
   const budgets = budgetsOf(ask);
-  const factor = budgets.length > 1 ? TRANSACTION_FACTOR : 1;
+  // Only a get that is part of a read across groups says who has admitted it.
+  const isShare = ask.kind === "get" && ask.route?.admitted !== undefined;
+  const factor = budgets.length > 1 || isShare ? TRANSACTION_FACTOR : 1;
   // A page is rounded up as a whole, and items that are read by key one by one.
   for (const [i, budget] of budgets.entries())
     charge(budget, factor * readUnits(ask.kind === "get" ? sizes[i]! : sum(sizes), isConsistent));

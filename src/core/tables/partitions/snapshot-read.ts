@@ -48,7 +48,7 @@ export function* readSnapshot(
   const found = (items: readonly FoundItem[], { report }: Pick<Share, "report">) =>
     ({ outcome: "read", items, report: withUnitsOf(report, rounds.flat()) }) as const;
   while (rounds.length < ROUNDS) {
-    const round = yield* readRound(host, ask, division, rounds.length, deadline);
+    const round = yield* readRound(host, ask, division, rounds.length > 0, deadline);
     if (!Array.isArray(round)) return costed(round);
     rounds.push(round);
     const snapshot = snapshotIn(rounds);
@@ -73,35 +73,39 @@ export function* readSnapshot(
   return result.items.length === 0 ? ELSEWHERE : costed(found(result.items, result), bytesIn(result));
 }
 
-/** A table's capacity admits the read once, in the first of its groups. Then the other groups are read. */
+/**
+ * Only the first round is charged, or its debt would throttle the next. Groups with a capacity are then read one after
+ * another, by table and by group. Otherwise two throttled groups could take turns forever, each spending its tokens on
+ * an attempt that the other rejects.
+ */
 function* readRound(
   host: GroupHost,
   ask: GetAsk,
   division: Division,
-  round: number,
+  isFree: boolean,
   deadline: Millis,
 ): Task<Share[] | Failed> {
-  const tableOf = ([, positions]: Division[number]): string => ask.keys[positions[0]!]!.table;
-  const admitting = division.filter(
-    (share, i) => round === 0 && (i === 0 || tableOf(division[i - 1]!) !== tableOf(share)),
-  );
-  const found: Share[] = [];
-  for (const shares of [admitting, division.filter((share) => !admitting.includes(share))]) {
-    const requests = shares.map((share) => requestOf(ask, share, round, shares !== admitting));
+  const tablesOf = ([, positions]: Division[number]) => positions.map((position) => ask.keys[position]!.table);
+  const unlimited = new Set(isFree ? division.flatMap(tablesOf) : []);
+  const found = new Map<Division[number], Share>();
+  while (found.size < division.length) {
+    const unread = division.filter((share) => !found.has(share));
+    const [next] = [...new Set(unread.flatMap(tablesOf))].filter((table) => !unlimited.has(table)).sort();
+    const shares = next === undefined ? unread : [unread.find((share) => tablesOf(share).includes(next))!];
+    const admitted = [...new Set([...found.keys()].flatMap(tablesOf))];
+    const requests = shares.map(([target, positions]) => {
+      const keys = positions.map((position) => ask.keys[position]!);
+      const guards = ask.guards?.filter((_, position) => positions.includes(position));
+      return routed(target, { kind: "get", keys, guards, isEventual: false }, { isFree, admitted });
+    });
     const results = allOrFailure(yield* callAll<"read">(host, requests, deadline));
     if (!Array.isArray(results)) return results;
-    for (const [i, share] of shares.entries()) found[division.indexOf(share)] = results[i]!;
+    for (const [i, share] of shares.entries()) {
+      found.set(share, results[i]!);
+      if (results[i]!.report.units === undefined) for (const table of tablesOf(share)) unlimited.add(table);
+    }
   }
-  return found;
-}
-
-/** Each item of a transaction costs twice its units. A group doubles them by itself only if it reads several items. */
-function requestOf(ask: GetAsk, [target, positions]: Division[number], round: number, isAdmitted: boolean) {
-  const keys = positions.map((position) => ask.keys[position]!);
-  const guards = ask.guards?.filter((_, position) => positions.includes(position));
-  const isFree = round > (keys.length === 1 ? 1 : 0);
-  const admitted = isAdmitted ? keys.map(({ table }) => table) : [];
-  return routed(target, { kind: "get", keys, guards, isEventual: false }, { isFree, admitted });
+  return division.map((share) => found.get(share)!);
 }
 
 /** One group may have changed, if it was also read between two equal readings of all the others. */
