@@ -61,7 +61,7 @@ export const itemMutants = mutantsIn<Mutant>({
       trap: "Two first writes give a table keys of both types.",
       bug: "The types that a table holds are taken from committed rows only.",
       ...by("key-has-one-type"),
-      find: "row[1] !== null && row[0].startsWith(prefix)",
+      find: "counts !== undefined && address.startsWith(prefix)",
       replace: "false",
     },
   },

@@ -163,11 +163,13 @@ export const splitMutants = mutantsIn<Mutant>({
     },
     "decision-deleted-early": {
       trap: "A committed transaction is half applied.",
-      bug: "The home group deletes its decision without waiting for the participants.",
+      bug: "The home group deletes its decision and its receipt without waiting for the participants.",
       caughtBy: ["scenario"],
       scenario: "commit-loses-its-coordinator",
-      find: "let groups = participantsIn(row);",
-      replace: "let groups: number[] = [];",
+      find: "for (let groups = participantsIn(row);",
+      replace:
+        "this.#pending.append({ rows: [[RECEIPTS + id, null, log.last.index + 1, 0]] });\n" +
+        "for (let groups: number[] = [];",
     },
   },
   "core/tables/partitions/two-phase-commit.ts": {
