@@ -118,7 +118,9 @@ export class AuthorChecker {
     this.#checked.add(set);
     for (const sibling of set.siblings)
       for (const { actor } of sibling.dots) {
-        if (!this.#submitted.has(versionName(actor, key, sibling)))
+        const name = versionName(actor, key, sibling);
+        if (!this.#submitted.has(name)) this.#forks.addMerges(key);
+        if (!this.#submitted.has(name))
           throw new InvariantViolation(
             "guest-rights",
             `${stores} a version of ${key} that ${this.#world.nameOf(actor.slice(0, 32) as NodeId)}, ` +
@@ -131,6 +133,8 @@ export class AuthorChecker {
     // No role may write these keys of the buckets' workload. A member's last-write-wins put covers the dots that the
     // member chose for its earlier puts, even if no coordinator has minted them (`operation-dots.ts`).
     if (isSessionKey(key)) return;
+    const isKnown = (actor: string) => this.#minted.has(`${key} ${actor}`) || this.#forks.isDerived(key, actor);
+    if (!set.clock.every(({ actor }) => isKnown(actor))) this.#forks.addMerges(key);
     for (const { actor, counter } of set.clock)
       if (
         !Number.isSafeInteger(counter) ||

@@ -5,7 +5,7 @@
 
 import { isGuestId, personIn } from "../../core/access/person.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { type Clock, type DvvSet, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
+import { type Clock, type DvvSet, type Sibling, joinClocks, sync } from "../../core/replica/dvvset.ts";
 import { mergeCopies } from "../../core/replica/forks.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 
@@ -35,6 +35,17 @@ export class ForkLedger {
   /** Whether the first dot of this actor settles a fork. */
   isDerived(key: Key, actor: string): boolean {
     return this.#derived.has(`${key} ${actor}`);
+  }
+
+  /**
+   * A get's coordinator merges two copies of one operation in memory, and its read repair can then meet a fork with a
+   * copy that no disk has had. There are many such pairs, so call this only when a version is unexplained.
+   */
+  addMerges(key: Key): void {
+    const seen = [...this.#copies].flatMap(([dot, copies]) => (dot.startsWith(`${key} `) ? [...copies.values()] : []));
+    for (const a of new Set(seen))
+      for (const b of new Set(seen))
+        if (a !== b && a.operation === b.operation) this.onRecord(key, sync(alone(a), alone(b)));
   }
 
   /** Call this only for records that have passed the checks. */
