@@ -349,12 +349,21 @@ test("without `user`, direct writes wait for a slow login, and are saved only if
   const { store } = last();
   const diary = store.bucket<string>("diary");
   const answer = login.getMockImplementation()!;
-  login.mockImplementation(() => new Promise((resolve) => setTimeout(() => resolve(answer()), 300)));
-  signIn("ada");
-  diary.put("today", "Ada's diary").catch(() => undefined);
+  /** The login answers only after the write has been called. */
+  const writeAs = async (user: string, text: string) => {
+    const calls = login.mock.calls.length;
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    login.mockImplementation(() => released.then(() => answer()));
+    signIn(user);
+    const outcome = diary.put("today", text).then(() => "saved", String);
+    await eventually(() => login.mock.calls.length > calls).toBe(true);
+    release();
+    return outcome;
+  };
+  void writeAs("ada", "Ada's diary");
   await eventually(() => last().text).toBe("Ada's diary");
-  signIn("bob");
-  await expect(diary.put("today", "Bob's text")).rejects.toThrow("another user has signed in");
+  expect(await writeAs("bob", "Bob's text")).toContain("another user has signed in");
   await eventually(() => last().user).toBe("bob");
   signIn("ada");
   await eventually(last).toMatchObject({ user: "ada", text: "Ada's diary" });
