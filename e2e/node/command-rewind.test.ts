@@ -8,7 +8,7 @@ import { notes, until, world } from "../support/server-world.ts";
 test("a preview changes nothing, a rewind resets the bucket, and an unclear moment is refused", async (context) => {
   const { expect, onTestFinished } = context;
   const { folder, server } = await world(onTestFinished);
-  const { store } = await server("data", { history: { notes: { keepMs: 3_600_000 } }, quorum: { partitions: 4 } });
+  const { store } = await server("data", { history: { notes: { keepMs: 7_200_000 } }, quorum: { partitions: 4 } });
   const run = (...args: string[]) => new CommandRun(["rewind", ...args, "--data", join(folder, "data")]).ended;
   const values = () => Promise.all(["a", "b"].map(async (key) => (await notes(store).get(key)).value));
   await notes(store).put("a", "before");
@@ -26,6 +26,8 @@ test("a preview changes nothing, a rewind resets the bucket, and an unclear mome
     errors: expect.stringContaining("history") as string,
   });
   expect((await run("notes", "--to", to, "--preview")).output).toContain("1 changed, 1 deleted and 0 brought back");
+  // An hour ago, the bucket had no keys.
+  expect((await run("notes", "--ago", "1h", "--preview")).output).toContain("0 changed, 2 deleted");
   expect(await values()).toEqual(["after", "after"]);
   expect(JSON.parse((await run("notes", "--to", to, "--json")).output)).toMatchObject({ at, written: 2 });
   expect(await values()).toEqual(["before", undefined]);

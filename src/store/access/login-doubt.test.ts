@@ -42,7 +42,8 @@ test("no kind of write that waits for the login is saved if another user has sig
     store.table("seats").put({ id: 1 }),
     files(store, "notes").put("file", new Blob(["text"])),
   ]);
-  await cluster.pass(1_000);
+  // Longer than a write waits while offline.
+  await cluster.pass(5_000);
   answer("bob");
   expect(new Set((await writes).map(({ status }) => status))).toEqual(new Set(["rejected"]));
   const again = await cluster.restart(1);
@@ -80,7 +81,18 @@ test("a held write keeps its time limit and its signal, and goes ahead offline i
   expect(await writes).toMatchObject([{ reason: { code: "timed-out" } }, { reason: { name: "AbortError" } }]);
   expect(store.unspread.current).toBe(0);
   cluster.cut([0], [1]);
-  const saving = notes.put("c", []);
+  const onSaved = vi.fn<() => void>();
+  void notes.put("c", []).then(onSaved);
   await cluster.pass(15_000);
-  expect(await saving).toMatchObject({ local: true });
+  expect(onSaved).toHaveBeenCalledWith(expect.objectContaining({ local: true }));
+});
+
+test("a held write does not wait for a doubt that began after it", async () => {
+  const { cluster, teacher, doubt, notes } = await signedIn();
+  const answer = doubt();
+  void notes.put("a", ["tea"]);
+  doubt();
+  answer("ada");
+  await cluster.pass(1_000);
+  expect((await teacher.bucket("notes").get("a")).value).toEqual(["tea"]);
 });
