@@ -1,4 +1,4 @@
-/** Deliberate bugs in the cache, the outbox, files and sign-outs. Each names a seed of the workload "application". */
+/** Deliberate bugs in the cache, the outbox, files, sign-outs and clocks. Each names a seed of the workload "application". */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
@@ -110,6 +110,47 @@ export const applicationMutants = mutantsIn<Mutant>({
       ...by(4, "no-lost-write", "unspread"),
       find: "const { discardUnsent = false,",
       replace: "const discardUnsent = true;\n    const {",
+    },
+  },
+  "driver/guarded-clock.ts": {
+    "clock-jump-is-believed": {
+      trap: "A clock that jumps ahead by a year deletes expiring items.",
+      bug: "The wall clock follows the system's, although the jump was noticed.",
+      ...by(29, "expiry"),
+      find: "return system - Math.max(0, this.#jump?.byMs ?? 0);",
+      replace: "return system;",
+    },
+    "clock-jump-passes-as-downtime": {
+      trap: "A server that boots with a wrong date deletes expiring items.",
+      bug: "Any time since the last run is believed.",
+      ...by(17, "expiry"),
+      find: "persists || byMs > ABSENCE_MS_MAX ||",
+      replace: "persists ||",
+    },
+    "measured-jump-stays-in-doubt": {
+      trap: "A clock that jumps ahead locks every guest out.",
+      bug: "A jump that the uptime has measured is treated like one that may be real time.",
+      ...by(29, "guest-served"),
+      find: "isMeasured && byMs > 0 ? 0 : Math.abs(byMs)",
+      replace: "Math.abs(byMs)",
+    },
+  },
+  "core/member-access.ts": {
+    "clock-revives-a-grant": {
+      trap: "An expired link works again after the server's clock has gone back.",
+      bug: "Grants expire by the earlier of the two times.",
+      ...by(9, "revocation"),
+      find: "host.wall() + host.doubtMs()",
+      replace: "host.wall()",
+    },
+  },
+  "store/access/member-calls.ts": {
+    "grant-is-dated-by-the-jump": {
+      trap: "A grant for a day lasts a year.",
+      bug: "A grant is dated by the system's clock, although that has jumped ahead.",
+      ...by(29, "revocation"),
+      find: "if (jump === undefined || jump.doubtMs === 0) return wall;",
+      replace: "if (jump === undefined || jump.doubtMs === 0) return wall + (jump?.byMs ?? 0);",
     },
   },
 });

@@ -12,6 +12,7 @@ import { ACTIONS, deleteBeforePut } from "./actions.ts";
 import type { Application } from "./application.ts";
 import { Browser } from "./browser.ts";
 import { DiskChecker } from "./checkers/disks.ts";
+import { jumpClock } from "./clock-jump.ts";
 import { endSeed } from "./ending.ts";
 import { FAULTS, upgrade } from "./faults.ts";
 import { History } from "./history.ts";
@@ -94,6 +95,7 @@ async function run(world: World, seed: number, without: readonly string[]): Prom
   await endSeed(world, browsers);
   if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);
   if (seed % 3 === 0 && !without.includes("deployment")) await deployRelease(world, browsers);
+  if (seed % 4 === 1 && !without.includes("clock-jump")) await jumpClock(world, browsers);
 }
 
 async function setUp(world: World): Promise<Browser[]> {

@@ -7,7 +7,7 @@ import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { PROTOCOL } from "../../core/protocol/protocol-versions.ts";
 import { keyOfRecord } from "../../core/ring/address.ts";
 import { type MemoryDisk, MemoryStorage } from "../../driver/memory-storage.ts";
-import type { Storage } from "../../driver/ports.ts";
+import type { Clock, Storage } from "../../driver/ports.ts";
 import { type Invariant, InvariantViolation } from "../../sim/checkers/invariant.ts";
 import { TabringStore } from "../../store.ts";
 import { decodeRecord } from "../../wire/record.ts";
@@ -62,16 +62,23 @@ export class World {
   }
 
   /** Starts a server that was killed, on a disk that no checker watches. */
-  async restartServer(n: number, disk: MemoryDisk): Promise<void> {
+  async restartServer(n: number, disk: MemoryDisk, guard?: (clock: PageClock) => Clock): Promise<void> {
     const { store, visit } = this.servers[n]!;
-    await this.wait(this.#newServer(n, visit.name, store.status.node, new MemoryStorage({ disk })).open(undefined));
+    const storage = new MemoryStorage({ disk });
+    await this.wait(this.#newServer(n, visit.name, store.status.node, storage, guard).open(undefined));
   }
 
-  #newServer(n: number, name: string, node: NodeId, storage: MemoryStorage): TabringStore {
+  #newServer(
+    n: number,
+    name: string,
+    node: NodeId,
+    storage: MemoryStorage,
+    guard = (clock: PageClock): Clock => clock,
+  ): TabringStore {
     const { history, newId } = this;
     const [clock, line] = [new PageClock(this.clock), new Line()];
     const transport = new VirtualTransport(this.network, { self: node, line, protocol: PROTOCOL });
-    const parts = { node, cluster: CLUSTER, secretBytes: ISSUER.secret, storage, transport, clock };
+    const parts = { node, cluster: CLUSTER, secretBytes: ISSUER.secret, storage, transport, clock: guard(clock) };
     const store = new TabringStore({ ...parts, random: this.newRandom(), zone: `keeper:${node}` });
     const kill = (): void => {
       clock.isStopped = true;
