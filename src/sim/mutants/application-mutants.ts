@@ -1,4 +1,4 @@
-/** Deliberate bugs in the cache, the outbox, files, sign-outs and clocks. Each names a seed of the workload "application". */
+/** Bugs in the cache, outbox, files, sign-outs and clocks. Each names a seed of the workload "application". */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
