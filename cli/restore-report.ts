@@ -23,17 +23,17 @@ export async function describe({ isJson, terminal }: Call, archive: ArchiveManif
     await terminal.lines([
       `The archive is intact: ${contentsOf(archive)} of the cluster ${shownName(cluster)}, from ${shownTime(beganAt)}.`,
       ...tables.map((table) => `Table ${shownTable(table)}: ${counted(table.items, "item")}`),
-      ...archive.roles.map((name) => `Role ${name}`),
+      ...(archive.roles ?? []).map((name) => `Role ${name}`),
     ]);
   noteLimits(terminal, archive);
 }
 
 export async function report({ isJson, terminal, flags }: Call, result: RestoreReport): Promise<void> {
-  const { written, broughtBack, unchanged, kept, skipped, tables, archive } = result;
+  const { written, broughtBack, unchanged, kept, skipped, unfit = [], roles = [], tables, archive } = result;
   if (isJson) await terminal.json({ ...result, archive: summaryOf(archive) });
   else if (!terminal.isQuiet) {
     const named = [
-      ...skipped.map(({ key, reason }) => `Skipped (${reason}): ${shownName(key)}`),
+      ...[...unfit, ...skipped].map(({ key, reason }) => `Skipped (${reason}): ${shownName(key)}`),
       ...tables.flatMap((table) =>
         table.skipped.map(({ key, reason }) => `Skipped (${reason}): ${shownTable(table)} ${jsonLine(key)}`),
       ),
@@ -47,7 +47,7 @@ export async function report({ isJson, terminal, flags }: Call, result: RestoreR
       ...(unnamed > 0 ? [`Skipped ${unnamed} more; --json names up to 10,000.`] : []),
       ...("table" in flags ? [] : [ofBuckets]),
       ...tables.map(lineOf),
-      ...result.roles.map(({ name, outcome }) => `Role ${name}: ${ROLE_OUTCOMES[outcome]}`),
+      ...roles.map(({ name, outcome }) => `Role ${name}: ${ROLE_OUTCOMES[outcome]}`),
     ]);
   }
   if (tables.length < archive.tables.length && !("table" in flags))

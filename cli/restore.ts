@@ -61,7 +61,7 @@ ${NOT_ARCHIVED}
       const unfit = (result.keptBecause["too-long"] ?? 0) + (result.keptBecause["too-large"] ?? 0);
       if (unfit > 0)
         throw new CommandFailure("incomplete", `Skipped ${counted(unfit, "key")} that would be too long or too large.`);
-      const kept = result.roles.filter(({ outcome }) => outcome === "kept").length;
+      const kept = (result.roles ?? []).filter(({ outcome }) => outcome === "kept").length;
       const changed = [
         counted(result.keptBecause.changed, "key"),
         counted(items, "item"),

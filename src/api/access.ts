@@ -123,11 +123,11 @@ export interface GuestStatus extends Pick<GuestInfo, "role" | "scopes" | "grant"
    * - "online": a member has admitted the guest and is reachable.
    * - "offline": otherwise. The guest keeps trying, unless `access` has ended or the store is closed.
    */
-  readonly connection: "connecting" | "online" | "offline";
+  readonly connection?: "connecting" | "online" | "offline";
   /** The number of writes that are waiting to be sent, as in `unspread`. */
-  readonly waiting: number;
+  readonly waiting?: number;
   /** The number of writes that members refused, as in `refusedWrites`. */
-  readonly refused: number;
+  readonly refused?: number;
   /**
    * The members' last decision, which stays while the guest is offline.
    * - "pending": no member has decided yet, or the login is being asked to replace a refused grant.

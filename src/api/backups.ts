@@ -75,9 +75,9 @@ export interface ArchiveManifestInfo {
   /** True if the export should have included the tables, but could not read them. */
   readonly lacksTables: boolean;
   /** The names of the roles in the archive, sorted. Archives of earlier releases have none. */
-  readonly roles: readonly string[];
+  readonly roles?: readonly string[];
   /** True if the export should have included the roles and revocations, but could not read them. */
-  readonly lacksRoles: boolean;
+  readonly lacksRoles?: boolean;
 }
 
 /** One table in an archive. */
@@ -155,7 +155,14 @@ export interface RoleRestoreReport {
 export interface SkippedKey {
   /** The full key, including its bucket name, after `into` is applied. */
   readonly key: string;
-  readonly reason: SkipReason | UnfitReason;
+  readonly reason: SkipReason;
+}
+
+/** A key that a restore could not write. */
+export interface UnfitKey {
+  /** The full key, including its bucket name, after `into` is applied. */
+  readonly key: string;
+  readonly reason: UnfitReason;
 }
 
 /** An item that a restore did not write although its table differs from the archive. */
@@ -207,10 +214,12 @@ export interface RestoreCounts {
 export interface RestoreReport extends RestoreCounts {
   /** The skipped keys with their reasons, limited to the first 10,000. */
   readonly skipped: readonly SkippedKey[];
+  /** The first 10,000 keys that could not be written. They count as `kept`. Absent if there are none. */
+  readonly unfit?: readonly UnfitKey[];
   /** The restored tables. Their items are not part of the other counts. */
   readonly tables: readonly TableRestoreReport[];
   /** The restored roles. Revocations are added to those of the cluster. */
-  readonly roles: readonly RoleRestoreReport[];
+  readonly roles?: readonly RoleRestoreReport[];
   /** The manifest of the restored archive. */
   readonly archive: ArchiveManifestInfo;
 }

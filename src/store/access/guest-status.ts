@@ -22,7 +22,7 @@ const NOT_REMEMBERED = "This browser could not store the guest's identity, so a 
 
 export function withGuestStatus(base: StoreStatus, guest: GuestStatus, obstacles: Obstacles): StoreStatus {
   const { whyClosed, isRefused, verdict, hasMetOlder, transport } = obstacles;
-  const { connection, waiting, refused, loginFailure, remembered } = guest;
+  const { connection = "offline", waiting = 0, refused = 0, loginFailure, remembered } = guest;
   if (whyClosed !== undefined) return { ...base, guest, reason: `Closed: ${whyClosed}.` };
   const causes = [
     hasMetOlder && !isRefused && OLDER,

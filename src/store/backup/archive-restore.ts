@@ -48,7 +48,7 @@ export async function restoreArchive(
   const showProgress = (items = 0): void =>
     callAside(() => options.onProgress?.({ ...counts, keptBecause: { ...counts.keptBecause }, items, ...totals }));
   const keys = new KeyRestore(host, store, archive, options, showProgress);
-  const { counts, skipped } = keys;
+  const { counts, skipped, unfit } = keys;
   await tables?.createTables();
   let roles: RestoreReport["roles"] = [];
   try {
@@ -57,7 +57,8 @@ export async function restoreArchive(
       keys.hasBegun = true;
       roles = await restoreRoles(host, access, options);
     }
-    return { ...counts, skipped, tables: (await tables?.restoreItems(showProgress)) ?? [], roles, archive };
+    const restored = (await tables?.restoreItems(showProgress)) ?? [];
+    return { ...counts, skipped, ...(unfit.length > 0 && { unfit }), tables: restored, roles, archive };
   } catch (error) {
     // The errors of tables and of a changed archive already say how far the restore got.
     const isTold = error instanceof ArchiveError || /The restore is incomplete/.test(String(error));

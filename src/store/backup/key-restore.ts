@@ -4,7 +4,7 @@
  * Limit: SKIPPED_MAX skipped keys are reported by name.
  */
 
-import type { ArchiveManifestInfo, RestoreCounts, RestoreOptions, SkippedKey, Store } from "../../api.ts";
+import type { ArchiveManifestInfo, RestoreCounts, RestoreOptions, SkippedKey, Store, UnfitKey } from "../../api.ts";
 import { IncompleteListError, InvalidKeyError, TabringError } from "../../base/errors.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import type { Sibling } from "../../core/replica/dvvset.ts";
@@ -20,7 +20,7 @@ import { actorFor, overwrite } from "./rewritten-versions.ts";
 const SKIPPED_MAX = 10_000;
 const KEYS_ONLY = { codec: { encode: () => new Uint8Array(), decode: () => true }, reconcile: () => true };
 
-type Outcome = "written" | "brought-back" | "unchanged" | SkippedKey["reason"];
+type Outcome = "written" | "brought-back" | "unchanged" | (SkippedKey | UnfitKey)["reason"];
 type Target = ArchiveRecord & { readonly target: string };
 type Writable<Fields> = { -readonly [Name in keyof Fields]: Writable<Fields[Name]> };
 
@@ -39,6 +39,7 @@ export class KeyRestore {
     keptBecause: { changed: 0, deleted: 0, expired: 0 },
   };
   readonly skipped: SkippedKey[] = [];
+  readonly unfit: UnfitKey[] = [];
   /** Whether a write has been sent. */
   hasBegun = false;
   readonly #host: StoreHost;
@@ -150,7 +151,7 @@ export class KeyRestore {
   }
 
   #count(key: string, outcome: Outcome): void {
-    const { counts, skipped } = this;
+    const { counts, skipped, unfit } = this;
     if (outcome === "unchanged") counts.unchanged++;
     else if (outcome === "written" || outcome === "brought-back") {
       counts.written++;
@@ -158,7 +159,9 @@ export class KeyRestore {
     } else {
       counts.kept++;
       counts.keptBecause[outcome] = (counts.keptBecause[outcome] ?? 0) + 1;
-      if (skipped.length < SKIPPED_MAX) skipped.push({ key, reason: outcome });
+      if (outcome === "too-long" || outcome === "too-large") {
+        if (unfit.length < SKIPPED_MAX) unfit.push({ key, reason: outcome });
+      } else if (skipped.length < SKIPPED_MAX) skipped.push({ key, reason: outcome });
     }
     counts.keys++;
     this.#onProgress();

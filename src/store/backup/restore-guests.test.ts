@@ -111,7 +111,7 @@ test("a key that is too long for `into` is skipped and reported", async () => {
   const archive = await archiveOf(store);
   expect(await store.restore(archive, { bucket: "notes", into: "notes-of-monday" })).toMatchObject({
     ...{ keys: 21, written: 20, kept: 1, keptBecause: { "too-long": 1 } },
-    skipped: [{ key: `notes-of-monday/${long}`, reason: "too-long" }],
+    unfit: [{ key: `notes-of-monday/${long}`, reason: "too-long" }],
   });
   for (const into of ["$canary", "x".repeat(1_024), "\ud800"])
     await expect(store.restore(archive, { bucket: "notes", into })).rejects.toThrow(/`into`.*Nothing was restored/);
@@ -127,7 +127,7 @@ test("a key that cannot take another sibling does not stop the restore", async (
   const options = { bucket: "notes", into: "copy", existing: "beside" } as const;
   expect(await store.restore(await archiveOf(store), options)).toMatchObject({
     written: 19,
-    skipped: [{ key: "copy/k1", reason: "too-large" }],
+    unfit: [{ key: "copy/k1", reason: "too-large" }],
   });
 });
 
