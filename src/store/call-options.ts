@@ -195,14 +195,14 @@ export function bucketOptions<Value>(
   );
   const { codec } = options;
   const [chosen, checks] = [codec ?? exactJson<Value>(), validator ?? validatorOf(options)];
-  const needsMark = checks?.fixedIn && ((value: Value) => checks.fixedIn!(value).length > 0);
+  const markFor = checks?.markFor && ((value: Value) => checks.markFor!(value));
   const deletesAll = options.overwrites !== "nothing";
   return {
     unreadable: options.schema ? "report" : "throw",
     ...(codec === undefined ? FRIENDLY : STRICT),
     ...options,
     sealedAs,
-    codec: needsMark && readsJson(chosen) ? marking(chosen, needsMark) : chosen,
+    codec: markFor && readsJson(chosen) ? marking(chosen, markFor) : chosen,
     deletesAll,
     validator: checks,
   };

@@ -29,6 +29,14 @@ export function ignores(accepts: Accepts, value: Fields, name: string): boolean 
   return accepts(value, name, [null]) && accepts(value, name, undefined);
 }
 
+/** Stands for all fields in a mark, if the upgrade accepts none of the variants that it is tried on. */
+export const EVERY_FIELD = "*";
+
+/** Whether the schema describes any of these fields. */
+export function namesAny(accepts: Accepts, value: Fields, names: readonly string[]): boolean {
+  return names.some((name) => name === EVERY_FIELD || !ignores(accepts, value, name) || !accepts(value, name, 0));
+}
+
 /** Whether the schema takes this version, but not its neighbours. */
 export function fixes(accepts: Accepts, value: Fields, name: string, version: number): boolean {
   return [-1, 0, 1].every((distance) => accepts(value, name, version + distance) === (distance === 0));

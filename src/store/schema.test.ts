@@ -188,6 +188,7 @@ test("asynchronous validators, other objects, and `upgrade` without a schema are
 });
 
 const THIRD = z.object({ version: z.literal(3), price: z.number() });
+const toThird = (old: unknown) => ({ ...(old as object), version: 3, price: (old as { price: number }).price * 100 });
 
 describe.each([
   ["no version", z.object({ price: z.number() })],
@@ -203,7 +204,7 @@ describe.each([
     const old = await cluster.open(++nodes, true);
     const prices = old.bucket(name, { schema, upgrade: (stored) => ({ ...(stored as object), version: 2 }) });
     await run(other.bucket(name).put("bad", { price: "" }));
-    await run(other.bucket(name, { schema: THIRD }).put("tea", { version: 3, price: 1_000 }));
+    await run(other.bucket(name, { schema: THIRD, upgrade: toThird }).put("tea", { version: 3, price: 1_000 }));
     expect([await failure(prices.get("bad")), old.status.outdated]).toMatchObject([{ newer: false }, undefined]);
     for (const call of [() => prices.get("tea"), () => prices.update("tea", (tea) => ({ ...tea, price: 12 }))])
       expect(await failure(call())).toMatchObject({ ...invalid("read"), newer: true });
@@ -242,6 +243,25 @@ test.each([
     expect(own.status.outdated).toBeUndefined();
   },
 );
+
+test.each([
+  ["plain", {}],
+  ["sealed", { seal: newSealKey() }],
+])("a partial schema over a versioned value in a %s bucket may use unconverted fields", async (name, more) => {
+  const own = await cluster.open(++nodes, true);
+  const open = (options: object) => own.bucket<object>(`partial-${name}`, { ...more, ...options });
+  const tea = { version: 3, price: 1_000, title: "Tea" };
+  await run(open({ schema: THIRD, upgrade: toThird }).put("upgraded", tea));
+  await run(open({ schema: THIRD }).put("fixed", tea));
+  const [titles, prices] = [z.object({ title: z.string() }), z.object({ price: z.number() })];
+  await run(open({ schema: titles }).update("upgraded", (value) => ({ ...value, title: "Green tea" })));
+  expect((await run(open({ schema: titles }).get("upgraded"))).value).toEqual({ ...tea, title: "Green tea" });
+  expect((await run(open({ schema: prices }).get("fixed"))).value).toEqual(tea);
+  expect(own.status.outdated).toBeUndefined();
+  await run(open({ schema: THIRD }).update("upgraded", (value) => ({ ...value, price: 900 })));
+  // The updates without the upgrade have kept the mark.
+  expect(await failure(open({ schema: prices }).get("upgraded"))).toMatchObject({ newer: true });
+});
 
 test("a version that a union converts to is newer for a tab whose schema has none", async () => {
   const euros = z.object({ price: z.number() });

@@ -15,15 +15,18 @@ import {
   parseOptions,
 } from "../driver/arguments.ts";
 import { isJson, readsJson } from "./json.ts";
+import { convertedFields } from "./schema-conversion.ts";
 import {
   type Accepts,
+  EVERY_FIELD,
   type Fields,
   hasHigherVersion,
   isPlainly,
+  namesAny,
   unnamedVersion,
   versionsIn,
 } from "./schema-version.ts";
-import { isMarked } from "./version-marks.ts";
+import { type Mark, markOf } from "./version-marks.ts";
 
 export const SCHEMA_OPTIONS: Kinds<SchemaOptions> = {
   schema: kind(
@@ -44,25 +47,28 @@ export interface Validator {
    * not validate, so `read` the value first.
    */
   conversionOf?(stored: unknown): ((stored: unknown) => unknown) | undefined;
-  /** The names of the value's versions above 1 that the schema fixes; see `version-marks.ts`. */
-  fixedIn?(value: unknown): string[];
+  /** Returns the mark to store with a value, or undefined unless the schema fixes its version above 1. */
+  markFor?(value: unknown): Mark | undefined;
 }
 
 export interface SchemaValidator extends Required<Validator> {
   readonly accepts: Accepts;
-  /** Returns an issue if a valid value has a version above 1 that the schema does not name. */
-  unnamedIn(value: unknown): SchemaIssue[] | undefined;
+  /** The names of the value's versions above 1 that the schema fixes; see `version-marks.ts`. */
+  fixedIn(value: unknown): string[];
+  /** The fields that the schema would convert if the value had no version. */
+  convertedIn(value: Fields): Mark;
 }
 
 /**
  * Returns undefined if the options, which are already parsed, have no schema. `onNewer` is called for each stored
  * value that a newer version of the application has written. With `hasMarks`, a version that the schema does not name
- * counts only in a marked value. Otherwise it is reported, but the value is shown, because the field may be plain data.
+ * counts only if the schema describes a field in the value's mark. Otherwise it is reported, but the value is shown,
+ * because the field may be plain data.
  */
 export function validatorOf(
   { schema, upgrade }: Partial<SchemaOptions>,
   onNewer?: () => void,
-  hasMarks = false,
+  hasMarks = true,
 ): SchemaValidator | undefined {
   if (upgrade) parseArgument("The `schema` for `upgrade`", schema, SCHEMA_OPTIONS.schema, "Nothing was sent.");
   if (schema === undefined) return undefined;
@@ -89,23 +95,32 @@ export function validatorOf(
     const result = validate(value);
     return result.issues ? undefined : storable(value, result.value);
   };
+  const fixedIn = (value: unknown): string[] => {
+    const keeps = (name: string, version: number): boolean => {
+      try {
+        const result = validate({ ...(value as Fields), [name]: version });
+        return !result.issues && (result.value as Fields | undefined)?.[name] === version;
+      } catch {
+        return false;
+      }
+    };
+    const versions = versionsIn(value).filter(([name, version]) => isPlainly(name) && version > 1);
+    return versions.flatMap(([name, version]) => (keeps(name, version) && !keeps(name, version + 1) ? [name] : []));
+  };
+  const convert = (old: Fields): unknown => {
+    const result = validate(old);
+    return result.issues ? synchronous(upgrade?.(old)) : storable(old, result.value);
+  };
+  const convertedIn = (value: Fields): Mark => convertedFields(value, convert) ?? (upgrade ? [EVERY_FIELD] : []);
+  // A schema without the upgrade cannot compute a mark, so its writes repeat the last one that it has read.
+  let last: { readonly versions: string; readonly mark: Mark } | undefined;
   return {
     accepts,
-    unnamedIn(value) {
-      const result = versionsIn(value).some(([, version]) => version > 1) ? validate(value) : undefined;
-      return result && !result.issues ? unnamedVersion(accepts, value, result.value) : undefined;
-    },
-    fixedIn(value) {
-      const keeps = (name: string, version: number): boolean => {
-        try {
-          const result = validate({ ...(value as Fields), [name]: version });
-          return !result.issues && (result.value as Fields | undefined)?.[name] === version;
-        } catch {
-          return false;
-        }
-      };
-      const versions = versionsIn(value).filter(([name, version]) => isPlainly(name) && version > 1);
-      return versions.flatMap(([name, version]) => (keeps(name, version) && !keeps(name, version + 1) ? [name] : []));
+    fixedIn,
+    convertedIn,
+    markFor(value) {
+      const own = fixedIn(value).length > 0 ? convertedIn(value as Fields) : undefined;
+      return !own?.length && last && last.versions === versionsIn(value).join() ? last.mark : own;
     },
     write(subject, value) {
       const result = validate(value);
@@ -118,9 +133,11 @@ export function validatorOf(
         return new SchemaError(subject, issues, "read", stored, isNewer);
       };
       let [value, result] = [stored, validate(stored)];
+      const mark = markOf(stored);
+      const isConverted = mark !== undefined && mark.length > 0;
       // An upgrade expects older values, and would convert a newer one a second time.
-      if (result.issues && hasHigherVersion(accepts, stored, isMarked(stored))) throw invalid(result.issues, true);
-      const mayBeNewer = isMarked(stored) || !hasMarks;
+      if (result.issues && hasHigherVersion(accepts, stored, isConverted)) throw invalid(result.issues, true);
+      const mayBeNewer = mark !== undefined || !hasMarks;
       const isNewer =
         mayBeNewer &&
         result.issues !== undefined &&
@@ -135,8 +152,9 @@ export function validatorOf(
       }
       if (result.issues) throw invalid(result.issues, isNewer);
       const unnamed = mayBeNewer ? unnamedVersion(accepts, value, result.value) : undefined;
-      if (unnamed && isMarked(stored)) throw invalid(unnamed, true);
-      if (unnamed) onNewer?.();
+      if (unnamed && isConverted && namesAny(accepts, value as Fields, mark)) throw invalid(unnamed, true);
+      if (mark && versionsIn(stored).length > 0) last = { versions: versionsIn(stored).join(), mark };
+      if (unnamed && !hasMarks) onNewer?.();
       return withUnknownFields(value, result.value);
     },
     conversionOf(stored) {

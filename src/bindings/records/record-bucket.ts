@@ -175,7 +175,11 @@ export function recordBucket(
       // The caller has not chosen the defaults that it was shown either.
       const implied = names.filter((name) => validator && stored && !view.digests.has(name) && isDefault(name));
       const filled = written(written(record, view, texts, defaults, guessRank()), view, texts, implied, IMPLIED);
-      const next = shapes.marked(written(filled, view, texts, without(names, [...defaults, ...implied])));
+      const next = shapes.toStore(
+        address,
+        record,
+        written(filled, view, texts, without(names, [...defaults, ...implied])),
+      );
       // The caller knows its own value, but still not the writes of others that were merged with it.
       const own = new Set([...(view.own ?? []), ...names].filter((name) => texts.has(name)));
       call.wrote(next, { ...viewOfTexts(texts, view.seen), own });
@@ -221,7 +225,7 @@ export function recordBucket(
         const created = [...record.fields].flatMap(([name, [shown]]) => (shown!.at === IMPLIED ? [name] : []));
         const guessed = isGuess ? without([...new Set([...names, ...created])], change[FIELD_EDIT]?.names ?? []) : [];
         const filled = written(withDefaults, view, texts, guessed, guessRank());
-        const next = shapes.marked(written(filled, view, texts, without(names, guessed)));
+        const next = shapes.toStore(address, record, written(filled, view, texts, without(names, guessed)));
         // A put that is called next replaces this result, as it would once the update has resolved.
         call.wrote(next, viewOf(next));
         return showRecord(next);

@@ -2,17 +2,20 @@
  * Keeps the fields of different schema versions apart in a bucket of records. Older siblings are upgraded before they
  * are merged, and newer ones are refused.
  *
- * A writer whose schema fixes the version marks the record's version field in the history. That mark also stops a
- * page whose schema is loose or missing, which could not tell the version from an ordinary field.
+ * A writer whose schema fixes the version marks the record's version field in the history, and the fields that its
+ * upgrade converts. A page whose schema does not name the version, or that has none, may use all other fields.
  */
 
 import { SchemaError } from "../../base/errors.ts";
 import { EMPTY_RECORD, type FieldRecord } from "../../reconcile/field-record.ts";
 import { shownFields } from "../../reconcile/record-format.ts";
-import { fixes, ignores, unnamed, versionsIn } from "../../store/schema-version.ts";
+import { EVERY_FIELD, fixes, ignores, namesAny, unnamed, versionsIn } from "../../store/schema-version.ts";
 import type { SchemaValidator } from "../../store/schema.ts";
 import { withMark } from "../../store/version-marks.ts";
 import { VERSION_MARK, mergeUpgraded, upgradedRecord } from "./record-upgrade.ts";
+
+/** Prefixed to the name of a converted field. Like `VERSION_MARK`, this actor has no writes. */
+const CONVERTED_MARK = `${VERSION_MARK}.`;
 
 export interface ToWrite {
   readonly record: FieldRecord;
@@ -47,27 +50,25 @@ export class RecordSchema {
     if (upgrade !== undefined || marksOf(stored).length > 0) validator.read(address, fieldsOf(stored));
     const record = upgrade === undefined ? stored : upgradedRecord(stored, upgrade);
     const unknown = unknownMarkOf(validator, record);
-    if (unknown !== undefined) throw this.#newer(address, stored, unknown);
+    if (unknown !== undefined && namesAny(validator.accepts, shownFields(record), convertedOf(record)))
+      throw this.#newer(address, stored, unknown);
     return record;
   }
 
-  /** Merges the results of `current`. Without a schema nothing can be upgraded, so older siblings are not shown. */
+  /** Merges the results of `current`. A page that cannot upgrade older siblings does not show them. */
   merged(siblings: readonly FieldRecord[]): FieldRecord {
-    const [name] = this.#validator === undefined ? siblings.flatMap(marksOf).sort() : [];
-    if (name === undefined) return mergeUpgraded(siblings);
-    const versions = siblings.map((sibling) => Number(sibling.fields.get(name)?.[0]?.text) || 0);
-    const highest = Math.max(...versions);
-    if (versions.some((version) => version < highest)) this.#onNewer?.();
-    return mergeUpgraded(siblings.filter((_, i) => versions[i] === highest));
+    const newest = this.#newestOf(siblings);
+    if (newest.length < siblings.length) this.#onNewer?.();
+    return mergeUpgraded(newest);
   }
 
   /** Returns the record that a write starts from. Throws a `SchemaError` if any sibling is newer than the schema. */
   toWrite(address: string, siblings: readonly FieldRecord[]): ToWrite {
     let invalid: ToWrite["invalid"];
+    const newest = this.#newestOf(siblings);
+    // The write would replace the older siblings, whose edits only a page with the upgrade can keep.
+    if (newest.length < siblings.length) throw this.#newer(address, newest[0]!, this.#unknownMarkIn(siblings)!);
     const checked = (stored: FieldRecord): FieldRecord => {
-      const [mark] = this.#validator === undefined ? marksOf(stored) : [];
-      if (mark !== undefined && !siblings.every((each) => this.#isKnownToStore(address, each)))
-        throw this.#newer(address, stored, mark);
       try {
         const record = this.current(address, stored);
         this.#validator?.read(address, shownFields(record));
@@ -88,15 +89,43 @@ export class RecordSchema {
     const validator = this.#validator;
     if (validator === undefined) return record;
     const value = shownFields(record);
-    const marks = versionsIn(value)
-      .filter(([name]) => !record.seen.has(VERSION_MARK + name))
-      .filter(
-        ([name, version]) =>
-          (this.#hasUpgrade && fixes(validator.accepts, value, name, version)) ||
-          validator.fixedIn(value).includes(name),
-      )
-      .map(([name]) => [VERSION_MARK + name, 1] as const);
+    const fixed = validator.fixedIn(value);
+    const versions = versionsIn(value).flatMap(([name, version]) =>
+      fixed.includes(name) || (this.#hasUpgrade && fixes(validator.accepts, value, name, version)) ? [name] : [],
+    );
+    const converted = versions.length > 0 ? validator.convertedIn(value) : [];
+    const marks = [...versions.map((name) => VERSION_MARK + name), ...converted.map((name) => CONVERTED_MARK + name)]
+      .filter((actor) => !record.seen.has(actor))
+      .map((actor) => [actor, 1] as const);
     return marks.length === 0 ? record : { ...record, seen: new Map([...record.seen, ...marks]) };
+  }
+
+  /** Returns `next` with its marks. Throws a `SchemaError` if it changes a converted field of an unknown version. */
+  toStore(address: string, before: FieldRecord, next: FieldRecord): FieldRecord {
+    const version = this.#unknownMarkIn([before]);
+    const isChanged = (name: string) => textsAt(before, name) !== textsAt(next, name);
+    // A write that changes or removes the version says itself which shape it means.
+    if (version !== undefined && !isChanged(version)) {
+      const converted = convertedOf(before);
+      const names = converted.includes(EVERY_FIELD) ? [...before.fields.keys(), ...next.fields.keys()] : converted;
+      if (names.some(isChanged) && !this.#isKnownToStore(address, before)) throw this.#newer(address, before, version);
+    }
+    return this.marked(next);
+  }
+
+  /** The name of a version field that this bucket's schema, if any, does not name. */
+  #unknownMarkIn(siblings: readonly FieldRecord[]): string | undefined {
+    const validator = this.#validator;
+    return siblings.flatMap((each) => (validator ? (unknownMarkOf(validator, each) ?? []) : marksOf(each))).sort()[0];
+  }
+
+  /** Omits the siblings that would need a conversion which this bucket does not know. */
+  #newestOf(siblings: readonly FieldRecord[]): readonly FieldRecord[] {
+    const name = siblings.length > 1 ? this.#unknownMarkIn(siblings) : undefined;
+    if (name === undefined || siblings.flatMap(convertedOf).length === 0) return siblings;
+    const versions = siblings.map((sibling) => Number(sibling.fields.get(name)?.[0]?.text) || 0);
+    const highest = Math.max(...versions);
+    return siblings.filter((_, i) => versions[i] === highest);
   }
 
   /** Whether the store has a schema for this shape of a record. Its page is then no old tab. */
@@ -126,8 +155,15 @@ function unknownMarkOf(validator: SchemaValidator, record: FieldRecord): string 
 }
 
 function fieldsOf(record: FieldRecord) {
-  return marksOf(record).length > 0 ? withMark(shownFields(record)) : shownFields(record);
+  return withMark(shownFields(record), marksOf(record).length > 0 ? convertedOf(record) : undefined);
 }
+
+function convertedOf({ seen }: FieldRecord): string[] {
+  const actors = [...seen.keys()].filter((actor) => actor.startsWith(CONVERTED_MARK));
+  return actors.map((actor) => actor.slice(CONVERTED_MARK.length));
+}
+
+const textsAt = ({ fields }: FieldRecord, name: string) => JSON.stringify(fields.get(name)?.map(({ text }) => text));
 
 /** The names of the version fields that the record has. */
 function marksOf({ seen, fields }: FieldRecord): string[] {

@@ -18,6 +18,7 @@ import {
 } from "../../reconcile/field-record.ts";
 import type { Step } from "../../reconcile/own-actors.ts";
 import { digestOf } from "../../reconcile/record-format.ts";
+import { alteredText } from "../../store/schema-conversion.ts";
 import { isVersionName } from "../../store/schema-version.ts";
 import { IMPLIED, type Texts, textsOf } from "./record-values.ts";
 
@@ -121,13 +122,4 @@ function distinct(writes: readonly FieldWrite[]): FieldWrite[] {
 
 function raise(seen: Map<string, number>, [actor, step]: Step): void {
   if (step > (seen.get(actor) ?? 0)) seen.set(actor, step);
-}
-
-/** Changes every scalar in a value, and keeps its type. */
-function alteredText(text: string): string {
-  return JSON.stringify(JSON.parse(text), (_, part: unknown) => {
-    if (typeof part === "number") return 2 * Math.abs(part) + 1;
-    if (typeof part === "boolean") return !part;
-    return typeof part === "string" ? `${part}0` : part;
-  });
 }

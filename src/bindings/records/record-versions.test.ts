@@ -74,7 +74,7 @@ test.each([
   );
   const merged = { version: 2, title: "Green tea", price: 1_200 };
   expect(await read(CENTS)).toEqual([merged, {}]);
-  await expect(old.update("tea", set({ title: "Old" }))).rejects.toMatchObject(NEWER);
+  await expect(old.update("tea", set({ price: 13 }))).rejects.toMatchObject(NEWER);
   await next.update("tea", set({ note: "" }));
   expect(await read(CENTS)).toEqual([{ ...merged, note: "" }, {}]);
 });
@@ -199,8 +199,55 @@ test("a store that has the current schema can also write its records without one
   // Only the bucket with the schema can convert the older sibling.
   await expect(at(1, {}).update("tea", set({ note: "" }))).rejects.toMatchObject(NEWER);
   await at(1, CENTS).update("tea", set({ title: "Black tea" }));
-  await at(1, {}).update("tea", set({ note: "" }));
-  expect(await read(CENTS)).toEqual([{ version: 2, title: "Black tea", price: 1_200, note: "" }, {}]);
+  await at(1, {}).update("tea", set({ price: 1_300 }));
+  expect(await read(CENTS)).toEqual([{ version: 2, title: "Black tea", price: 1_300 }, {}]);
+});
+
+const TITLES = { schema: z.object({ title: z.string() }) };
+const PARSING = { ...CENTS, upgrade: (old: Item) => CENTS.upgrade(EUROS.schema.parse(old)) };
+const RENAMING = {
+  schema: RENAMED.extend({ version: z.literal(2) }),
+  upgrade: (old: Item) => ({ title: old["title"], version: 2, ...converted(EUROS.schema.parse(old)) }),
+};
+
+test.each([
+  ["converts the price", CENTS, { price: 0 }],
+  ["parses and converts the price", PARSING, { price: 1_000 }],
+  ["renames the price", RENAMING, { cents: 1_000 }],
+])("if an upgrade %s, a script without a schema, or with a part, edits other fields", async (_, newer, price) => {
+  const { cluster, at, read } = await open();
+  await at(1, newer).put("tea", { version: 2, title: "Tea", ...price });
+  const scripts = [at(0, {}), at(0, TITLES)];
+  let fields = {};
+  for (const [i, script] of scripts.entries())
+    for (const [call, write] of Object.entries(WRITES)) {
+      await write(script, (await script.get("tea")).value!, (fields = { title: `${call} ${i}`, note: call }));
+      expect((await read(newer))[0]).toEqual({ version: 2, ...price, ...fields });
+    }
+  expect(cluster.stores[0]!.status.outdated).toBeUndefined();
+  for (const script of scripts) await expect(script.update("tea", set({ price: 12 }))).rejects.toMatchObject(NEWER);
+  await scripts[0]!.update("tea", set({ version: 3, price: 12_000 }));
+});
+
+test("any field of a version that no upgrade converts can be edited without its schema", async () => {
+  const { at, read } = await open();
+  const newer = { schema: CENTS.schema };
+  await at(1, newer).put("tea", { ...TEA, version: 2 });
+  await at(0, {}).update("tea", set({ price: 11 }));
+  await at(0, EUROS).update("tea", (tea) => ({ ...tea, price: Number(tea!["price"]) + 1 }));
+  expect((await read(newer))[0]).toEqual({ version: 2, title: "Tea", price: 12 });
+});
+
+test("a partial schema does not merge siblings of different versions", async () => {
+  const { at, read, apart } = await open();
+  await at(0, EUROS).put("tea", TEA);
+  await apart(
+    () => at(0, EUROS).update("tea", set({ price: 12 })),
+    () => at(1, CENTS).update("tea", set({ title: "Green tea" })),
+  );
+  expect((await read(TITLES))[0]).toEqual({ version: 2, title: "Green tea", price: 1_000 });
+  await expect(at(2, TITLES).update("tea", set({ title: "" }))).rejects.toMatchObject(NEWER);
+  expect((await read(CENTS))[0]).toEqual({ version: 2, title: "Green tea", price: 1_200 });
 });
 
 test("a put does not leave an old field beside its unseen successor", async () => {

@@ -27,6 +27,7 @@ import {
   type Json,
   type KeyPart,
   type LeftItem,
+  MARK_LENGTH_MAX,
   PAGE_ITEMS_MAX,
   ROW_LENGTH_MAX,
   TABLE_NAME,
@@ -349,6 +350,9 @@ const tests = list(
   }),
 );
 const amounts = only<Record<string, number>>((given) => isItem(given) && Object.values(given).every(Number.isFinite));
+const mark = only<string>(
+  (given) => typeof given === "string" && given.length <= MARK_LENGTH_MAX && /^[ \n\r\t]*$/.test(given),
+);
 const write = object({
   table: tableName,
   kind: oneOf("put", "update", "delete", "check"),
@@ -359,6 +363,7 @@ const write = object({
   readVersion: maybe(count),
   textHash: maybe(count),
   knowsPaths: maybe(flag),
+  mark: maybe(mark),
 });
 const planFields = {
   ...voteCount,

@@ -109,7 +109,8 @@ export function decide(
     if (write.kind === "delete") return row[1] === null ? row : [row[0], null, index, 0];
     const next = write.kind === "put" ? write.item : changed(settings, write, row[1]);
     const expiresAt = settings.expires === undefined ? 0 : expiryOf(settings.expires, next, () => itemIn(row), wall);
-    return [row[0], textOf(next), index, expiresAt];
+    const mark = write.mark ?? (write.kind === "update" ? markAfter(row[1] ?? "") : "");
+    return [row[0], textOf(next, mark), index, expiresAt];
   });
   each(targets, ({ write, settings, key, row }, i) => {
     if (row[1] === null && rows[i]![1] !== null) checker.assertNewKey(write.table, settings, key, rows);
@@ -118,6 +119,9 @@ export function decide(
   const [failed] = refused;
   return failed === undefined ? { rows } : { rows, failed, ...(isBatch && { refused: [...refused] }) };
 }
+
+/** The white space after a stored item's JSON; see `ItemWrite.mark`. */
+export const markAfter = (text: string): string => text.slice(text.trimEnd().length);
 
 /** A batch may have a thousand writes, so its rejection says which of them is invalid. */
 function namingPosition<From, To>(
@@ -139,9 +143,10 @@ export function assertPage(rows: readonly (Row | undefined)[]): void {
     throw new Refused(`The items together exceed ${PAGE_BYTES_MAX} bytes`);
 }
 
-export function textOf(item: Item): string {
+/** The mark is omitted if it does not fit, because no row may exceed the limit of an item. */
+export function textOf(item: Item, mark = ""): string {
   const text = JSON.stringify(item);
   const bytes = utf8Length(text);
   if (bytes > ITEM_BYTES_MAX) throw new Refused(`The item has ${bytes} bytes, over the limit of ${ITEM_BYTES_MAX}`);
-  return text;
+  return bytes + mark.length > ITEM_BYTES_MAX ? text : text + mark;
 }

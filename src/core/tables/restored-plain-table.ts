@@ -4,7 +4,7 @@ import { addressOf, tablePrefix } from "./address.ts";
 import { childOf } from "./attribute-path.ts";
 import { define } from "./define.ts";
 import * as shapes from "./group-message.ts";
-import { keyItem, keyOf, settingsAddress, textOf } from "./item.ts";
+import { keyItem, keyOf, settingsAddress, markAfter, textOf } from "./item.ts";
 import { KeyChecker, keyNames } from "./key-checker.ts";
 import { isSameJson } from "./operations.ts";
 import { assertNotRestoring } from "./point-in-time/restore-marker.ts";
@@ -53,7 +53,8 @@ export function restoredPlainTable(archived: ArchivedTable): RestoredTable {
         throw new Refused(`The attribute ${quoted(settings.expires!)} must be a number`);
       const expiresAt = deadline === null ? 0 : Math.max(1, deadline);
       const isExpired = (wall: number): boolean => expiresAt > 0 && expiresAt <= wall;
-      return { address: addressOf(name, key), text: textOf(item), expiresAt, key: keyItem(settings, key), isExpired };
+      const text = textOf(item, markAfter(given));
+      return { address: addressOf(name, key), text, expiresAt, key: keyItem(settings, key), isExpired };
     },
   };
 }

@@ -174,7 +174,14 @@ export interface ItemWrite {
    * dotted name still creates an attribute of that name unless it leads into an object of the item.
    */
   readonly knowsPaths?: boolean | undefined;
+  /**
+   * White space to store after the item's JSON; see `store/version-marks.ts`. An update without it keeps the item's.
+   * Older leaders ignore it, and every build's JSON parser skips it.
+   */
+  readonly mark?: string | undefined;
 }
+
+export const MARK_LENGTH_MAX = 1_024;
 
 /** Which nodes may be voters for the tables: only servers, or both servers and tabs. */
 export type TableVotes = "servers" | "shared";

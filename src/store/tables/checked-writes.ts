@@ -61,9 +61,7 @@ interface Attempt {
 }
 
 export function isChecked({ table: { validator }, write }: Step): boolean {
-  if (validator === undefined) return false;
-  const mayKeepVersion = () => write.kind === "put" && validator.unnamedIn(write.item) !== undefined;
-  return write.kind === "update" || typeof write.condition === "object" || mayKeepVersion();
+  return validator !== undefined && (write.kind === "update" || typeof write.condition === "object");
 }
 
 export class CheckedWrites {

@@ -20,7 +20,7 @@ import { hasPath } from "../../core/tables/request-protocol.ts";
 import type { FoundItem, Item, ItemChange, ItemWrite, Json, TableSettings } from "../../core/tables/table-request.ts";
 import { exactJson, isJson } from "../json.ts";
 import { NOTHING, itemOf } from "./table-arguments.ts";
-import { type TableHandle, itemToStore, readItem, subjectOf } from "./table-schema.ts";
+import { type TableHandle, itemToStore, markTextFor, readItem, subjectOf } from "./table-schema.ts";
 
 /** The caller's node may not know the table's settings. No table has a key with the empty name, so it stands in. */
 const ANY_SETTINGS: TableSettings = { partition: "" };
@@ -40,19 +40,18 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
       return isAsStored
         ? undefined
         : { ...write, condition: "absent", knowsPaths: undefined, change: write.change && {} };
-    if (write.kind === "put") assertOwnVersion(table, shown, write.item);
     if (write.kind !== "update") return isAsStored ? undefined : { ...write, condition: undefined };
     const item = shown === undefined ? createdItem(table, write) : changedItem(write, shown);
-    itemToStore(table, structuredClone(item));
-    assertOwnVersion(table, shown, item);
-    if (isAsStored && (shown !== undefined || isEqual(item, changedItem(write, write.item)))) return undefined;
+    const mark = markTextFor(table, itemToStore(table, structuredClone(item)));
+    if (isAsStored && (shown !== undefined || isEqual(item, changedItem(write, write.item))))
+      return mark === undefined ? undefined : { ...write, mark };
     const before = stored ?? write.item;
     // A key cannot change, so it keeps its spelling even if the schema normalizes it.
     const isKey = (name: string) =>
       typeof childOf(before, name) === "string" &&
       childOf(before, name) === childOf(write.item, name) &&
       childOf(item, name) === childOf(shown, name);
-    const substitute = { ...write, condition: undefined, change: changeBetween(before, item, isKey) };
+    const substitute = { ...write, mark, condition: undefined, change: changeBetween(before, item, isKey) };
     return { ...substitute, knowsPaths: hasPath(substitute) || undefined };
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
@@ -62,17 +61,6 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
       `${(error.failure as { fault: string }).fault}. ${NOTHING} Correct the request.`,
     );
   }
-}
-
-/**
- * An item has no mark that tells a schema's version from plain data. But an old tab keeps a version that it does not
- * know, whereas an application that counts revisions in it changes it with every edit.
- */
-function assertOwnVersion({ name, validator }: TableHandle, before: Item | undefined, after: Item): void {
-  const issues = validator!.unnamedIn(before);
-  const field = issues?.[0]!.path![0] as string;
-  if (issues && before![field] === after[field] && !isEqual(before, after))
-    throw new SchemaError(subjectOf(name), issues, "read", before, true);
 }
 
 /** The item as a put of it would store it. An invalid item stays as it is, so that an update can repair it. */

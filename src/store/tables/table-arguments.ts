@@ -57,7 +57,7 @@ import {
 import { isJson } from "../json.ts";
 import { HISTORY } from "../point-in-time/history-arguments.ts";
 import { capacityOf } from "./capacity-argument.ts";
-import { type TableHandle, itemToStore } from "./table-schema.ts";
+import { type TableHandle, itemToStore, markTextFor } from "./table-schema.ts";
 
 export const NOTHING = "Nothing was sent.";
 const ATTRIBUTE_LENGTH_MAX = 255;
@@ -286,7 +286,8 @@ export function writeOf(
     condition: conditionOf(condition),
     version: version === undefined ? undefined : parseArgument("The `version`", version, WHOLE, NOTHING),
   };
-  return hasPath(write) ? { ...write, knowsPaths: true } : write;
+  const mark = kind === "put" ? markTextFor(table, write.item) : undefined;
+  return { ...write, ...(hasPath(write) && { knowsPaths: true }), ...(mark && { mark }) };
 }
 
 /** `owner` identifies this store's tables. A table from another store is rejected, as it may be in another cluster. */

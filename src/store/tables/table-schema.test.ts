@@ -96,14 +96,49 @@ test("nested defaults are seen beside a transform and a normalized key", async (
   }
 });
 
-test("an old tab is told of a version that its schema omits, and cannot edit the item under it", async () => {
-  const [old, key] = [cluster.stores[1]!, await stored({ version: 2, price: 1_000 })];
+const IN_PLACE = {
+  schema: EUROS.extend({ version: z.literal(2) }),
+  upgrade: (old: unknown) => ({ ...(old as Item), version: 2, price: Number((old as Item)["price"]) * 100 }),
+};
+
+test("an old tab is told of an item whose price is converted, and can neither read nor edit it", async () => {
+  const [old, next] = [cluster.stores[1]!, store.table("users", IN_PLACE)];
+  const keys = [{ id: "put" }, { id: "created" }, await stored({ price: 10 }), { id: "batch" }] as const;
+  const fields = { version: 2, price: 1_000 } as const;
+  await next.put({ ...keys[0], ...fields });
+  await next.update(keys[1], { set: fields });
+  await next.update(keys[2], { add: { price: 0 } });
+  await store.batch([{ table: next, put: { ...keys[3], ...fields } }]);
   const table = old.table("users", { schema: EUROS });
-  const { item } = await table.get(key);
-  expect(old.status.outdated).toBe(true);
-  for (const call of [() => table.update(key, { set: { price: 12 } }), () => table.put({ ...item!, price: 12 })])
-    await expect(call()).rejects.toMatchObject({ name: "SchemaError", newer: true });
-  expect(await raw(key)).toEqual({ ...key, version: 2, price: 1_000 });
+  for (const key of keys) {
+    // A script's update of another attribute works, and keeps the mark.
+    await store.table("users").update(key, { set: { note: "a" } });
+    await store
+      .table("users", { schema: CENTS.schema.pick({ id: true, note: true }) })
+      .update(key, { set: { note: "b" } });
+    for (const call of [() => table.get(key), () => table.update(key, { set: { price: 12 } })])
+      await expect(call()).rejects.toMatchObject({ name: "SchemaError", newer: true });
+    expect(await raw(key)).toEqual({ ...key, ...fields, note: "b" });
+  }
+  expect([old.status.outdated, store.status.outdated]).toEqual([true, undefined]);
+});
+
+test("a restored item keeps its mark", async () => {
+  await store.setTable("prices", { partition: "id" });
+  await store.table("prices", IN_PLACE).put({ id: "tea", version: 2, price: 1_000 });
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  for await (const chunk of store.export()) chunks.push(chunk.slice());
+  await store.restore(new Blob(chunks), { table: "prices", into: "copies" });
+  const copies = cluster.stores[1]!.table("copies", { schema: EUROS });
+  await expect(copies.get({ id: "tea" })).rejects.toMatchObject({ newer: true });
+});
+
+test("an ordinary `version` that the schema omits does not stop an edit", async () => {
+  const [own, key] = [cluster.stores[2]!, await stored({ version: 7, price: 1 })];
+  const table = own.table("users", { schema: EUROS });
+  await table.update(key, { set: { price: 2 } });
+  await table.put({ ...(await table.get(key)).item!, price: 3 });
+  expect([await raw(key), own.status.outdated]).toEqual([{ ...key, version: 7, price: 3 }, undefined]);
 });
 
 test("an application may count revisions in a `version` that its schema omits", async () => {

@@ -3,6 +3,7 @@
 import { SchemaError } from "../../base/errors.ts";
 import type { FoundItem } from "../../core/tables/table-request.ts";
 import type { SchemaValidator } from "../schema.ts";
+import { markIn, markText, withMark } from "../version-marks.ts";
 
 /** What `Store.table` returned, as far as its calls need it. */
 export interface TableHandle {
@@ -17,6 +18,12 @@ export function itemToStore({ name, validator }: TableHandle, item: unknown): un
   return validator ? validator.write(subjectOf(name), item) : item;
 }
 
+/** Returns the `mark` of a write that stores this item. */
+export function markTextFor({ validator }: TableHandle, item: unknown): string | undefined {
+  const mark = validator?.markFor(item);
+  return mark && markText(mark);
+}
+
 /** Returns the error of an invalid item instead of throwing it, because a write may already have been applied. */
 export function readItem(
   { name, validator }: TableHandle,
@@ -25,7 +32,7 @@ export function readItem(
   if (text === undefined) return { item: undefined };
   const stored: unknown = JSON.parse(text);
   try {
-    return { item: validator ? validator.read(subjectOf(name), stored) : stored };
+    return { item: validator ? validator.read(subjectOf(name), withMark(stored, markIn(text))) : stored };
   } catch (error) {
     if (error instanceof SchemaError) return { item: undefined, error };
     return { item: undefined, error: new SchemaError(subjectOf(name), [{ message: String(error) }], "read", stored) };
