@@ -170,7 +170,7 @@ export class Guest implements StoreGuest {
   }
 
   /** Extends the status of a light client. */
-  status(base: StoreStatus, backlog: Pick<GuestStatus, "waiting" | "refused">, whyClosed?: string): StoreStatus {
+  status(base: StoreStatus, backlog: { waiting: number; refused: number }, whyClosed?: string): StoreStatus {
     const { grant, isRemembered: remembered, loginFailure } = this.credentials;
     const { role, scopes, id } = grant;
     const isOnline = (this.#isOnline = this.#decision === "admitted" && base.reachable > 0);
