@@ -32,9 +32,11 @@ export function ignores(accepts: Accepts, value: Fields, name: string): boolean 
 /** Stands for all fields in a mark, if the upgrade accepts none of the variants that it is tried on. */
 export const EVERY_FIELD = "*";
 
-/** Whether the schema describes any of these fields. */
-export function namesAny(accepts: Accepts, value: Fields, names: readonly string[]): boolean {
-  return names.some((name) => name === EVERY_FIELD || !ignores(accepts, value, name) || !accepts(value, name, 0));
+/** Whether the schema checks any of these fields, or keeps one in its `output` although it strips the version. */
+export function namesAny(accepts: Accepts, value: Fields, output: unknown, names: readonly string[]): boolean {
+  const kept = isPlain(output) && versionsIn(value).some(([name]) => !(name in output)) ? output : {};
+  const isChecked = (name: string) => !ignores(accepts, value, name) || !accepts(value, name, 0);
+  return names.some((name) => name === EVERY_FIELD || Object.hasOwn(kept, name) || isChecked(name));
 }
 
 /** Whether the schema takes this version, but not its neighbours. */

@@ -57,6 +57,8 @@ export interface SchemaValidator extends Required<Validator> {
   fixedIn(value: unknown): string[];
   /** The fields that the schema would convert if the value had no version. */
   convertedIn(value: Fields): Mark;
+  /** Whether the schema describes any of these fields of the value. */
+  namesAny(value: Fields, names: Mark): boolean;
 }
 
 /**
@@ -118,6 +120,10 @@ export function validatorOf(
     accepts,
     fixedIn,
     convertedIn,
+    namesAny(value, names) {
+      const result = validate(value);
+      return namesAny(accepts, value, result.issues ? undefined : result.value, names);
+    },
     markFor(value) {
       const own = fixedIn(value).length > 0 ? convertedIn(value as Fields) : undefined;
       return !own?.length && last && last.versions === versionsIn(value).join() ? last.mark : own;
@@ -152,7 +158,8 @@ export function validatorOf(
       }
       if (result.issues) throw invalid(result.issues, isNewer);
       const unnamed = mayBeNewer ? unnamedVersion(accepts, value, result.value) : undefined;
-      if (unnamed && isConverted && namesAny(accepts, value as Fields, mark)) throw invalid(unnamed, true);
+      if (unnamed && isConverted && namesAny(accepts, value as Fields, result.value, mark))
+        throw invalid(unnamed, true);
       if (mark && versionsIn(stored).length > 0) last = { versions: versionsIn(stored).join(), mark };
       if (unnamed && !hasMarks) onNewer?.();
       return withUnknownFields(value, result.value);

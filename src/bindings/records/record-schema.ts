@@ -9,7 +9,7 @@
 import { SchemaError } from "../../base/errors.ts";
 import { EMPTY_RECORD, type FieldRecord } from "../../reconcile/field-record.ts";
 import { shownFields } from "../../reconcile/record-format.ts";
-import { EVERY_FIELD, fixes, ignores, namesAny, unnamed, versionsIn } from "../../store/schema-version.ts";
+import { EVERY_FIELD, fixes, ignores, unnamed, versionsIn } from "../../store/schema-version.ts";
 import type { SchemaValidator } from "../../store/schema.ts";
 import { withMark } from "../../store/version-marks.ts";
 import { VERSION_MARK, mergeUpgraded, upgradedRecord } from "./record-upgrade.ts";
@@ -50,7 +50,7 @@ export class RecordSchema {
     if (upgrade !== undefined || marksOf(stored).length > 0) validator.read(address, fieldsOf(stored));
     const record = upgrade === undefined ? stored : upgradedRecord(stored, upgrade);
     const unknown = unknownMarkOf(validator, record);
-    if (unknown !== undefined && namesAny(validator.accepts, shownFields(record), convertedOf(record)))
+    if (unknown !== undefined && validator.namesAny(shownFields(record), convertedOf(record)))
       throw this.#newer(address, stored, unknown);
     return record;
   }

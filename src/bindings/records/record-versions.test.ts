@@ -168,6 +168,7 @@ const named = (name: string) => ({
 test.each([
   ["does not name the version", EUROS, CENTS],
   ["names version 1", { schema: EUROS.schema.extend({ version: z.literal(1).default(1) }) }, CENTS],
+  ["does not check the price", { schema: EUROS.schema.extend({ price: z.unknown().optional() }) }, CENTS],
   ["is strict", { schema: EUROS.schema.strict() }, CENTS],
   ["is loose", { schema: EUROS.schema.loose() }, CENTS],
   ["does not name the field `v`", EUROS, named("v")],
