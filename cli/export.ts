@@ -57,9 +57,11 @@ All tables are from one moment. ${NOT_ARCHIVED}
         throw new CommandFailure("notFound", `The bucket ${shownName(bucket)} has no keys. No archive was saved.`);
       signal.throwIfAborted();
       await draft?.publish();
-      await report(call, archive, gaps === undefined, Math.max(0, ...dormant));
-      if (gaps !== undefined)
-        throw new CommandFailure("incomplete", `The archive was saved, but is incomplete. ${gaps}`);
+      // A retry would not help with a key that is too large, so the archive of the other keys is always saved.
+      const lacks = [gaps, partialKeysNote(archive)].filter((text) => text !== undefined);
+      await report(call, archive, lacks.length === 0, Math.max(0, ...dormant));
+      if (lacks.length > 0)
+        throw new CommandFailure("incomplete", `The archive was saved, but is incomplete. ${lacks.join(" ")}`);
     } finally {
       await draft?.discard();
     }
@@ -88,6 +90,8 @@ async function* chunksOf(store: Store, call: Call, bucket: string | undefined, d
     });
   } catch (error) {
     if (!(error instanceof IncompleteGatheringError)) throw error;
+    // The archive has ended, and names these keys itself.
+    if (error.partialKeys !== undefined) return;
     const { reachable, seed, parameters } = store.status;
     const cause = String(error.cause);
     if (error.partition === parameters?.partitions)
@@ -115,6 +119,12 @@ function gapsIn({ parts, parameters }: ArchiveManifestInfo, dormant: readonly nu
   return lacking.length === 0 ? undefined : unanswered([...new Set(lacking.flatMap(({ unread }) => unread))]);
 }
 
+export function partialKeysNote({ partialKeys = [] }: ArchiveManifestInfo): string | undefined {
+  if (partialKeys.length === 0) return undefined;
+  const names = partialKeys.map((key) => shownName(key)).join(", ");
+  return `Siblings of ${names} may be missing, because they were too large to be read at once and need a merge.`;
+}
+
 function unanswered(nodes: readonly string[]): string {
   const names = nodes.map((node) => node.slice(0, 6)).join(", ");
   return `Acknowledged writes may be missing, because these members are absent or run an earlier release: ${names}.`;
@@ -137,9 +147,11 @@ export function contentsOf({ records, tables, bytes }: ArchiveManifestInfo): str
 async function report(call: Call, archive: ArchiveManifestInfo, complete: boolean, dormant: number): Promise<void> {
   const { terminal } = call;
   const file = call.operands[0]!;
-  const { id, cluster, records, bytes, tables, lacksTables } = archive;
+  const { id, cluster, records, bytes, tables, lacksTables, partialKeys = [] } = archive;
+  const partial = partialKeys.length > 0 && { partialKeys };
   const summary = `Exported ${contentsOf(archive)} of the cluster ${cluster}`;
-  if (call.isJson) await terminal.json({ file, id, cluster, records, bytes, complete, dormant, tables, lacksTables });
+  if (call.isJson)
+    await terminal.json({ file, id, cluster, records, bytes, complete, dormant, tables, lacksTables, ...partial });
   else if (file === "-") terminal.note(`${summary}.`);
   else if (!terminal.isQuiet) await terminal.lines([`${summary} to ${shownName(file)}.`]);
   if ("bucket" in call.flags || "no-tables" in call.flags) terminal.note("Tables were left out.");

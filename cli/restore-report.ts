@@ -2,7 +2,7 @@
 
 import type { ArchiveManifestInfo, RestoreReport, TableRestoreReport } from "../src/api.ts";
 import type { Call } from "./command.ts";
-import { NOT_ARCHIVED, contentsOf } from "./export.ts";
+import { NOT_ARCHIVED, contentsOf, partialKeysNote } from "./export.ts";
 import { counted, jsonLine, shownName, shownTable, shownTime } from "./printable.ts";
 
 const NAMED_KEYS_MAX = 20;
@@ -13,7 +13,9 @@ function summaryOf(archive: ArchiveManifestInfo) {
     archive;
   const unread = [...new Set(parts.slice(0, parameters.partitions).flatMap((part) => part.unread))];
   const bucket = prefix.slice(0, -1) || undefined;
-  return { id, cluster, beganAt, bucket, records, bytes, unread, tables, lacksTables, roles, lacksRoles };
+  const { partialKeys = [] } = archive;
+  const partial = partialKeys.length > 0 && { partialKeys };
+  return { id, cluster, beganAt, bucket, records, bytes, unread, tables, lacksTables, roles, lacksRoles, ...partial };
 }
 
 export async function describe({ isJson, terminal }: Call, archive: ArchiveManifestInfo): Promise<void> {
@@ -70,5 +72,7 @@ function noteLimits(terminal: Call["terminal"], archive: ArchiveManifestInfo): v
     terminal.note(`The export could not read ${counted(length, "member")}, and lacks what only they had.`);
   if (archive.lacksTables) terminal.note("The export could not read the cluster's tables, so the archive lacks them.");
   if (archive.lacksRoles) terminal.note("The export could not read the cluster's roles, so the archive lacks them.");
+  const ofKeys = partialKeysNote(archive);
+  if (ofKeys !== undefined) terminal.note(ofKeys);
   terminal.note(NOT_ARCHIVED);
 }

@@ -13,6 +13,12 @@ tabring snapshot "$draft/data" --data "$data" --quiet
 # An export needs the cluster to answer. If it fails, the snapshot is still worth keeping.
 status=0
 tabring export "$draft/archive.tabring" --data "$data" --quiet || status=$?
+# An archive that lacks a part of a key gets another name, so that the last whole archive is kept too.
+lack='no archive'
+if [ "$status" -ne 0 ] && [ -e "$draft/archive.tabring" ]; then
+  mv "$draft/archive.tabring" "$draft/incomplete.tabring"
+  lack='only an incomplete archive'
+fi
 name=$backups/$(date -u +%Y-%m-%dT%H%M%SZ)
 if [ -e "$name" ]; then echo "$name exists already." >&2 && exit 1; fi
 mv "$draft" "$name"
@@ -31,7 +37,7 @@ for backup; do
   if [ "$count" -lt 0 ] && [ "$backup" != "$last_archive" ]; then rm -r "$backup"; fi
 done
 
-if [ "$status" -ne 0 ]; then echo "$name has the snapshot, but no archive." >&2; fi
+if [ "$status" -ne 0 ]; then echo "$name has the snapshot, but $lack." >&2; fi
 if [ -n "$later" ]; then
   echo "$name was saved, but $later has a later date, so this computer's clock is or was wrong." >&2
   echo "Correct the clock, or move the backups with later dates away. They are never deleted." >&2

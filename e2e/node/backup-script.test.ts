@@ -18,7 +18,7 @@ const OLD = ["2001-01-01T030000Z", "2001-01-02T030000Z"];
 async function withBackups(folder: string, names: readonly string[]) {
   const backups = join(folder, "backups");
   for (const name of names) await mkdir(join(backups, name), { recursive: true });
-  const program = '#!/bin/sh\n[ "$1" != "$FAILING" ] && mkdir -p "$2"\n';
+  const program = '#!/bin/sh\n[ "$1" != "$FAILING" ] && mkdir -p "$2" && [ "$1 partly" != "$FAILING" ]\n';
   await writeFile(join(folder, "tabring"), program, { mode: 0o700 });
   const PATH = `${folder}${delimiter}${process.env["PATH"]}`;
   return {
@@ -40,6 +40,16 @@ test("the last archive is kept while exports fail", async ({ expect, onTestFinis
   const { run, names } = await withBackups((await world(onTestFinished)).folder, [...archives, ...OLD]);
   await expect(run("export")).rejects.toThrow("has the snapshot, but no archive");
   expect(await names()).toEqual([...OLD, expect.stringMatching(/^2[01].*Z$/)]);
+});
+
+test("an incomplete archive is kept under another name, and does not displace the last whole one", async (context) => {
+  const { expect, onTestFinished } = context;
+  const { folder } = await world(onTestFinished);
+  const { run, names } = await withBackups(folder, [`${OLD[0]}/archive.tabring`, ...OLD]);
+  await expect(run("export partly")).rejects.toThrow("only an incomplete archive");
+  const kept = await names();
+  expect(kept).toEqual([...OLD, expect.stringMatching(/^2[01].*Z$/)]);
+  expect((await readdir(join(folder, "backups", kept[2]!))).sort()).toEqual(["data", "incomplete.tabring"]);
 });
 
 test("a nightly backup rotates, fails visibly, and restores a deleted key and a lost folder", async (context) => {

@@ -22,6 +22,9 @@ export interface ExportOptions {
    * - "refuse" (default): throw an `IncompleteGatheringError`.
    * - "tell": export what the other members have, and mark the partition as incomplete in the manifest, or set
    *   its `lacksTables` or `lacksRoles`.
+   *
+   * A key that is too large to be read whole stops nothing. "refuse" then throws after the archive's last chunk, with
+   * the key in the error's `partialKeys`.
    */
   readonly incomplete?: "refuse" | "tell";
   /**
@@ -39,6 +42,8 @@ export interface ExportOptions {
     readonly bytes: number;
     /** The dormant members, which are not read. Writes that only they have are missing from the archive. */
     readonly dormant: readonly NodeId[];
+    /** The keys so far of which the archive may have only a part. See {@link ArchiveManifestInfo.partialKeys}. */
+    readonly partialKeys?: readonly string[];
   }) => void;
 }
 
@@ -78,6 +83,8 @@ export interface ArchiveManifestInfo {
   readonly roles?: readonly string[];
   /** True if the export should have included the roles and revocations, but could not read them. */
   readonly lacksRoles?: boolean;
+  /** The keys with over 128 MiB of siblings on one node. The archive may have only some of their siblings. */
+  readonly partialKeys?: readonly string[];
 }
 
 /** One table in an archive. */
@@ -140,7 +147,8 @@ export type SkipReason = "changed" | "deleted" | "expired";
 /**
  * Why a restore could not write a key.
  * - "too-long": with `into`, the key would exceed 1,024 bytes.
- * - "too-large": the key would have too many siblings or bytes. Some of its versions may have been written.
+ * - "too-large": the key would have too many siblings or bytes, or the archive may have only a part of it. Some of
+ *   its versions may have been written.
  */
 export type UnfitReason = "too-long" | "too-large";
 

@@ -678,6 +678,8 @@ export class IncompleteGatheringError extends TabringError {
   readonly partition: number;
   /** The ids of the nodes that did not finish answering in time. */
   readonly unread: readonly string[];
+  /** Set if the archive was written to its end and can be restored, but may have only a part of these keys. */
+  declare readonly partialKeys?: readonly string[];
   constructor(partition: number, w: number, unread: readonly string[], message?: string) {
     super(
       "incomplete-gathering",

@@ -2,9 +2,9 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Actor, Key, OperationId } from "../protocol/identifiers.ts";
 import type { Note } from "../protocol/effect.ts";
-import type { FetchReply } from "../protocol/message.ts";
+import type { ArchivePage, FetchReply } from "../protocol/message.ts";
 import { type DvvSet, EMPTY, covers, sync, update } from "./dvvset.ts";
-import { fitted, partOf } from "./oversized.ts";
+import { fitted, mayBePart, partOf } from "./oversized.ts";
 
 /** One sibling for each of `actors`. */
 function piled(actors: readonly number[], value: Uint8Array): DvvSet {
@@ -42,4 +42,15 @@ test.each([
   const sent = fitted({ note: (note) => notes.push(note) }, page, version);
   expect(sent?.records.map((record) => record.set.siblings.length)).toEqual([1, carried]);
   expect(notes).toEqual(carried === mib ? [] : [{ what: "many-siblings", key: "big", siblings: mib }]);
+});
+
+test.each([
+  [4, 1, false],
+  [5, 0, true],
+])("an exporter learns of a part in protocol %i, from the page or from its size", (version, damaged, isSeen) => {
+  const records = [{ key: "big" as Key, set: piled(new Array<number>(300).fill(0), new Uint8Array(1_048_576)) }];
+  const facts = { request: 1, ring: 0, damaged: 0, next: undefined, counted: [], coveredFrom: 0 };
+  const page: ArchivePage = { kind: "archive-page", outcome: "page", records, ...facts };
+  const sent = fitted({ note: () => undefined }, page, version)!;
+  expect([sent.damaged, mayBePart(sent.records[0]!.set)]).toEqual([damaged, isSeen]);
 });

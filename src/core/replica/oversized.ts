@@ -11,6 +11,7 @@ import { messageBytesMax } from "../../base/limits.ts";
 import type { Note } from "../protocol/effect.ts";
 import type { Actor, Key } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
+import { PROTOCOL_VERSION } from "../protocol/protocol-versions.ts";
 import { type DvvSet, type Sibling, covers } from "./dvvset.ts";
 import { recordBytes } from "./record-size.ts";
 
@@ -19,6 +20,9 @@ const SPARE_BYTES = 1_048_576;
 
 /** Whether some protocol version cannot carry the record. */
 export const mayBeOversized = (set: DvvSet): boolean => recordBytes(set) > messageBytesMax(1) - SPARE_BYTES;
+
+/** Whether a record that was read in this build's protocol may be a part. A whole record can be as large as a part. */
+export const mayBePart = (set: DvvSet): boolean => recordBytes(set) > messageBytesMax(PROTOCOL_VERSION) / 2;
 
 /** The message as a peer of this protocol version can receive it; undefined if it must not be sent. */
 export function fitted<M extends Message>(env: { note(note: Note): void }, message: M, version: number): M | undefined {
@@ -40,8 +44,14 @@ export function fitted<M extends Message>(env: { note(note: Note): void }, messa
       return { ...message, set: cut(large.set!) };
     case "coordinate-reply":
       return { ...message, result: { ...large.result, set: cut((large.result as { set: DvvSet }).set) } };
-    default:
-      return { ...message, records: recordsIn(large).map(({ key, set }) => ({ key, set: cut(set, key) })) };
+    default: {
+      const whole = recordsIn(large);
+      const records = whole.map(({ key, set }) => ({ key, set: cut(set, key) }));
+      if (large.kind !== "archive-page") return { ...message, records };
+      // An exporter cannot recognize the smaller parts of an older protocol, so they count as unreadable records.
+      const hidden = records.filter(({ set }, i) => set !== whole[i]!.set && !mayBePart(set)).length;
+      return { ...message, records, damaged: large.damaged + hidden };
+    }
   }
 }
 

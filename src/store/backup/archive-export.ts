@@ -20,7 +20,8 @@ import { ArchiveWriter, type TableContents } from "../../wire/archive.ts";
 import type { StoreHost } from "../parts.ts";
 import { tableCode } from "./archive-source.ts";
 import { exportedRoles, missingRoles } from "./archived-roles.ts";
-import { PART_TIMEOUT_MS, mergedByKey } from "./bulk-work.ts";
+import { PART_TIMEOUT_MS } from "./bulk-work.ts";
+import { entriesOf, partialKeysIn } from "./large-keys.ts";
 import { type TablesGap, hasHeardOfTables, mayHaveTables } from "./table-signs.ts";
 
 const PARTS_AHEAD = 4;
@@ -35,6 +36,7 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
   const id = toHex(random(16));
   const writer = new ArchiveWriter(id);
   let roleRecords = 0;
+  const partial = new Set<string>();
   const prefix = options.bucket === undefined ? "" : `${options.bucket}/`;
   // Members filter by an exact prefix, which can cover only the part of the name that all its spellings share.
   const sharedPrefix = spellingsOf(prefix).length === 1 ? prefix : /^[ -~]*/.exec(prefix)![0].slice(0, -1);
@@ -85,8 +87,11 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
           throw what.code === "overloaded"
             ? new OverloadedError()
             : new NotReadyError("The export timed out because its stream was not being read. Export again.");
-        if (what.outcome === "page") yield* writer.recordsOf(partition, mergedByKey(what.records.filter(isWanted)));
-        else {
+        if (what.outcome === "page") {
+          const entries = entriesOf(what.records.filter(isWanted));
+          for (const key of partialKeysIn(entries)) partial.add(key);
+          yield* writer.recordsOf(partition, entries);
+        } else {
           const { part } = what;
           const endedAt = host.wall();
           if (part.coversW > w && options.incomplete !== "tell")
@@ -111,13 +116,14 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
       }
       ahead.shift();
       const [records, bytes] = [writer.records - roleRecords, writer.bytes];
-      callAside(() =>
-        options.onProgress?.({ partitions: partition + 1, of: partitions, records, bytes, dormant: dormant() }),
-      );
+      const progress = { partitions: partition + 1, of: partitions, records, bytes, partialKeys: [...partial] };
+      callAside(() => options.onProgress?.({ ...progress, dormant: dormant() }));
     }
     // A member that has just started may not have heard of older tables when the export began.
     if (found === undefined && hasHeardOfTables(host)) lackTables(HEARD_LATE);
     yield writer.manifest(host.wall()).bytes;
+    // This comes after the manifest, so that one key does not cost the backup of the others.
+    if (partial.size > 0 && options.incomplete !== "tell") throw incompleteKeys(partitions, [...partial]);
   } finally {
     await Promise.allSettled(ahead.map(({ pages }) => pages.return(undefined)));
   }
@@ -137,6 +143,14 @@ async function tablesOf(host: StoreHost, options: ExportOptions): Promise<TableC
   }
   // A cluster that uses only buckets must not fail its export because nobody could be asked about tables.
   return Array.isArray(found) || found?.areKnown === true || hasHeardOfTables(host) ? found : undefined;
+}
+
+function incompleteKeys(partition: number, partialKeys: readonly string[]): IncompleteGatheringError {
+  const message =
+    `The archive may lack siblings of ${partialKeys.map((key) => JSON.stringify(key)).join(", ")}, which are too ` +
+    "large to be read at once. Stored data is safe, and the archive has all other keys and can be restored. Merge " +
+    'the siblings and export again, or accept the gap with `incomplete: "tell"`.';
+  return Object.assign(new IncompleteGatheringError(partition, 0, [], message), { partialKeys });
 }
 
 function incompleteRoles(partition: number): IncompleteGatheringError {

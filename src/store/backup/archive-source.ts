@@ -7,6 +7,7 @@ import { onDemand } from "../../driver/on-demand.ts";
 import { isBytes } from "../../driver/request.ts";
 import { type ArchivePiece, ArchiveReader, type ArchiveRecord, type TableContents } from "../../wire/archive.ts";
 import { listIn, rolesPrefix } from "./archived-roles.ts";
+import { partialKeysIn } from "./large-keys.ts";
 
 export const tableCode = onDemand("the tables in archives", () => import("./archive-tables.ts"));
 
@@ -64,9 +65,11 @@ export async function verify(source: ArchiveSource, signal: AbortSignal | undefi
   let [records, tableText] = [0, 0];
   const contents: (TableContents & { readonly items: string[] })[] = [];
   const ofRoles: ArchiveRecord[] = [];
+  const partial = new Set<string>();
   for await (const piece of piecesOf(source, signal)) {
     if (piece.kind === "head") read = { ...piece.head };
     else if (piece.kind === "records") {
+      for (const key of partialKeysIn(piece.records)) partial.add(key);
       const prefix = rolesPrefix(read.id!);
       for (const record of piece.records)
         if (record.key.startsWith(prefix)) ofRoles.push(record);
@@ -88,6 +91,7 @@ export async function verify(source: ArchiveSource, signal: AbortSignal | undefi
     lacksTables: whole.parts.at(-1)?.partition === whole.parameters.partitions,
     roles: access?.roles.map(({ name }) => name) ?? [],
     lacksRoles: access === undefined,
+    partialKeys: [...partial],
   };
   return { info, access, tables: contents.length === 0 ? [] : await (await tableCode()).checkTables(contents) };
 }

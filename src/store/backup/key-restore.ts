@@ -66,9 +66,16 @@ export class KeyRestore {
   restoreKeys(records: readonly Target[], ofChanged?: ReadonlySet<Key>): Promise<void> {
     return this.#each(records, async (record, signal) => {
       const isOfChanged = ofChanged?.has(record.key) === true;
-      const options = isOfChanged ? ({ ...this.#options, deleted: "keep" } as const) : this.#options;
+      const isPart = this.#archive.partialKeys?.includes(record.key) === true;
+      const options: RestoreOptions = {
+        ...this.#options,
+        ...(isOfChanged && { deleted: "keep" }),
+        // The present siblings may be the ones that the archive lacks.
+        ...(isPart && { existing: "keep" }),
+      };
       const outcome = await this.#restoreKey(record, options, signal);
-      this.#count(record.target, isOfChanged && outcome !== "written" ? "changed" : outcome);
+      if (isPart) this.#count(record.target, "too-large");
+      else this.#count(record.target, isOfChanged && outcome !== "written" ? "changed" : outcome);
     });
   }
 
