@@ -88,37 +88,71 @@ test.each(TABLES)("the cursors of %s are refused only if their history is lost",
   expect((await cluster.run(next(early))).item?.owner).toBe("bob");
 });
 
-test.each(TABLES)("a version from the lost history of %s does not match a new state", async (_, settings) => {
+const STARTS = TABLES.flatMap(([name, settings]) => [0, 1].map((starts) => [name, starts, settings] as const));
+
+test.each(STARTS)("no store can use a lost version of %s (%i starts since the backup)", async (_, starts, settings) => {
   const { cluster, server, page, backUp, restart } = await theatre(false, settings);
-  const seats = seatsOf(page);
-  const keys = [1, 2, 3, 4].map((seat) => ({ show: "a", seat }));
-  const sellAll = (store: Store, owner: string) =>
-    store.batch(keys.slice(0, 3).map((key) => ({ table: seatsOf(store), put: { ...key, owner } })));
+  const keys = [1, 2, 3].map((seat) => ({ show: "a", seat }));
+  const sellAll = async (owner: string) =>
+    (await server().batch(keys.map((key) => ({ table: seatsOf(server()), put: { ...key, owner } }))))[0]!;
+  await cluster.run(sell(server(), 9, "dan"));
+  const kept = await cluster.run(seatsOf(page).get({ show: "a", seat: 9 }));
   await backUp();
-  // Both histories begin with a start, so that the same writes get the same versions.
-  await restart("kept", () => Promise.resolve());
-  const feed = seats.changes()[Symbol.asyncIterator]();
-  await cluster.clock.pass(100);
-  const sell = async (store: Store, last: Store, owner: string) => [
-    (await sellAll(store, owner))[0]!.version,
-    (await seatsOf(last).put({ ...keys[3]!, owner })).version,
-  ];
-  const versions = await cluster.run(sell(server(), page, "ada"));
-  const [version, ofPut] = versions;
-  await cluster.run(Promise.all([feed.next(), seats.get(keys[1]!), page.together([{ table: seats, get: keys[2]! }])]));
-  await restart("restored", async () => expect(await sell(server(), server(), "bob")).toEqual(versions));
-  // Reading the new state does not show which of the two states the caller means.
-  await cluster.run(seats.get(keys[0]!));
+  // The other writes take as many entries as a start, so that both histories sell the seats at the same index.
+  if (starts > 0) await restart("kept", () => seatsOf(server()).scan());
+  else for (const seat of settings.partitions ? [7, 8] : [8]) await cluster.run(sell(server(), seat, "dan"));
+  const { version, report } = await cluster.run(sellAll("ada"));
+  await restart("restored", async () => {
+    const again = await sellAll("bob");
+    expect(again.report.index).toBe(report.index);
+  });
+  const seats = seatsOf(page);
   const results = await cluster.run(
     Promise.all([
       seats.delete(keys[0]!, { version }),
       page.transact([{ table: seats, update: keys[1]!, change: { set: { owner: "cy" } }, version }]),
       page.batch([{ table: seats, put: { ...keys[2]!, owner: "cy" }, version }]),
-      seats.put({ ...keys[3]!, owner: "cy" }, { version: ofPut }),
     ]),
   );
   expect(results.flat()).toMatchObject(keys.map(() => ({ written: false, item: { owner: "bob" } })));
+  expect(results[0].version).toBeGreaterThan(version);
   expect((await cluster.run(seats.delete(keys[0]!, { version: results[0].version }))).written).toBe(true);
+  expect((await cluster.run(seats.delete({ show: "a", seat: 9 }, { version: kept.version }))).written).toBe(true);
+});
+
+test.each(TABLES)("after restarts, every call reports one version for an item of %s", async (_, settings) => {
+  const { cluster, server, page, restart } = await theatre(false, settings);
+  const [seats, key] = [seatsOf(page), { show: "a", seat: 1 }];
+  await restart("kept", () => Promise.resolve());
+  const { cursor } = await cluster.run(seats.scan());
+  const { version } = await cluster.run(sell(server(), 1, "ada"));
+  await restart("kept", () => Promise.resolve());
+  const change = await cluster.run(seats.changes({ since: cursor })[Symbol.asyncIterator]().next());
+  const reads = [seats.get(key), seats.get(key, { reads: "eventual" }), seats.delete(key, { if: "absent" })];
+  const results = [change.value as { version: number }, ...(await cluster.run(Promise.all(reads)))];
+  expect(results.map((result) => result.version)).toEqual(results.map(() => version));
+  await cluster.run(server().dropTable("seats"));
+  await cluster.run(server().setTable("seats", { partition: "show", sort: "seat", partitions: "auto" }));
+  expect((await cluster.run(sell(server(), 1, "bob"))).version).toBeGreaterThan(version);
+});
+
+test.each([true, false])("a member of 0.3.0 writes with the version in its copy (joins first: %s)", async (isFirst) => {
+  const { cluster, server, restart } = await theatre(false);
+  const key = { show: "a", seat: 1 };
+  cluster.buildOf = (n) => (n === 3 ? version4 : undefined);
+  if (isFirst) await cluster.open(3);
+  await restart("kept", () => Promise.resolve());
+  if (!isFirst) await cluster.open(3);
+  const sold = await cluster.run(sell(server(), 1, "ada"));
+  await cluster.clock.pass(20_000);
+  const older = seatsOf(cluster.at(3));
+  const { version, report } = await cluster.run(older.get(key, { reads: "eventual" }));
+  expect([report.by, version === sold.version]).toEqual([nodeId(3), isFirst]);
+  const next = await cluster.run(older.put({ ...key, owner: "bob" }, { version }));
+  expect([next.written, (await cluster.run(older.delete(key, { version: next.version }))).written]).toEqual([
+    true,
+    true,
+  ]);
 });
 
 test("an update under a schema is evaluated again if the item that it has read is lost", async () => {

@@ -19,6 +19,8 @@ export const INDEXES = "%";
 export const CAPACITY = "=";
 /** The reserved table for the `history` setting of tables, which those builds treat likewise. */
 export const HISTORY = "^";
+/** The reserved table for the bumps of versions (`item-versions.ts`), which builds of protocol 4 treat likewise. */
+export const BUMPS = "*bump";
 /** Precedes the name of a typed table (`core/dynamodb`), so that requests for plain tables cannot refer to it. */
 export const TYPED = "+";
 /** The address of the rows that carry a reply in a log entry. They have version 0, so no build applies them. */

@@ -7,7 +7,10 @@ import type { Millis } from "../protocol/identifiers.ts";
 import type { Configuration } from "./quorum.ts";
 import type { FoundItem, TableFailure } from "./table-request.ts";
 
-/** `text` is null for an absent item. `version` is the index of the entry that wrote it. `expiresAt` 0 means never. */
+/**
+ * `text` is null for an absent item. `version` is the index of the entry that wrote it; `item-versions.ts` derives the
+ * version that callers see. `expiresAt` 0 means never.
+ */
 export type Row = readonly [address: string, text: string | null, version: number, expiresAt: Millis];
 
 export interface Entry {

@@ -9,6 +9,7 @@
 import type { Millis } from "../protocol/identifiers.ts";
 import { LEFT_BEHIND, tablePrefix } from "./address.ts";
 import { type Row, rowWeight } from "./entry.ts";
+import { isBump, versionAt } from "./item-versions.ts";
 import { RECEIPTS } from "./partitions/transaction-rows.ts";
 import type { Rows } from "./rows.ts";
 import type { TableAsk, TableReport, TableResult } from "./table-request.ts";
@@ -54,11 +55,11 @@ export class ExportSnapshots {
     if (snapshot === undefined) {
       if (from > 0) return { outcome: "failed", failure: { code: "changes-gone" } };
       if (this.#held.size >= SNAPSHOTS_MAX) return { outcome: "failed", failure: { code: "overloaded" } };
-      // Left-behind items and receipts belong to this cluster's history, not to its tables.
+      // Left-behind items, receipts and bumps belong to this cluster's history, not to its tables.
       const leftBehind = tablePrefix(LEFT_BEHIND);
       const rows = committed
         .all()
-        .filter(([address]) => !address.startsWith(leftBehind) && !address.startsWith(RECEIPTS));
+        .filter((row) => !row[0].startsWith(leftBehind) && !row[0].startsWith(RECEIPTS) && !isBump(row));
       snapshot = { rows, report, heldUntil: 0 };
       this.#held.set(id, snapshot);
     }
@@ -68,7 +69,10 @@ export class ExportSnapshots {
     const { rows } = snapshot;
     let end = from;
     for (let weight = 0; end < rows.length && weight < EXPORT_PAGE_WEIGHT; end++) weight += rowWeight(rows[end]!);
-    const page = { outcome: "rows", rows: rows.slice(from, end), report: snapshot.report } as const;
+    const shown = rows
+      .slice(from, end)
+      .map(([address, text, index, at]): Row => [address, text, versionAt(committed, index), at]);
+    const page = { outcome: "rows", rows: shown, report: snapshot.report } as const;
     // Do not compute `next` as `end` or undefined before the slice. After many exports of one page, the Maglev compiler
     // of Node 26 (V8 14.6) then yields undefined for a longer one too, and the export would end without its other
     // pages.

@@ -84,6 +84,8 @@ export interface GroupHost {
   reachable(node: NodeId): boolean;
   /** Whether the peer speaks protocol 3, and so drops the fields and requests that protocol 4 added. */
   isOlder(node: NodeId): boolean;
+  /** Whether all members that are not dormant speak protocol 5, and may write it; see `item-versions.ts`. */
+  allKnowBumps?(): boolean;
   /** Undefined until the node's host has loaded that code. Calling this asks it to. */
   dynamoDb?(): DynamoDbEngine | undefined;
   readonly archive?: ArchiveJobs | undefined;

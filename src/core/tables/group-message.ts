@@ -361,7 +361,6 @@ const write = object({
   condition: maybe((given, path) => (given === "absent" || given === "present" ? given : tests(given, path))),
   version: maybe(count),
   readVersion: maybe(count),
-  textHash: maybe(count),
   knowsPaths: maybe(flag),
   mark: maybe(mark),
 });
@@ -420,7 +419,7 @@ const routing = object({
 });
 const partitionStep = union<PartitionStep>("type", {
   finish: { id: operation, commits: flag, receipt: maybe(anyText) },
-  resolve: { id: operation },
+  resolve: { id: operation, isForRead: maybe(flag) },
   release: { id: operation },
   report: {
     table: tableName,
@@ -484,7 +483,7 @@ const unroutedAsk = union<TableAsk>("kind", {
   recover: { plan },
 });
 
-const found = { version: count, text: maybe(anyText), keyNames: maybe(list(2, anyText)) };
+const found = { version: count, text: maybe(anyText) };
 const items = list(LIST_MAX, object(found));
 const report = object({
   by: node,

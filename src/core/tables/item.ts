@@ -9,7 +9,6 @@ import { type Row, rowWeight } from "./entry.ts";
 import { expiryOf } from "./expiry.ts";
 import * as shapes from "./group-message.ts";
 import { changed } from "./item-change.ts";
-import { isAt } from "./item-versions.ts";
 import { KeyChecker, keyNames } from "./key-checker.ts";
 import { hasItemIn, spelledWrite } from "./key-spellings.ts";
 import { Refused, quoted } from "./refused.ts";
@@ -95,13 +94,13 @@ export function decide(
     const row: Row = stored ?? [address, null, 0, 0];
     return { write, settings, key, row };
   });
-  const stale = isBatch ? targets.findIndex(({ write, row }) => !isAt(write.readVersion, write, row)) : -1;
+  const stale = isBatch ? targets.findIndex(({ write, row }) => (write.readVersion ?? row[2]) !== row[2]) : -1;
   if (stale >= 0) return { rows: [], failed: stale, refused: [] };
   const refused = new Set<number>();
   const isStopped = (position: number): boolean => (isBatch ? refused.has(position) : refused.size > 0);
   each(targets, ({ write, settings, row }, i) => {
     if (isStopped(i)) return;
-    if (!isAt(write.version, write, row) || (write.condition !== undefined && !holds(settings, write, itemIn(row))))
+    if ((write.version ?? row[2]) !== row[2] || (write.condition !== undefined && !holds(settings, write, itemIn(row))))
       refused.add(i);
   });
   const rows = each(targets, ({ write, settings, row }, i): Row => {

@@ -17,6 +17,7 @@ import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { type Entry, entryWeight } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
+import { bumpRows } from "./item-versions.ts";
 import type { Snapshot } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
@@ -99,7 +100,7 @@ export class Leader {
     for (const node of votersOf(replica.log.config)) this.add(node);
     // Append a no-op: entries of earlier terms can be committed only through an entry of this term (Raft thesis,
     // 3.6.2).
-    this.#noOpIndex = this.append({ rows: [] });
+    this.#noOpIndex = this.append({ rows: bumpRows(replica) });
   }
 
   get memory(): unknown {

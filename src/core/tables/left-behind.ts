@@ -21,6 +21,7 @@ import { type Row, batchesOf } from "./entry.ts";
 import * as shapes from "./group-message.ts";
 import { indexesAddress } from "./indexes.ts";
 import { settingsAddress } from "./item.ts";
+import { versionAt } from "./item-versions.ts";
 import { typesAddress } from "./key-checker.ts";
 import type { Log } from "./log.ts";
 import { DESCRIPTOR, covers } from "./partitions/descriptor.ts";
@@ -66,7 +67,8 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
     if (table === SETTINGS || !isOfApplication(table)) return [];
     // Without the settings of a dropped table, its keys cannot be decoded. The drop itself is listed.
     if (table.startsWith(TYPED) && !exists(rowAt(settingsAddress(table)))) return [];
-    return readable({ era, table, key, version, item: shapes.parsed(shapes.deepItem, text) ?? null }, rowAt);
+    const item = shapes.parsed(shapes.deepItem, text) ?? null;
+    return readable({ era, table, key, version: versionAt(log.rows, version), item }, rowAt);
   });
   return [...[...redefined].map((table) => readable({ era, ...settingsItem(table, rowAt) }, rowAt)), ...items];
 }

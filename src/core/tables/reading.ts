@@ -5,7 +5,7 @@ import { addressOf, parseAddress } from "./address.ts";
 import { untagged } from "./cursor-tags.ts";
 import { type Row, foundIn, rowWeight } from "./entry.ts";
 import { type RowAt, assertPage, keyItem, keyOf, settingsOf } from "./item.ts";
-import { withKeyNames } from "./item-versions.ts";
+import { withVersions } from "./item-versions.ts";
 import { KeyChecker } from "./key-checker.ts";
 import { hasItemIn, spelledItem } from "./key-spellings.ts";
 import type { Log } from "./log.ts";
@@ -15,6 +15,7 @@ import { covers, partitionIn } from "./partitions/descriptor.ts";
 import { catalogRows } from "./partitions/routes.ts";
 import { Refused } from "./refused.ts";
 import { viewOf } from "./row-view.ts";
+import type { Rows } from "./rows.ts";
 import { listTables } from "./table-list.ts";
 import {
   type ItemChanged,
@@ -29,12 +30,29 @@ import {
 type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
 export type ReadAsk = AskOf<"get" | "query" | "scan" | "tables" | "left-behind" | "changes" | "catalog">;
 
-/** Items that have expired by `clock` are hidden. */
-export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis): TableResult {
-  const { rows } = log;
+/** Items that have expired by `clock` are hidden, unless their addresses are in `kept`. */
+export function read(
+  ask: ReadAsk,
+  log: Log,
+  report: TableReport,
+  clock: Millis,
+  rows = log.rows,
+  kept?: ReadonlySet<string>,
+): TableResult {
+  const isShown = (row: Row | undefined): boolean =>
+    row !== undefined && (row[3] === 0 || row[3] > clock || kept?.has(row[0]) === true);
+  return withVersions(evaluate(ask, log, rows, report, isShown), rows);
+}
+
+function evaluate(
+  ask: ReadAsk,
+  log: Log,
+  rows: Rows,
+  report: TableReport,
+  isShown: (row: Row | undefined) => boolean,
+): TableResult {
   const rowAt: RowAt = (address) => rows.get(address);
   const checker = new KeyChecker(viewOf(rows));
-  const isShown = (row: Row | undefined): boolean => row !== undefined && (row[3] === 0 || row[3] > clock);
   try {
     if (ask.kind === "changes") return changesOf(ask, log, report.era, rowAt);
     if (ask.kind === "tables") return { outcome: "tables", tables: listTables(viewOf(rows)), report };
@@ -50,8 +68,7 @@ export function read(ask: ReadAsk, log: Log, report: TableReport, clock: Millis)
         return row;
       });
       assertPage(found);
-      const items = found.map((row) => foundIn(isShown(row) ? row : undefined));
-      return { outcome: "read", items: withKeyNames(items, (i) => ask.keys[i]!.table, rows), report };
+      return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
     }
     return { outcome: "read", ...pageOf(ask, rows, isShown), report };
   } catch (error) {

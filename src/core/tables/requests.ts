@@ -26,7 +26,7 @@ import type { Recovery } from "./recovery.ts";
 import type { Replica } from "./replica.ts";
 import { protocolOf } from "./request-protocol.ts";
 import { SLICE_PAUSE_MS } from "./rows.ts";
-import { type Service, isRelease } from "./serving.ts";
+import { type Service, mayNeedNoEntry } from "./serving.ts";
 import type { TableAsk, TableFailure, TableResult, VoteCount } from "./table-request.ts";
 
 const REQUESTS_MAX = 10_000;
@@ -273,8 +273,8 @@ export class Requests {
       return replica.role === "leading"
         ? this.#end(request, { outcome: "granted", ...service.buckets.grant(ask) })
         : this.#wake(request, host.now + RETRY_MS);
-    // A write that the leader has not taken is certain not to take effect. Two kinds may need no entry.
-    if (service !== undefined && replica.disk.isFailing && needsEntry(ask) && ask.kind !== "define" && !isRelease(ask))
+    // A write that the leader has not taken is certain not to take effect.
+    if (service !== undefined && replica.disk.isFailing && needsEntry(ask) && !mayNeedNoEntry(ask))
       return this.#wake(request, host.now + RETRY_MS);
     if (service !== undefined && ask.kind !== "plan-recovery" && ask.kind !== "draw")
       return service.take(this.#attempt(request, host.self), ask, request.deadline - host.now);

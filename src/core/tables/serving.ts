@@ -16,19 +16,21 @@ import { type Admission, DRAW_POLL_MS } from "./capacity/admission.ts";
 import type { Refusal } from "./capacity/meter.ts";
 import { TokenBuckets } from "./capacity/token-buckets.ts";
 import { readWithTags } from "./cursor-tags.ts";
-import type { Entry } from "./entry.ts";
+import { type Entry, foundIn } from "./entry.ts";
 import { ExportSnapshots } from "./export-snapshots.ts";
-import { withKeyNames } from "./item-versions.ts";
+import { withIndexes, withVersions } from "./item-versions.ts";
 import type { Leader } from "./leader.ts";
 import { digestOfAsk } from "./operations.ts";
 import { guardFailure } from "./partition-guard.ts";
 import { CATALOG } from "./partitions/catalog.ts";
 import { Gate } from "./partitions/gate.ts";
+import { decisionIn, isForRead, resolution } from "./partitions/transaction-rows.ts";
 import { type Decision, PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "./quorum.ts";
 import { type ReadAsk, read } from "./reading.ts";
 import type { Replica } from "./replica.ts";
 import { restoresTyped } from "./restoring.ts";
+import { viewOf } from "./row-view.ts";
 import { SLICE_PAUSE_MS } from "./rows.ts";
 import { Sweeper } from "./sweeper.ts";
 import type { TableAsk, TableReport, TableResult } from "./table-request.ts";
@@ -68,7 +70,9 @@ const REUSED: TableResult = {
 const isRead = (ask: ServedAsk): ask is AnyReadAsk =>
   "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind" || ask.kind === "export";
 
-export const isRelease = (ask: TableAsk): boolean => ask.kind === "partition" && ask.step.type === "release";
+/** Whether a leader whose disk fails may be able to answer this request; see `Service.#withoutEntry`. */
+export const mayNeedNoEntry = (ask: TableAsk): boolean =>
+  ask.kind === "define" || (ask.kind === "partition" && (ask.step.type === "release" || isForRead(ask.step)));
 
 /** Other groups act on the reply to such a request, so its entry must outlive a restore of this server. */
 const isStepOfTransaction = (ask: ServedAsk): boolean =>
@@ -154,8 +158,8 @@ export class Service {
       if (this.#replica.disk.isFailing && !isRead(ask)) {
         const decision = this.#withoutEntry(ask, served.index);
         const report = this.#report("lease", [host.self]);
-        if (decision !== undefined)
-          this.#end(request, { outcome: "written", failed: decision.failed, items: [], report });
+        const items = ask.kind === "partition" ? (decision?.rows.map(foundIn) ?? []) : [];
+        if (decision !== undefined) this.#end(request, { outcome: "written", failed: decision.failed, items, report });
         continue;
       }
       if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
@@ -203,12 +207,20 @@ export class Service {
   }
 
   /**
-   * Decides a write that changes no row while the only voter cannot write: the end of an export's hold, or a `define`
-   * such as applications repeat at every start. `index` is that of its entry, if it has one already.
+   * Decides a write that changes no row while the only voter cannot write: the end of an export's hold, a read's
+   * question about a transaction, or a `define` such as applications repeat at every start. `index` is that of its
+   * entry, if it has one already.
    */
   #withoutEntry(ask: WriteAsk, index: number | undefined): Decision | undefined {
     const { log } = this.#replica;
-    if (ask.kind === "partition" && isRelease(ask))
+    if (ask.kind === "partition" && isForRead(ask.step)) {
+      const committed = viewOf(log.rows);
+      const decision = decisionIn(committed, ask.step.id);
+      return decision === undefined || this.#leader.isCopied(decision[2])
+        ? resolution(committed, ask.step.id)
+        : undefined;
+    }
+    if (ask.kind === "partition" && ask.step.type === "release")
       return index === undefined ? this.#gate?.decisionOf(ask.step) : log.entry(index);
     if (ask.kind !== "define" || this.#sweeper.isDropping) return undefined;
     const decision = decisionOf(ask, this.#replica, this.#pending, 0);
@@ -216,13 +228,18 @@ export class Service {
     return isSame ? decision : undefined;
   }
 
-  /** Whether the read has the same result with and without the expired rows, which a failing disk cannot delete. */
-  #ignoresExpired(ask: AnyReadAsk, report: TableReport, clock: Millis): boolean {
-    const { log, disk } = this.#replica;
-    if (!disk.isFailing) return false;
-    // An archive has the expiry time of each item, and typed tables expire their items separately.
-    if (ask.kind === "export" || ask.kind === "dynamodb-read") return true;
-    return JSON.stringify(read(ask, log, report, clock)) === JSON.stringify(read(ask, log, report, 0));
+  /**
+   * Whether the read would see an expired item that an unfinished write may renew once the disk works. Such an item can
+   * be neither shown nor reported as gone.
+   */
+  #dependsOnRenewal(ask: ReadAsk, report: TableReport, clock: Millis): boolean {
+    const { log } = this.#replica;
+    const rows = this.#gate?.rows ?? log.rows;
+    const written = [...this.#pending.rows.values()].flatMap(([address, text]) => (text === null ? [] : address));
+    const isExpired = (address: string): boolean => (rows.get(address)?.[3] || Infinity) <= clock;
+    const kept = new Set([...written, ...(this.#gate?.locks ?? [])].filter(isExpired));
+    const textOf = (shown?: Set<string>): string => JSON.stringify(read(ask, log, report, clock, rows, shown));
+    return kept.size > 0 && textOf(kept) !== textOf();
   }
 
   #openGate(isNeeded = false): void {
@@ -232,17 +249,23 @@ export class Service {
   }
 
   #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
-    const { log, host } = this.#replica;
-    if (this.#sweeper.hasExpired(served.clock!, this.#gate) && !this.#ignoresExpired(ask, report, served.clock!))
-      return void this.#sweeper.expire(served.clock!, this.#gate);
+    const { log, host, disk } = this.#replica;
+    if (this.#sweeper.hasExpired(served.clock!, this.#gate)) {
+      this.#sweeper.expire(served.clock!, this.#gate);
+      if (!disk.isFailing) return;
+    }
+    // A failing disk cannot commit those deletes, so the items are hidden. An archive has their expiry times instead.
+    const hiddenBy = disk.isFailing ? served.clock! : 0;
     if (ask.kind === "export") return this.#end(request, this.#exports.read(ask, log.rows, report, host.now));
     const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;
     if (mayWatch && served.index === log.commitIndex) return;
-    if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped) return;
+    // On a failing disk typed items outlast their time to live, as they may in DynamoDB.
+    if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;
+    if (ask.kind !== "dynamodb-read" && disk.isFailing && this.#dependsOnRenewal(ask, report, hiddenBy)) return;
     const result = this.#admission.read(ask, (meter): TableResult =>
       ask.kind === "dynamodb-read"
         ? { outcome: "dynamodb", ...host.dynamoDb!()!.read(ask, { rows: log.rows, wall: host.wall, meter }), report }
-        : readWithTags(ask, log, () => read(ask, log, report, 0)),
+        : readWithTags(ask, log, () => read(ask, log, report, hiddenBy, this.#gate?.rows)),
     );
     if (result === "waiting") return void (this.#nextSliceAt = host.now + DRAW_POLL_MS);
     if (result === "building") return void (this.#nextSliceAt = host.now + SLICE_PAUSE_MS);
@@ -296,7 +319,7 @@ export class Service {
     const decision =
       ask.kind === "partition"
         ? this.#gate!.decisionOf(ask.step)
-        : decisionOf(ask, this.#replica, this.#pending, clock, meter);
+        : decisionOf(withIndexes(ask, this.#replica), this.#replica, this.#pending, clock, meter);
     // The budgets of a typed request are known only now.
     const refusal = meter?.refusal();
     if (refusal !== undefined) return refusal;
@@ -325,9 +348,7 @@ export class Service {
     const report = { ...this.#report("log", votes), index, ...(units !== undefined && { units }) };
     if (entry === undefined)
       return resultOfOutcome(ask, log.rows.outcomeOf("operation" in ask ? ask.operation : ""), report);
-    const result = resultOfEntry(ask, entry, report);
-    if (result.outcome !== "written" || !("writes" in ask || ask.kind === "partition")) return result;
-    return { ...result, items: withKeyNames(result.items, (i) => entry.rows[i]![0].split("\0", 1)[0]!, log.rows) };
+    return withVersions(resultOfEntry(ask, entry, report), log.rows);
   }
 
   #report(proof: TableReport["proof"], votes: readonly NodeId[]): TableReport {

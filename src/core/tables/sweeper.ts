@@ -79,7 +79,8 @@ export class Sweeper {
    * expiry times is still being built. The host must have loaded the engine.
    */
   expireTyped(clock: () => Millis): boolean {
-    const { log, host } = this.#replica;
+    const { log, host, disk } = this.#replica;
+    if (disk.isFailing) return true;
     if (host.now < this.#typedExpiry.checkAt) return true;
     if (this.#typedExpiry.checkAt === 0 && this.isExpiringTyped) return false;
     const expired = this.#replica.unlessBuilding(() => host.dynamoDb!()!.expired(log.rows, clock(), SLICE_ROWS));

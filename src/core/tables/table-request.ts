@@ -167,8 +167,6 @@ export interface ItemWrite {
    * none of the batch is written, and the result has `failed` with an empty `refused`.
    */
   readonly readVersion?: number | undefined;
-  /** A hash of the item that the caller has seen at `version` or `readVersion`; see `item-versions.ts`. */
-  readonly textHash?: number | undefined;
   /**
    * Set by callers of protocol 4 on a write that contains a path. Older callers do not support paths, so for them a
    * dotted name still creates an attribute of that name unless it leads into an object of the item.
@@ -391,8 +389,6 @@ export interface FoundItem {
   readonly version: number;
   /** The item as JSON; undefined if it is absent. */
   readonly text?: string | undefined;
-  /** The key attributes of its table, by which a caller recognizes the item. Absent in pages, and from older builds. */
-  readonly keyNames?: readonly string[] | undefined;
 }
 
 export interface ItemChanged extends FoundItem {

@@ -222,6 +222,7 @@ export class Tables {
       hasDeparted: isOver,
       reachable: (id) => id === env.self || (env.reachable(id) && env.reads(id, "table-message")),
       isOlder: (id) => id !== env.self && node.versionWith(id) < 4,
+      allKnowBumps: () => env.protocol >= 5,
       dynamoDb: () => {
         this.wantsDynamoDb = this.dynamoDb === undefined;
         return this.dynamoDb;

@@ -208,7 +208,7 @@ export const indexMutants = mutantsIn<Mutant>({
       trap: "A read returns an item that the same request has found expired.",
       bug: "A read does not wait until the deletes of expired items are committed.",
       ...by("typed-time-to-live"),
-      find: 'if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped) return;',
+      find: 'if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;',
     },
   },
   "core/tables/requests.ts": {

@@ -16,6 +16,15 @@ export const itemMutants = mutantsIn<Mutant>({
       replace: "[test.attribute]",
     },
   },
+  "core/tables/item-versions.ts": {
+    "restored-server-reuses-versions": {
+      trap: "A version from before a restore lets its holder overwrite another customer's seat.",
+      bug: "A bump continues the count instead of taking its version from the clock.",
+      ...by("restored-server-reuses-no-version"),
+      find: "String(version)",
+      replace: "String(next)",
+    },
+  },
   "core/tables/item-change.ts": {
     "path-written-as-name": {
       trap: SOLD_TWICE,

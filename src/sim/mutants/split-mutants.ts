@@ -13,6 +13,16 @@ export const splitMutants = mutantsIn<Mutant>({
       replace: "if (false)",
     },
   },
+  "core/tables/partitions/stalled-locks.ts": {
+    "stalled-lock-is-ignored": {
+      trap: "On a full disk, a read shows half of a transaction.",
+      bug: "A read passes a lock without asking whether its transaction is committed.",
+      caughtBy: ["scenario"],
+      scenario: "commit-stalls-on-a-failing-disk",
+      find: "isAnswered: this.#open.length === 0",
+      replace: "isAnswered: true",
+    },
+  },
   "core/tables/serving.ts": {
     "step-is-answered-before-it-is-copied": {
       trap: "After one of two servers is restored, the accounts no longer add up.",

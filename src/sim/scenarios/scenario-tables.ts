@@ -33,7 +33,7 @@ import { ScenarioError, duration, numbersOf } from "./scenario-words.ts";
 
 const TIMEOUT_MS = 10_000;
 const LARGE_CHARACTERS = 200_000;
-const OPTION = /^(op=.*|times=.*|timeout=.*|later|eventual)$/;
+const OPTION = /^(op=.*|times=.*|timeout=.*|version=.*|later|eventual)$/;
 
 export class ScenarioTables {
   readonly #cluster: ScenarioCluster;
@@ -44,6 +44,8 @@ export class ScenarioTables {
   readonly #pictures = new Map<NodeId, DiskPicture>();
   /** The last answer of each node. */
   readonly #results = new Map<NodeId, Reply | undefined>();
+  /** The version that each of the script's writes has returned. */
+  readonly #versions: number[] = [];
   readonly #backups = new ScenarioBackups();
   readonly #feeds = new ScenarioFeeds();
   readonly #prng = Prng.fromNumber(2);
@@ -79,6 +81,7 @@ export class ScenarioTables {
       for (let i = 1; i <= times; i++) {
         this.#cluster.transcript.quiet = i < times;
         this.#write(this.#cluster.node(name), verb, path.replace("#", String(i)), rest);
+        this.#versions.push(Number(this.look(this.#cluster.node(name), ["version"])));
       }
     } else {
       const command = { table: path, settings: this.#settings.get(path)!, words: rest, next: this.#next };
@@ -258,10 +261,12 @@ export class ScenarioTables {
       const [attribute = "", value = ""] = word.split("=");
       return value === "nobody" ? { attribute, exists: false } : { attribute, is: this.#valueOf(value) };
     });
+    const earlier = numbersOf(all).get("version");
+    const pinned = earlier !== undefined && { version: this.#versions[earlier - 1] };
     const writes = path.split(",").map((id): ItemWrite => {
       const { table, key } = this.#keyOf(id.includes("/") ? id : `${path.split("/")[0]}/${id}`);
       const what = verb === "put" ? { item: { ...key, ...set } } : { item: key, change: { set, add } };
-      return { table, kind: verb === "batch" ? "update" : verb, ...what, condition: tests };
+      return { table, kind: verb === "batch" ? "update" : verb, ...what, condition: tests, ...pinned };
     });
     this.#sendRequest(node, { kind: verb === "batch" ? verb : "write", writes, ...this.#operationFor(all, node) }, all);
   }

@@ -26,6 +26,7 @@ import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { Ballots, isMajority } from "./ballots.ts";
 import { BranchChecker } from "./branch-checker.ts";
+import { Bumps } from "./bumps.ts";
 import { type Call, HistoryChecker, momentAt, placeOf } from "./history-judge.ts";
 import { LogTree, type Logged, contains, placeText } from "./log-tree.ts";
 import { OtherTables } from "./other-tables.ts";
@@ -77,6 +78,9 @@ export class GroupChecker {
   readonly #bootstrapped = new Map<string, string>();
   /** For each bootstrapped era, the nodes that had joined by then in their own view, but not in the founder's. */
   readonly #joining = new Map<string, readonly NodeId[]>();
+  readonly bumps = new Bumps();
+  /** When each replica was last seen with a failing disk. */
+  readonly #failingAt = new Map<NodeId, Millis>();
   readonly #branches = new BranchChecker();
   /** The eras in which a disk was rolled back and lost rows. */
   readonly #restored = new Set<string>();
@@ -125,7 +129,7 @@ export class GroupChecker {
       this.#callsOfOthers.add(`${node} ${event.request}`);
     else if (event.kind === "client-table") {
       const { ask, request } = event;
-      const asked = requestOf(ask);
+      const asked = requestOf(this.bumps.inAsk(ask));
       const call = this.#history.begin(asked, `#${request} (${formatAsk(asked)}) at ${simulator.nameOf(node)}`);
       this.#calls.set(`${node} ${request}`, { ...call, at: simulator.now, sent: ask });
       if (ask.kind === "recover")
@@ -137,8 +141,11 @@ export class GroupChecker {
     const replica = simulator.tablesOf(node)?.group?.replica;
     if (replica !== undefined) {
       this.#noteClock(node);
+      if (replica.disk.isFailing) this.#failingAt.set(node, simulator.now);
       this.#compacted = Math.max(this.#compacted, replica.log.base.index);
       for (const effect of effects) if (effect.kind === "note") this.#onEra(node, replica, effect.note);
+      if (effects.some((effect) => effect.kind === "note" && effect.note.what === "table"))
+        this.bumps.read(replica.log);
       this.#readLog(node, replica);
       const hasBegunEra = effects.some(
         (effect) => effect.kind === "note" && effect.note.what === "table" && BEGINNINGS.includes(effect.note.change),
@@ -149,7 +156,7 @@ export class GroupChecker {
       if (effect.kind === "note" && effect.note.what === "table") this.#onNote(node, replica!, effect.note);
       else if (effect.kind === "store" && effect.writes[0]?.store === "table") this.activity++;
       else if (effect.kind === "answer" && effect.what.kind === "table-result")
-        this.#onAnswer(node, effect.request, effect.what.result);
+        this.#onAnswer(node, effect.request, this.bumps.inResult(effect.what.result));
       else if (effect.kind === "send" && effect.message.kind === "table-message") {
         const { topic, text } = effect.message;
         if (!this.#isGreeting(node, effect.to, topic, effects)) this.activity++;
@@ -278,14 +285,20 @@ export class GroupChecker {
     this.#calls.delete(`${node} ${request}`);
     const reply = this.#others.hideInList(replyOf(call.ask, result));
     if (this.#mayBeOfBranch(result)) return this.#checkPageOfBranch(node, call, reply);
-    this.#history.end(call, reply);
+    // A leader whose disk fails hides the items that it cannot delete.
+    const by = "report" in result ? result.report.by : node;
+    const wasFailing = (this.#failingAt.get(by) ?? -1) >= call.at;
+    const clock = this.#simulator.now + (this.#skews.get(by)?.most ?? 0) + 1;
+    const mayBeHidden = (state: ModelState, found: ModelItem) =>
+      !isTyped(found.table) && expiryOf(state, found) <= clock;
+    this.#history.end(wasFailing ? { ...call, mayBeHidden } : call, reply);
     if (result.outcome === "dynamodb") this.#checkTyped(call.name, call.sent, result);
     this.#countPoints(call, reply);
     if (result.outcome !== "read" || call.ask.kind !== "get" || result.report.proof === "copy") return;
     const { state } = momentAt(this.tree.committed.get(result.report.era), result.report.index)!;
     const slowest = call.at + Math.min(...[...this.#skews.values()].map(({ least }) => least));
-    for (const { table, key } of call.ask.keys)
-      if (expiryOf(state, find(state, table, key)) < slowest - CLOCK_SLACK_MS)
+    for (const [i, { table, key }] of call.ask.keys.entries())
+      if (result.items[i]!.text !== undefined && expiryOf(state, find(state, table, key)) < slowest - CLOCK_SLACK_MS)
         throw new InvariantViolation("expiry", `${call.name} returned an item that has expired on every clock`);
   }
 

@@ -11,7 +11,7 @@
 
 import { TYPED } from "../../core/tables/address.ts";
 import type { Entry } from "../../core/tables/entry.ts";
-import type { TableAsk, TableFailure, TableReport } from "../../core/tables/table-request.ts";
+import type { FoundItem, TableAsk, TableFailure, TableReport } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type PageEnd, describeTable, keysOf, listIn, readIn, rejectionOf } from "./model-reads.ts";
 import { asOrdinaryWrite } from "./restore-model.ts";
@@ -50,6 +50,8 @@ export interface Moment extends ModelStep {
 type Moments = ReadonlyMap<string, Moment>;
 
 export interface Call {
+  /** Which items a read may omit, because they have expired and its leader could not delete them. */
+  readonly mayBeHidden?: (state: ModelState, found: ModelItem) => boolean;
   readonly ask: Request;
   /** Identifies the call in a failure message. */
   readonly name: string;
@@ -265,7 +267,7 @@ export class HistoryChecker {
     }
     if (ask.kind === "tables" || reply.outcome !== "read") return;
     const { items, next } = reply;
-    const all = readIn(state, ask, this.#pageEndOf(ask));
+    const all = readIn(withoutHidden(state, call, items), ask, this.#pageEndOf(ask));
     const page = ask.kind === "get" ? all : all.slice(0, ask.limit);
     // An eventual read of a plain table hides items that have expired by the replica's clock.
     const isHidden = ({ table }: ModelItem, i: number): boolean =>
@@ -325,6 +327,13 @@ export class HistoryChecker {
   #show(era: string, moment: Moment): void {
     if (moment.index > (this.#shown.get(era)?.index ?? -1)) this.#shown = new Map(this.#shown).set(era, moment);
   }
+}
+
+function withoutHidden(state: ModelState, { mayBeHidden }: Call, told: readonly FoundItem[]): ModelState {
+  if (mayBeHidden === undefined) return state;
+  const shown = new Set(told.map(describeItem));
+  const kept = [...state.items].filter(([, found]) => shown.has(describeItem(found)) || !mayBeHidden(state, found));
+  return { ...state, items: new Map(kept) };
 }
 
 const differ = (a: Request, b: Request): boolean => a !== b && JSON.stringify(a) !== JSON.stringify(b);

@@ -46,6 +46,8 @@ export class TableCallers {
   unfinished = 0;
   /** The number of requests so far. */
   sent = 0;
+  /** False once builds may disagree about the versions, which the model cannot foresee. */
+  usesVersions = (): boolean => true;
   readonly scores: ScoresWorkload;
   readonly #simulator: Simulator;
   #plan: TablePlan;
@@ -304,7 +306,13 @@ export class TableCallers {
       () => this.add(),
       () => this.add(),
       () => this.#write({ table, kind: "put", item: { id, value }, condition: "absent" }),
-      () => this.#write({ table, kind: "put", item: { id, value, n: 2 }, version: this.#versions.get(id) ?? 0 }),
+      () =>
+        this.#write({
+          table,
+          kind: "put",
+          item: { id, value, n: 2 },
+          version: (this.usesVersions() && this.#versions.get(id)) || 0,
+        }),
       () => this.#write({ table, kind: "delete", item, condition: prng.pick(["present", undefined] as const) }),
       () => {
         const condition = [{ attribute: "by", exists: false }];

@@ -73,6 +73,7 @@ export class TableWorkload implements Workload {
     this.#count = count;
     this.#checker = new GroupChecker(simulator, count, otherTables);
     const callers = (this.#callers = new TableCallers(simulator, plan, prng.fork(), count));
+    callers.usesVersions = () => !(testbed.plan.versions.isMixed && this.#checker.bumps.exist);
     this.#faults = new TableFaults({ simulator, injector, callers, plan, prng: prng.fork(), count });
     this.#loader = new EngineLoader(simulator, this.#faults.loading);
   }

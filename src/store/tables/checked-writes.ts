@@ -17,7 +17,6 @@ import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { OperationReusedError, OutcomeUnknownError, TimedOutError } from "../../base/errors.ts";
 import { md5Of } from "../../base/md5.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { hashOf } from "../../core/tables/item-versions.ts";
 import { digestOf } from "../../core/tables/operations.ts";
 import type { FoundItem, ItemWrite, TableResult } from "../../core/tables/table-request.ts";
 import { parseOperation } from "../../driver/request.ts";
@@ -54,8 +53,6 @@ interface Attempt {
   readonly digest: number;
   /** For each write, the version that was added to it as a condition. */
   readonly versions: readonly (number | undefined)[];
-  /** For each write, the hash of the item at that version. */
-  readonly hashes: readonly (number | undefined)[];
   /** For each write, what is sent in its place because the stored item differs from the one that reads show. */
   readonly substitutes: readonly (ItemWrite | undefined)[];
 }
@@ -73,13 +70,13 @@ export class CheckedWrites {
     let operation: string | undefined = given === undefined ? undefined : parseOperation(given);
     for (let tries = 1; ; tries++) {
       const earlier = operation === undefined ? undefined : this.#attempts.get(operation);
-      const { versions, hashes, substitutes } =
+      const { versions, substitutes } =
         earlier?.digest === digest ? earlier : await evaluated(steps, requests, given !== undefined);
       // A generated id contains the latest known log index, which the read has just brought up to date.
       const id: string = (operation ??= requests.newOperation());
-      this.#attempts.set(id, { digest, versions, hashes, substitutes });
+      this.#attempts.set(id, { digest, versions, substitutes });
       const writes = steps.map((step, at) => {
-        const write = { ...(substitutes[at] ?? step.write), textHash: hashes[at] };
+        const write = substitutes[at] ?? step.write;
         return requests.isBatch
           ? { ...write, readVersion: versions[at] }
           : { ...write, version: versions[at] ?? write.version };
@@ -95,7 +92,7 @@ export class CheckedWrites {
       if (requests.isBatch && refused?.length !== 0) return outcome;
       // If the item still has the version that was read, the caller's own condition has failed.
       if (failed === undefined || versions[failed] === undefined) return outcome;
-      const isAsRead = items[failed]?.version === versions[failed] && hashOf(items[failed]) === hashes[failed];
+      const isAsRead = items[failed]?.version === versions[failed];
       if (isAsRead && steps[failed]!.write.condition !== undefined) return outcome;
       if (tries === ATTEMPTS_MAX || !(await requests.backOff(tries * AGAIN_MS)))
         throw new TimedOutError("other devices to stop writing the item");
@@ -123,11 +120,10 @@ async function evaluated(
     const isCurrent = (write.version ?? found.version) === found.version;
     const substitute = isCurrent ? writeOnShown(table, write, found) : undefined;
     const isPinned = write.version === undefined && !(isCallersId && write.kind !== "update" && !substitute);
-    return { version: isPinned ? found.version : undefined, hash: isPinned ? hashOf(found) : undefined, substitute };
+    return { version: isPinned ? found.version : undefined, substitute };
   });
   return {
     versions: results.map(({ version }) => version),
-    hashes: results.map(({ hash }) => hash),
     substitutes: results.map(({ substitute }) => substitute),
   };
 }

@@ -29,7 +29,6 @@ import { ArchiveCalls } from "../point-in-time/archive-calls.ts";
 import { MOMENT } from "../point-in-time/history-arguments.ts";
 import { CheckedWrites, type Step, type WriteRequests, isChecked } from "./checked-writes.ts";
 import { factsOf, recoveryPlan, stillNeeded } from "./recovery-plan.ts";
-import { SeenVersions } from "./seen-versions.ts";
 import {
   CHANGES,
   INDEX_NAME,
@@ -67,7 +66,6 @@ export class TableCalls {
   readonly #over: AbortSignal;
   readonly #owner: { table(name: string): unknown };
   readonly #checked = new CheckedWrites();
-  readonly #seen = new SeenVersions();
   /** Set while an update under a schema may still be sent. Later writes wait for it, so that they keep their order. */
   #turn: Promise<unknown> | undefined;
 
@@ -127,7 +125,6 @@ export class TableCalls {
     const options = optionsOf("get", given, READ);
     const isEventual = options.reads === "eventual";
     const { items, report } = await this.sender.ask<"read">({ kind: "get", keys, isEventual }, options);
-    this.#seen.add(table.name, keys[0]!.key, items[0], "read");
     return validOf(gotOf(table, items[0], report));
   }
 
@@ -137,7 +134,6 @@ export class TableCalls {
     const ask = { kind: "get", keys, isEventual: false } as const;
     assertSendable(ask);
     const { items, report } = await this.sender.ask<"read">(ask, optionsOf("together", given, REQUEST));
-    for (const [at, { table, key }] of keys.entries()) this.#seen.add(table, key, items[at], "read");
     return items.map((found, at) => validOf(gotOf(steps[at]!.table, found, report)));
   }
 
@@ -272,7 +268,6 @@ export class TableCalls {
       this.#turn = turn;
     }
     const { failed, refused, items, report } = await sending;
-    for (const [at, { write }] of steps.entries()) this.#seen.add(write.table, write.item, items[at], "write");
     return steps.map(({ table }, at) => ({
       written: refused ? !refused.includes(at) : failed === undefined,
       refused: refused ? refused.includes(at) : failed === at,
@@ -307,9 +302,8 @@ export class TableCalls {
 
   async #writeOnce(kind: WriteKind, writes: readonly ItemWrite[], options: WriteOptions, end: Millis) {
     let operation = "";
-    const hashed = writes.map((write) => this.#seen.withHash(write));
     const outcome = await this.sender.write<"written">(options, end, (id) => {
-      const ask = { kind, writes: hashed, ...id };
+      const ask = { kind, writes, ...id };
       assertSendable(ask);
       ({ operation } = id);
       return ask;
@@ -344,7 +338,6 @@ export class TableCalls {
       for (const change of answer.changes) {
         if (isOver()) return;
         const { key, version, cursor } = change;
-        this.#seen.add(handle.name, key, { ...change, keyNames: Object.keys(key) }, "read");
         yield { key: plainCopy(key), ...readItem(handle, change), version, cursor };
       }
       since = answer.cursor;

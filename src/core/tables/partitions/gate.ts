@@ -4,12 +4,13 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { REPLY_ADDRESS, addressOf, hashIn } from "../address.ts";
+import { addressOf, hashIn } from "../address.ts";
 import { firstIndexOf } from "../era.ts";
 import { deepItem, parsed } from "../group-message.ts";
 import { settingsAddress } from "../item.ts";
 import type { Decision, PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
+import type { Rows } from "../rows.ts";
 import type { TableAsk, TableResult } from "../table-request.ts";
 import { CATALOG, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
 import { needsRouter } from "./needs-router.ts";
@@ -19,17 +20,18 @@ import type { PartitionStep } from "./partition-request.ts";
 import { Receipts } from "./receipts.ts";
 import { addressIn } from "./routes.ts";
 import { Splitter } from "./splitter.ts";
+import { StalledLocks } from "./stalled-locks.ts";
 import { STAMPS, localSince, withStamp } from "./stamps.ts";
 import { manageTables } from "./table-lifecycle.ts";
 import { ELSEWHERE, Tasks, failed } from "./tasks.ts";
 import {
-  DECISIONS,
   RECEIPTS,
   type WritesAsk,
   finishRows,
   isPrepare,
   operationOf,
   ownWrites,
+  resolution,
 } from "./transaction-rows.ts";
 
 /** How long an export may hold back writes, and how long an ended hold is remembered so that it cannot begin again. */
@@ -51,6 +53,7 @@ export class Gate {
   readonly #tasks = new Tasks();
   readonly #open: OpenTransactions;
   readonly #receipts: Receipts;
+  readonly #stalled: StalledLocks;
   readonly #splitter: Splitter | undefined;
   readonly #waiting = new WeakMap<TableAsk, Waiting>();
   /** The time at which each export's hold ends. */
@@ -66,6 +69,11 @@ export class Gate {
     this.#pending = pending;
     this.#open = new OpenTransactions(replica, pending, this.#tasks, isCopied);
     this.#receipts = new Receipts(replica, pending, this.#tasks);
+    this.#stalled = new StalledLocks(replica, pending, this.#tasks, (step) => {
+      const decision = this.decisionOf(step);
+      this.onAppended(decision);
+      return decision;
+    });
     this.#splitter = replica.group === 0 ? undefined : new Splitter(replica, pending, this.#open);
     this.#tasks.start(this.#splitter?.run() ?? manageTables(replica, pending, this.#tasks));
   }
@@ -104,6 +112,11 @@ export class Gate {
     return this.#open.locks;
   }
 
+  /** The rows that an admitted read must see. */
+  get rows(): Rows {
+    return this.#stalled.rows;
+  }
+
   /** A transaction may renew the item that it has locked, and a split's new group would delete its copy again. */
   mayExpire(address: string): boolean {
     const frozenFrom = this.#splitter?.frozenFrom;
@@ -140,12 +153,7 @@ export class Gate {
       if (rows.length > 0 && step.receipt !== undefined) rows.push([RECEIPTS + step.id, step.receipt, index, 0]);
       return { ...answer(step.commits), rows };
     }
-    if (step.type === "resolve") {
-      // A receipt outlasts the decision, so a participant that has lost only its last step can repeat it.
-      const receipt = view.at(RECEIPTS + step.id)?.[1];
-      if (typeof receipt === "string") return { rows: [[REPLY_ADDRESS, receipt, 0, 0]] };
-      return answer(view.at(DECISIONS + step.id) !== undefined);
-    }
+    if (step.type === "resolve") return resolution(view, step.id);
     if (step.type === "tick") return { rows: this.#receipts.rowsOf(step, index) };
     if (step.type === "release") {
       const until = this.#holds.get(step.id) ?? 0;
@@ -214,8 +222,12 @@ export class Gate {
     }
     const waiting = this.#waiting.get(ask) ?? this.#arrive(ask, splitter);
     const { scope } = waiting;
+    const isTouched = (address: string): boolean =>
+      typeof scope === "string" ? address.startsWith(scope) : scope.includes(address);
+    if (this.#replica.disk.isFailing && "isEventual" in ask)
+      return [...locks].some(isTouched) && !this.#stalled.mayPass(ask);
     if (typeof scope === "string") {
-      const isLocked = [...locks].some((address) => address.startsWith(scope));
+      const isLocked = [...locks].some(isTouched);
       if (isLocked && !waiting.hasWaited) [waiting.hasWaited, this.#priorityUntil] = [true, now + PRIORITY_MS];
       return isLocked;
     }

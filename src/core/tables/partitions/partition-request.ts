@@ -101,8 +101,11 @@ export interface Vote<Failure> {
 export type PartitionStep =
   /** To a participant: apply or discard the prepared writes, and unlock their items. */
   | { readonly type: "finish"; readonly id: string; readonly commits: boolean; readonly receipt?: string | undefined }
-  /** To the home group: abort the transaction unless it is committed. The result has `failed` if it is aborted. */
-  | { readonly type: "resolve"; readonly id: string }
+  /**
+   * To the home group: abort the transaction unless it is committed. The result has `failed` if it is aborted. With
+   * `isForRead`, a home that cannot write answers too, and `failed` means only that nothing is committed yet.
+   */
+  | { readonly type: "resolve"; readonly id: string; readonly isForRead?: boolean | undefined }
   /** Ends the hold of an export. The result has `failed` if the hold had ended before. */
   | { readonly type: "release"; readonly id: string }
   | ({ readonly type: "report" } & SplitReport)

@@ -4,6 +4,7 @@ import { END } from "../address.ts";
 import { removalRows } from "../drop.ts";
 import { NO_HISTORY } from "../history.ts";
 import { settingsAddress } from "../item.ts";
+import { bumpAt } from "../item-versions.ts";
 import type { PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
 import { CATALOG, type Catalog, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
@@ -57,9 +58,10 @@ function* foundFirstGroup(replica: Replica, pending: PendingEntries, table: stri
   // With version 0, the group serves nothing until it has found itself in the catalog.
   const range = { table, from: "", to: END, slot, tabs: tabsFor(slot, host), children: [] };
   const rows = [
-    ...copiedAddresses(table)
-      .map((address) => log.rows.get(address))
-      .filter((row) => row !== undefined),
+    // With the latest bump, the versions continue above those of a dropped table of this name.
+    ...[...copiedAddresses(table).map((address) => log.rows.get(address)), bumpAt(log.rows, bornAt)].filter(
+      (row) => row !== undefined,
+    ),
     DESCRIPTOR.row({ ...range, version: 0, count: 1, isSealed: false, era }, bornAt),
     STAMPS.row(firstStamps(log.rows.get(settingsAddress(table))![2]), bornAt),
   ];

@@ -12,7 +12,7 @@ import { decide } from "../item.ts";
 import { Refused } from "../refused.ts";
 import type { RowView } from "../row-view.ts";
 import { BATCH_ITEMS_MAX, type ItemWrite, type TableAsk, type TableFailure } from "../table-request.ts";
-import { GROUPS_MAX, type Vote } from "./partition-request.ts";
+import { GROUPS_MAX, type PartitionStep, type Vote } from "./partition-request.ts";
 
 export type WritesAsk = Extract<TableAsk, { kind: "write" | "batch" }>;
 export type Verdict = Vote<TableFailure>;
@@ -48,12 +48,26 @@ export const finishAsk = (id: string, commits: boolean, receipt?: string): Table
   operation: operationOf(id, "finish"),
 });
 
-export const resolveAsk = (id: string, stamp: number): TableAsk => ({
+export const resolveAsk = (id: string, stamp: number, isForRead?: true): TableAsk => ({
   kind: "partition",
-  step: { type: "resolve", id },
+  step: { type: "resolve", id, ...(isForRead && { isForRead }) },
   operation: operationOf(id, "resolve"),
   stamp,
 });
+
+export const isForRead = (step: PartitionStep): step is PartitionStep & { type: "resolve" } =>
+  step.type === "resolve" && step.isForRead === true;
+
+/** A receipt outlasts the decision, so a participant that has lost only its last step can repeat it. */
+export const decisionIn = (view: RowView, id: string): Row | undefined =>
+  view.at(RECEIPTS + id) ?? view.at(DECISIONS + id);
+
+/** The home group's answer to "resolve". */
+export function resolution(view: RowView, id: string): Decision {
+  const [address, text = null] = decisionIn(view, id) ?? [];
+  if (address === RECEIPTS + id) return { rows: [[REPLY_ADDRESS, text, 0, 0]] };
+  return { rows: [], failed: address === undefined ? 0 : undefined };
+}
 
 export const isPrepare = ({ route }: TableAsk): boolean => route?.transaction !== undefined && route.vote === undefined;
 
