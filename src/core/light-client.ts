@@ -355,6 +355,7 @@ export class LightClient {
       if (isGuestId(peer)) this.#effects.push({ kind: "disconnect", peer });
       else if (peer !== this.#id) this.#detector.onConnected(peer, protocol);
     },
+    "link-progress": () => undefined,
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
     visibility: () => undefined,

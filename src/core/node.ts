@@ -357,6 +357,7 @@ export class MemberNode {
       this.#parts.detector.onConnected(peer, protocol);
       this.#parts.overlay.onConnected(peer);
     },
+    "link-progress": () => undefined,
     "peer-lost": ({ peer }) => {
       this.#parts.detector.onLost(peer);
       this.#parts.overlay.onLost(peer);

@@ -25,6 +25,7 @@ import {
 } from "../base/errors.ts";
 import { personIn } from "../core/access/person.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
+import { streamOf } from "../core/protocol/link-progress.ts";
 import { observed, type ObservedEffect } from "../core/protocol/observed-effect.ts";
 import type { Followed, WantedKeys } from "../core/follow/followed.ts";
 import type { Gathered, Gathering } from "../core/backup/partition-read.ts";
@@ -222,6 +223,7 @@ export class Driver {
         this.#options.onLinks?.();
       },
       received: (peer, received) => this.#onReceived(peer, received),
+      progressed: (peer, progress) => this.#step({ kind: "link-progress", peer, progress }),
       refused: (error, peer) => this.#options.onRefused?.(error, peer),
       seedChanged: () => this.#options.onLinks?.(),
     });
@@ -687,7 +689,7 @@ export class Driver {
     try {
       const { transport } = this.#options;
       const encode = transport.borrowsBytes === true ? lendMessage : encodeMessage;
-      transport.send(to, encode(message, epoch, protocol), lane);
+      transport.send(to, encode(message, epoch, protocol), lane, streamOf(message));
     } catch (error) {
       if (!(error instanceof OversizedError)) throw error;
       this.#options.onRefused?.(error, to);

@@ -6,6 +6,7 @@
 import type { GuestPass } from "../core/access/guest-protocol.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import type { LinkProgress } from "../core/protocol/link-progress.ts";
 import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import type { KeyRange } from "../core/ring/key-range.ts";
 
@@ -125,10 +126,12 @@ export interface TransportHandlers {
   connected(peer: NodeId, link: LinkInfo): void;
   lost(peer: NodeId, reason: string): void;
   /**
-   * One whole message, as it was passed to `send`. Never before `connected` or after `lost`. Messages of one lane
-   * arrive in order. The bytes may be a view of a larger buffer.
+   * One whole message, as it was passed to `send`. Never before `connected` or after `lost`. Messages arrive in
+   * the order that `send` describes. The bytes may be a view of a larger buffer.
    */
   received(peer: NodeId, bytes: Uint8Array): void;
+  /** The link has a backlog and is moving bytes. Only between `connected` and `lost`. */
+  progressed?(peer: NodeId, progress: LinkProgress): void;
   /**
    * Reports a rejection that a person should know about: a wrong secret, a wrong version or malformed frames. Nothing
    * was stored.
@@ -150,7 +153,7 @@ export interface LinkInfo {
   readonly guest?: GuestPass | undefined;
 }
 
-/** Links to peers. Messages arrive whole and in order within their lane, or the link is lost. */
+/** Links to peers. Messages arrive whole and in the order that `send` describes, or the link is lost. */
 export interface Transport {
   open(handlers: TransportHandlers): Promise<void>;
   /**
@@ -162,9 +165,10 @@ export interface Transport {
   disconnect(peer: NodeId): void;
   /**
    * Queues one message of at most `LARGE_MESSAGE_BYTES_MAX`, to be sent at the end of the turn. Drops it silently
-   * if there is no link.
+   * if there is no link. Messages of one lane keep their order, except that a foreground message may overtake one
+   * above `BULK_ABOVE_BYTES`, and those that wait behind it, unless they have the same `stream`.
    */
-  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void;
+  send(peer: NodeId, bytes: Uint8Array, lane: Lane, stream?: string): void;
   /** Reports the gate's decision about a linked guest. Until it is admitted, its link carries only node messages. */
   setAdmitted?(guest: NodeId, isAdmitted: boolean): void;
   /** True if `send` no longer needs the bytes after it returns. Otherwise each message is passed in its own buffer. */

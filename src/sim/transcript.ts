@@ -341,6 +341,8 @@ const events: Formats<NodeEvent, "kind"> = {
     `${event.change.kind}${event.change.kind === "remove" ? ` ${names.node(event.change.node)}` : ""}`,
   "peer-connected": formatLink,
   "peer-lost": formatLink,
+  "link-progress": ({ peer, progress }, names) =>
+    `link-progress ${names.node(peer)} sending=${progress.sending.join()} receiving=${progress.receiving.join()}`,
   loaded: ({ ticket, records }, names) => {
     const texts = records.map((read) => (typeof read === "object" ? formatSet(read.set, names) : (read ?? "missing")));
     return `loaded #${ticket} ${texts.join(" ")}`;

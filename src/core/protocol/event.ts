@@ -7,6 +7,7 @@ import type { ReadRecord, ScannedRecord } from "./effect.ts";
 import type { Gathering } from "../backup/partition-read.ts";
 import type { WantedKeys } from "../follow/followed.ts";
 import type { Epoch, Key, Millis, NodeId, Partition, RequestId, Ticket } from "./identifiers.ts";
+import type { LinkProgress } from "./link-progress.ts";
 import type { MembershipChange } from "../membership/membership-change.ts";
 import type { Digest, Leaf } from "../repair/merkle-forest.ts";
 import type { ChannelPost, ClientWrite, Message, NoRoom } from "./message.ts";
@@ -99,6 +100,8 @@ export type NodeEvent = {
         readonly guest?: GuestPass | undefined;
       }
     | { readonly kind: "peer-lost"; readonly peer: NodeId }
+    /** The link to this peer has a backlog and is moving bytes. */
+    | { readonly kind: "link-progress"; readonly peer: NodeId; readonly progress: LinkProgress }
     /** One entry for each read of the effect, in the same order; see `ReadRecord`. */
     | { readonly kind: "loaded"; readonly ticket: Ticket; readonly records: readonly (ReadRecord | undefined)[] }
     /** The transaction is durable. */
