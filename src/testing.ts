@@ -14,6 +14,7 @@ import {
   parseArgument,
   parseOptions,
 } from "./driver/arguments.ts";
+import type { LineSpeed } from "./driver/memory-line.ts";
 import { GRANT_SOURCE, InvalidClusterOptionsError } from "./store/open-options.ts";
 
 const SIZE_MAX = 64;
@@ -28,6 +29,8 @@ const JOINING_MS = 120_000;
 
 const NOTHING = "Nothing was changed.";
 const SPAN = kind("a finite number of milliseconds, 0 or more", (ms) => Number.isFinite(ms) && (ms as number) >= 0);
+const RATE = kind("a finite number of kilobits a second, 1 or more", (n) => Number.isFinite(n) && (n as number) >= 1);
+const SPEED = kind("an object such as { kbps: 1000, latencyMs: 100 }", isPlain);
 const GROUP = kind("an array of indexes, such as [0, 1]", Array.isArray);
 const GRANT: Kind = {
   ...GRANT_SOURCE,
@@ -77,6 +80,20 @@ export interface TestCluster extends AsyncDisposable {
    */
   heal(): void;
   /**
+   * Puts a store's device on a slow line, which its tabs and links share. `kbps` limits each direction, and `latencyMs`
+   * is added to each round trip. `null` restores the line. Throws an `InvalidArgumentError` if the index is unknown or
+   * the speed is invalid.
+   *
+   * ```ts
+   * import { testCluster } from "tabring/testing";
+   *
+   * const cluster = await testCluster(3);
+   * cluster.throttle(0, { kbps: 1000, latencyMs: 100 });
+   * cluster.throttle(0, null);
+   * ```
+   */
+  throttle(index: number, speed: { readonly kbps?: number; readonly latencyMs?: number } | null): void;
+  /**
    * Closes a store if it is open and reopens it on the same disk, like a page reload. The new store replaces the old
    * one in `stores`. Rejects with an `InvalidArgumentError` if the index is unknown, and with a `NotReadyError` after
    * `close`.
@@ -92,7 +109,8 @@ export interface TestCluster extends AsyncDisposable {
   /**
    * Adds a member, a light client or a guest at the end of `stores`. The options have the same meaning as in
    * `openStore`. With `sameBrowserAs`, the store is another tab in the browser of the store with that index, and shares
-   * its guest identity, cache and outbox. Rejects with a `NotReadyError` after `close`.
+   * its guest identity, cache and outbox. With `throttle`, the device starts on a slow line. Rejects with a
+   * `NotReadyError` after `close`.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -109,6 +127,7 @@ export interface TestCluster extends AsyncDisposable {
     readonly cache?: boolean;
     readonly grant?: string | GuestInvite | Login;
     readonly sameBrowserAs?: number;
+    readonly throttle?: { readonly kbps?: number; readonly latencyMs?: number };
   }): Promise<Store>;
   /**
    * Closes all stores and stops their clock. Calling `close` again has no effect.
@@ -172,6 +191,7 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
       nodes.cut(groups);
     },
     heal: () => nodes.cut([]),
+    throttle: (index, speed) => nodes.throttle(indexOf(index), speed === null ? {} : speedOf(speed)),
     async restart(index) {
       const before = stores[indexOf(index)]!;
       await before.close();
@@ -179,13 +199,14 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
       return stores[index] === before ? open(index) : clock.pass(GREETING_MS).then(() => stores[index]!);
     },
     async add(options) {
-      const kinds = { light: FLAG, cache: FLAG, grant: GRANT, sameBrowserAs: whole(0, stores.length - 1) };
+      const sameBrowserAs = whole(0, stores.length - 1);
+      const kinds = { light: FLAG, cache: FLAG, grant: GRANT, sameBrowserAs, throttle: SPEED };
       const asked = parseOptions<TestNodeOptions>("add", options, kinds, NOTHING, "refused");
       // A test whose grant is missing must not get a member, which may do everything.
       if (options && "grant" in options) parseArgument("The option `grant` of add", asked.grant, GRANT, NOTHING);
       if (asked.grant !== undefined && asked.light === false)
         throw new InvalidClusterOptionsError(`A guest is always a light client. ${NOTHING} Omit \`light\`.`);
-      const store = await open(undefined, asked);
+      const store = await open(undefined, { ...asked, throttle: asked.throttle && speedOf(asked.throttle) });
       if (store.status.role === "member") await untilJoined();
       return store;
     },
@@ -201,6 +222,11 @@ function parametersOf(given: unknown): ClusterParameters {
   const fault = parametersFault(parameters);
   if (fault !== undefined) throw new InvalidClusterOptionsError(`The parameters cannot be used: ${fault}. ${nothing}`);
   return parameters;
+}
+
+function speedOf(given: unknown): LineSpeed {
+  parseArgument("The speed of throttle", given, SPEED, NOTHING);
+  return parseOptions<LineSpeed>("throttle", given, { kbps: RATE, latencyMs: SPAN }, NOTHING, "refused");
 }
 
 function whole(least: number, most: number): Kind {

@@ -66,6 +66,7 @@ export class FaultyTransport implements Transport {
         if (this.#hasNoDelay) return handlers.received(peer, bytes);
         this.#delay(peer, "received", bytes, () => handlers.received(peer, bytes));
       },
+      progressed: (peer, progress) => handlers.progressed?.(peer, progress),
       refused: (error, peer) => handlers.refused(error, peer),
       seedChanged: () => handlers.seedChanged?.(),
     });
@@ -82,12 +83,12 @@ export class FaultyTransport implements Transport {
     this.#transport.disconnect(peer);
   }
 
-  send(peer: NodeId, lent: Uint8Array, lane: Lane): void {
+  send(peer: NodeId, lent: Uint8Array, lane: Lane, stream?: string): void {
     if (this.muted.includes(peer)) return;
     const isFaultless = this.#hasNoDelay && this.toCatch.length === 0 && this.perMilleLost <= 0;
-    if (isFaultless && this.#transport.borrowsBytes === true) return this.#transport.send(peer, lent, lane);
+    if (isFaultless && this.#transport.borrowsBytes === true) return this.#transport.send(peer, lent, lane, stream);
     const bytes = new Uint8Array(lent);
-    const deliver = (): void => this.#transport.send(peer, bytes, lane);
+    const deliver = (): void => this.#transport.send(peer, bytes, lane, stream);
     const fault = this.#caught(peer, bytes);
     if (fault?.how === "drop" || this.#loses()) return;
     if (fault?.how === "delay") this.#delay(peer, `apart ${++this.#delayed}`, bytes, deliver, fault.byMs);

@@ -13,6 +13,7 @@ import { isGuestId } from "../core/access/person.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import type { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import type { LinkProgress } from "../core/protocol/link-progress.ts";
 import type { ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import { GUEST_HANDSHAKE_BYTES_MAX } from "../wire/handshake.ts";
 import { Link, type LinkEvent, type LinkOptions } from "../wire/link.ts";
@@ -41,6 +42,7 @@ export interface LinkRunnerHandlers {
   message(bytes: Uint8Array): void;
   /** Called at most once, as the last call, after the channel was closed. */
   closed(reason: string, error: TabringError | undefined): void;
+  progressed?(progress: LinkProgress): void;
 }
 
 /** Calls back at the end of the host's current turn. */
@@ -128,10 +130,18 @@ export class LinkRunner implements GuestLink {
    * Returns false if the link cannot accept the message. The owner must then close the link, because a link must never
    * silently skip a message.
    */
-  send(bytes: Uint8Array, lane: Lane): boolean {
+  send(bytes: Uint8Array, lane: Lane, _stream?: string): boolean {
     if (this.#ended || !this.#link.send(bytes, lane)) return false;
     this.#flusher.mark(this);
     return true;
+  }
+
+  stopSealing(): void {
+    this.#link.stopSealing();
+  }
+
+  stopOpening(): void {
+    this.#link.stopOpening();
   }
 
   /** Call this when the channel has room again for frames that were held back. */

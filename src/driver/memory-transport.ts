@@ -18,6 +18,7 @@ import { NONCE_BYTES, type Role } from "../wire/handshake.ts";
 import type { LinkOptions } from "../wire/link.ts";
 import { type Credentials, GuestLinks } from "./guest-links.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "./link-runner.ts";
+import { type LineSpeed, MemoryLine } from "./memory-line.ts";
 import type { Clock, Transport, TransportHandlers } from "./ports.ts";
 
 /** One end of an ordered channel. Frames sent before it closed are still delivered. */
@@ -38,18 +39,21 @@ class ChannelEnd implements FrameChannel {
     this.to = to;
   }
 
-  send(delivery: () => void): void {
+  send(delivery: () => void, bytes = 0): void {
     this.deliveries.push(delivery);
-    this.#hub.carry(this);
+    this.#hub.cross(this, bytes);
   }
 
   put(frame: Uint8Array): void {
-    this.bufferedBytes += frame.length;
+    const { lines } = this.#hub;
+    // A sender cannot see what waits for a slow line.
+    const visible = lines.has(this.from) || lines.has(this.to) ? 0 : frame.length;
+    this.bufferedBytes += visible;
     this.send(() => {
-      this.bufferedBytes -= frame.length;
+      this.bufferedBytes -= visible;
       this.other?.runner?.receive(frame);
       this.runner?.drained();
-    });
+    }, frame.length);
   }
 
   close(): void {
@@ -65,6 +69,8 @@ export class MemoryHub {
   /** Runs a task later, in order with the deliveries. */
   readonly schedule: (task: () => void) => void;
   readonly transports = new Map<NodeId, MemoryTransport>();
+  /** The lines of the nodes that are or were throttled. Several nodes on one device may be given the same line. */
+  readonly lines = new Map<NodeId, MemoryLine>();
   readonly #cuts = new Set<string>();
   /** The channel ends blocked by a network partition, listed once per blocked delivery. */
   readonly #stuck: ChannelEnd[] = [];
@@ -85,7 +91,15 @@ export class MemoryHub {
   /** Heals all network partitions. Queued frames are delivered if their link still exists. */
   heal(): void {
     this.#cuts.clear();
-    for (const end of this.#stuck.splice(0)) this.carry(end);
+    for (const end of this.#stuck.splice(0)) this.#carry(end);
+  }
+
+  /** Slows a node's line down, or restores it if `speed` is null. The returned line counts its bytes. */
+  throttle(node: NodeId, speed: LineSpeed | null, clock: Clock): MemoryLine {
+    const line = this.lines.get(node) ?? new MemoryLine(clock);
+    line.speed = speed ?? {};
+    this.lines.set(node, line);
+    return line;
   }
 
   /** For transports: opens a channel to a node of this hub. */
@@ -100,8 +114,17 @@ export class MemoryHub {
     return near;
   }
 
-  /** For channels: schedules one more delivery from this end. */
-  carry(end: ChannelEnd): void {
+  /** For channels: schedules one more delivery from this end, once its bytes have crossed the lines of both nodes. */
+  cross(end: ChannelEnd, bytes: number): void {
+    const [near, far] = [this.lines.get(end.from), this.lines.get(end.to)];
+    const arrive = (): void => this.#carry(end);
+    if (near === far) return arrive();
+    const descend = far === undefined ? arrive : (): void => far.down.carry(bytes, arrive);
+    if (near === undefined) descend();
+    else near.up.carry(bytes, descend);
+  }
+
+  #carry(end: ChannelEnd): void {
     this.schedule(() => {
       if (this.#cuts.has(`${end.from} ${end.to}`)) this.#stuck.push(end);
       else end.deliveries.shift()?.();

@@ -4,6 +4,7 @@ import type { Login, Store } from "../api.ts";
 import { toHex } from "../base/bytes.ts";
 import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import { type LineSpeed, MemoryLine } from "../driver/memory-line.ts";
 import type { MemoryTransport } from "../driver/memory-transport.ts";
 import { FAST_FORWARD } from "../store/fast-forward.ts";
 import type { StoreTransport } from "../store/parts.ts";
@@ -15,6 +16,7 @@ export interface TestNodeOptions {
   readonly cache?: boolean;
   readonly grant?: string | Login;
   readonly sameBrowserAs?: number;
+  readonly throttle?: LineSpeed | undefined;
 }
 
 interface TestNode {
@@ -36,6 +38,8 @@ export class TestNodes extends MemoryNodes {
   readonly #random = randomBytes(1);
   /** The zone of each browser. */
   readonly #zones: string[] = [];
+  /** The line of each browser that is or was throttled. */
+  readonly #lines = new Map<number, MemoryLine>();
   #groups: readonly (readonly number[])[] = [];
 
   /**
@@ -72,6 +76,7 @@ export class TestNodes extends MemoryNodes {
     const shown = withLeaps<Store>(store, this.clock);
     this.#nodes[index] = node;
     this.stores[index] = shown;
+    if (asked.throttle !== undefined) this.throttle(index, asked.throttle);
     this.#link();
     await this.clock.during(store.open(asked.found));
     this.#link();
@@ -84,6 +89,15 @@ export class TestNodes extends MemoryNodes {
     this.#link();
   }
 
+  /** Sets the speed of the line that all tabs of this store's browser share. */
+  throttle(index: number, speed: LineSpeed): void {
+    const { browser } = this.#nodes[index]!;
+    const line = this.#lines.get(browser) ?? new MemoryLine(this.clock);
+    line.speed = speed;
+    this.#lines.set(browser, line);
+    this.#link();
+  }
+
   /** The members that a server would list in the cluster's room. */
   #openMembers(): NodeId[] {
     return this.#nodes.filter(({ id, light }) => !light && this.hub.transports.has(id)).map(({ id }) => id);
@@ -93,6 +107,8 @@ export class TestNodes extends MemoryNodes {
   #link(): void {
     const groupOf = (index: number) => this.#groups.findIndex((group) => group.includes(index));
     const cuts = ({ cut }: TestNode, { id }: TestNode) => cut === "all" || (cut !== "none" && cut.includes(id));
+    for (const { id, browser } of this.#nodes)
+      if (this.#lines.has(browser)) this.hub.lines.set(id, this.#lines.get(browser)!);
     this.hub.heal();
     for (const [i, a] of this.#nodes.entries())
       for (const [j, b] of this.#nodes.slice(0, i).entries())

@@ -120,3 +120,23 @@ test("the clock does not fast-forward while a call loads its code", async () => 
   });
   expect(await clock.during(slowly())).toBe(before);
 });
+
+test("a throttled device needs the line's time, also after a restart, until it is restored", async () => {
+  const { cluster, notes, today } = await open(1);
+  await cluster.add({ light: true, throttle: { kbps: 100, latencyMs: 100 } });
+  await cluster.restart(1);
+  await cluster.pass(5_000);
+  const arrives = async (text: string, ms: number) => {
+    const written = notes(1).put("today", text);
+    const seen = cluster.pass(ms).then(() => today(0));
+    await written;
+    return (await seen) === text;
+  };
+  expect(await arrives("a".repeat(10_000), 800)).toBe(false);
+  expect(await arrives("b", 800)).toBe(true);
+  cluster.throttle(1, null);
+  expect(await arrives("c".repeat(10_000), 5)).toBe(true);
+  for (const speed of [undefined, 5, { kbps: 0 }, { latencyMs: -1 }, { mbps: 1 }])
+    expect(() => cluster.throttle(1, speed as never)).toThrow(InvalidArgumentError);
+  await expect(cluster.add({ throttle: { kbps: 0 } })).rejects.toThrow(InvalidArgumentError);
+});

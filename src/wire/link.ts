@@ -250,6 +250,16 @@ export class Link {
     return this.poll(this.#now, 0);
   }
 
+  /** Frames polled from now on are not encrypted, because they will travel on an authenticated data channel. */
+  stopSealing(): void {
+    this.#sealer = undefined;
+  }
+
+  /** Frames received from now on are not encrypted; see {@link stopSealing}. */
+  stopOpening(): void {
+    this.#opener = undefined;
+  }
+
   #onHandshakeFrame(frame: Uint8Array): LinkEvent[] {
     const step = this.#handshake.receive(frame);
     if (step.kind !== "refused" && step.proof !== undefined) this.#ready.push(step.proof);
