@@ -63,10 +63,10 @@ export class ScenarioChecks {
   }
 
   /** Stops at the first step after which the check holds, so that the next command strikes at exactly that moment. */
-  runUntil(words: readonly string[]): void {
-    const deadline = this.#world.now + UNTIL_MS_MAX;
+  runUntil(words: readonly string[], withinMs = UNTIL_MS_MAX): void {
+    const deadline = this.#world.now + withinMs;
     for (let mismatch = this.#mismatch(words); mismatch !== undefined; mismatch = this.#mismatch(words))
-      if (this.#world.now > deadline || !this.#world.step()) throw new Error(`after ${UNTIL_MS_MAX} ms, ${mismatch}`);
+      if (this.#world.now > deadline || !this.#world.step()) throw new Error(`after ${withinMs} ms, ${mismatch}`);
   }
 
   /** Returns undefined if the comparison holds. */
@@ -95,6 +95,7 @@ export class ScenarioChecks {
     if (subject === "handed-on") return this.#cluster.notes.get(subject) ?? 0;
     if (subject === "unfinished") return unrestIn(this.#world) ?? "nothing";
     if (subject === "load") return this.load[rest[0] ?? ""] ?? "nothing";
+    if (subject === "links-lost") return this.#cluster.traffic.linksLost;
     if (subject === "copies") return this.#copies(rest[0] as Key, rest[1] ?? "");
     const node = this.#cluster.node(subject);
     const ofTables = this.#tables.look(node, rest);
@@ -143,6 +144,9 @@ export class ScenarioChecks {
               .join(" ") || "nobody";
       case "phase":
         return this.#world.inspect(node)?.phase ?? "down";
+      case "sent":
+      case "received":
+        return this.#cluster.traffic.kibOf(node, what);
       case "links":
         return this.#world.network.linksOf(node);
       case "link":

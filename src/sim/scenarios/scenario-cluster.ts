@@ -39,6 +39,7 @@ import type { HostOptions, Observer } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
 import { calmStorage } from "../world/virtual-storage.ts";
+import { ScenarioTraffic } from "./scenario-traffic.ts";
 import { ScenarioTranscript } from "./scenario-transcript.ts";
 import { ScenarioError, idOf, numbersOf } from "./scenario-words.ts";
 
@@ -49,6 +50,7 @@ const REST_MS: Millis = 6_000;
 export class ScenarioCluster {
   readonly simulator: Simulator;
   readonly transcript: ScenarioTranscript;
+  readonly traffic: ScenarioTraffic;
   readonly history = new History(isSessionKey);
   readonly records: RecordChecker;
   readonly durability: DurabilityChecker;
@@ -128,6 +130,7 @@ export class ScenarioCluster {
     });
     this.simulator = simulator;
     this.transcript = new ScenarioTranscript(lines, simulator);
+    this.traffic = new ScenarioTraffic(simulator);
     this.records = new RecordChecker(simulator, this.history, (key) => this.#contested.has(key));
     if (numbers.get("guests") === 1) this.access = new AccessCheckers(simulator, () => undefined);
     this.durability = new DurabilityChecker(simulator, this.history);
@@ -282,6 +285,7 @@ export class ScenarioCluster {
 
   #onStep(node: NodeId, received: NodeEvent, made: readonly Effect[]): void {
     this.#links.onStep(node, received, made);
+    if (received.kind === "peer-lost") this.traffic.linksLost++;
     const event = eventEndToEnd(node, received);
     const effects = effectsEndToEnd(made);
     this.#answers.onStep(node, received, effects);

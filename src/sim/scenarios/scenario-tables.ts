@@ -282,6 +282,7 @@ export class ScenarioTables {
 
   #valueOf(word: string, isInSeconds = false): Json {
     if (word === "large") return "x".repeat(LARGE_CHARACTERS);
+    if (word.startsWith("kib:")) return "x".repeat(1_024 * Number(word.slice(4)));
     if (word.startsWith("{")) return JSON.parse(word) as Json;
     if (word.startsWith("in:")) {
       const at = WALL_START + Math.floor(this.#cluster.simulator.now) + duration(word.slice(3));
@@ -294,7 +295,7 @@ export class ScenarioTables {
   #sendRequest(node: NodeId, ask: Request, words: readonly string[] = [], showsItems = true): Reply | undefined {
     const { simulator } = this.#cluster;
     const timeout = words.find((word) => word.startsWith("timeout="))?.slice("timeout=".length);
-    const timeoutMs = timeout === undefined ? TIMEOUT_MS : duration(timeout);
+    const timeoutMs = timeout === undefined ? TIMEOUT_MS : timeout === "default" ? undefined : duration(timeout);
     this.#results.delete(node);
     this.#clients.awaitAnswer(node, words.includes("later"), (answer) =>
       simulator.table(node, askOf(ask, this.#committed), timeoutMs, (given) => {

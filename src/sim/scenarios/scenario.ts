@@ -114,6 +114,9 @@ class Scenario {
       release: () => world.network.release(cluster.node(rest[0]), cluster.node(rest[1])),
       drop: () => drop(cluster, rest),
       slow: () => world.network.slow(cluster.node(rest[0]), factor(rest[1])),
+      rate: () => cluster.traffic.setRate(cluster.node(rest[0]), rest.slice(1)),
+      count: () => cluster.traffic.restart(),
+      traffic: () => cluster.traffic.describe().forEach((told) => cluster.transcript.add(told)),
       "power-cut": () => cluster.cutPower(cluster.several(rest)),
       crash: () => cluster.several(rest).forEach((node) => world.crash(node)),
       close: () => cluster.several(rest).forEach((node) => world.closeInOrder(node)),
@@ -138,6 +141,7 @@ class Scenario {
       build: () => cluster.build(rest),
       wait: () => world.runUntil(world.now + duration(rest[0])),
       until: () => checks.runUntil(rest.length === 2 ? [rest[0]!, "role", "=", rest[1]!] : rest),
+      within: () => checks.runUntil(rest.slice(1), duration(rest[0])),
       settle: () => cluster.settle(),
       owners: () => checks.showOwners(rest[0] as Key),
       disk: () =>

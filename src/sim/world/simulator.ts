@@ -70,6 +70,7 @@ export class Simulator extends EventQueue {
         lost: (node, peer) => this.#host(node).receive({ kind: "peer-lost", peer }),
         received: (node, from, epoch, message) =>
           this.#host(node).receive({ kind: "message-received", from, epoch, message }),
+        progressed: (node, peer, progress) => this.#host(node).receive({ kind: "link-progress", peer, progress }),
         readsUpTo: (node) => this.configOf(node).protocolMax,
         unread: (node, from, kind) => options.observer?.unread?.(node, from, kind),
       },

@@ -10,15 +10,19 @@
  * the node itself has stopped.
  *
  * A profile can be worse than the transport interface guarantees, with loss, duplication, reordering and late frames.
+ * Messages take no time to leave, unless a node has a rate (`lines.ts`).
  * Limit: at most STALLED_MAX messages wait behind a cut; further messages are lost.
  */
 
 import type { Prng } from "../../base/prng.ts";
 import type { Lane } from "../../core/protocol/effect.ts";
 import type { Epoch, Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { type LinkProgress, streamOf } from "../../core/protocol/link-progress.ts";
 import type { Message } from "../../core/protocol/message.ts";
 import { PROTOCOL_VERSION, formOf } from "../../core/protocol/protocol-versions.ts";
 import { isGuestId } from "../../core/access/person.ts";
+import { lendMessage } from "../../wire/codec.ts";
+import { Lines, OVERHEAD_BYTES, Pipe, type Rate, UNLIMITED } from "./lines.ts";
 
 export const STALLED_MAX = 50_000;
 /** The copy of a message that `duplicateFlight` duplicates arrives this much later. */
@@ -88,6 +92,7 @@ export interface NetworkHost {
   connected(node: NodeId, peer: NodeId): void;
   lost(node: NodeId, peer: NodeId): void;
   received(node: NodeId, from: NodeId, epoch: Epoch, message: Message): void;
+  progressed?(node: NodeId, peer: NodeId, progress: LinkProgress): void;
   /** The newest version of the protocol that this node reads. */
   readsUpTo(node: NodeId): number;
   /** A message arrived in a form that the node's build cannot read, and was dropped. */
@@ -141,6 +146,8 @@ interface End {
   readonly generation: number;
   /** When the latest message of each lane arrives. No later one may overtake it. */
   readonly arrival: Record<Lane, Millis>;
+  /** What waits to leave this end. Undefined until it is needed, which it never is without a rate. */
+  pipe?: Pipe<NodeId> | undefined;
 }
 
 interface Parcel {
@@ -175,6 +182,10 @@ export function draw(prng: Prng, span: Span): Millis {
 
 export class VirtualNetwork {
   profile: NetworkProfile;
+  /** Once any node has a rate, this is told the size of each message that is handed to a link. */
+  meter: ((from: NodeId, to: NodeId, message: Message, bytes: number) => void) | undefined;
+  /** Undefined until a rate is set. */
+  #lines: Lines<NodeId> | undefined;
   readonly #prng: Prng;
   readonly #host: NetworkHost;
   readonly #now: () => Millis;
@@ -280,6 +291,56 @@ export class VirtualNetwork {
       this.#reportLost(from, to, message, "dead-link", epoch, protocol);
       return;
     }
+    if (this.#lines === undefined) return this.#launch(end, from, to, epoch, lane, message, protocol);
+    const bytes = lendMessage(message, epoch, protocol).length;
+    this.meter?.(from, to, message, bytes + OVERHEAD_BYTES);
+    this.#lines.send(this.#pipeOf(from, to)!, {
+      bytes,
+      lane,
+      stream: streamOf(message),
+      done: (hasLeft) => {
+        if (hasLeft) this.#launch(end, from, to, epoch, lane, message, protocol);
+        else this.#reportLost(from, to, message, "dead-link", epoch, protocol);
+      },
+    });
+  }
+
+  /** Limits the node's uplink and downlink, which all its links share. */
+  setRate(node: NodeId, rate: Rate): void {
+    this.#lines ??= new Lines(this.#now, (delayMs, run) => this.#host.schedule(delayMs, run));
+    this.#lines.setRate(node, rate);
+  }
+
+  rateOf(node: NodeId): Rate {
+    return this.#lines?.rateOf(node) ?? UNLIMITED;
+  }
+
+  /** The bytes that wait to leave any node. */
+  get queuedBytes(): number {
+    return this.#lines?.queuedBytes ?? 0;
+  }
+
+  #pipeOf(from: NodeId, to: NodeId): Pipe<NodeId> | undefined {
+    const end = this.#ends.get(from)?.get(to);
+    if (end === undefined) return undefined;
+    // The peer's acknowledgements must get back too.
+    const isOpen = (a: NodeId, b: NodeId): boolean =>
+      this.#generationOf(a, b) === end.generation && this.#host.isAwake(a) && !this.isCut(a, b);
+    return (end.pipe ??= new Pipe({
+      from,
+      to,
+      isClear: () => isOpen(from, to) && isOpen(to, from),
+      back: () => this.#pipeOf(to, from),
+      progressed: (progress) => this.#host.progressed?.(from, to, progress),
+    }));
+  }
+
+  #discardQueued(end: End | undefined): void {
+    if (end?.pipe !== undefined) this.#lines?.close(end.pipe);
+  }
+
+  /** Starts the journey of a message whose last byte has left its sender. */
+  #launch(end: End, from: NodeId, to: NodeId, epoch: Epoch, lane: Lane, message: Message, protocol?: number): void {
     const { profile } = this;
     const prng = this.#prng;
     if (profile.lossProbability > 0 && prng.chance(profile.lossProbability)) {
@@ -358,6 +419,7 @@ export class VirtualNetwork {
   /** Called when a node crashes. The remote ends of its links notice later, or never. */
   nodeCrashed(node: NodeId): void {
     const peers = [...(this.#ends.get(node)?.keys() ?? [])];
+    for (const end of this.#ends.get(node)?.values() ?? []) this.#discardQueued(end);
     this.#ends.delete(node);
     for (const peer of peers) this.#noticeLater(peer, node);
   }
@@ -365,6 +427,7 @@ export class VirtualNetwork {
   /** Called when a node shuts down cleanly. The remote ends of its links go down immediately. */
   nodeLeft(node: NodeId): void {
     const peers = [...(this.#ends.get(node)?.keys() ?? [])];
+    for (const end of this.#ends.get(node)?.values() ?? []) this.#discardQueued(end);
     this.#ends.delete(node);
     for (const peer of peers) if (this.isLinked(peer, node)) this.#lose(peer, node);
   }
@@ -379,7 +442,7 @@ export class VirtualNetwork {
       const end = this.#ends.get(near)?.get(far);
       if (end === undefined) continue;
       // Each end gets a generation of its own, so that nothing sent by either side arrives any longer.
-      this.#ends.get(near)!.set(far, { generation: near === a ? generation : -generation, arrival: end.arrival });
+      this.#ends.get(near)!.set(far, { ...end, generation: near === a ? generation : -generation });
       this.#noticeLater(near, far);
     }
   }
@@ -592,6 +655,7 @@ export class VirtualNetwork {
   }
 
   #lose(node: NodeId, peer: NodeId): void {
+    this.#discardQueued(this.#ends.get(node)?.get(peer));
     this.#ends.get(node)?.delete(peer);
     this.#host.lost(node, peer);
   }
