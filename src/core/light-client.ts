@@ -34,6 +34,7 @@ import type { NodeEvent } from "./protocol/event.ts";
 import { ChannelRouter } from "./channels/channel-router.ts";
 import { Follower } from "./follow/follower.ts";
 import { FailureDetector } from "./membership/failure-detector.ts";
+import { PeerProgress } from "./load/peer-progress.ts";
 import { PeerSender } from "./membership/peer-sender.ts";
 import { AbsentMembers, withRouted } from "./overlay/absent-members.ts";
 import { Forwarding } from "./requests/forwarding.ts";
@@ -76,6 +77,7 @@ export class LightClient {
   readonly #timers = new TimerTable();
   readonly #detector: FailureDetector;
   readonly #sender: PeerSender;
+  readonly #progress: PeerProgress;
   readonly #refresh: ViewRefresh;
   readonly #forwarding: Forwarding;
   readonly #hedging: Hedging;
@@ -117,6 +119,7 @@ export class LightClient {
       renewed: () => undefined,
     });
     this.#sender = new PeerSender(env, this.#detector, { mayReceive: () => true, sent: () => undefined });
+    this.#progress = new PeerProgress(env, this.#detector, () => this.#forwarding.onProgress());
     this.#refresh = new ViewRefresh(env, this.#detector, {
       candidates: () => this.#candidates(),
       changed: () => this.#onView(),
@@ -199,6 +202,11 @@ export class LightClient {
     return this.#refresh.ring?.view;
   }
 
+  /** When a slow link last moved this client's requests or their replies; -Infinity if none has. */
+  get requestsMovedAt(): Millis {
+    return this.#progress.requestsMovedAt;
+  }
+
   /** The statistics since this client was opened. Each call returns a new object. */
   get statistics(): StatisticsSnapshot {
     return this.#recorder.snapshot();
@@ -253,6 +261,7 @@ export class LightClient {
       refresh: this.#refresh.memory,
       forwarding: this.#forwarding.memory,
       hedging: this.#hedging.memory,
+      progress: this.#progress.memory,
       survey: this.#collector.memory,
       follower: this.#follower.memory,
       channels: this.#channels.memory,
@@ -285,6 +294,8 @@ export class LightClient {
       watches: () => true,
       slow: () => false,
       overdueMs: () => this.#config.slowReplyMs,
+      progressAt: (peer, ...lanes) => this.#progress.at(peer, lanes),
+      keepWaiting: (requester) => this.#progress.keepWaiting(requester),
       reads: (peer, kind) => reads(this.#sender.versionWith(peer), kind),
       protocol: PROTOCOL_MIN,
       mayWork: () => true,
@@ -355,7 +366,7 @@ export class LightClient {
       if (isGuestId(peer)) this.#effects.push({ kind: "disconnect", peer });
       else if (peer !== this.#id) this.#detector.onConnected(peer, protocol);
     },
-    "link-progress": () => undefined,
+    "link-progress": ({ peer, progress }) => this.#progress.onLinkProgress(peer, progress),
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
     visibility: () => undefined,
@@ -420,6 +431,9 @@ export class LightClient {
       case "coordinate-reply":
         this.#forwarding.onReply(from, message.request, message.result);
         this.#refresh.onAnswered(from, message.ring);
+        break;
+      case "still-working":
+        this.#progress.onStillWorking(from);
         break;
       case "archive-page":
         this.#reader?.onPage(from, message);

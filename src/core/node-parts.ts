@@ -19,6 +19,7 @@ import { HintedHandoff } from "./handoff/hinted-handoff.ts";
 import { Admission } from "./load/admission.ts";
 import { LoadGossip } from "./load/load-gossip.ts";
 import { PeerLimits } from "./load/peer-limits.ts";
+import { PeerProgress } from "./load/peer-progress.ts";
 import { SlowPeers } from "./load/slow-peers.ts";
 import type { MemberAccess } from "./member-access.ts";
 import type { AutoRemoval } from "./membership/auto-removal.ts";
@@ -157,6 +158,7 @@ export class NodeParts {
   readonly limits: PeerLimits;
   readonly admission: Admission;
   readonly slowPeers: SlowPeers;
+  readonly progress: PeerProgress;
   readonly requests: ClientRequests;
   readonly sender: PeerSender;
   readonly eligibility: Eligibility;
@@ -293,6 +295,7 @@ export class NodeParts {
     );
     this.gossip = new Gossip(env, this.membership, this.detector, { seeds: () => this.#reachableSeeds() });
     this.slowPeers = new SlowPeers(env, this.detector);
+    this.progress = new PeerProgress(env, this.detector, () => this.#onRequestsMoved());
     this.load = new LoadGossip(env, this.detector, this.membership);
     this.sizes = new PartitionSizes(env, this.load);
     this.autoRemoval =
@@ -423,6 +426,11 @@ export class NodeParts {
       !this.treeServer.concerns(key) &&
       !this.transferServer.concerns(this.#partitionOf(key))
     );
+  }
+
+  /** A slow link has moved requests or replies. `env.progressAt` tells each part which of its peers are concerned. */
+  #onRequestsMoved(): void {
+    this.forwarding.onProgress();
   }
 
   #peerUp(peer: NodeId): void {

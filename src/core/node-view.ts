@@ -160,6 +160,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     gossip: parts.gossip.memory,
     hints: parts.hints.memory,
     hedging: parts.hedging.memory,
+    progress: parts.progress.memory,
     membership: parts.membership.memory,
     replica: parts.replica.memory,
     history: parts.history?.isOn === true ? [parts.history.memory, parts.historyPruner?.memory] : [],

@@ -197,6 +197,11 @@ export class MemberNode {
     return this.#parts.membership.ring?.view;
   }
 
+  /** When a slow link last moved this node's requests or their replies; -Infinity if none has. */
+  get requestsMovedAt(): Millis {
+    return this.#parts.progress.requestsMovedAt;
+  }
+
   /** See `Environment.isRouting`. */
   get isRouting(): boolean {
     return this.#parts.overlay.isRouting;
@@ -261,6 +266,8 @@ export class MemberNode {
       },
       slow: (peer) => this.#parts.slowPeers.slow(peer),
       overdueMs: () => this.#parts.slowPeers.overdueMs,
+      progressAt: (peer, ...lanes) => this.#parts.progress.at(peer, lanes),
+      keepWaiting: (requester) => this.#parts.progress.keepWaiting(requester),
       reads: (peer, kind) => reads(this.#parts.sender.versionWith(peer), kind),
       get protocol() {
         return protocol();
@@ -357,7 +364,9 @@ export class MemberNode {
       this.#parts.detector.onConnected(peer, protocol);
       this.#parts.overlay.onConnected(peer);
     },
-    "link-progress": () => undefined,
+    "link-progress": ({ peer, progress }) => {
+      if (this.#phase !== "starting") this.#parts.progress.onLinkProgress(peer, progress);
+    },
     "peer-lost": ({ peer }) => {
       this.#parts.detector.onLost(peer);
       this.#parts.overlay.onLost(peer);
@@ -686,6 +695,7 @@ export class MemberNode {
     "coordinate-get": (message, from) => this.#parts.requests.onCoordinate(from, message),
     "coordinate-put": (message, from) => this.#parts.requests.onCoordinate(from, message),
     "coordinate-reply": ({ request, result }, from) => this.#parts.forwarding.onReply(from, request, result),
+    "still-working": (_, from) => this.#parts.progress.onStillWorking(from),
     "transfer-request": (message, from) => {
       if (this.#parts.replicaServer.isStranger(from)) this.#parts.sender.send(from, refusedPage(message), "background");
       else this.#parts.transferServer.onRequest(from, message);

@@ -51,6 +51,7 @@ import { forGuest } from "./guest-errors.ts";
 import { type AskedNode, asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
 import type { ArchivePort, TablesWatch } from "./table-start.ts";
 import { loadedWithin } from "./time-limit.ts";
+import { SilenceClock } from "./silence-clock.ts";
 import { WaitingCallers } from "./waiting-callers.ts";
 
 const lightClients = onDemand("light clients", () => import("../core/light-client.ts"));
@@ -140,6 +141,8 @@ interface RequestOptions {
 
 export class Driver {
   readonly #options: DriverOptions;
+  /** Measures default timeouts. */
+  readonly silence: SilenceClock;
   readonly #disk: NodeDisk;
   readonly #input: FreezableInput;
   readonly #callers = new WaitingCallers();
@@ -170,6 +173,7 @@ export class Driver {
 
   constructor(options: DriverOptions) {
     this.#options = options;
+    this.silence = new SilenceClock(options.clock);
     this.#disk = new NodeDisk(options.storage, options.clock, {
       ended: (result) => this.#step(result),
       stored: (writes) => this.#notifyStored(writes),
@@ -609,6 +613,7 @@ export class Driver {
         effects = node.step(event);
         this.#notifyObservers((observer) => observer.stepped(event, effects.map(observed)));
       }
+      this.silence.onProgress(node.requestsMovedAt);
       for (const effect of effects) this.#perform(effect);
       this.#arm(node.wakeAt());
       if (this.tables?.hasChanged() === true) this.#options.onTables?.();

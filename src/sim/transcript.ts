@@ -163,6 +163,7 @@ const messages: Formats<Message, "kind", string | undefined> = {
     return `${path} for ${names.node(to)}: ${formatMessage(message, names)}`;
   },
   unlink: nothing,
+  "still-working": nothing,
   "view-request": ({ digest, known }) => `${digest ?? "none"}${optional("members=", known?.members.length)}`,
   "view-reply": ({ outcome, news }) => outcome + optional("", news && formatNews(news)),
   "replica-put": (message, names) => {

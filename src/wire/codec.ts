@@ -70,6 +70,7 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   liveness: { id: 90, body: overlay.liveness },
   routed: { id: 91, body: overlay.routed(innerMessage()) },
   unlink: { id: 92, body: overlay.unlink },
+  "still-working": { id: 110, body: overlay.stillWorking },
 
   "replica-put": { id: 8, body: requests.replicaPut },
   "replica-put-reply": { id: 9, body: requests.replicaPutReply },

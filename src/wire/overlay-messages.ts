@@ -2,7 +2,14 @@
 
 import { ENTRIES_MAX } from "../core/overlay/liveness.ts";
 import { RELAYS_MAX } from "../core/overlay/router.ts";
-import type { LivenessEntry, LivenessNews, RoutableMessage, Routed, Unlink } from "../core/protocol/message.ts";
+import type {
+  LivenessEntry,
+  LivenessNews,
+  RoutableMessage,
+  Routed,
+  StillWorking,
+  Unlink,
+} from "../core/protocol/message.ts";
 import { type Field, choice, list, message, optional, struct, uint, uint32 } from "./fields.ts";
 import { NODE_BYTES, nodeId } from "./values.ts";
 
@@ -28,3 +35,5 @@ export const routed = (inner: Field<RoutableMessage>): Field<Routed> =>
   });
 
 export const unlink = message<Unlink>("unlink", {});
+
+export const stillWorking = message<StillWorking>("still-working", {});

@@ -88,6 +88,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   light: "gossip",
   liveness: "gossip",
   unlink: "gossip",
+  "still-working": "gossip",
   routed: "request",
   view: "gossip",
   statistics: "gossip",

@@ -98,6 +98,7 @@ export class Gate {
       case "view-reply":
       case "liveness":
       case "probe-reply":
+      case "still-working":
         return true;
       case "coordinate-reply":
         // A reply does not name its key, so `guest-requests.ts` has made this check.
@@ -203,6 +204,7 @@ export class Gate {
       case "liveness":
       case "routed":
       case "unlink":
+      case "still-working":
       case "access-message":
         return this.#env.note({ what: "guest-denied", peer: node, message: message.kind });
       default:

@@ -10,6 +10,7 @@ import type { Config } from "./config.ts";
 import type { Dot, DvvSet } from "../replica/dvvset.ts";
 import type { Effect, Lane, Note, RecordStore, Write } from "./effect.ts";
 import type { Durability, Epoch, Key, Millis, NodeId, RequestId, RingDigest, Ticket } from "./identifiers.ts";
+import type { Traffic } from "./link-progress.ts";
 import type { Message, NoRoom } from "./message.ts";
 import type { AddressRange } from "../ring/address.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
@@ -106,6 +107,16 @@ export interface Environment {
   slow(node: NodeId): boolean;
   /** After this time a replica's reply is overdue: `slowReplyMs`, or longer while most peers are late. */
   overdueMs(): Millis;
+  /**
+   * When a backlog to or from the peer last moved in one of these lanes, or in any lane if none is named; -Infinity if
+   * there was none. A timeout that waits for the peer runs from this time, or from the request if that is later.
+   */
+  progressAt(node: NodeId, ...lanes: Traffic[]): Millis;
+  /**
+   * Tells a peer that its request waits for a slow link further on, which it counts as progress in the bulk lane. Call
+   * this whenever that link makes progress; at most one message is sent per report interval.
+   */
+  keepWaiting(requester: NodeId): void;
   /** Whether the peer reads this kind of message, by its handshake or else by gossip. Check this before sending. */
   reads(node: NodeId, kind: Message["kind"]): boolean;
   /** The newest protocol version that all members read and this node may write; see `protocol-versions.ts`. */

@@ -594,6 +594,7 @@ export type Message =
   | CoordinateGet
   | CoordinatePut
   | CoordinateReply
+  | StillWorking
   | TransferRequest
   | TransferPage
   | ReleaseRequest
@@ -668,6 +669,11 @@ export interface Routed {
 /** Asks the peer to close the link. The sender stays reachable through other members. */
 export interface Unlink {
   readonly kind: "unlink";
+}
+
+/** The sender's answer is waiting for a slow link that is making progress, so the receiver should not time out. */
+export interface StillWorking {
+  readonly kind: "still-working";
 }
 
 /** A client's write. */

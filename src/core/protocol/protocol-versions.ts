@@ -19,7 +19,7 @@
  *       guests, roles and revocations (`access/`)
  *   5   messages with one large record may exceed 16 MiB; roles match every Unicode spelling of a name; refused
  *       puts and failed table requests say whether a server's disk is full, or it is at its data limit; tagged cursors,
- *       receipts of transactions and hashes of versioned items
+ *       receipts of transactions and hashes of versioned items; `still-working`
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
@@ -64,6 +64,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "coordinate-get": [1, 2],
   "coordinate-put": [1, 2, 3],
   "coordinate-reply": [1, 2, 3, 4, 5],
+  "still-working": [5],
   "transfer-request": [1],
   "transfer-page": [1],
   "release-request": [1],

@@ -183,6 +183,14 @@ export class Forwarding {
     );
   }
 
+  /** A request whose coordinator is making progress gets its time again. */
+  onProgress(): void {
+    const { now } = this.#env;
+    for (const forwarded of this.#requests.values())
+      if ([...forwarded.sent.values()].some(({ node }) => this.#env.progressAt(node, "foreground", "bulk") === now))
+        this.#env.timers.set(`forward-slow:${forwarded.request}`, now + this.#env.config.requestTimeoutMs / 2);
+  }
+
   /** The client has stopped waiting. */
   drop(request: RequestId): void {
     const forwarded = this.#requests.get(request);

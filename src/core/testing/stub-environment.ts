@@ -100,6 +100,8 @@ export class StubEnvironment implements Environment {
   readonly down = new Set<NodeId>();
   /** Peers that do not answer requests in time. */
   readonly slowPeers = new Set<NodeId>();
+  /** When each slow link last moved data, in every lane. */
+  readonly progress = new Map<NodeId, Millis>();
   /** Peers that run an older build, with the protocol version that each reads. */
   readonly olderPeers = new Map<NodeId, number>();
   protocol: number = PROTOCOL_VERSION;
@@ -147,6 +149,12 @@ export class StubEnvironment implements Environment {
   }
   slow(node: NodeId): boolean {
     return this.slowPeers.has(node);
+  }
+  progressAt(node: NodeId): Millis {
+    return this.progress.get(node) ?? -Infinity;
+  }
+  keepWaiting(requester: NodeId): void {
+    this.send(requester, { kind: "still-working" }, "foreground");
   }
   overdueMs(): Millis {
     return this.config.slowReplyMs;

@@ -353,6 +353,8 @@ class Side implements Environment {
   readonly reachable = (): boolean => true;
   readonly watches = (): boolean => true;
   readonly slow = (): boolean => false;
+  readonly progressAt = (): number => -Infinity;
+  readonly keepWaiting = (): void => undefined;
   readonly overdueMs = (): number => this.config.slowReplyMs;
   readonly reads = (): boolean => true;
   readonly mayStore = (): boolean => true;

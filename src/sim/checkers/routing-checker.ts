@@ -60,6 +60,7 @@ const LIGHT_HEARS: ReadonlySet<Message["kind"]> = new Set([
   "view-reply",
   "liveness",
   "coordinate-reply",
+  "still-working",
   "statistics-reply",
   "follow-page",
   "follow-renewed",

@@ -58,6 +58,7 @@ export class DeliveryChecker {
       case "view-reply":
       case "liveness":
       case "probe-reply":
+      case "still-working":
         return;
       case "access-message":
         return standing?.type === "admitted" ? undefined : this.#leak(link, "a message about the access list");

@@ -96,6 +96,7 @@ function bodiesFrom(sources: ForgerySources): Bodies {
       message: { kind: "replica-put", ...replicaPut },
     },
     unlink: {},
+    "still-working": {},
     "replica-put": replicaPut,
     "replica-put-reply": { ...reply, outcome: "stored", durability: "strict" },
     "replica-get": { ...addressed, counts: true },

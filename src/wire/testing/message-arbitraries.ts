@@ -384,6 +384,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
       .filter((inner) => isRoutable(inner)),
   }),
   unlink: record({}),
+  "still-working": record({}),
   "follow-end": record({ id: uint }),
   "access-message": record({ text: fc.string() }),
   "view-request": record({ request: uint, digest: maybe(uint32), known: maybe(versions) }),
