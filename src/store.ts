@@ -84,7 +84,7 @@ import { FreezableInput } from "./driver/freezable-input.ts";
 import { reworded } from "./driver/guest-errors.ts";
 import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum, parseKey, parseOperation, parseValue } from "./driver/request.ts";
-import { loadedWithin, timeLeft } from "./driver/time-limit.ts";
+import { type Deadline, loadedWithin } from "./driver/time-limit.ts";
 import { expiryOf, readableAt, withDeadline } from "./store/expiry.ts";
 import { EXTENSION_HOST } from "./store/extension-host.ts";
 import { Founding } from "./store/membership/founding.ts";
@@ -295,8 +295,8 @@ export class TabringStore implements Store {
     );
   }
 
-  #timeLimit({ timeoutMs, endsAt }: SendOptions): number | undefined {
-    return endsAt === undefined ? timeoutMs : timeLeft(this.#parts.clock, endsAt);
+  #timeLimit({ timeoutMs, endsAt }: SendOptions): Deadline | number | undefined {
+    return endsAt ?? timeoutMs;
   }
 
   bucket<Value, Output extends Value = Value, Input = Output>(

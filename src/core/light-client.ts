@@ -140,6 +140,7 @@ export class LightClient {
         forward: (request, what, plan, timeoutMs) => this.#forwarding.start(request, what, plan, timeoutMs),
         drop: (request) => this.#forwarding.drop(request),
         answerPeer: coordinatesNothing,
+        keepWaiting: coordinatesNothing,
         taken: () => undefined,
         served: () => undefined,
       },
@@ -330,10 +331,10 @@ export class LightClient {
       this.#timers.set("detector", this.#now);
       this.#setPhase("waiting");
     },
-    "client-get": ({ request, key, r, pr, timeoutMs }) =>
-      this.#clients.onClient(request, { kind: "get", key, r, pr }, undefined, timeoutMs),
-    "client-put": ({ request, key, write, prefer, timeoutMs }) =>
-      this.#clients.onClient(request, { kind: "put", key, write }, prefer, timeoutMs),
+    "client-get": ({ request, key, r, pr, timeoutMs, limitMs }) =>
+      this.#clients.onClient(request, { kind: "get", key, r, pr }, undefined, timeoutMs, limitMs),
+    "client-put": ({ request, key, write, prefer, timeoutMs, limitMs }) =>
+      this.#clients.onClient(request, { kind: "put", key, write }, prefer, timeoutMs, limitMs),
     "set-bucket": ({ request }) => {
       const fault = "a light client keeps nothing and cannot vouch for it: set it at a member";
       this.#answer(request, { kind: "bucket-set", refusal: { code: "invalid", fault } });

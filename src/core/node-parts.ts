@@ -247,6 +247,10 @@ export class NodeParts {
       drop: () => undefined,
       answerPeer: (to, message, asked) =>
         isGuestId(to) ? this.access?.requests.onReply(message) : this.sender.answer(to, message, asked),
+      keepWaiting: (peer) => {
+        if (isGuestId(peer)) this.access?.requests.onProgress(peer);
+        env.keepWaiting(peer);
+      },
       taken: () => this.admission.onForeground(),
       served: (tookMs) => this.admission.onTook("requests", tookMs),
     });
@@ -295,7 +299,7 @@ export class NodeParts {
     );
     this.gossip = new Gossip(env, this.membership, this.detector, { seeds: () => this.#reachableSeeds() });
     this.slowPeers = new SlowPeers(env, this.detector);
-    this.progress = new PeerProgress(env, this.detector, () => this.#onRequestsMoved());
+    this.progress = new PeerProgress(env, this.detector, (isOwnLink) => this.#onRequestsMoved(isOwnLink));
     this.load = new LoadGossip(env, this.detector, this.membership);
     this.sizes = new PartitionSizes(env, this.load);
     this.autoRemoval =
@@ -429,7 +433,13 @@ export class NodeParts {
   }
 
   /** A slow link has moved requests or replies. `env.progressAt` tells each part which of its peers are concerned. */
-  #onRequestsMoved(): void {
+  #onRequestsMoved(isOwnLink: boolean): void {
+    // A replica waits for no other node, so its `still-working` concerns another request. If that counted here, two
+    // coordinators could keep each other waiting.
+    if (isOwnLink) {
+      this.puts.onProgress();
+      this.gets.onProgress();
+    }
     this.forwarding.onProgress();
   }
 

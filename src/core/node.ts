@@ -322,10 +322,10 @@ export class MemberNode {
       this.#start();
     },
     "found-cluster": ({ parameters }) => this.#parts.membership.found(parameters),
-    "client-get": ({ request, key, r, pr, timeoutMs }) =>
-      this.#parts.requests.onClient(request, { kind: "get", key, r, pr }, undefined, timeoutMs),
-    "client-put": ({ request, key, write, prefer, timeoutMs }) =>
-      this.#parts.requests.onClient(request, { kind: "put", key, write }, prefer, timeoutMs),
+    "client-get": ({ request, key, r, pr, timeoutMs, limitMs }) =>
+      this.#parts.requests.onClient(request, { kind: "get", key, r, pr }, undefined, timeoutMs, limitMs),
+    "client-put": ({ request, key, write, prefer, timeoutMs, limitMs }) =>
+      this.#parts.requests.onClient(request, { kind: "put", key, write }, prefer, timeoutMs, limitMs),
     "client-sizes": ({ request, partitions, timeoutMs }) => this.#parts.sizes.start(request, partitions, timeoutMs),
     "change-membership": ({ request, change, wallMs }) => this.#parts.membership.change(request, change, wallMs),
     "client-gather": ({ request, wanted }) => this.#parts.partitionReader!.start(request, wanted),

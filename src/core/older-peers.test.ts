@@ -232,7 +232,7 @@ test("a put that needs strict commits is not forwarded to a build that does not 
     [1, second],
   ] as const) {
     env.olderPeers.set(first!, 1);
-    const clients = { onAnswer: () => undefined };
+    const clients = { onAnswer: () => undefined, onProgress: () => undefined };
     const forwarding = new Forwarding(env, new Hedging(false), clients, { exhausted: () => undefined });
     const write = { value: null, context: [], operation: "0".repeat(32) as OperationId, at: 0, w: undefined, dw };
     forwarding.start(1, { kind: "put", key, write }, { hops: 1 }, 5_000);

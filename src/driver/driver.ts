@@ -11,6 +11,7 @@ import { unreachable } from "../base/assert.ts";
 import type { AccessChange, AccessChangeResult, GuestStanding } from "../core/access/guest-protocol.ts";
 import type { ListClient } from "../core/access/list-client.ts";
 import { isGuestId } from "../core/access/person.ts";
+import { BACKLOG_MS_MAX } from "../core/load/peer-progress.ts";
 import type { MemberAccess } from "../core/member-access.ts";
 import type { BucketProperties } from "../core/membership/buckets.ts";
 import type { Answer, AnswerOf } from "../core/protocol/answer.ts";
@@ -50,7 +51,7 @@ import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
 import { forGuest } from "./guest-errors.ts";
 import { type AskedNode, asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
 import type { ArchivePort, TablesWatch } from "./table-start.ts";
-import { loadedWithin } from "./time-limit.ts";
+import { type Deadline, loadedWithin, wholeMs } from "./time-limit.ts";
 import { SilenceClock } from "./silence-clock.ts";
 import { WaitingCallers } from "./waiting-callers.ts";
 
@@ -250,7 +251,7 @@ export class Driver {
   get(
     key: Key,
     { r, pr }: { readonly r?: number | undefined; readonly pr?: number | undefined } = {},
-    timeoutMs?: Millis,
+    timeoutMs?: Millis | Deadline,
     signal?: AbortSignal,
   ): Promise<Got> {
     return this.#request<Got>({ kind: "get", key, r, pr }, undefined, timeoutMs, signal);
@@ -261,7 +262,7 @@ export class Driver {
     key: Key,
     write: ClientWrite,
     prefer: NodeId | undefined,
-    timeoutMs: Millis | undefined,
+    timeoutMs: Millis | Deadline | undefined,
     signal?: AbortSignal,
   ): Promise<Put> {
     return this.#request<Put>({ kind: "put", key, write }, prefer, timeoutMs, signal);
@@ -505,9 +506,12 @@ export class Driver {
   #request<Result extends Got | Put>(
     what: ForwardedRequest,
     prefer: NodeId | undefined,
-    timeoutMs = this.#options.config.requestTimeoutMs,
+    limit: Millis | Deadline | undefined,
     signal?: AbortSignal,
   ): Promise<Result> {
+    const isDeadline = typeof limit === "object";
+    const timeoutMs = isDeadline ? wholeMs(limit.leftMs) : (limit ?? this.#options.config.requestTimeoutMs);
+    const limitMs = Math.min(isDeadline ? wholeMs(limit.limitMs) : (limit ?? Infinity), BACKLOG_MS_MAX);
     const read = ({ result }: AnswerOf<"reply">): Result | Error => {
       if (result.outcome !== "failed") return result as Result;
       if (result.failure.code === "overloaded") return this.#overloaded();
@@ -518,8 +522,8 @@ export class Driver {
     const request = this.#callers.nextRequest();
     const event: Happening =
       what.kind === "get"
-        ? { kind: "client-get", request, key: what.key, r: what.r, pr: what.pr, timeoutMs }
-        : { kind: "client-put", request, key: what.key, write: what.write, prefer, timeoutMs };
+        ? { kind: "client-get", request, key: what.key, r: what.r, pr: what.pr, timeoutMs, limitMs }
+        : { kind: "client-put", request, key: what.key, write: what.write, prefer, timeoutMs, limitMs };
     return this.#submit(event, read, { request, signal });
   }
 

@@ -1,12 +1,67 @@
-/** Applies the caller's `timeoutMs` to the waits in a call that are not node requests, such as loading code. */
+/** The time limit of a call, and how it applies to waits that are not node requests, such as loading code. */
 
 import { TimedOutError } from "../base/errors.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { Clock } from "./ports.ts";
+import type { Timing } from "./silence-clock.ts";
 
-/** The time remaining until `endsAt`, in the form of a request timeout: an integer of at least 1. */
+/** The real clock, with the clock that counts only silence. */
+export interface Clocks extends Timing {
+  readonly silence: Timing;
+}
+
+/** The earlier of two limits, either of which may be infinite: one in real time, and one that counts only silence. */
+export class Deadline {
+  readonly #clocks: Clocks;
+  readonly #realAt: Millis;
+  readonly #silenceAt: Millis;
+
+  constructor(clocks: Clocks, realMs: Millis, silenceMs: Millis) {
+    this.#clocks = clocks;
+    this.#realAt = clocks.now() + realMs;
+    this.#silenceAt = clocks.silence.now() + silenceMs;
+  }
+
+  /** The time that remains if no slow link makes progress. Negative once the deadline has passed. */
+  get leftMs(): Millis {
+    return Math.min(this.limitMs, this.#silenceMs);
+  }
+
+  /** The time that remains at most. */
+  get limitMs(): Millis {
+    return this.#realAt - this.#clocks.now();
+  }
+
+  get #silenceMs(): Millis {
+    return this.#silenceAt - this.#clocks.silence.now();
+  }
+
+  /** The deadline of a step that gets only a part of the remaining time. */
+  part(partOf: (leftMs: Millis) => Millis): Deadline {
+    return new Deadline(this.#clocks, partOf(this.limitMs), partOf(this.#silenceMs));
+  }
+
+  /** The deadline of a step that also ends after `ms` of silence. */
+  orSilence(ms: Millis): Deadline {
+    return new Deadline(this.#clocks, this.limitMs, Math.min(ms, this.#silenceMs));
+  }
+
+  /** Calls `expired` at the deadline, and may call it twice. Returns a function that cancels the call. */
+  watch(expired: () => void): () => void {
+    const after = (clock: Timing, ms: Millis) => (ms < Infinity ? clock.after(wholeMs(ms), expired) : undefined);
+    const cancels = [after(this.#clocks, this.limitMs), after(this.#clocks.silence, this.#silenceMs)];
+    return () => cancels.forEach((cancel) => cancel?.());
+  }
+}
+
+/** A time in the form of a request timeout: an integer of at least 1. */
+export function wholeMs(ms: Millis): Millis {
+  return Math.max(1, Math.floor(ms));
+}
+
+/** The time remaining until `endsAt`, in the form of a request timeout. */
 export function timeLeft(clock: Pick<Clock, "now">, endsAt: Millis): Millis {
-  return Math.max(1, Math.floor(endsAt - clock.now()));
+  return wholeMs(endsAt - clock.now());
 }
 
 /**
@@ -15,7 +70,7 @@ export function timeLeft(clock: Pick<Clock, "now">, endsAt: Millis): Millis {
  */
 export function within<Result>(
   clock: Pick<Clock, "now" | "after">,
-  endsAt: Millis | undefined,
+  endsAt: Millis | Deadline | undefined,
   waiting: Promise<Result>,
   what: string,
   mayTakeEffect = false,
@@ -23,7 +78,7 @@ export function within<Result>(
   // This takes the same number of microtasks with or without a timeout, so that concurrent calls keep their order.
   return new Promise((resolve, reject) => {
     const expire = (): void => reject(new TimedOutError(what, mayTakeEffect));
-    const cancel = endsAt === undefined ? undefined : clock.after(timeLeft(clock, endsAt), expire);
+    const cancel = typeof endsAt === "number" ? clock.after(timeLeft(clock, endsAt), expire) : endsAt?.watch(expire);
     waiting.finally(cancel).then(resolve, reject);
   });
 }

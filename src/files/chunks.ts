@@ -11,8 +11,6 @@ import { forEachChunk } from "./transfer-slots.ts";
 export const HASH_BYTES = 32;
 /** Up to this size, hashing takes less time than a busy page needs to get to the result of `crypto.subtle`. */
 const SYNC_BYTES_MAX = 16_384;
-/** A chunk may wait behind the other chunks in flight, on a link as slow as a phone's. */
-const CHUNK_TIMEOUT_MS = 20_000;
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -67,7 +65,7 @@ export class Chunks {
 
   /** Reads from as many nodes as the quorum asks for and are reachable. One copy is enough, because it has a hash. */
   read(upload: Upload, index: number, signal: AbortSignal | undefined): Promise<Found> {
-    const options = { r: this.#bucket.quorum("r").possible, timeoutMs: CHUNK_TIMEOUT_MS, ...(signal && { signal }) };
+    const options = { r: this.#bucket.quorum("r").possible, ...(signal && { signal }) };
     return found(this.#values.fail.get(keyOf(upload, index), options));
   }
 
@@ -84,22 +82,20 @@ export class Chunks {
   /** Stores a chunk on the reachable nodes, never in the outbox. Returns whether it reached its quorum. */
   async write(upload: Upload, index: number, chunk: Uint8Array, context: Context | undefined): Promise<boolean> {
     const { wanted, possible: w } = this.#bucket.quorum("w");
-    const options = { w, context, timeoutMs: CHUNK_TIMEOUT_MS };
-    const { report } = await this.#values.fail.put(keyOf(upload, index), chunk, options);
+    const { report } = await this.#values.fail.put(keyOf(upload, index), chunk, { w, context });
     return report.answered.length >= wanted;
   }
 
   /** Deletes the chunks that reads find, and returns their size. It does not unseal them, so altered ones go too. */
   async remove(upload: Upload, signal?: AbortSignal): Promise<number> {
     const bucket = this.#bucket;
-    const options = { timeoutMs: CHUNK_TIMEOUT_MS };
     let bytes = 0;
     await forEachChunk(chunkCount(upload), async (index) => {
       const key = `${bucket.name}/${keyOf(upload, index)}`;
       const remove = async (): Promise<void> => {
-        const { values, context } = await bucket.store.get(key, options);
+        const { values, context } = await bucket.store.get(key);
         if (values.length === 0) return;
-        await bucket.store.delete(key, { ...options, context, policy: "siblings" });
+        await bucket.store.delete(key, { context, policy: "siblings" });
         bytes += Math.min(upload.chunkBytes, upload.size - index * upload.chunkBytes);
       };
       await bucket.retrying(() => bucket.slots.run(remove), signal, 0);

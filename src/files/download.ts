@@ -58,7 +58,8 @@ export async function download(
         loaded += size;
         return report();
       }
-      if (bucket.host.now() >= (endsAt ??= bucket.host.now() + MISSING_MS)) throw new MissingChunkError(name, index);
+      const now = bucket.host.silence().now();
+      if (now >= (endsAt ??= now + MISSING_MS)) throw new MissingChunkError(name, index);
     }
   });
   if ((await digestOf(hashes)) !== upload.digest) throw new CorruptChunkError(name, undefined);

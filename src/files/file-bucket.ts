@@ -112,14 +112,14 @@ export class FileBucket {
 
   /** Retries a request while the store is overloaded or rate-limited, and for `absentMs` while nodes do not reply. */
   async retrying<Result>(request: () => Promise<Result>, signal?: AbortSignal, absentMs = STALLED_MS): Promise<Result> {
-    for (const startedAt = this.host.now(); ; await this.pause(RETRY_MS, signal))
+    for (const startedAt = this.host.silence().now(); ; await this.pause(RETRY_MS, signal))
       try {
         signal?.throwIfAborted();
         return await request();
       } catch (error) {
         signal?.throwIfAborted();
         const limitMs = codeOf(error) === "overloaded" ? THROTTLED_MS : isAbsence(error) ? absentMs : 0;
-        if (this.host.over.aborted || this.host.now() - startedAt >= limitMs) throw error;
+        if (this.host.over.aborted || this.host.silence().now() - startedAt >= limitMs) throw error;
       }
   }
 

@@ -103,7 +103,7 @@ export class UploadRecords {
       isOpen(got) && !isCommitted({ ...got.value!, withdrawn: [...got.value!.withdrawn, token] });
     let hasWon = false;
     try {
-      for (const endsAt = host.now() + WITNESSES_MS; ; await this.#bucket.pause(WITNESSES_PAUSE_MS)) {
+      for (const endsAt = host.silence().now() + WITNESSES_MS; ; await this.#bucket.pause(WITNESSES_PAUSE_MS)) {
         const before = await this.#readAll(upload);
         if (!isMine(before)) return false;
         const { witnesses, commits } = before.value!;
@@ -111,7 +111,7 @@ export class UploadRecords {
         const { got, heard } = await this.#claim(upload, claim, before);
         if (!isMine(got)) return false;
         hasWon = witnesses.filter((node) => heard.includes(node)).length >= majorityOf(witnesses);
-        if (hasWon || host.now() >= endsAt) return hasWon;
+        if (hasWon || host.silence().now() >= endsAt) return hasWon;
       }
     } finally {
       // The record may have been removed while this writer was suspended. Writing it again lets a collector find the

@@ -20,7 +20,7 @@ import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { EMPTY, covers, descends, equal, joinClocks } from "../core/replica/dvvset.ts";
-import { within } from "../driver/time-limit.ts";
+import { type Deadline, within } from "../driver/time-limit.ts";
 import type { StoreHost } from "../store/parts.ts";
 import { encodeContext } from "../wire/context.ts";
 import type { Device } from "./device.ts";
@@ -78,11 +78,13 @@ export class DeviceRequests {
       const request = device.contact.isCutOff ? undefined : keptGet(host, key, options, !isWorthWaiting());
       const got = await request?.catch(unlessAbsence);
       if (got === undefined) {
-        await within(host, options.endsAt, device.refresh(key), "the device").catch(() => undefined);
+        await within(host, host.now() + options.endsAt.leftMs, device.refresh(key), "the device").catch(
+          () => undefined,
+        );
         options.signal?.throwIfAborted();
         this.#store.assertOpen();
         host.guest()?.assertAllowed("read", key);
-        if (isWorthWaiting() && READ_RETRY_MS < Math.min(options.endsAt - host.now(), device.patienceMs(false))) {
+        if (isWorthWaiting() && READ_RETRY_MS < Math.min(options.endsAt.leftMs, device.patienceMs(false))) {
           await pause(host, READ_RETRY_MS, options.signal);
           continue;
         }
@@ -134,7 +136,7 @@ export class DeviceRequests {
     }
   }
 
-  async #commit(draft: Draft, given: ClientWrite, options: WriteOptions & { readonly endsAt: Millis }) {
+  async #commit(draft: Draft, given: ClientWrite, options: WriteOptions & { readonly endsAt: Deadline }) {
     const [host, device, delivery, { key }] = [this.#host, this.#device, this.#delivery, draft];
     const { write, row, coversLater } = this.#drafts.commit(draft, given, options.conditions ?? {});
     const isUnchecked = needsRead(row) && options.isChecked !== true;
@@ -142,12 +144,13 @@ export class DeviceRequests {
       return this.#queue(row, draft, options.endsAt, false);
     const sent = this.#drafts.markSent(draft, row);
     if (coversLater) await this.#briefly(device.flush(), options.endsAt);
-    const endsAt = options.endsAt - Math.min(SAVING_MS, (options.endsAt - host.now()) / 4);
+    const endsAt = options.endsAt.part((ms) => ms - Math.min(SAVING_MS, ms / 4));
     const result = await keptPut(host, key, write, { ...options, endsAt }, true).catch((error: unknown) => {
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;
       return unlessAbsence(error);
     });
+    if (result === undefined) delivery.onUnanswered(sent);
     if (result === undefined) return this.#queue(sent, draft, options.endsAt, true);
     const acknowledged = this.#acknowledged(sent, write, result);
     // After a crash, `unspread` must still count a write that only this member's own node has.
@@ -156,21 +159,20 @@ export class DeviceRequests {
   }
 
   /** Waits for the device's disk, but not for so long that a stuck disk fails the call. */
-  #briefly(saving: Promise<void>, endsAt: Millis): Promise<void> {
-    const now = this.#host.now();
-    const until = now + Math.min(SAVING_MS, (endsAt - now) / 4);
+  #briefly(saving: Promise<void>, endsAt: Deadline): Promise<void> {
+    const until = this.#host.now() + Math.min(SAVING_MS, endsAt.leftMs / 4);
     return within(this.#host, until, saving, "the device's disk").catch(() => undefined);
   }
 
   /** Waits for a newly opened node's first link, for at most half of the call's remaining time. */
-  async #firstLink({ endsAt, signal }: ReadOptions & { readonly endsAt: Millis }): Promise<void> {
+  async #firstLink({ endsAt, signal }: ReadOptions & { readonly endsAt: Deadline }): Promise<void> {
     const [host, device] = [this.#host, this.#device];
-    const until = host.now() + Math.min(device.patienceMs(true), (endsAt - host.now()) / 2);
+    const until = host.now() + Math.min(device.patienceMs(true), endsAt.leftMs / 2);
     while (device.contact.isCutOff && host.now() < until && signal?.aborted !== true)
       await pause(host, Math.min(LINK_PAUSE_MS, until - host.now()), signal);
   }
 
-  async #queue(row: Row, draft: Draft, endsAt: Millis, wasSent: boolean): Promise<BucketPutResult> {
+  async #queue(row: Row, draft: Draft, endsAt: Deadline, wasSent: boolean): Promise<BucketPutResult> {
     const { cache, outbox } = this.#device;
     const { key, operation } = row;
     const stored = cache.get(key).siblings.find((sibling) => sibling.operation === operation);
@@ -179,7 +181,7 @@ export class DeviceRequests {
     if (stored !== undefined || this.#isReplaced(row)) this.#drafts.withdraw(draft);
     else {
       const saving = outbox.queue(this.#guesses.toQueue(row, draft), wasSent);
-      await within(this.#host, endsAt, saving, "the device's disk", true);
+      await within(this.#host, this.#host.now() + endsAt.leftMs, saving, "the device's disk", true);
     }
     const clock = stored === undefined ? row.clock : row.write!.context;
     const siblings = outbox.over(key, cache.get(key), this.#device.rowsToRead(key)).siblings.length;

@@ -11,15 +11,15 @@ import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, covers, descends } from "../core/replica/dvvset.ts";
 import { inRealTime } from "../driver/on-demand.ts";
-import { isAbsence, pause } from "../store/buckets/kept-requests.ts";
-import type { RequestHost } from "../store/buckets/request-host.ts";
+import { endOf, isAbsence, pause } from "../store/buckets/kept-requests.ts";
+import type { RequestHost, Timed } from "../store/buckets/request-host.ts";
 import { type DeviceFile, LEASE_MS, type Progress } from "./device-files.ts";
 import type { Device } from "./device.ts";
 import { cutFile } from "./file-cutting.ts";
 import { type Row, dotOf, widened } from "./outbox-row.ts";
 
 const CHUNKS_IN_FLIGHT = 4;
-/** A chunk may wait behind the other chunks in flight, on a link as slow as a phone's. */
+/** How much silence a chunk's request bears. */
 const CHUNK_TIMEOUT_MS: Millis = 20_000;
 /** A request is retried for this long. Rate limits get longer, because they pass for certain. */
 const STALLED_MS: Millis = 30_000;
@@ -253,14 +253,14 @@ export class FileSending {
   async #write(key: Key, value: Uint8Array, signal: AbortSignal | undefined): Promise<boolean> {
     const [host, { actor, operation }] = [this.#host, this.#progress];
     const { write } = host.prepare(key, value, { operation, policy: "siblings" }, { at: this.#row?.at ?? 0 });
-    const send = (w: number) => host.send(key, { ...write, actor, w }, { timeoutMs: CHUNK_TIMEOUT_MS });
+    const send = (w: number) => host.send(key, { ...write, actor, w }, timed(host));
     const { report } = await this.#retrying(key, send, signal);
     return report.answered.length >= this.#device.contact.writersOf(key, undefined);
   }
 
   async #retrying<Result>(key: Key, request: (nodes: number) => Promise<Result>, signal?: AbortSignal) {
     const host = this.#host;
-    for (const startedAt = host.now(); ;) {
+    for (const startedAt = host.silence.now(); ;) {
       signal?.throwIfAborted();
       const nodes = host.writersNow(key, this.#hasFailed);
       if (nodes === undefined || this.#row === undefined || this.#ended.signal.aborted) throw PAUSED;
@@ -271,7 +271,8 @@ export class FileSending {
         const isThrottled = error instanceof OverloadedError;
         if (!isThrottled && !isAbsence(error)) throw error;
         this.#hasFailed ||= !isThrottled;
-        if (host.closed.aborted || host.now() - startedAt >= (isThrottled ? THROTTLED_MS : STALLED_MS)) throw PAUSED;
+        if (host.closed.aborted || host.silence.now() - startedAt >= (isThrottled ? THROTTLED_MS : STALLED_MS))
+          throw PAUSED;
         // A rejected chunk has used the link all the same, so a guest waits until its rate allows those in flight.
         const bytes = isThrottled ? (CHUNKS_IN_FLIGHT * this.file.size) / Math.max(1, this.file.count) : 0;
         await pause(host, Math.max(RETRY_MS, (1_000 * bytes) / host.bytesPerSecond()), host.closed);
@@ -280,10 +281,13 @@ export class FileSending {
   }
 }
 
+function timed(host: RequestHost): Timed {
+  return { endsAt: endOf(host, {}, CHUNK_TIMEOUT_MS) };
+}
+
 /** Gets `w` nodes to store a chunk that some node has, under its existing dot. Returns whether that is its quorum. */
 export async function replicate(host: RequestHost, device: Device, key: Key, w: number): Promise<boolean> {
-  const timed = { timeoutMs: CHUNK_TIMEOUT_MS };
-  const { set } = await host.read(key, { ...timed, r: w });
+  const { set } = await host.read(key, { ...timed(host), r: w });
   const stored = set.siblings.find(({ value }) => value !== null);
   if (stored === undefined)
     throw new StorageError(
@@ -292,6 +296,6 @@ export async function replicate(host: RequestHost, device: Device, key: Key, w: 
     );
   const { value, operation, at } = stored;
   const write = { value, operation, at, context: [], w, siblingsMax: 0 };
-  const { report } = await host.send(key, { ...write, policy: "siblings" }, timed);
+  const { report } = await host.send(key, { ...write, policy: "siblings" }, timed(host));
   return report.answered.length >= device.contact.writersOf(key, undefined);
 }

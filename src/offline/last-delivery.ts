@@ -4,10 +4,11 @@ import type { Store } from "../api.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
 import { pageClock } from "../browser/page-clock.ts";
 import { pause } from "../store/buckets/kept-requests.ts";
+import { extensionHost } from "../store/extension-host.ts";
 import { LINK, isLinkRow } from "./link-disk.ts";
 import { ROW, type Row } from "./outbox.ts";
 
-/** The time limits for reaching a member (REACH_MS) and for delivering the outbox (DELIVERY_MS). */
+/** The limits on silence for reaching a member (REACH_MS) and for delivering the outbox (DELIVERY_MS). */
 const REACH_MS = 5_000;
 const DELIVERY_MS = 10_000;
 const POLL_MS = 100;
@@ -33,9 +34,9 @@ export async function deliverOutbox(
     if (unsent.length === 0 || openLight === undefined) return unsent.length === 0;
     await disk.write(unsent, false);
     store = await openLight();
-    const startedAt = pageClock.now();
-    const hasTime = ({ status }: Store) =>
-      pageClock.now() - startedAt < (status.reachable > 0 ? DELIVERY_MS : REACH_MS);
+    const silence = extensionHost(store, "forgetCluster").silence();
+    const startedAt = silence.now();
+    const hasTime = ({ status }: Store) => silence.now() - startedAt < (status.reachable > 0 ? DELIVERY_MS : REACH_MS);
     while (hasTime(store) && (await hasUnsent())) await pause(pageClock, POLL_MS);
     return (await undelivered()).length === 0;
   } catch {

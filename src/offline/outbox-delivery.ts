@@ -10,9 +10,10 @@
  */
 
 import { AccessError, OverloadedError } from "../base/errors.ts";
-import { REQUEST_MS, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
+import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { BULK_ABOVE_BYTES } from "../core/protocol/link-progress.ts";
 import { EMPTY, descends } from "../core/replica/dvvset.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
@@ -24,10 +25,12 @@ const RETRY_MS_MAX: Millis = 30_000;
 /** Stop waiting for a stored write after a quorum has had no trace of it for this long: its node has not returned. */
 const TRACELESS_MS: Millis = 7 * 86_400_000;
 const KEY_CONCURRENCY = 32;
+/** No further key is started while this many bytes are in flight. On a slow link they would only wait in its queue. */
+const IN_FLIGHT_BYTES_MAX = 1_048_576;
 
 export interface DeliveryHost extends Pick<
   RequestHost,
-  "read" | "send" | "self" | "now" | "wall" | "after" | "closed" | "guest"
+  "read" | "send" | "self" | "now" | "wall" | "after" | "silence" | "closed" | "guest"
 > {
   inTurnOfTabs(work: () => Promise<void>): Promise<void>;
   undeliverable(key: Key, error: Error): void;
@@ -41,6 +44,8 @@ export class OutboxDelivery {
   readonly #refused = new WeakSet<Row>();
   /** The keys to check in the next pass. Entries that need more nodes are skipped until the status changes. */
   readonly #keys = new Set<Key>();
+  /** The operation ids of large entries whose first copy may still be queued on a link. */
+  readonly #inTransit = new Set<string>();
   #reachable = 0;
   #present = 0;
   #timer: { readonly at: Millis; readonly cancel: () => void } | undefined;
@@ -75,6 +80,16 @@ export class OutboxDelivery {
     return outbox.rowsOf(key).some((row) => !row.isStored && !outbox.holds.isInCall(row) && !this.#isSetAside(row));
   }
 
+  /** A call has given up on the entry. Its copy may still be on a slow link, so the next one waits for silence. */
+  onUnanswered(row: Row): void {
+    if (bytesOf(row) <= BULK_ABOVE_BYTES) return;
+    this.#inTransit.add(row.operation);
+    this.#host.silence.after(0, () => {
+      this.#inTransit.delete(row.operation);
+      this.#wake([row.key]);
+    });
+  }
+
   /** Makes one attempt to send an entry that is not otherwise sent from here. */
   send(row: Row): Promise<void> {
     return this.#send(row, this.#device.contact.count());
@@ -105,13 +120,9 @@ export class OutboxDelivery {
     const reachable = this.#reachable;
     const waitOf = (key: Key) => Math.min(...outbox.rowsOf(key).map((row) => this.#waitOf(row, reachable)));
     const due = [...this.#keys].filter((key) => waitOf(key) <= 0);
-    const work = async (): Promise<void> => {
-      for (let key = due.shift(); key !== undefined && !this.#host.closed.aborted; key = due.shift())
-        await this.#deliverKey(key, reachable);
-    };
     if (due.length > 0)
       await this.#host.inTurnOfTabs(async () => {
-        await Promise.all(Array.from({ length: KEY_CONCURRENCY }, work));
+        await this.#deliverKeys(due, reachable);
         // The next tab to take a turn must see which entries have been removed.
         await this.#device.flush();
       });
@@ -129,6 +140,7 @@ export class OutboxDelivery {
     const { outbox, contact } = this.#device;
     const guest = this.#host.guest()?.outbox;
     if (isUnsentFile(row) || (outbox.holds.isOwn(row) && outbox.holds.isInCall(row))) return Infinity;
+    if (this.#inTransit.has(row.operation)) return Infinity;
     if (guest?.hasEnded !== true) {
       if (this.#copiesPossible(reachable) < (row.isStored ? contact.writersOf(row.key, row.w) : 1)) return Infinity;
       if (needsRead(row) && !contact.reachesRing) return Infinity;
@@ -140,6 +152,23 @@ export class OutboxDelivery {
   #copiesPossible(reachable: number): number {
     const { contact } = this.#device;
     return contact.isLight && reachable > 0 ? Math.max(reachable, contact.presentHolders) : reachable;
+  }
+
+  async #deliverKeys(keys: readonly Key[], reachable: number): Promise<void> {
+    const inFlight = new Set<Promise<void>>();
+    let bytes = 0;
+    for (const key of keys) {
+      while (inFlight.size >= KEY_CONCURRENCY || bytes >= IN_FLIGHT_BYTES_MAX) await Promise.race(inFlight);
+      if (this.#host.closed.aborted) break;
+      const size = this.#device.outbox.rowsOf(key).reduce((most, row) => Math.max(most, bytesOf(row)), 0);
+      const delivery: Promise<void> = this.#deliverKey(key, reachable).then(() => {
+        inFlight.delete(delivery);
+        bytes -= size;
+      });
+      inFlight.add(delivery);
+      bytes += size;
+    }
+    await Promise.all(inFlight);
   }
 
   async #deliverKey(key: Key, reachable: number): Promise<void> {
@@ -194,7 +223,7 @@ export class OutboxDelivery {
     // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
     const write = { ...row.write!, operation, at, policy: "siblings" } as const;
     const send = (quorum: Pick<Row, "w" | "pw" | "dw">) =>
-      this.#host.send(key, { ...write, ...quorum }, { timeoutMs: REQUEST_MS });
+      this.#host.send(key, { ...write, ...quorum }, { endsAt: endOf(this.#host, {}) });
     const asked =
       this.#copiesPossible(reachable) < w
         ? undefined
@@ -228,4 +257,8 @@ export class OutboxDelivery {
     }
     if (outbox.rowsOf(key).includes(row)) outbox.remove(row);
   }
+}
+
+function bytesOf({ write }: Row): number {
+  return write?.value?.length ?? 0;
 }

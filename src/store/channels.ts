@@ -71,6 +71,7 @@ export class StoreChannels {
       now: () => host.parts().clock.now(),
       wall: host.wall,
       after: (ms, callback) => host.parts().clock.after(ms, callback),
+      silence: () => host.driver().silence,
       randomHex: (bytes) => toHex(host.parts().random(bytes)),
       guest: () => host.guest(),
       drafts: () => buckets().drafts,

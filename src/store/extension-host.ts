@@ -5,6 +5,7 @@
 
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { InvalidArgumentError, describeValue } from "../driver/invalid-argument.ts";
+import type { Timing } from "../driver/silence-clock.ts";
 import type { Drafts } from "../offline/drafts.ts";
 import type { FileDelivery } from "../offline/file-delivery.ts";
 import type { GuestHost } from "./access/guest-host.ts";
@@ -19,6 +20,8 @@ export interface ExtensionHost {
   now(): Millis;
   wall(): Millis;
   after(ms: Millis, callback: () => void): () => void;
+  /** Stands still while a slow link makes progress. Default timeouts are measured by it. */
+  silence(): Timing;
   randomHex(bytes: number): string;
   /** Undefined unless the store is a guest. */
   guest(): GuestHost | undefined;

@@ -83,14 +83,14 @@ export async function removeKeys(store: Store, keys: readonly string[]): Promise
 /** Bypasses the bucket, which would show the marker to this page's providers before a quorum has accepted it. */
 async function mark(store: Store, key: string): Promise<void> {
   const host = extensionHost(store, "deleteDocument");
-  const endsAt = host.now() + REQUEST_MS;
+  const endsAt = host.silence().now() + REQUEST_MS;
   for (;;)
     try {
       const { context } = await store.get(`$yjs/${key}`);
       return void (await store.put(`$yjs/${key}`, MARKER, { context }));
     } catch (error) {
       // Removing the pieces can use up a guest's rate limit.
-      if (!(error instanceof OverloadedError) || host.now() > endsAt) throw error;
+      if (!(error instanceof OverloadedError) || host.silence().now() > endsAt) throw error;
       await pause(host, OVERLOADED_PAUSE_MS, host.over);
     }
 }

@@ -43,7 +43,7 @@ interface Request {
   readonly person: Person;
   readonly epoch: Epoch;
   readonly asked: Asked;
-  readonly deadline: Millis;
+  deadline: Millis;
   readonly budget: Budget;
   /** The latest time at which it may start after waiting for its budget. */
   readonly startBy: Millis;
@@ -108,6 +108,13 @@ export class GuestRequests {
     this.#queued++;
     this.#queuedBytes += bytesOf(request);
     this.#startQueued();
+  }
+
+  /** A request of the guest waits for a slow link between members. The guest is told, and waits for all of its own. */
+  onProgress(from: NodeId): void {
+    const deadline = this.#env.now + this.#env.config.requestTimeoutMs;
+    for (const request of [...this.#running.values(), ...[...this.#queues.values()].flat()])
+      if (request.from === from && this.#env.now < request.deadline) request.deadline = deadline;
   }
 
   onTick(): void {

@@ -29,7 +29,7 @@ type Detector = Pick<FailureDetector, "heard" | "isLight" | "readsOf">;
 export class PeerProgress {
   readonly #env: Environment;
   readonly #detector: Detector;
-  readonly #requestsMoved: (peer: NodeId) => void;
+  readonly #requestsMoved: (isOwnLink: boolean) => void;
   readonly #peers = new Map<NodeId, Peer>();
   /** The latest progress with any member. */
   readonly #members: Times = never();
@@ -37,7 +37,7 @@ export class PeerProgress {
   readonly #told = new Map<NodeId, Millis>();
 
   /** `requestsMoved` is called after progress in the lanes that carry requests and their replies. */
-  constructor(env: Environment, detector: Detector, requestsMoved: (peer: NodeId) => void) {
+  constructor(env: Environment, detector: Detector, requestsMoved: (isOwnLink: boolean) => void) {
     this.#env = env;
     this.#detector = detector;
     this.#requestsMoved = requestsMoved;
@@ -63,11 +63,11 @@ export class PeerProgress {
   onLinkProgress(node: NodeId, { sending, receiving }: LinkProgress): void {
     if (this.#detector.readsOf(node) === undefined) return;
     this.#detector.heard(node);
-    this.#record(node, [...sending, ...receiving]);
+    this.#record(node, [...sending, ...receiving], true);
   }
 
   onStillWorking(node: NodeId): void {
-    this.#record(node, ["bulk"]);
+    this.#record(node, ["bulk"], false);
   }
 
   /** See `Environment.keepWaiting`. */
@@ -79,7 +79,7 @@ export class PeerProgress {
     this.#env.send(requester, { kind: "still-working" }, "foreground");
   }
 
-  #record(node: NodeId, lanes: readonly Traffic[]): void {
+  #record(node: NodeId, lanes: readonly Traffic[], isOwnLink: boolean): void {
     const { now } = this.#env;
     for (const [other, { foreground, bulk, background }] of this.#peers)
       if (now - Math.max(foreground, bulk, background) > FORGOTTEN_MS) this.#peers.delete(other);
@@ -92,8 +92,24 @@ export class PeerProgress {
       peer[lane] = now;
       if (isMember) this.#members[lane] = now;
     }
-    if (isMember && lanes.some((lane) => lane !== "background")) this.#requestsMoved(node);
+    if (isMember && lanes.some((lane) => lane !== "background")) this.#requestsMoved(isOwnLink);
   }
+}
+
+/** Whether requests to the peer, or its replies, have made progress at or after `since`. */
+export function hasMoved(env: Environment, node: NodeId, since: Millis): boolean {
+  return env.progressAt(node, "foreground", "bulk") >= since;
+}
+
+/** How long a request that has made progress may be silent before another node is asked. Packet loss causes pauses. */
+export function pauseMsMax({ config }: Environment): Millis {
+  return config.requestTimeoutMs / 2;
+}
+
+/** Whether a request that was sent at `sentAt`, or its reply, may still be on its way over a slow link. */
+export function isInTransit(env: Environment, node: NodeId, sentAt: Millis): boolean {
+  const at = env.progressAt(node, "foreground", "bulk");
+  return at >= sentAt && env.now - at < pauseMsMax(env);
 }
 
 function never(): Times {

@@ -8,7 +8,8 @@
  *            The peer does not count as down, and no data moves
  *   prompt   at most OVERDUE_PROMPT of the last OUTCOMES were overdue, or the peer got no request for FORGIVEN_MS
  *
- * A request is overdue after `slowReplyMs`, or later if most peers are late; see `overdueMs`.
+ * A request is overdue after `slowReplyMs`, or later if most peers are late; see `overdueMs`. A request that
+ * shares a slow link with a backlog says nothing about the peer, and is not counted.
  *
  * Limits: OUTSTANDING_MAX tracked requests per peer; one entry per peer that was sent a request.
  */
@@ -16,6 +17,7 @@
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
+import { hasMoved } from "./peer-progress.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 
 export const OUTCOMES = 8;
@@ -138,6 +140,7 @@ export class SlowPeers {
     const asked = peer.outstanding.get(message.request);
     if (asked === undefined) return;
     peer.outstanding.delete(message.request);
+    if (hasMoved(this.#env, from, asked.askedAt)) return;
     if (config.hedges) peer.reply = { at: now, tookMs: (now - asked.askedAt) / asked.share };
     if (asked.isOverdue) return;
     peer.answeredAt = now;
@@ -157,7 +160,8 @@ export class SlowPeers {
     for (const peer of this.#peers.values())
       for (const [request, asked] of peer.outstanding) {
         const { askedAt, share } = asked;
-        if (asked.until <= now && !asked.isOverdue) {
+        if (hasMoved(this.#env, peer.node, askedAt)) asked.until = now;
+        else if (asked.until <= now && !asked.isOverdue) {
           asked.until = askedAt + overdueMs * share;
           if (asked.until <= now) {
             asked.isOverdue = true;

@@ -33,6 +33,8 @@ export type NodeEvent = {
         readonly r: number | undefined;
         readonly pr?: number | undefined;
         readonly timeoutMs: Millis | undefined;
+        /** The total time to which a slow link's progress may extend `timeoutMs`. Default: `timeoutMs`, if given. */
+        readonly limitMs?: Millis | undefined;
       }
     /** `prefer` is the node that answered the preceding read first. It coordinates if it can (paper, section 5). */
     | {
@@ -42,6 +44,7 @@ export type NodeEvent = {
         readonly write: ClientWrite;
         readonly prefer: NodeId | undefined;
         readonly timeoutMs: Millis | undefined;
+        readonly limitMs?: Millis | undefined;
       }
     /** Requests the sizes of these partitions (ascending), to preview a membership change. */
     | {

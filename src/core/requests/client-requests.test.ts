@@ -56,6 +56,7 @@ function setUp({ isLight = false, requestsMax = 10 } = {}) {
       forward: (request, _, plan, timeoutMs) => told.forwarded.push({ request, plan, timeoutMs }),
       drop: (request) => told.dropped.push(request),
       answerPeer: (to, message, asked) => told.answers.push({ to, message, asked }),
+      keepWaiting: () => undefined,
       taken: () => undefined,
       served: (tookMs) => told.served.push(tookMs),
     },

@@ -12,13 +12,18 @@
 import { type ForwardedRequest, HOPS_MAX, type ForwardingPlan } from "./forwarded-request.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { Backlog } from "../load/backlog.ts";
+import { BACKLOG_MS_MAX } from "../load/peer-progress.ts";
 import { RequestQueue } from "../load/request-queue.ts";
 import { OperationDots } from "../replica/operation-dots.ts";
+import { recordBytes } from "../replica/record-size.ts";
 import type { ClientResult, ClientWrite, CoordinateGet, CoordinatePut, CoordinateReply } from "../protocol/message.ts";
 import { underPolicy } from "./request-quorum.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { StatisticsRecorder } from "../statistics/statistics-recorder.ts";
 import { WriteClock } from "../replica/write-clock.ts";
+
+/** A reply above this size is announced, because its requester could hedge before the link first reports progress. */
+const ANNOUNCED_ABOVE_BYTES = 65_536;
 
 export interface ClientRequestsActions {
   /** Whether this node can accept requests for the key. */
@@ -30,6 +35,8 @@ export interface ClientRequestsActions {
   /** The client has stopped waiting for a forwarded request. */
   drop(request: RequestId): void;
   answerPeer(to: NodeId, message: CoordinateReply, asked: Epoch): void;
+  /** A peer's request is waiting for a slow link that is making progress. */
+  keepWaiting(peer: NodeId): void;
   /** A request was accepted, so background work must yield. */
   taken(): void;
   /** Reports the latency of a successful request. Failures reflect unresponsive peers, not local load. */
@@ -40,7 +47,9 @@ type Caller = {
   what: ForwardedRequest;
   readonly request: RequestId;
   readonly startedAt: Millis;
-  readonly timeoutMs: Millis;
+  /** Counted from `startedAt`. Progress on a slow link raises it, up to `limitMs`. */
+  timeoutMs: Millis;
+  readonly limitMs: Millis;
   /** Undefined while the request is queued. */
   begunAt: Millis | undefined;
 } & (
@@ -90,8 +99,10 @@ export class ClientRequests {
     request: RequestId,
     what: ForwardedRequest,
     prefer: NodeId | undefined,
-    timeoutMs = this.#env.config.requestTimeoutMs,
+    givenMs?: Millis,
+    limitMs = givenMs ?? BACKLOG_MS_MAX,
   ): void {
+    const timeoutMs = givenMs ?? this.#env.config.requestTimeoutMs;
     const refusal = this.#isFull(this.#lanes[what.kind], timeoutMs)
       ? "overloaded"
       : this.#node.isReady(what.key)
@@ -112,6 +123,7 @@ export class ClientRequests {
       what: timed,
       startedAt,
       timeoutMs,
+      limitMs: Math.min(limitMs, BACKLOG_MS_MAX),
       begunAt: undefined,
       prefer,
       retried: false,
@@ -127,6 +139,7 @@ export class ClientRequests {
       what: requestIn(message),
       startedAt: this.#env.now,
       timeoutMs: Math.min(message.ttlMs, this.#env.config.requestTimeoutMs),
+      limitMs: BACKLOG_MS_MAX,
       begunAt: undefined,
       from,
       epoch: this.#env.epochOf(from),
@@ -134,6 +147,17 @@ export class ClientRequests {
     };
     if (this.#isFull(this.#laneOf(caller), caller.timeoutMs)) this.#answerPeer(caller, failure("overloaded"));
     else this.#accept(caller);
+  }
+
+  /** The request has made progress on a slow link. Returns its new deadline; undefined if nobody waits for it. */
+  onProgress(request: RequestId): Millis | undefined {
+    const caller = this.#callers.get(request);
+    if (caller === undefined) return undefined;
+    const { now, config } = this.#env;
+    const renewedMs = Math.min(caller.limitMs, now - caller.startedAt + config.requestTimeoutMs);
+    caller.timeoutMs = Math.max(caller.timeoutMs, renewedMs);
+    if (caller.kind === "peer") this.#node.keepWaiting(caller.from);
+    return caller.startedAt + caller.timeoutMs;
   }
 
   onQueueTimer(): void {
@@ -176,6 +200,7 @@ export class ClientRequests {
   }
 
   #answerPeer({ from, request, epoch }: Caller & { kind: "peer" }, result: ClientResult): void {
+    if (result.outcome === "got" && recordBytes(result.set) > ANNOUNCED_ABOVE_BYTES) this.#env.keepWaiting(from);
     this.#node.answerPeer(
       from,
       { kind: "coordinate-reply", request, ring: this.#env.ring?.digest ?? 0, result },

@@ -8,7 +8,7 @@
  *   waiting    Light clients only: no member accepts the request, so all are tried again later.
  *   answered   The first answer is used.
  *
- * Limits: `requestsMax` requests, each with a timeout.
+ * Limits: `requestsMax` requests, each with a timeout that progress on a slow link renews.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -19,6 +19,7 @@ import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { BusyNodes } from "../load/busy-nodes.ts";
 import { BACKLOG_MIN } from "../load/backlog.ts";
+import { hasMoved, isInTransit, pauseMsMax } from "../load/peer-progress.ts";
 import { memberOf } from "../membership/membership.ts";
 import type { ClientResult } from "../protocol/message.ts";
 import { putQuorum, unansweredReport } from "./request-quorum.ts";
@@ -38,7 +39,7 @@ export interface ForwardingActions {
 interface Forwarded {
   readonly request: RequestId;
   readonly what: ForwardedRequest;
-  readonly deadline: Millis;
+  deadline: Millis;
   readonly tried: Set<NodeId>;
   readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis }>;
   /** The time at which the next coordinator is tried, regardless of the hedging budget. */
@@ -51,7 +52,7 @@ interface Forwarded {
   refusal: ClientResult | undefined;
 }
 
-type Clients = Pick<ClientRequests, "onAnswer">;
+type Clients = Pick<ClientRequests, "onAnswer" | "onProgress">;
 
 export class Forwarding {
   readonly #env: Environment;
@@ -116,7 +117,8 @@ export class Forwarding {
     const asked = forwarded?.sent.get(sent);
     if (forwarded === undefined || asked?.node !== from) return;
     if (result.outcome !== "failed") this.#busy.onAnswer(from, asked.at, this.#env.now);
-    if (result.outcome === "got") this.#hedging.record("coordinate-get", this.#env.now - asked.at);
+    if (result.outcome === "got" && !hasMoved(this.#env, from, asked.at))
+      this.#hedging.record("coordinate-get", this.#env.now - asked.at);
     forwarded.sent.delete(sent);
     this.#bySent.delete(sent);
     const retry =
@@ -183,12 +185,15 @@ export class Forwarding {
     );
   }
 
-  /** A request whose coordinator is making progress gets its time again. */
+  /** A request whose coordinator is making progress gets its time again. A second copy would share the same line. */
   onProgress(): void {
-    const { now } = this.#env;
-    for (const forwarded of this.#requests.values())
-      if ([...forwarded.sent.values()].some(({ node }) => this.#env.progressAt(node, "foreground", "bulk") === now))
-        this.#env.timers.set(`forward-slow:${forwarded.request}`, now + this.#env.config.requestTimeoutMs / 2);
+    const { now, timers } = this.#env;
+    for (const forwarded of this.#requests.values()) {
+      if (![...forwarded.sent.values()].some(({ node }) => hasMoved(this.#env, node, now))) continue;
+      forwarded.deadline = this.#clients.onProgress(forwarded.request) ?? forwarded.deadline;
+      timers.set(`forward-timeout:${forwarded.request}`, forwarded.deadline);
+      timers.set(`forward-slow:${forwarded.request}`, now + pauseMsMax(this.#env));
+    }
   }
 
   /** The client has stopped waiting. */
@@ -292,7 +297,7 @@ export class Forwarding {
     forwarded.slowAt = now + slowMs;
     // A put is not hedged: two coordinators would write everything twice.
     const delayMs =
-      what.kind === "put" || forwarded.hedged
+      what.kind === "put" || forwarded.hedged || isInTransit(this.#env, node, -Infinity)
         ? slowMs
         : this.#hedging.delayMs("coordinate-get", HEDGE_AFTER_MS_MIN, slowMs, slowMs);
     this.#env.timers.set(`forward-slow:${forwarded.request}`, now + delayMs);

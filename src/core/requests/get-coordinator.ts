@@ -6,13 +6,16 @@
  *   answered    R replies have arrived. The client has all concurrent versions and their context.
  *   repairing   All nodes have replied, or `readRepairMs` has passed. Stale members get the merged record.
  *
- * Limits: `requestsMax` gets, each with a timeout.
+ * Limits: `requestsMax` gets, each with a timeout that progress on a slow link renews.
  */
 
 import { assert } from "../../base/assert.ts";
 import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
 import { mayBeForked, mergeCopies } from "../replica/forks.ts";
 import type { ClientRequests } from "./client-requests.ts";
+import { hasMoved, isInTransit, pauseMsMax } from "../load/peer-progress.ts";
+import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
+import { recordBytes } from "../replica/record-size.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ReplicaGetReply, RequestFailure, RequestReport } from "../protocol/message.ts";
@@ -33,7 +36,7 @@ interface Get {
   readonly request: RequestId;
   readonly key: Key;
   readonly startedAt: Millis;
-  readonly deadline: Millis;
+  deadline: Millis;
   timer: Timer | undefined;
   /** This node's version when the get started. A "same" reply refers to it, even if the key has changed since. */
   had: KnownVersion | undefined;
@@ -80,7 +83,7 @@ export class GetCoordinator {
   readonly #hedging: Hedging;
   readonly #replica: Pick<Replica, "merge" | "peek">;
   readonly #server: Pick<ReplicaServer, "readOwn">;
-  readonly #clients: Pick<ClientRequests, "onAnswer">;
+  readonly #clients: Pick<ClientRequests, "onAnswer" | "onProgress">;
   readonly #served: (key: Key) => void;
   readonly #gets = new Map<RequestId, Get>();
   readonly #bySent = new Map<RequestId, Get>();
@@ -91,7 +94,7 @@ export class GetCoordinator {
     hedging: Hedging,
     replica: Pick<Replica, "merge" | "peek">,
     server: Pick<ReplicaServer, "readOwn">,
-    clients: Pick<ClientRequests, "onAnswer">,
+    clients: Pick<ClientRequests, "onAnswer" | "onProgress">,
     served: (key: Key) => void,
   ) {
     this.#env = env;
@@ -197,7 +200,7 @@ export class GetCoordinator {
       if (!get.held.some(([, each]) => each.request === request)) get.held.push([from, reply]);
       return;
     }
-    this.#hedging.record("replica-get", this.#env.now - sent.at);
+    if (!hasMoved(this.#env, from, sent.at)) this.#hedging.record("replica-get", this.#env.now - sent.at);
     get.sent.delete(request);
     this.#bySent.delete(request);
     // The replica may name quorum members that this node does not know.
@@ -272,6 +275,20 @@ export class GetCoordinator {
     }
   }
 
+  /** Renews the timeouts of the gets whose replies are on their way over a slow link. */
+  onProgress(): void {
+    const { now } = this.#env;
+    for (const get of this.#gets.values()) {
+      if (get.answered || ![...get.sent.values()].some(({ node }) => hasMoved(this.#env, node, now))) continue;
+      get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;
+      if (get.timer?.name === "get-timeout") this.#wake(get, "get-timeout", get.deadline);
+    }
+  }
+
+  #isInTransit({ sent }: Get, node: NodeId): boolean {
+    return [...sent.values()].some((each) => each.node === node && isInTransit(this.#env, node, each.at));
+  }
+
   onSlow(request: RequestId): void {
     const get = this.#gets.get(request);
     if (get !== undefined) this.#release(get, EMPTY);
@@ -288,8 +305,14 @@ export class GetCoordinator {
     this.#wake(get, "get-timeout", get.deadline);
     get.moved = false;
     if (get.askedAgain) this.#askAgain(get);
-    for (const node of get.tally.in("waiting"))
-      if (get.counted.has(node) && get.tally.outcome() !== "met") this.#askFallback(get, this.#env.listOf(get.key));
+    const waiting = get.tally.in("waiting");
+    const arriving = waiting.filter((node) => this.#isInTransit(get, node)).length;
+    // The replies that are arriving complete the quorum. A fallback would answer sooner, but without the record.
+    if (arriving > 0 && get.tally.count("answered") + arriving >= get.tally.needed)
+      this.#wake(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs);
+    else
+      for (const node of waiting)
+        if (get.counted.has(node) && get.tally.outcome() !== "met") this.#askFallback(get, this.#env.listOf(get.key));
     this.#evaluate(get);
   }
 
@@ -457,6 +480,9 @@ export class GetCoordinator {
   #repair(get: Get): void {
     for (const [node, set] of get.replies) {
       if (!get.counted.has(node) || equal(set, get.merged)) continue;
+      // The backlog may be this very record, from its put or an earlier repair. If not, anti-entropy delivers it.
+      const isBacklogged = this.#env.now - this.#env.progressAt(node) < pauseMsMax(this.#env);
+      if (isBacklogged && recordBytes(get.merged) > BULK_ABOVE_BYTES) continue;
       this.#env.note({ what: "read-repair", key: get.key, to: node });
       if (node === this.#env.self) this.#replica.merge(get.key, get.merged, "repair", { kind: "nobody" });
       else if (this.#env.ring !== undefined) {

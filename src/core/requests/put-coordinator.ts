@@ -7,7 +7,7 @@
  *               are merely busy.
  *   done        All nodes have replied, or the put has timed out.
  *
- * Limits: `requestsMax` puts, each with a timeout.
+ * Limits: `requestsMax` puts, each with a timeout that progress on a slow link renews.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
@@ -15,6 +15,9 @@ import { crc32 } from "../../base/crc32.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
 import { BusyNodes, isOverload, isQueue } from "../load/busy-nodes.ts";
+import { BACKLOG_MS_MAX, hasMoved, isInTransit } from "../load/peer-progress.ts";
+import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.ts";
+import { recordBytes } from "../replica/record-size.ts";
 import type { Hedging } from "./hedging.ts";
 import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport, NoRoom } from "../protocol/message.ts";
@@ -30,7 +33,7 @@ interface Put {
   readonly key: Key;
   readonly write: ClientWrite;
   readonly startedAt: Millis;
-  readonly deadline: Millis;
+  deadline: Millis;
   timer: Timer | undefined;
   /** For W. An owner and its fallback count as one copy, because the hint is dropped once it is delivered. */
   readonly tally: Tally;
@@ -85,7 +88,7 @@ export class PutCoordinator {
   readonly #env: Environment;
   readonly #hedging: Hedging;
   readonly #replica: Pick<Replica, "mint" | "keepHint" | "flushSoon">;
-  readonly #clients: Pick<ClientRequests, "onAnswer">;
+  readonly #clients: Pick<ClientRequests, "onAnswer" | "onProgress">;
   readonly #served: (key: Key) => void;
   readonly #puts = new Map<RequestId, Put>();
   /** The put that each request to a replica belongs to. */
@@ -97,7 +100,7 @@ export class PutCoordinator {
     env: Environment,
     hedging: Hedging,
     replica: Pick<Replica, "mint" | "keepHint" | "flushSoon">,
-    clients: Pick<ClientRequests, "onAnswer">,
+    clients: Pick<ClientRequests, "onAnswer" | "onProgress">,
     served: (key: Key) => void,
   ) {
     this.#env = env;
@@ -254,7 +257,7 @@ export class PutCoordinator {
     const put = this.#bySent.get(request);
     const sent = put?.sent.get(request);
     if (put === undefined || sent?.node !== from) return;
-    this.#hedging.record("replica-put", this.#env.now - sent.at);
+    if (!hasMoved(this.#env, from, sent.at)) this.#hedging.record("replica-put", this.#env.now - sent.at);
     if (outcome === "refused" && owner) put.refusedBy.push({ node: from, why: noRoom });
     // The replica may name quorum members that this node does not know. They need a copy before the client is
     // answered.
@@ -295,6 +298,28 @@ export class PutCoordinator {
     }
   }
 
+  /** Renews the timeouts of the puts whose record is on its way over a slow link. */
+  onProgress(): void {
+    const { now } = this.#env;
+    for (const put of this.#puts.values()) {
+      if (![...put.sent.values()].some(({ node }) => hasMoved(this.#env, node, now))) continue;
+      put.deadline = (put.answered ? undefined : this.#clients.onProgress(put.request)) ?? this.#renewed(put);
+      if (put.timer?.name === "put-timeout") this.#wake(put, put.deadline);
+    }
+  }
+
+  /** The deadline of a put that no client waits for. Ending it would leave a hint, and send the record twice. */
+  #renewed({ deadline, startedAt }: Put): Millis {
+    return Math.max(deadline, Math.min(this.#env.now + this.#env.config.requestTimeoutMs, startedAt + BACKLOG_MS_MAX));
+  }
+
+  /** Whether the record may still be on its way to a node that stores the copy of `owner`, or of any owner. */
+  #isInTransit({ sent }: Put, owner?: NodeId): boolean {
+    for (const each of sent.values())
+      if ((owner ?? each.owner) === each.owner && isInTransit(this.#env, each.node, each.at)) return true;
+    return false;
+  }
+
   onSlow(request: RequestId): void {
     const put = this.#puts.get(request);
     if (put === undefined) return;
@@ -307,6 +332,7 @@ export class PutCoordinator {
     const isUsual = now < put.startedAt + this.#env.overdueMs();
     for (const owner of put.tally.in("waiting"))
       if (isUsual || isBurst || this.#waitsFor(owner, isUrgent)) againAt = now + config.slowReplyMs;
+      else if (this.#isInTransit(put, owner)) againAt = now + config.slowReplyMs;
       else this.#askFallback(put, owner);
     // The member that was to flush its copy is late, so this node flushes its own copy instead.
     if (put.tally.was(put.strictFor) === "waiting") this.#replica.flushSoon();
@@ -317,8 +343,18 @@ export class PutCoordinator {
   onTimeout(request: RequestId): void {
     const put = this.#puts.get(request);
     if (put === undefined) return;
-    if (!put.answered) this.#fail(put, { code: "quorum" });
+    if (!put.answered && this.#isInTransit(put)) this.#outlastClient(put);
+    else if (!put.answered) this.#fail(put, { code: "quorum" });
     else this.#end(put);
+  }
+
+  /** The client's own time limit has passed, but the record is still being sent. */
+  #outlastClient(put: Put): void {
+    const report = { ...this.#report(put), ...this.#shortfall(put) };
+    put.answered = true;
+    put.deadline = this.#renewed(put);
+    this.#wake(put, put.deadline);
+    this.#clients.onAnswer(put.request, { outcome: "failed", failure: { code: "quorum" }, report });
   }
 
   /** Sets the put's only timer: a check for slow owners at `at`, or the timeout if that comes first. */
@@ -348,6 +384,7 @@ export class PutCoordinator {
       if (this.#send(put, node, node, undefined)) {
         this.#asked(put, node);
         if (list.owners.includes(node)) put.owners.ask(node);
+        if (isInTransit(this.#env, node, -Infinity)) continue;
         if (this.#env.slow(node) && !this.#waitsFor(node, !this.#hasPromptQuorum(put))) {
           // Members that are down get their fallbacks first. There may be too few, and a slow member can still reply.
           for (const other of put.counted) if (!this.#env.reachable(other)) this.#askFallback(put, other);
@@ -362,7 +399,9 @@ export class PutCoordinator {
     // still, so the wait grows with the reply times.
     const { slowReplyMs } = this.#env.config;
     const delayMs = this.#hedging.delayMs("replica-put", slowReplyMs, 2 * slowReplyMs, slowReplyMs);
-    this.#wake(put, this.#env.now + delayMs);
+    // A link needs some time to report that a large record is on its way.
+    const reportMs = recordBytes(put.set!) > BULK_ABOVE_BYTES ? 2 * PROGRESS_EVERY_MS : 0;
+    this.#wake(put, this.#env.now + delayMs + reportMs);
     this.#evaluate(put);
   }
 

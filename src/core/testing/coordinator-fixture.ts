@@ -141,7 +141,10 @@ export class CoordinatorFixture {
       flushSoon: () => this.flushes++,
       peek: () => this.inMemory,
     };
-    const clients = { onAnswer: (_request: RequestId, result: ClientResult) => this.answers.push(result) };
+    const clients = {
+      onAnswer: (_request: RequestId, result: ClientResult) => this.answers.push(result),
+      onProgress: () => undefined,
+    };
     const server = { readOwn: () => this.#ownReads++ };
     const served = (): void => undefined;
     this.puts = new PutCoordinator(this.env, this.hedging, replica, clients, served);

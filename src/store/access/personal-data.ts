@@ -86,21 +86,23 @@ export class PersonalData {
   }
 
   async signOut(given: unknown): Promise<void> {
-    const { discardUnsent = false, timeoutMs = DRAIN_MS } = parseOptions("signOut", given, OPTIONS, NOTHING, "refused");
+    const { discardUnsent = false, timeoutMs } = parseOptions("signOut", given, OPTIONS, NOTHING, "refused");
     const { clock, light } = this.#host.parts();
     if (light !== true)
       throw new InvalidClusterOptionsError(
         `A member cannot sign out, because its replica of the data would stay in this browser. ${NOTHING} ` +
           "Close the store and call `forgetCluster`.",
       );
-    const endsAt = clock.now() + timeoutMs;
+    // By default, the wait lasts as long as a slow link makes progress.
+    const timing = timeoutMs === undefined ? this.#host.driver().silence : clock;
+    const endsAt = timing.now() + (timeoutMs ?? DRAIN_MS);
     while (this.#leaving === undefined) {
       this.#host.assertOpen();
       const { unsent, refused } = discardUnsent ? { unsent: 0, refused: 0 } : await this.#backlog();
       if (this.#leaving !== undefined) break;
       this.#host.assertOpen();
       if (unsent + refused === 0) break;
-      if (refused > 0 || this.#device.contact.isCutOff || clock.now() >= endsAt)
+      if (refused > 0 || this.#device.contact.isCutOff || timing.now() >= endsAt)
         throw new UnsentWritesError(unsent, refused);
       await pause(clock, POLL_MS);
     }

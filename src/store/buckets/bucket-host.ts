@@ -5,7 +5,7 @@ import { toHex } from "../../base/bytes.ts";
 import { bucketSpelled } from "../../core/membership/buckets.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { onDemand } from "../../driver/on-demand.ts";
-import { timeLeft, within } from "../../driver/time-limit.ts";
+import { type Deadline, wholeMs, within } from "../../driver/time-limit.ts";
 import { ClusterContact } from "../../offline/cluster-contact.ts";
 import { DeviceRequests } from "../../offline/device-requests.ts";
 import { Device } from "../../offline/device.ts";
@@ -52,13 +52,13 @@ export interface BucketHost extends RequestHost, MergeRules {
    * Runs `work` after all of this store's earlier work on the key has finished, successfully or not. If that has not
    * happened by `endsAt`, rejects with a `TimedOutError` and never runs `work`.
    */
-  inTurn<Result>(key: Key, endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
+  inTurn<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Takes the next place in the key's queue, for work that starts later. */
   reserveTurn(key: Key): Turn;
   /** Whether `inTurn` has running or queued work for the key. */
   hasTurns(key: Key): boolean;
   /** Runs `work` under a per-key lock shared by this browser's tabs, or without the lock after half the time left. */
-  inTurnOfTabs<Result>(key: Key, endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
+  inTurnOfTabs<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Throws unless the store is open. */
   assertOpen(): void;
 }
@@ -69,7 +69,7 @@ export function bucketHost(
   {
     undeliverable,
     ...calls
-  }: Omit<RequestHost, "self" | "now" | "wall" | "after" | "closed" | "guest" | "ids"> &
+  }: Omit<RequestHost, "self" | "now" | "wall" | "after" | "silence" | "closed" | "guest" | "ids"> &
     Pick<DeliveryHost, "undeliverable">,
   closed: AbortSignal,
 ): BucketHost {
@@ -99,6 +99,7 @@ export function bucketHost(
     now: () => parts().clock.now(),
     wall,
     after: (ms, callback) => parts().clock.after(ms, callback),
+    silence: { now: () => driver().silence.now(), after: (ms, callback) => driver().silence.after(ms, callback) },
     closed,
   };
   const expired = new ExpiredKeys(requests);
@@ -179,7 +180,7 @@ export function bucketHost(
     },
     hasTurns: (key) => turns.has(key),
     inTurnOfTabs: (key, endsAt, work) =>
-      inTurnOfTabs(`update/${key}`, work, endsAt === undefined ? undefined : timeLeft(requests, endsAt) / 2),
+      inTurnOfTabs(`update/${key}`, work, endsAt === undefined ? undefined : wholeMs(endsAt.leftMs) / 2),
     policyOf: (bucket) => bucketSpelled(driver().view?.buckets ?? [], bucket)?.properties.policy,
     mergeNamed(merge) {
       const { merges = {} } = parts();

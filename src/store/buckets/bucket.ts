@@ -104,7 +104,7 @@ export function makeBucket<Value>(
   });
 
   /** Options for a read that may fail without failing the call. Leaves half of the time for the remaining steps. */
-  const halved = (asked: ReadOptions): ReadOptions => ({ ...asked, endsAt: (host.now() + timed(asked).endsAt!) / 2 });
+  const halved = (asked: ReadOptions): ReadOptions => ({ ...asked, endsAt: timed(asked).endsAt!.part((ms) => ms / 2) });
 
   /** An internal read. The caller does not see the result, so its versions are not marked as seen. */
   const look = async (address: Key, asked: Read, needsValue = true): Promise<Looked> => {

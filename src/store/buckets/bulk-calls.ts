@@ -116,12 +116,12 @@ export function bulkCalls<Value>(
         const [item, endsAt] = [queue.pop()!, endOf(host, asked)];
         for (;;) {
           signal?.throwIfAborted();
-          if (host.now() >= endsAt) throw new TimedOutError("earlier keys");
+          if (endsAt.leftMs <= 0) throw new TimedOutError("earlier keys");
           try {
             await request(item, { ...asked, signal: own });
             break;
           } catch (error) {
-            if (!(error instanceof OverloadedError) || host.now() + OVERLOADED_PAUSE_MS >= endsAt) throw error;
+            if (!(error instanceof OverloadedError) || OVERLOADED_PAUSE_MS >= endsAt.leftMs) throw error;
             await pause(host, OVERLOADED_PAUSE_MS, own);
           }
         }

@@ -17,7 +17,7 @@ function getAfter(errors: Error[]) {
     },
     closed: new AbortController().signal,
   };
-  return keptGet(host, "key" as Key, { timeoutMs: 2_000 });
+  return keptGet({ ...host, silence: host }, "key" as Key, { timeoutMs: 2_000 });
 }
 
 const overloads = (length: number) => Array.from({ length }, () => new OverloadedError());

@@ -8,13 +8,14 @@
 
 import { NotReadyError, OverloadedError, QuorumError, TooManySiblingsError } from "../../base/errors.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import { PROGRESS_EVERY_MS } from "../../core/protocol/link-progress.ts";
 import type { ClientWrite } from "../../core/protocol/message.ts";
-import { timeLeft } from "../../driver/time-limit.ts";
+import { type Clocks, Deadline, wholeMs } from "../../driver/time-limit.ts";
 import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "./request-host.ts";
 
 export type { RequestHost };
 
-/** How long to wait for the quorum before accepting fewer nodes. */
+/** How much silence to bear while waiting for the quorum, before accepting fewer nodes. */
 const QUORUM_MS: Millis = 2_000;
 /** The default timeout of a call. A new node needs several seconds to join its cluster. */
 export const REQUEST_MS: Millis = 15_000;
@@ -24,9 +25,9 @@ const OVERLOADED_PAUSE_MS: Millis = 250;
 /** `reached` is false if fewer nodes replied than the quorum requires. */
 export type Kept<Result> = Result & { readonly reached: boolean; readonly local?: true };
 
-/** The deadline of a call with these options. */
-export function endOf(host: Pick<RequestHost, "now">, options: SendOptions, defaultMs = REQUEST_MS): Millis {
-  return options.endsAt ?? host.now() + (options.timeoutMs ?? defaultMs);
+/** The deadline of a call with these options. A caller's `timeoutMs` is real time; the default counts only silence. */
+export function endOf(host: Clocks, { endsAt, timeoutMs }: SendOptions, defaultMs = REQUEST_MS): Deadline {
+  return endsAt ?? new Deadline(host, timeoutMs ?? Infinity, timeoutMs === undefined ? defaultMs : Infinity);
 }
 
 /** Whether a request failed only because nodes are unavailable. A full disk does not count: callers must see it. */
@@ -48,7 +49,7 @@ export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: Abo
   });
 }
 
-type Host = Pick<RequestHost, "now" | "after" | "closed">;
+type Host = Pick<RequestHost, "now" | "after" | "silence" | "closed">;
 
 /**
  * `hasFallback` means that the device's cache or outbox can serve the request. The request then gives up on
@@ -92,23 +93,24 @@ async function kept<Result>(
   host: Host,
   options: SendOptions,
   hasFallback: boolean,
-  attempt: (endsAt: Millis, missed: QuorumError | undefined) => Promise<Result>,
+  attempt: (endsAt: Deadline, missed: QuorumError | undefined) => Promise<Result>,
 ): Promise<Kept<Result>> {
   const deadline = endOf(host, options);
-  const readyBy = hasFallback ? Math.min(deadline, host.now() + QUORUM_MS) : deadline;
+  const readyBy = hasFallback ? deadline.orSilence(QUORUM_MS) : deadline;
   let missed: QuorumError | undefined;
   for (;;) {
-    const leftMs = timeLeft(host, deadline);
+    const leftMs = wholeMs(deadline.leftMs);
     const attemptMs = Math.min(missed === undefined ? leftMs / 2 : leftMs, missed && !hasFallback ? leftMs : QUORUM_MS);
     try {
-      return { ...(await attempt(host.now() + attemptMs, missed)), reached: missed === undefined };
+      return { ...(await attempt(deadline.orSilence(attemptMs), missed)), reached: missed === undefined };
     } catch (error) {
+      // A slow link has used up the caller's time. Another attempt would only queue a second copy behind the first.
+      if (error instanceof QuorumError && deadline.limitMs < 1 && attemptMs > PROGRESS_EVERY_MS) throw error;
       if (error instanceof QuorumError && missed === undefined) missed = error;
-      else if (error instanceof NotReadyError && !host.closed.aborted && host.now() + NOT_READY_PAUSE_MS < readyBy)
+      else if (error instanceof NotReadyError && !host.closed.aborted && NOT_READY_PAUSE_MS < readyBy.leftMs)
         await pause(host, NOT_READY_PAUSE_MS);
       else if (!(error instanceof OverloadedError)) throw error;
-      else if (!host.closed.aborted && host.now() + OVERLOADED_PAUSE_MS < deadline)
-        await pause(host, OVERLOADED_PAUSE_MS);
+      else if (!host.closed.aborted && OVERLOADED_PAUSE_MS < deadline.leftMs) await pause(host, OVERLOADED_PAUSE_MS);
       // An OverloadedError promises that nothing was started, which is untrue after a first attempt.
       else throw missed ?? error;
     }

@@ -19,8 +19,9 @@ import type { ClientWrite, RequestReport } from "../../core/protocol/message.ts"
 import { deadlineOf, withoutDeadline } from "../../core/replica/deadline.ts";
 import type { Clock, DvvSet, Sibling } from "../../core/replica/dvvset.ts";
 import { CLOCKS_DIFFER_MS } from "../../core/replica/write-clock.ts";
-import { timeLeft, within } from "../../driver/time-limit.ts";
+import { type Clocks, Deadline, within } from "../../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
+import { endOf } from "./kept-requests.ts";
 import type { OperationIds } from "./operation-ids.ts";
 
 const USES_MAX = 10_000;
@@ -45,7 +46,7 @@ export interface Put {
   readonly key: Key;
   readonly write: ClientWrite;
   readonly prefer: NodeId | undefined;
-  readonly timeoutMs: Millis | undefined;
+  readonly timeoutMs: Millis | Deadline | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -58,12 +59,10 @@ export interface UpdateAttempt {
   result?: BucketPutResult;
 }
 
-export interface OperationHost {
-  now(): Millis;
-  after(ms: Millis, callback: () => void): () => void;
+export interface OperationHost extends Clocks {
   ids(): OperationIds;
   firstOwner(key: Key): NodeId;
-  read(key: Key, timeoutMs: Millis, signal: AbortSignal | undefined): Promise<{ set: DvvSet; report: RequestReport }>;
+  read(key: Key, endsAt: Deadline, signal: AbortSignal | undefined): Promise<{ set: DvvSet; report: RequestReport }>;
 }
 
 /** Throws if any of these versions was written under the caller's id by a kind of call other than `call`. */
@@ -156,11 +155,11 @@ export class OperationUses {
   ): Promise<Result> {
     const before = this.#unsent.get(put.key);
     if (before === undefined && checked === undefined) return sendNow(put);
-    const endsAt = this.#host.now() + (put.timeoutMs ?? defaultConfig.requestTimeoutMs);
+    const endsAt = this.#endOf(put);
     const waiting = within(this.#host, endsAt, Promise.allSettled([before, checked]), "an earlier write of the key");
     // Wrap the reply promise, so that the next put waits only until this put is sent, not until it is answered.
     const sent = waiting.then(async () => ({
-      answer: sendNow({ ...((await checked) ?? put), timeoutMs: timeLeft(this.#host, endsAt) }),
+      answer: sendNow({ ...((await checked) ?? put), timeoutMs: endsAt }),
     }));
     const turn = Promise.allSettled([before, sent]).then(() => {
       if (this.#unsent.get(put.key) === turn) this.#unsent.delete(put.key);
@@ -169,10 +168,17 @@ export class OperationUses {
     return sent.then(({ answer }) => answer);
   }
 
+  #endOf({ timeoutMs }: Put): Deadline {
+    return timeoutMs instanceof Deadline ? timeoutMs : endOf(this.#host, { timeoutMs }, defaultConfig.requestTimeoutMs);
+  }
+
   /** Returns the put to send. A failed read does not block the put, so that writes stay available. */
   async #readFirst(put: Put, use: Use): Promise<Put> {
-    const { key, write, signal, timeoutMs = defaultConfig.requestTimeoutMs } = put;
-    const got = await this.#host.read(key, Math.ceil(Math.min(READ_MS, timeoutMs / 4)), signal).catch(() => undefined);
+    const { key, write, signal } = put;
+    const endsAt = this.#endOf(put);
+    const timeoutMs = Math.ceil(endsAt.leftMs);
+    const readBy = endsAt.part((ms) => Math.ceil(ms / 4)).orSilence(READ_MS);
+    const got = await this.#host.read(key, readBy, signal).catch(() => undefined);
     if (got === undefined) return put;
     refuseOtherCalls(this.#host.ids(), "put", write.operation, got.set.siblings);
     const first = got.set.siblings.find(({ operation }) => operation === write.operation);

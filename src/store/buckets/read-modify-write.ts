@@ -60,9 +60,9 @@ export function isChecked(host: BucketHost, got: Pick<Looked, "reached"> | undef
   return (got?.reached ?? true) && !host.device.contact.missesServer;
 }
 
-export async function beforeNextTry(host: BucketHost, tries: number, { endsAt = Infinity }: Timed): Promise<void> {
+export async function beforeNextTry(host: BucketHost, tries: number, { endsAt }: Timed): Promise<void> {
   const ms = host.below(tries * CHANGE_AGAIN_MS);
-  if (host.now() + ms >= endsAt) throw new TimedOutError("other devices to stop writing the key");
+  if (ms >= (endsAt?.leftMs ?? Infinity)) throw new TimedOutError("other devices to stop writing the key");
   await pause(host, ms);
 }
 

@@ -3,6 +3,8 @@
 import type { GetOptions, GetResult, PutResult } from "../../api.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
+import type { Timing } from "../../driver/silence-clock.ts";
+import type { Deadline } from "../../driver/time-limit.ts";
 import type { Draft, PlanOptions } from "../../offline/draft.ts";
 import type { DeleteFinds } from "../change-traits.ts";
 import type { GuestSupport } from "./guest-support.ts";
@@ -19,14 +21,14 @@ export interface WriteTerms {
 
 /** All requests of one call share its time limit. */
 export interface Timed {
-  /** The call's deadline, measured by `RequestHost.now`. It takes the place of `timeoutMs`. */
-  readonly endsAt?: Millis | undefined;
+  /** The call's deadline. It takes the place of `timeoutMs`. */
+  readonly endsAt?: Deadline | undefined;
 }
 
 /** A place in a key's queue of calls; see `BucketHost.reserveTurn`. */
 export interface Turn {
   /** Like `BucketHost.inTurn`. May be called several times. */
-  run<Result>(endsAt: Millis | undefined, work: () => Promise<Result>): Promise<Result>;
+  run<Result>(endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Lets the next call go on. */
   release(): void;
 }
@@ -74,6 +76,8 @@ export interface RequestHost {
   ids(): OperationIds;
   self(): NodeId;
   now(): Millis;
+  /** Stands still while a slow link makes progress. Default timeouts are measured by it. */
+  readonly silence: Timing;
   /** The wall clock, which timestamps writes. */
   wall(): Millis;
   /** Returns a function that cancels the call. */
