@@ -9,6 +9,8 @@ import { BucketWorkload } from "./bucket-workload.ts";
 import { TABLES as GUEST_TABLES } from "./guests/classroom.ts";
 import { sampleGuestSeed } from "./guests/guest-plan.ts";
 import { type GuestPlan, GuestWorkload } from "./guests/guest-workload.ts";
+import { sampleLineSeed } from "./lines/line-plan.ts";
+import { LineWorkload } from "./lines/line-workload.ts";
 import { makeMixedNode } from "./older-builds/mixed-builds.ts";
 import { makeVersion3Node } from "./older-builds/version-3-node.ts";
 import { BANK_TABLES } from "./partitions/bank.ts";
@@ -50,6 +52,7 @@ export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutc
       plan,
       // The guests close their tabs before the buckets must be idle, and the tables end by stopping their leader.
       workloads: (testbed) => [
+        ...(names.includes("lines") ? [new LineWorkload(testbed, names.length === 1)] : []),
         ...(guests ? [new GuestWorkload(testbed, guests)] : []),
         ...(buckets ? [new BucketWorkload(testbed, buckets)] : []),
         ...(splits ? [new SplitWorkload(testbed, splits)] : []),
@@ -66,9 +69,12 @@ const makeWithVersion3: typeof makeMixedNode = (options, light) =>
   !light && options.config.protocolMax < 4 ? makeVersion3Node(options) : makeMixedNode(options, light);
 
 /** The workload with the most particular needs chooses the cluster and its faults, and the others run in it. */
-function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], options: AnySeedOptions): Plans {
-  const { without = [], hasFastClocks = false } = options;
+function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], asked: AnySeedOptions): Plans {
   const has = (name: WorkloadName): boolean => names.includes(name);
+  if (names.join() === "lines") return { plan: sampleLineSeed(prng, asked) };
+  // Older builds cannot see a link's progress, so they do time out on a slow line.
+  const options = has("lines") ? { ...asked, without: [...(asked.without ?? []), "older-versions"] } : asked;
+  const { without = [], hasFastClocks = false } = options;
   // The bank has no model of two groups that were each bootstrapped as the first.
   const spared = has("splits") ? [...without, "late-founders"] : without;
   const tables = has("tables") ? sampleTablePlan(seed, hasFastClocks, spared) : undefined;
@@ -77,9 +83,9 @@ function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], o
     own = sampleSplitSeed(seed, prng, options, names, tables);
     const partitions = { orders: GUEST_PARTITIONS, books: seed % 2 === 0 ? GUEST_PARTITIONS : undefined };
     if (has("guests")) own = { ...own, guests: { hasTables: true, partitions } };
-  } else if (has("guests")) {
+  } else if (has("guests") || has("lines")) {
     const { plan, hasTables } = sampleGuestSeed(prng, options, has("tables"));
-    own = { plan: withTables(plan, tables), guests: { hasTables } };
+    own = { plan: withTables(plan, tables), guests: has("guests") ? { hasTables } : undefined };
   } else {
     const { plan, buckets } = sampleBucketSeed(seed, prng, options, tables);
     return { plan, buckets: has("buckets") ? buckets : undefined, tables };

@@ -5,6 +5,7 @@
 import { applicationPoints } from "./application-points.ts";
 import { sometimesPoints, tablePoints } from "./checkers/sometimes.ts";
 import { guestPoints } from "./guests/guest-points.ts";
+import { linePoints } from "./lines/line-plan.ts";
 import { mixedPoints, splitPoints } from "./partitions/split-points.ts";
 import type { WorkloadChoice } from "./workloads.ts";
 
@@ -14,6 +15,7 @@ const REQUIRED: Readonly<Record<string, readonly [seedsMin: number, points: read
   "buckets,tables": [50, tablePoints],
   guests: [200, guestPoints],
   splits: [200, splitPoints],
+  lines: [100, linePoints],
   application: [200, applicationPoints],
   mixed: [200, mixedPoints],
 };

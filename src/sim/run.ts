@@ -132,8 +132,8 @@ const isGiven = (option: string): boolean => line.has(option) || line.list(optio
 for (const [option, applies] of Object.entries({
   small: hasBucketClusters,
   "fast-clocks": hasBucketClusters && workloads.includes("tables"),
-  callers: !isWholeStores && String(workloads) !== "guests",
-  without: !isWholeStores || String(workloads) === "application",
+  callers: !isWholeStores && !["guests", "lines"].includes(String(workloads)),
+  without: !isWholeStores || workloads.includes("application"),
   drop: !isWholeStores,
   shrink: !isWholeStores,
   browser: !isWholeStores,

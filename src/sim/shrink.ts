@@ -40,8 +40,9 @@ export function shrink(seed: number, options: AnySeedOptions, mayGoOn: () => boo
     for (const name of ["core", "ambush", "chained-puts", "older-versions", ...best.outcome.faultClasses])
       if (!without().includes(name)) fails({ without: [...without(), name] });
   } while (without().length > before);
-  // The guests' workload has no number of callers, and the command line would reject the option in the replay.
-  if (String(options.workloads) !== "guests") for (const callersMax of [1, 2, 3]) if (fails({ callersMax })) break;
+  // These workloads have no number of callers, and the command line would reject the option in the replay.
+  if (!["guests", "lines"].includes(String(options.workloads)))
+    for (const callersMax of [1, 2, 3]) if (fails({ callersMax })) break;
   dropActions(() => best, fails);
   return best;
 }

@@ -4,9 +4,9 @@ import { Prng } from "../base/prng.ts";
 
 /**
  * The last two run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
- * "application" runs alone.
+ * "application" only with "lines".
  */
-export const WORKLOADS = ["buckets", "tables", "guests", "splits", "restores", "application"] as const;
+export const WORKLOADS = ["buckets", "tables", "guests", "splits", "lines", "restores", "application"] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
 /** With "mixed", each seed draws its own combination. */
@@ -47,8 +47,8 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
     if (names.every((name) => name === "mixed")) return "mixed";
     throw new Error('"mixed" chooses the workloads of each seed, so it cannot be combined with another workload');
   }
-  if (names.includes("application") && names.some((name) => name !== "application"))
-    throw new Error('"application" runs whole stores, and cannot be combined with another workload');
+  if (names.includes("application") && names.some((name) => name !== "application" && name !== "lines"))
+    throw new Error('"application" runs whole stores, and cannot be combined with another workload than "lines"');
   if (names.includes("restores") && names.some((name) => name !== "restores" && name !== "splits"))
     throw new Error('"restores" runs whole stores, and can be combined only with "splits"');
   return names.length === 0 ? ["buckets"] : WORKLOADS.filter((name) => names.includes(name));

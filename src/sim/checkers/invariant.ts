@@ -120,6 +120,10 @@ export type Invariant =
   | "schemas"
   // A file that is listed, or that a page has shown, can be read (`src/testing/application`).
   | "files"
+  // The bytes sent stay within a small multiple of the bytes that had to move, and a link that is only slow is never
+  // given up (traffic-checker.ts).
+  | "traffic"
+  | "only-slow"
   // Maps and queues stay within their limits (limits-checker.ts), and hedged reads within their budget
   // (hedging-checker.ts).
   | "bounded"

@@ -51,14 +51,14 @@ test("a node's links share its uplink, and one that a slower downlink limits lea
   expect(log).toEqual(["free 0", "down 100", "fast 500", "slow 1000"]);
 });
 
-test("a small message overtakes a large one unless they share a stream, and background comes last", () => {
+test("a small message overtakes a large one unless they share a stream, and background shares the line with it", () => {
   const { queue, log, send } = world();
   send("ab", "background", 1_000, "background");
   send("ab", "large", 10_000, "foreground", "x");
   send("ab", "behind", 1_000, "foreground", "x");
-  send("ab", "small", 1_000);
+  send("ab", "small", 1_500);
   queue.runUntil(5_000);
-  expect(log).toEqual(["small 10", "large 110", "behind 120", "background 130"]);
+  expect(log).toEqual(["small 20", "background 35", "large 125", "behind 135"]);
 });
 
 test("a new rate applies to a message that is leaving", () => {

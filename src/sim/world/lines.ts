@@ -23,7 +23,8 @@ export const OVERHEAD_BYTES = 64;
 const WINDOW_BYTES = 4_096;
 /** Far more than a real link queues. Only a node that resends without end gets here. */
 const QUEUE_BYTES_MAX = 2 ** 32;
-/** In order of priority. */
+/** While other lanes are busy. Bulk and background share the rest equally. */
+const FOREGROUND_SHARE = 0.75;
 const LANES: readonly Traffic[] = ["foreground", "bulk", "background"];
 
 /** In bytes per millisecond. */
@@ -49,6 +50,7 @@ export interface Cargo {
 interface Queued {
   readonly cargo: Cargo;
   readonly since: Millis;
+  readonly order: number;
   bytesLeft: number;
 }
 
@@ -76,10 +78,23 @@ export class Pipe<Line> {
     this.options = options;
   }
 
-  /** The lane whose first message is leaving; undefined if the pipe is empty. */
-  get lane(): Queued[] | undefined {
+  /** The lanes that are moving, each with its share of the pipe's rate. */
+  get shares(): (readonly [lane: Queued[], share: number])[] {
     const { foreground, bulk, background } = this.lanes;
-    return foreground.length > 0 ? foreground : bulk.length > 0 ? bulk : background.length > 0 ? background : undefined;
+    const [first] = foreground;
+    // A large message never overtakes an earlier small one.
+    const isBulkHeld = first !== undefined && first.order < (bulk[0]?.order ?? 0);
+    const others = (isBulkHeld ? [background] : [bulk, background]).filter(
+      ([head]) => head !== undefined && (this.isClear || head.cargo.bytes <= WINDOW_BYTES),
+    );
+    const own = first === undefined ? 0 : others.length > 0 ? FOREGROUND_SHARE : 1;
+    const rest = others.map((lane) => [lane, (1 - own) / others.length] as const);
+    return first === undefined ? rest : [[foreground, own], ...rest];
+  }
+
+  /** How many bytes the pipe moves until the next message has left. */
+  get bytesToNext(): number {
+    return Math.min(...this.shares.map(([lane, share]) => lane[0]!.bytesLeft / share));
   }
 
   get busyLanes(): Traffic[] {
@@ -96,6 +111,7 @@ export class Lines<Line> {
   #advancedAt: Millis = 0;
   #wakesAt: Millis = Infinity;
   #isReporting = false;
+  #sent = 0;
 
   constructor(now: () => Millis, schedule: (delayMs: Millis, run: () => void) => void) {
     this.#now = now;
@@ -124,7 +140,7 @@ export class Lines<Line> {
       const { bytes, lane, stream } = cargo;
       const isBehind = stream !== undefined && pipe.lanes.bulk.some((queued) => queued.cargo.stream === stream);
       const traffic = lane === "foreground" && (bytes > BULK_ABOVE_BYTES || isBehind) ? "bulk" : lane;
-      pipe.lanes[traffic].push({ cargo, since: this.#now(), bytesLeft: bytes + OVERHEAD_BYTES });
+      pipe.lanes[traffic].push({ cargo, since: this.#now(), order: ++this.#sent, bytesLeft: bytes + OVERHEAD_BYTES });
       pipe.queuedBytes += bytes + OVERHEAD_BYTES;
       assert(pipe.queuedBytes <= QUEUE_BYTES_MAX, `more than ${QUEUE_BYTES_MAX} bytes wait for one link`);
       this.#busy.add(pipe);
@@ -160,15 +176,16 @@ export class Lines<Line> {
     for (const pipe of this.#busy) {
       let bytes = pipe.bytesPerMs * elapsedMs;
       if (bytes > 0 && pipe.isClear) pipe.hasMoved = true;
-      for (let lane = pipe.lane; lane !== undefined && bytes > 0; lane = pipe.lane) {
-        const first = lane[0]!;
-        const moved = Math.min(bytes, first.bytesLeft);
+      for (let next = pipe.bytesToNext; next < Infinity && bytes > 0; next = pipe.bytesToNext) {
+        const moved = Math.min(bytes, next);
         bytes -= moved;
-        first.bytesLeft -= moved;
-        // Less than a byte is a rounding error.
-        if (first.bytesLeft >= 1) break;
-        pipe.queuedBytes -= first.cargo.bytes + OVERHEAD_BYTES;
-        left.push(lane.shift()!.cargo);
+        for (const [lane, share] of pipe.shares) {
+          // Less than a byte is a rounding error.
+          if ((lane[0]!.bytesLeft -= moved * share) >= 1) continue;
+          const { cargo } = lane.shift()!;
+          pipe.queuedBytes -= cargo.bytes + OVERHEAD_BYTES;
+          left.push(cargo);
+        }
       }
       if (pipe.queuedBytes === 0) this.#busy.delete(pipe);
     }
@@ -182,7 +199,7 @@ export class Lines<Line> {
     for (const pipe of this.#busy) {
       const { from, to } = pipe.options;
       pipe.isClear = pipe.options.isClear();
-      pipe.bytesPerMs = pipe.isClear || pipe.lane![0]!.cargo.bytes <= WINDOW_BYTES ? Infinity : 0;
+      pipe.bytesPerMs = pipe.shares.length > 0 ? Infinity : 0;
       if (pipe.bytesPerMs === 0) continue;
       enter(ups, from, this.rateOf(from).up, pipe);
       enter(downs, to, this.rateOf(to).down, pipe);
@@ -205,7 +222,7 @@ export class Lines<Line> {
   #arm(): void {
     if (this.#busy.size === 0) return;
     let soonestMs = Infinity;
-    for (const pipe of this.#busy) soonestMs = Math.min(soonestMs, pipe.lane![0]!.bytesLeft / pipe.bytesPerMs);
+    for (const pipe of this.#busy) soonestMs = Math.min(soonestMs, pipe.bytesToNext / pipe.bytesPerMs);
     // Whole milliseconds suit every virtual clock.
     const delayMs = Math.max(1, Math.ceil(soonestMs));
     const wakesAt = this.#now() + delayMs;

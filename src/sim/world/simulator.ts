@@ -29,6 +29,7 @@ import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
 import type { Tables } from "../../core/tables/tables.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Host, type HostState, type HostWorld } from "./host.ts";
+import type { Rate } from "./lines.ts";
 import type { HostOptions, SimulatorOptions } from "./simulator-options.ts";
 import { VirtualNetwork } from "./virtual-network.ts";
 import type { StorageProfile, VirtualStorage } from "./virtual-storage.ts";
@@ -285,6 +286,11 @@ export class Simulator extends EventQueue {
   /** Changes the profile of all disks that exist now. Hosts added later start with the original one. */
   setStorageProfile(change: (profile: StorageProfile) => StorageProfile): void {
     for (const host of this.#hosts.values()) host.storage.profile = change(host.storage.profile);
+  }
+
+  setRate(node: NodeId, rate: Rate): void {
+    this.#emit(`the line of ${this.nameOf(node)} has ${8 * rate.up} kbit up and ${8 * rate.down} kbit down`);
+    this.network.setRate(node, rate);
   }
 
   partition(groups: readonly (readonly NodeId[])[]): void {

@@ -184,6 +184,8 @@ export class VirtualNetwork {
   profile: NetworkProfile;
   /** Once any node has a rate, this is told the size of each message that is handed to a link. */
   meter: ((from: NodeId, to: NodeId, message: Message, bytes: number) => void) | undefined;
+  /** When any link last reported progress. */
+  progressedAt: Millis = -Infinity;
   /** Undefined until a rate is set. */
   #lines: Lines<NodeId> | undefined;
   readonly #prng: Prng;
@@ -331,7 +333,10 @@ export class VirtualNetwork {
       to,
       isClear: () => isOpen(from, to) && isOpen(to, from),
       back: () => this.#pipeOf(to, from),
-      progressed: (progress) => this.#host.progressed?.(from, to, progress),
+      progressed: (progress) => {
+        this.progressedAt = this.#now();
+        this.#host.progressed?.(from, to, progress);
+      },
     }));
   }
 

@@ -6,8 +6,10 @@
 
 import { setMaxListeners } from "node:events";
 import { Prng } from "../../base/prng.ts";
+import { SLOWEST_KBITS } from "../../sim/lines/line-rates.ts";
 import type { SeedOrder, SeedReport } from "../../sim/seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../sim/swarm.ts";
+import { workloadsOf } from "../../sim/workloads.ts";
 import { ACTIONS, deleteBeforePut } from "./actions.ts";
 import type { Application } from "./application.ts";
 import { Browser } from "./browser.ts";
@@ -19,6 +21,7 @@ import { History } from "./history.ts";
 import { GUESTS, PERSONS, describePlan, samplePlan } from "./plan.ts";
 import { deployRelease } from "./releases.ts";
 import { restoreServer } from "./restore.ts";
+import { changeLine, moveLargeValues } from "./slow-lines.ts";
 import { SeedClock, withSeededGlobals } from "./virtual-time.ts";
 import { World } from "./world.ts";
 
@@ -37,9 +40,14 @@ export async function runOrder({ seed, options, twice }: SeedOrder): Promise<See
   return { outcome, same: !twice || (await runSeed(seed, options)).transcriptHash === outcome.transcriptHash };
 }
 
-async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["options"]): Promise<SeedOutcome> {
+async function runSeed(seed: number, options: SeedOrder["options"]): Promise<SeedOutcome> {
+  const hasLines = workloadsOf(seed, options.workloads).includes("lines");
+  // Release 0.3.0 cannot see a link's progress, so it does time out on a slow line.
+  const { onLine } = options;
+  const without = [...(options.without ?? []), ...(hasLines ? ["upgrade"] : [])];
   const prng = Prng.fromNumber(seed);
-  const plan = samplePlan(prng.fork(), Object.keys(FAULTS), without, seed % 5 === 2);
+  const usual = samplePlan(prng.fork(), Object.keys(FAULTS), without, seed % 5 === 2);
+  const plan = hasLines ? { ...usual, slowestKbit: prng.pick(SLOWEST_KBITS) } : usual;
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());
@@ -70,6 +78,7 @@ async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["option
 async function run(world: World, seed: number, without: readonly string[]): Promise<void> {
   const { plan, prng, clock, history } = world;
   const browsers = await setUp(world);
+  if (plan.slowestKbit !== undefined) for (const browser of browsers) changeLine(world, browser);
   const faults = plan.faults.flatMap((name) =>
     Array.from({ length: FAULTS[name]!.weight }, () => FAULTS[name]!.strike),
   );
@@ -93,6 +102,7 @@ async function run(world: World, seed: number, without: readonly string[]): Prom
   }
   if (plan.browsers[0]!.aheadMs > 0) await deleteBeforePut(world, browsers[0]!);
   await endSeed(world, browsers);
+  if (plan.slowestKbit !== undefined) return moveLargeValues(world, browsers);
   if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);
   if (seed % 3 === 0 && !without.includes("deployment")) await deployRelease(world, browsers);
   if (seed % 4 === 1 && !without.includes("clock-jump")) await jumpClock(world, browsers);

@@ -2,6 +2,7 @@
 
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { InvariantViolation } from "../../sim/checkers/invariant.ts";
+import { UNLIMITED } from "../../sim/world/lines.ts";
 import { INTERNALS } from "../../store/internals.ts";
 import type { Application } from "./application.ts";
 import type { Browser, Page } from "./browser.ts";
@@ -20,6 +21,7 @@ export async function endSeed(world: World, browsers: readonly Browser[]): Promi
     network.setSilence(line, "none");
     line.latencyMs = 1;
     line.bytesPerMs = Infinity;
+    if (world.plan.slowestKbit !== undefined) network.setRate(line, UNLIMITED);
   }
   if (world.onceDenied.size > 0) await world.wait(Promise.all(GUESTS.map((guest) => world.setRole(guest))));
   await world.expect(

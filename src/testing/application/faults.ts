@@ -3,6 +3,7 @@
 import type { Browser } from "./browser.ts";
 import { signOut, switchPerson } from "./people.ts";
 import { GUESTS } from "./plan.ts";
+import { changeLine } from "./slow-lines.ts";
 import type { World } from "./world.ts";
 
 const TABS_MAX = 3;
@@ -32,7 +33,9 @@ function toggleSilence({ prng, network, history }: World, { line, plan, isOnline
   network.setSilence(line, silence);
 }
 
-function changeSpeed({ prng, history }: World, { line, plan }: Browser): void {
+function changeSpeed(world: World, browser: Browser): void {
+  const [{ prng, history }, { line, plan }] = [world, browser];
+  if (world.plan.slowestKbit !== undefined) return changeLine(world, browser);
   line.latencyMs = prng.pick([1, 20, 150, 400])!;
   line.bytesPerMs = prng.pick([Infinity, 125])!;
   history.note(

@@ -32,6 +32,8 @@ export interface Subject {
   readonly onlyGrows: boolean;
   /** The only guest who may read and write the key. */
   readonly owner?: string | undefined;
+  /** Makes each value of the key about this large. */
+  readonly bytes?: number;
 }
 
 export type KindName = "plain" | "sealed" | "record" | "counter" | "set" | "yjs" | "file" | "private";

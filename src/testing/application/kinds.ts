@@ -41,6 +41,7 @@ interface Kind {
 }
 
 const textOf = (token: Token): string => `~${token}~`;
+const paddedOf = ({ token, subject }: Write): string => textOf(token).padEnd(subject.bytes ?? 0, "x");
 const tokensIn = (text: string): Token[] => [...text.matchAll(/~(\d+)~/g)].map(([, digits]) => Number(digits));
 
 type Card = Record<string, string | boolean>;
@@ -53,7 +54,7 @@ const list = (name: string, options?: { seal: string }): Kind => ({
   open: (store, history) =>
     bucketData(history, store.bucket<string[]>(name, options), {
       tokensOf: (items) => tokensIn(items.join()),
-      writtenBy: ({ token }) => [textOf(token)],
+      writtenBy: (write) => [paddedOf(write)],
       changeOf:
         ({ token }) =>
         (items = []) => [...items, textOf(token)],
@@ -192,8 +193,9 @@ function documentData(store: Store, newId: () => number): Data {
   const itemsOf = (name: string) => providerOf(name).doc.getArray<string>("items");
   const tokensOf = (name: string) => tokensIn(itemsOf(name).toArray().join());
   return {
-    async write({ subject: { key }, token }) {
-      itemsOf(key).push([textOf(token)]);
+    async write(write) {
+      const { key } = write.subject;
+      itemsOf(key).push([paddedOf(write)]);
       // An editor does not call `flush`, so the write is over only when the provider no longer counts it.
       for await (const count of providerOf(key).unspread) if (count === 0) return { reached: true };
       throw new Error("the provider was destroyed");
@@ -217,9 +219,11 @@ function blobOf(bytes: Uint8Array, type: string): Blob {
 }
 
 /** A file has its token as its media type. Few files need two chunks when a page with the secret writes them. */
-function fileData(store: Store): Data {
+function fileData(store: Store, history: History): Data {
   const bucket = files(store, "file", { autoCollect: false });
-  const sizeOf = (token: Token) => (token % 23 === 0 ? 270_000 : token % 2 === 0 ? 2 * VALUE_BYTES : 100) + token;
+  const sizeOf = (token: Token) =>
+    history.writes[token]!.subject.bytes ??
+    (token % 23 === 0 ? 270_000 : token % 2 === 0 ? 2 * VALUE_BYTES : 100) + token;
   const nameOf = (key: string) => key.slice("files/".length);
   return {
     write: ({ verb, subject: { key }, token }) =>

@@ -1,6 +1,7 @@
 /**
  * Links on virtual time, with round trips, a bandwidth, and silences that nobody is told of. They carry whole messages
  * and verify grants, but have no handshake or frames, whose cryptography would take most of a seed's time.
+ * With the workload "lines", they are paced and report progress as the simulator's links do (`sim/world/lines.ts`).
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -9,6 +10,7 @@ import type { Lane } from "../../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { ProtocolRange } from "../../core/protocol/protocol-versions.ts";
 import type { Clock, TransportHandlers } from "../../driver/ports.ts";
+import { Lines, OVERHEAD_BYTES, Pipe, type Rate } from "../../sim/world/lines.ts";
 import type { StoreTransport } from "../../store/parts.ts";
 import { type GrantIssuer, passOf } from "../../wire/grant.ts";
 import { ANSWER_MS_MAX, PING_AFTER_MS, SILENT_AFTER_MS } from "../../wire/link.ts";
@@ -20,6 +22,7 @@ export class Line {
   /** With "incoming", requests still leave the computer, but their replies do not arrive. */
   silence: "none" | "both" | "incoming" = "none";
   latencyMs: Millis = 1;
+  /** A rate for each lane of each link, without progress reports. `Network.setRate` is the realistic one. */
   bytesPerMs = Infinity;
   /** If set, a firewall lets this computer link only to that node. */
   onlyPeer: NodeId | undefined;
@@ -41,6 +44,7 @@ class End {
   readonly held: (() => void)[] = [];
   readonly busyUntil = new Map<Lane, Millis>();
   readonly arrivals = new Map<Lane, Millis>();
+  pipe: Pipe<Line> | undefined;
   closedAt: Millis = Infinity;
   cancelTimeout: (() => void) | undefined;
 
@@ -57,6 +61,11 @@ export class Network {
   readonly clock: Clock;
   readonly seed: NodeId;
   readonly transports = new Map<NodeId, VirtualTransport>();
+  /** Once a line has a rate, this is told of each message that is handed to a link between two computers. */
+  meter: ((from: Endpoint, to: Endpoint, message: Uint8Array, bytes: number) => void) | undefined;
+  /** Told when a node gives up a link. */
+  onDisconnect: ((node: NodeId, peer: NodeId) => void) | undefined;
+  #lines: Lines<Line> | undefined;
   readonly #issuer: GrantIssuer;
   readonly #prng: Prng;
   readonly #dials = new Set<string>();
@@ -108,7 +117,40 @@ export class Network {
     });
   }
 
-  send(end: End, bytes: Uint8Array, lane: Lane): void {
+  setRate(line: Line, rate: Rate): void {
+    const { clock } = this;
+    this.#lines ??= new Lines(
+      () => clock.now(),
+      (delayMs, run) => void clock.after(delayMs, run),
+    );
+    this.#lines.setRate(line, rate);
+  }
+
+  /** The bytes that wait for a slow line. */
+  get queuedBytes(): number {
+    return this.#lines?.queuedBytes ?? 0;
+  }
+
+  send(end: End, bytes: Uint8Array, lane: Lane, stream: string | undefined): void {
+    const [from, to] = [end.owner, end.other.owner];
+    if (this.#lines === undefined || from.line === to.line) return this.#launch(end, bytes, lane);
+    this.meter?.(from, to, bytes, bytes.length + OVERHEAD_BYTES);
+    const done = (hasLeft: boolean): void => void (hasLeft && this.#launch(end, bytes, lane));
+    this.#lines.send(this.#pipeOf(end), { bytes: bytes.length, lane, stream, done });
+  }
+
+  #pipeOf(end: End): Pipe<Line> {
+    const [from, to] = [end.owner, end.other.owner];
+    return (end.pipe ??= new Pipe({
+      from: from.line,
+      to: to.line,
+      isClear: () => end.other.isOpen && isClear(from.line, to.line),
+      back: () => this.#pipeOf(end.other),
+      progressed: (progress) => void (end.isOpen && from.handlers?.progressed?.(to.self, progress)),
+    }));
+  }
+
+  #launch(end: End, bytes: Uint8Array, lane: Lane): void {
     const [from, to] = [end.owner, end.other.owner];
     const bytesPerMs = from.line === to.line ? Infinity : Math.min(from.line.bytesPerMs, to.line.bytesPerMs);
     // Each lane has its own queue, so a small message can overtake a large one.
@@ -125,6 +167,7 @@ export class Network {
 
   /** Closes one end. The other end is told, unless a silence holds the news back. */
   close(end: End): void {
+    if (end.pipe !== undefined) this.#lines?.close(end.pipe);
     end.isOpen = false;
     end.cancelTimeout?.();
     end.owner.ends.delete(end.other.owner.self);
@@ -198,14 +241,15 @@ export class VirtualTransport implements StoreTransport, Endpoint {
   disconnect(peer: NodeId): void {
     const end = this.ends.get(peer);
     if (end === undefined) return;
+    this.#network.onDisconnect?.(this.self, peer);
     this.#network.close(end);
     // The node may be in the middle of a step.
     queueMicrotask(() => this.handlers?.lost(peer, "disconnected"));
   }
 
-  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
+  send(peer: NodeId, bytes: Uint8Array, lane: Lane, stream?: string): void {
     const end = this.ends.get(peer);
-    if (end !== undefined) this.#network.send(end, bytes, lane);
+    if (end !== undefined) this.#network.send(end, bytes, lane, stream);
   }
 
   async close(): Promise<void> {

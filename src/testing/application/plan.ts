@@ -39,6 +39,8 @@ export interface Plan {
   readonly keys: readonly KeyPlan[];
   readonly faults: readonly string[];
   readonly steps: number;
+  /** With the workload "lines": the lowest rate of any line, in kbit. */
+  readonly slowestKbit?: number | undefined;
 }
 
 const SKEWS_MS = [3_600_000, -3_600_000];
@@ -94,11 +96,12 @@ function keysOf(kind: KindName): KeyPlan[] {
   return keys;
 }
 
-export function describePlan({ servers, browsers, keys, faults }: Plan): string {
+export function describePlan({ servers, browsers, keys, faults, slowestKbit }: Plan): string {
   const each = browsers.map(
     ({ name, type, startsOld, hasOneLink, aheadMs }) =>
       `${name}=${type}${startsOld ? ",0.3.0" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
   );
   const kinds = [...new Set(keys.map(({ kind }) => kind))];
-  return `servers=${servers} ${each.join(" ")}; ${kinds.join(" ")}; faults: ${faults.join(" ")}`;
+  const lines = slowestKbit === undefined ? "" : `lines from ${slowestKbit} kbit `;
+  return `${lines}servers=${servers} ${each.join(" ")}; ${kinds.join(" ")}; faults: ${faults.join(" ")}`;
 }

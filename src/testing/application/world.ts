@@ -37,6 +37,9 @@ export class World {
   readonly onceDenied = new Set<KindName>();
   /** Called when a server has stored a key. */
   onServerStored = (_address: string, _server: Application): void => undefined;
+  patienceMs = 120_000;
+  /** The limit in the roles that are set from now on. */
+  valueBytes = VALUE_BYTES;
   #nodes = 0;
   #ids = 0;
 
@@ -117,7 +120,7 @@ export class World {
       read: buckets.map((kind) => `${kind}/`),
       write: [...buckets.filter((kind) => kind !== denied).map((kind) => `${kind}/`), `private/${guest}`],
       documents: { write: ["/"] },
-      limits: { valueBytes: VALUE_BYTES, links: 32 },
+      limits: { valueBytes: this.valueBytes, links: 32 },
     };
     if (denied !== undefined) this.onceDenied.add(denied);
     return this.servers[0]!.store.setRole(guest, role);
@@ -135,7 +138,7 @@ export class World {
     return promise;
   }
 
-  /** Lets time pass until the condition holds. Fails the seed if that takes more than two minutes. */
+  /** Lets time pass until the condition holds. Fails the seed if that takes more than `patienceMs`. */
   async expect(
     condition: () => boolean,
     invariant: Invariant,
@@ -143,7 +146,7 @@ export class World {
     about?: () => Pick<KeyPlan, "address">,
   ): Promise<void> {
     const { clock, history } = this;
-    if (!(await clock.until(() => history.violation !== undefined || condition(), 120_000)))
+    if (!(await clock.until(() => history.violation !== undefined || condition(), this.patienceMs)))
       history.onError(new InvariantViolation(invariant, message()), about?.());
     history.throwIfFailed();
   }
