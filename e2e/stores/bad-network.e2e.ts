@@ -37,7 +37,7 @@ test.afterAll(async () => {
 });
 
 async function expectRelayed(ada: Tab, bela: Tab): Promise<void> {
-  await tabs.settled();
+  await tabs.settled({ relayed: true });
   for (const tab of [ada, bela])
     await expect.poll(() => tab.status()).toMatchObject({ role: "member", relayedPeers: 1 });
   await ada.put("carts/ada", "tea", { w: 2, timeoutMs: 20_000 });
@@ -76,7 +76,7 @@ test("behind a proxy with a path the demo finds its server, and replaces a socke
 test("in this browser only, tabs relay to each other, and link again while the browser is offline @smoke", async () => {
   const link = `${server.address}store/#/shop?cluster=near&secret=${"s".repeat(43)}&same-browser`;
   const [ada, bela] = [await tabs.openTab(link), await tabs.openTab(link)];
-  await tabs.settled();
+  await tabs.settled({ relayed: true });
   await tabs.context.setOffline(true);
   await ada.page.evaluate(() => window.tabring!.store.faults.cutServer(true));
   await expect.poll(() => bela.status()).toMatchObject({ relayedPeers: 0 });

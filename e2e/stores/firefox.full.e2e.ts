@@ -32,7 +32,7 @@ else
       await expect.poll(() => statusOf(firefox), LONG).toMatchObject({ state: "online", reachable: 3 });
       await cluster.settled({ members: 3 });
       const { node } = (await statusOf(firefox))!;
-      for (const tab of cluster.tabs) expect(await tab.linkTo(node)).toBe("webrtc");
+      for (const tab of cluster.tabs) await expect.poll(() => tab.linkTo(node), LONG).toBe("webrtc");
       const shelves = () => document.querySelector("[data-testid=catalogue]")?.getAttribute("data-phase");
       await expect.poll(() => firefox.evaluate(shelves), LONG).toBe("ready");
 

@@ -22,7 +22,7 @@ const isOnDisk = (device: Device, note: string) =>
 test("an offline device exchanges nothing, also after a reload and in a new tab", async ({ tabring }) => {
   const [ada, bob] = [await tabring.device("ada"), await tabring.device("bob")];
   await tabring.online();
-  expect(await linksOf(ada)).toEqual(["webrtc", "websocket"]);
+  await expect.poll(() => linksOf(ada)).toEqual(["webrtc", "websocket"]);
 
   await ada.setOffline(true);
   await addNote(ada.page, "inside");

@@ -45,7 +45,8 @@ else
       await cluster.settled({ members: 3 });
       const { node } = (await statusOf(webkit))!;
       const hasWebRtc = await webkit.evaluate(() => "RTCPeerConnection" in window);
-      for (const tab of cluster.tabs) expect(await tab.linkTo(node)).toBe(hasWebRtc ? "webrtc" : "relayed");
+      for (const tab of cluster.tabs)
+        await expect.poll(() => tab.linkTo(node), LONG).toBe(hasWebRtc ? "webrtc" : "relayed");
 
       await expect.poll(() => cartOf(webkit), LONG).toEqual([first]);
       await addIn(webkit, second);

@@ -66,7 +66,7 @@ export class DiskCluster extends Tabs {
     this.#folders = folders;
   }
 
-  override async settled(options: { members?: number; timeoutMs?: number } = {}): Promise<void> {
+  override async settled(options: { members?: number; relayed?: boolean; timeoutMs?: number } = {}): Promise<void> {
     try {
       await super.settled(options);
     } catch (error) {

@@ -288,9 +288,10 @@ export class Tabs {
    * Waits until the tabs are online, as the published fixture defines it, and all see the same, even distribution of
    * tokens. Tabs that join simultaneously claim the same tokens, and correct this only after their views have settled.
    *
-   * `members` is the number of members that store data. It defaults to the number of open tabs.
+   * `members` is the number of members that store data. It defaults to the number of open tabs. Links begin on the
+   * server's relay, so this also waits until those between the tabs are direct, unless `relayed` is set.
    */
-  settled({ members = this.tabs.length, timeoutMs = SETTLED_MS } = {}): Promise<void> {
+  settled({ members = this.tabs.length, relayed = false, timeoutMs = SETTLED_MS } = {}): Promise<void> {
     return new Waits().until(`${this.tabs.length} tabs form one cluster of ${members}`, timeoutMs, async () => {
       const views = await Promise.all(
         this.tabs.map(({ page }, i) =>
@@ -312,7 +313,11 @@ export class Tabs {
           ? []
           : [`${name} sees the tokens ${shares[i]!.join(" ")}. ${status.reason}`],
       );
-      return [...obstaclesToOnline(views), ...unsettled];
+      const own = new Set(views.map(({ status }) => status.node));
+      const indirect = views
+        .filter(({ nodes }) => !relayed && nodes.some(({ node, link }) => link === "relayed" && own.has(node)))
+        .map(({ name }) => `${name} still has a relayed link.`);
+      return [...obstaclesToOnline(views), ...unsettled, ...indirect];
     });
   }
 

@@ -174,12 +174,12 @@ export class SeedTransport implements StoreTransport {
     if (link.lastUpdate === "") this.#sendUpdates();
   }
 
-  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
+  send(peer: NodeId, bytes: Uint8Array, lane: Lane, stream?: string): void {
     const link = this.#up.get(peer);
     if (link === undefined) return;
     this.#options.meter?.onSent(peer, bytes);
     try {
-      if (link.runner.send(wrapNodeMessage(bytes), lane)) return;
+      if (link.runner.send(wrapNodeMessage(bytes), lane, stream)) return;
       this.#drop(this.#up, peer);
       queueMicrotask(() => this.#handlers?.lost(peer, "the other side takes nothing more"));
     } catch (error) {
@@ -275,6 +275,9 @@ export class SeedTransport implements StoreTransport {
       {
         up: (_, protocol, guest) => this.#onUp(peer, link, protocol, guest),
         message: (bytes) => this.#onMessage(peer, link, bytes),
+        progressed: (progress) => {
+          if (this.#up.get(peer) === link) this.#handlers?.progressed?.(peer, progress);
+        },
         closed: (reason, error) => this.#onClosed(peer, link, reason, error),
       },
     );
@@ -300,7 +303,7 @@ export class SeedTransport implements StoreTransport {
     const news = { iceServers: this.#iceServers, servers: servers.slice(0, SERVERS_MAX) };
     const text = JSON.stringify(news);
     for (const link of this.#up.values())
-      if ((link.lastUpdate ?? text) !== text && link.runner.send(encodeServerNews(news), "foreground"))
+      if ((link.lastUpdate ?? text) !== text && link.runner.send(encodeServerNews(news), "foreground", "signals"))
         link.lastUpdate = text;
   }
 

@@ -33,7 +33,7 @@ export class Cuts {
   }
 }
 
-interface WrappedChannel extends FrameChannel {
+export interface WrappedChannel extends FrameChannel {
   /** True if `close` only sends a message, which a partition drops. Otherwise `close` is deferred until it heals. */
   readonly closesByMessage: boolean;
 }

@@ -72,8 +72,8 @@ export class LateTransport implements Transport {
     this.#real?.setAdmitted(guest, isAdmitted);
   }
 
-  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
-    this.#real?.send(peer, bytes, lane);
+  send(peer: NodeId, bytes: Uint8Array, lane: Lane, stream?: string): void {
+    this.#real?.send(peer, bytes, lane, stream);
   }
 
   /** Does everything before the first await, so that it works in `pagehide`. */

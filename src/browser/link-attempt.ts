@@ -2,22 +2,29 @@
  * One attempt to establish a link to a peer. The node with the lower id always dials, so that the two nodes never open
  * two connections at the same time.
  *
- * Dialer states: dialing (opens a WebRTC connection, and a second if the first fails), relaying (links through the
- * room). States of the other node: asking (sends a `want` every 2 s), answering.
+ * Dialer states: opening (offers a relayed link, which moves to a data channel once it is up), dialing (opens a WebRTC
+ * connection, and a second if the first fails), relaying (links through the room after all). The dialer skips or leaves
+ * the first state if no server lists the peer, the relay does not answer, or the peer's build cannot move a link. States
+ * of the other node: asking (sends a `want` every 2 s), answering.
  *
  * An attempt ends when a link is up, when the peer refuses, or after 12 s. The timeout restarts when the first offer is
  * created and whenever an offer is received, because a hidden tab can take seconds to create an offer.
  */
 
-import type { TabringError } from "../base/errors.ts";
+import { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
+import { FRAME_KIND, FrameReader } from "../wire/frame.ts";
 import type { Session } from "../wire/link-payload.ts";
 import { deadline } from "./page-clock.ts";
 import type { PeerLink } from "./peer-link.ts";
 import type { RtcSignal } from "./signal-payload.ts";
 
 export const ATTEMPT_MS_MAX = 12_000;
+/** Older builds cannot move a relayed link to a data channel. */
+export const MOVES_SINCE_PROTOCOL = 5;
+/** A server may have its relay turned off, and does not say so. After this long, WebRTC is tried beside the relay. */
+const RELAY_ALONE_MS = 1_000;
 const WANT_RETRY_MS = 2_000;
 const TRY_MS = 3_500;
 const RTC_MS_MAX = 7_000;
@@ -37,6 +44,8 @@ export type SignalPath = { readonly kind: "server" } | { readonly kind: "members
 
 export interface AttemptHost {
   readonly clock: Clock;
+  /** False in this browser's own room, where a data channel opens at once or never. */
+  readonly relaysFirst: boolean;
   /** Returns a session number for a new try, greater than all earlier ones. Signals of other sessions are stale. */
   nextSession(): Session;
   /** True if the server is connected and lists the peer as present. */
@@ -54,7 +63,7 @@ export interface AttemptHost {
 const SERVER: SignalPath = { kind: "server" };
 const ANY_MEMBER: SignalPath = { kind: "members", via: undefined };
 
-type State = "idle" | "dialing" | "relaying" | "asking" | "answering" | "ended";
+type State = "idle" | "opening" | "dialing" | "relaying" | "asking" | "answering" | "ended";
 
 export class LinkAttempt {
   readonly peer: NodeId;
@@ -67,6 +76,8 @@ export class LinkAttempt {
   #path: SignalPath = ANY_MEMBER;
   /** The link that is being established. */
   link: PeerLink | undefined;
+  /** The relayed link that the dialer offered first, until the peer has replied on it. */
+  offered: PeerLink | undefined;
   #session: Session = 0;
   #tries = 0;
   #firstOfferAtMs: number | undefined;
@@ -88,13 +99,13 @@ export class LinkAttempt {
   start(): void {
     if (this.#isSeed) this.#relay();
     else if (!this.#dials) this.#sendWant();
-    else this.#dial(SERVER);
+    else this.#open(SERVER);
   }
 
   /** The peer has no link and asks to be dialled. */
   onWant(path: SignalPath): void {
     if (!this.#dials || this.#isSeed) return;
-    if (this.#state === "idle") return this.#dial(path);
+    if (this.#state === "idle") return this.#open(path);
     if (this.#state !== "dialing" || this.#hasAnswered || this.#offeredAtMs === undefined) return;
     if (this.#host.clock.now() - this.#offeredAtMs < OFFER_DELIVERY_MS) return;
     this.#tries--;
@@ -141,10 +152,35 @@ export class LinkAttempt {
     this.link.receive(frame);
   }
 
+  /** Called with the peer's first frame on `offered`, which is its hello. */
+  onRelayAnswered(frame: Uint8Array): void {
+    const { offered } = this;
+    if (offered === undefined) return;
+    if (isOlderHello(frame)) {
+      // Tabs that can reach each other must end up on a data channel, so an older peer gets WebRTC first.
+      this.#dropOffered();
+      return this.#dial(SERVER);
+    }
+    this.offered = undefined;
+    this.#dropLink();
+    this.#stopTimer();
+    this.#state = "relaying";
+    this.#session = offered.session;
+    this.link = offered;
+    offered.receive(frame);
+  }
+
+  /** Called when `offered` has timed out or was closed, without a reply. */
+  onOfferedEnded(): void {
+    this.offered = undefined;
+    if (this.#state === "opening") this.#dial(SERVER);
+    else if (this.link === undefined) this.#relay();
+  }
+
   /** True if the attempt cannot succeed once the peer has left the room. */
   get needsRoom(): boolean {
     if (this.#state === "dialing") return this.#path.kind === "server" && !this.#hasAnswered;
-    return this.#state === "relaying" || this.#state === "asking";
+    return this.#state === "opening" || this.#state === "relaying" || this.#state === "asking";
   }
 
   onLinkEnded(error: TabringError | undefined): void {
@@ -162,15 +198,26 @@ export class LinkAttempt {
   stop(): void {
     this.#state = "ended";
     this.link = undefined;
+    this.#dropOffered();
     this.#stopTimer();
     this.#stopDeadline();
   }
 
-  #dial(path: SignalPath): void {
+  #open(path: SignalPath): void {
+    const host = this.#host;
+    if (!host.relaysFirst || path.kind !== "server" || !host.serverKnows(this.peer)) return this.#dial(path);
+    this.#state = "opening";
+    // The data channel gets the lower session, so that a peer that has answered the relay, however late, ignores it.
+    const rtcSession = host.nextSession();
+    this.offered = host.overRelay(this.peer, host.nextSession(), true);
+    this.#allow(RELAY_ALONE_MS, () => this.#dial(path, rtcSession));
+  }
+
+  #dial(path: SignalPath, session = this.#host.nextSession()): void {
     this.#dropLink();
     this.#state = "dialing";
     this.#path = path;
-    this.#session = this.#host.nextSession();
+    this.#session = session;
     this.#hasAnswered = false;
     this.#offeredAtMs = undefined;
     this.#tries++;
@@ -200,6 +247,8 @@ export class LinkAttempt {
   #relay(): void {
     this.#dropLink();
     this.#stopTimer();
+    // The peer may be answering the first relayed link on a slow line, and would give that up for another.
+    if (this.offered !== undefined) return;
     if (!this.#isSeed && !this.#host.serverKnows(this.peer)) return this.#end();
     this.#state = "relaying";
     this.#session = this.#host.nextSession();
@@ -250,6 +299,11 @@ export class LinkAttempt {
     this.link = undefined;
   }
 
+  #dropOffered(): void {
+    this.offered?.abandon();
+    this.offered = undefined;
+  }
+
   #end(): void {
     if (this.#state === "ended") return;
     this.#dropLink();
@@ -272,5 +326,17 @@ export class LinkAttempt {
   #arm(delayMs: number, callback: () => void): void {
     this.#stopTimer();
     this.#stopTimer = this.#host.clock.after(delayMs, callback);
+  }
+}
+
+/** Every build's hello begins with its lowest and highest protocol version. */
+function isOlderHello(frame: Uint8Array): boolean {
+  const reader = new FrameReader(frame);
+  try {
+    return reader.byte() === FRAME_KIND.hello && Math.max(reader.uint(), reader.uint()) < MOVES_SINCE_PROTOCOL;
+  } catch (error) {
+    if (!(error instanceof TabringError)) throw error;
+    // The handshake reports the malformed frame.
+    return false;
   }
 }

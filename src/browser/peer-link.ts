@@ -1,5 +1,6 @@
 /**
- * The whole life of one link to a peer: a {@link LinkRunner} on top of a data channel or relay envelopes.
+ * The whole life of one link to a peer: a {@link LinkRunner} on top of a data channel or relay envelopes. A relayed
+ * link may later move to a data channel, which changes its `kind` and nothing else.
  *
  * States: opening (the channel is being set up), greeting (handshake), up, ended. The owner receives `up` and `ended`
  * at most once each, and no callbacks after it has ended the link itself.
@@ -9,6 +10,7 @@ import type { GuestPass } from "../core/access/guest-protocol.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import type { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import type { LinkProgress } from "../core/protocol/link-progress.ts";
 import { PROTOCOL, type ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import type { GuestLinks } from "../driver/guest-links.ts";
 import { LinkRunner, type TurnFlusher } from "../driver/link-runner.ts";
@@ -16,8 +18,10 @@ import type { Clock, LinkInfo } from "../driver/ports.ts";
 import { FRAME_BYTES_MAX } from "../wire/frame.ts";
 import { NONCE_BYTES, type Role } from "../wire/handshake.ts";
 import type { LinkOptions } from "../wire/link.ts";
-import { NO_FRAME, RELAYED_FRAME_BYTES_MAX, type RelayPayload, type Session } from "../wire/link-payload.ts";
-import { CuttableChannel, type Cuts } from "./cuttable-channel.ts";
+import { RELAYED_FRAME_BYTES_MAX, type Session } from "../wire/link-payload.ts";
+import { CuttableChannel, type Cuts, type WrappedChannel } from "./cuttable-channel.ts";
+import { LinkUpgrade, type UpgradeHost } from "./link-upgrade.ts";
+import { type Relay, RelayedChannel } from "./relayed-channel.ts";
 import type { Binding, RtcConnection, RtcFactory } from "./rtc-connection.ts";
 import type { RtcSignal } from "./signal-payload.ts";
 
@@ -29,7 +33,10 @@ export interface LinkEnvironment extends Pick<LinkOptions, "self" | "cluster" | 
   readonly guests: GuestLinks;
   readonly cuts: Cuts;
   up(link: PeerLink): void;
+  /** A relayed link has moved to a data channel. */
+  moved(link: PeerLink): void;
   message(link: PeerLink, bytes: Uint8Array): void;
+  progressed(link: PeerLink, progress: LinkProgress): void;
   ended(link: PeerLink, reason: string, error: TabringError | undefined): void;
 }
 
@@ -41,7 +48,7 @@ export interface PeerLinkOptions {
 }
 
 export class PeerLink {
-  readonly kind: LinkInfo["kind"];
+  kind: LinkInfo["kind"];
   readonly peer: NodeId;
   readonly session: Session;
   readonly #role: Role;
@@ -49,7 +56,10 @@ export class PeerLink {
   #channel: CuttableChannel | undefined;
   #connection: RtcConnection | undefined;
   #runner: LinkRunner | undefined;
+  #relayed: RelayedChannel | undefined;
+  #upgrade: LinkUpgrade | undefined;
   #ended = false;
+  /** When the link came up, or moved to its data channel. */
   upAtMs = 0;
   /** The protocol versions that the peer reads; known when the link is up. */
   protocol: ProtocolRange = PROTOCOL;
@@ -93,28 +103,41 @@ export class PeerLink {
     return link;
   }
 
-  /** Creates a relayed link. `relay` sends a payload to the peer in a relay envelope. */
-  static overRelay(
-    options: PeerLinkOptions,
-    environment: LinkEnvironment,
-    relay: { put(payload: RelayPayload): void; readonly bufferedBytes: number },
-  ): PeerLink {
+  static overRelay(options: PeerLinkOptions, environment: LinkEnvironment, relay: Relay): PeerLink {
     const link = new PeerLink(options, environment);
-    const { session } = options;
-    let opened = options.role === "responder";
-    link.#wrap({
-      put: (frame) => {
-        relay.put({ kind: opened ? "frame" : "open", session, frame });
-        opened = true;
-      },
-      get bufferedBytes() {
-        return relay.bufferedBytes;
-      },
-      close: () => relay.put({ kind: "closed", session, frame: NO_FRAME }),
-      closesByMessage: true,
+    link.#relayed = new RelayedChannel(relay, options.session, options.role === "initiator", {
+      frame: (bytes) => link.#channel?.receive(bytes),
+      moved: () => link.#onMoved(),
+      lost: (reason) => link.channelLost(reason),
     });
+    link.#wrap(link.#relayed);
     link.#start(undefined, RELAYED_FRAME_BYTES_MAX);
     return link;
+  }
+
+  /** Starts to look for a data channel for a relayed link that is up. Both ends must call this. */
+  upgrade(host: Pick<UpgradeHost, "connect" | "signal">): void {
+    const relayed = this.#relayed;
+    if (this.#ended || relayed === undefined) return;
+    const found: UpgradeHost["found"] = (connection) => {
+      this.#connection = connection;
+      relayed.moveTo(connection);
+      // DTLS now protects the frames.
+      this.#runner?.stopSealing();
+      this.drained();
+      return {
+        frame: (bytes) => relayed.fromConnection(bytes),
+        drained: () => this.drained(),
+        closed: (reason) => this.channelLost(reason),
+      };
+    };
+    this.#upgrade = new LinkUpgrade({ ...host, clock: this.#environment.clock, found }, this.#role === "initiator");
+  }
+
+  /** Handles a signal that the peer sent inside this link. Returns false unless the link is being upgraded. */
+  upgradeSignal(session: Session, signal: RtcSignal): boolean {
+    this.#upgrade?.onSignal(session, signal);
+    return this.#upgrade !== undefined;
   }
 
   /** Handles a signal from the peer. Applies only to data channels. */
@@ -123,11 +146,13 @@ export class PeerLink {
   }
 
   receive(frame: Uint8Array): void {
-    if (!this.#ended) this.#channel?.receive(frame);
+    if (this.#ended) return;
+    if (this.#relayed === undefined) this.#channel?.receive(frame);
+    else this.#relayed.fromRelay(frame);
   }
 
-  send(bytes: Uint8Array, lane: Lane): boolean {
-    return !this.#ended && this.#runner?.send(bytes, lane) === true;
+  send(bytes: Uint8Array, lane: Lane, stream?: string): boolean {
+    return !this.#ended && this.#runner?.send(bytes, lane, stream) === true;
   }
 
   drained(): void {
@@ -161,12 +186,22 @@ export class PeerLink {
     this.#connection?.destroy();
   }
 
+  #onMoved(): void {
+    if (this.#ended) return;
+    this.#runner?.stopOpening();
+    this.#upgrade = undefined;
+    this.kind = "webrtc";
+    this.upAtMs = this.#environment.clock.now();
+    this.#environment.moved(this);
+  }
+
   /** Closes a data channel that has no runner yet. If there is a runner, it has already closed the channel. */
   #closeConnection(): void {
+    this.#upgrade?.stop();
     if (this.#connection !== undefined) this.#channel?.close();
   }
 
-  #wrap(channel: ConstructorParameters<typeof CuttableChannel>[2]): void {
+  #wrap(channel: WrappedChannel): void {
     this.#channel = new CuttableChannel(this.#environment.cuts, this.peer, channel, {
       frame: (bytes) => this.#runner?.receive(bytes),
       lost: (reason) => {
@@ -191,8 +226,10 @@ export class PeerLink {
         this.#environment.up(this);
       },
       message: (bytes) => this.#environment.message(this, bytes),
+      progressed: (progress) => this.#environment.progressed(this, progress),
       closed: (reason, error) => {
         this.#ended = true;
+        this.#upgrade?.stop();
         this.#environment.ended(this, reason, error);
       },
     });

@@ -39,18 +39,23 @@ function tab(room: InMemoryRoom, self: NodeId, options: Partial<WebRtcTransportO
   });
 }
 
-describeTransportContract("WebRTC", () => {
-  const room = new InMemoryRoom(queueMicrotask);
-  const [aId, bId, strangerId] = [newId(), newId(), newId()];
-  return Promise.resolve({
-    a: tab(room, aId),
-    aId,
-    b: tab(room, bId),
-    bId,
-    stranger: { id: strangerId, transport: tab(room, strangerId, { secret: otherSecret }) },
-    cleanup: () => Promise.resolve(),
+for (const [name, place] of [
+  ["WebRTC", "same-browser"],
+  ["a relayed link that moves to WebRTC", "server"],
+] as const)
+  describeTransportContract(name, () => {
+    const room = new InMemoryRoom(queueMicrotask);
+    const [aId, bId, strangerId] = [newId(), newId(), newId()];
+    const at = (id: NodeId) => ({ signaling: { ...room.client(id), place } });
+    return Promise.resolve({
+      a: tab(room, aId, at(aId)),
+      aId,
+      b: tab(room, bId, at(bId)),
+      bId,
+      stranger: { id: strangerId, transport: tab(room, strangerId, { ...at(strangerId), secret: otherSecret }) },
+      cleanup: () => Promise.resolve(),
+    });
   });
-});
 
 /** Makes two connections negotiate with each other, and resolves with the certificates that each reports. */
 async function connectedPair(): Promise<{
@@ -102,6 +107,7 @@ test("without the server, two tabs are linked through a common neighbour", async
   let wake = () => {};
   const handlers: TransportHandlers = {
     connected: () => wake(),
+    moved: () => wake(),
     lost: () => wake(),
     received: () => {},
     refused: (error) => {
@@ -115,6 +121,7 @@ test("without the server, two tabs are linked through a common neighbour", async
   left.connect(ids[1]);
   right.connect(ids[1]);
   await until(() => [ids[0], ids[2]].every((id) => middle.linkOf(id) === "webrtc"));
+  await until(() => [left, right].every((end) => end.linkOf(ids[1]) === "webrtc"));
   room.takeDown();
   left.connect(ids[2]);
   await until(() => left.linkOf(ids[2]) === "webrtc" && right.linkOf(ids[0]) === "webrtc");

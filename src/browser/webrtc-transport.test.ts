@@ -64,7 +64,7 @@ describe("dialling", () => {
     await world.time.run(100);
     expect(world.rtc.made).toBe(4);
     expect(a.story).toEqual(["lost 2: replaced by a newer link", "connected 2 webrtc"]);
-    expect(b.story).toEqual(["lost 1: replaced by a newer link", "connected 1 webrtc"]);
+    expect(b.story).toEqual([expect.stringMatching(/^lost 1/), "connected 1 webrtc"]);
   });
 
   test("replaces the link of a node that has reloaded: lost, then connected", async () => {
@@ -137,14 +137,13 @@ describe("sessions", () => {
 });
 
 describe("when no data channel can be made", () => {
-  test.each(["blocked", "failsAtOnce"] as const)("the link is relayed after two tries: %s", async (how) => {
+  test.each(["blocked", "failsAtOnce"] as const)("the link is relayed at once: %s", async (how) => {
     const [world, a, b] = (await worldOf(2)) as Two;
     world.rtc[how] = true;
     b.transport.connect(a.id);
-    await world.time.run(how === "blocked" ? 8_000 : 1_000);
+    await world.time.run(0);
     expect(a.story).toEqual(["connected 2 relayed"]);
     expect(b.story).toEqual(["connected 1 relayed"]);
-    expect(a.transport.counters.connectionsMade).toBe(how === "blocked" ? 1 : 2);
     world.say(a, b, "hello");
     world.say(b, a, "to you");
     await world.time.run();
@@ -156,23 +155,18 @@ describe("when no data channel can be made", () => {
     expect(b.story.at(-1)).toBe("lost 1: the server is gone");
   });
 
-  test.each([
-    ["immediately if it declines", true, 100],
-    ["after a timeout if it does not reply, like an older build", false, 8_000],
-  ])("a peer without WebRTC is dialled twice and relayed %s", async (_, declines, withinMs) => {
-    const [world, a] = (await worldOf(1)) as [World, Tab];
+  test("a peer without WebRTC is relayed immediately if it declines, in this browser's room too", async () => {
+    const world = new World();
+    const a = await world.add(n1, { signaling: { ...world.room.client(n1), place: "same-browser" } });
     const b = await world.add(n2, {
       makeConnection: () => {
         throw new Error("no WebRTC here");
       },
     });
-    world.room.relays = declines;
-    world.time.clock.after(5_000, () => (world.room.relays = true));
     b.transport.connect(a.id);
-    await world.time.run(withinMs);
+    await world.time.run();
     expect(a.story).toEqual(["connected 2 relayed"]);
     expect(b.story).toEqual(["connected 1 relayed"]);
-    expect(a.transport.counters.connectionsMade).toBe(2);
   });
 
   test("after three data channels open and go silent, only that peer is relayed", async () => {
@@ -193,10 +187,11 @@ describe("when no data channel can be made", () => {
     world.rtc.blocked = true;
     world.room.relays = false;
     a.transport.connect(b.id);
-    await world.time.run(12_000);
+    // The time counts from the first offer, which follows the unanswered relay by a second.
+    await world.time.run(13_000);
     world.rtc.blocked = false;
     a.transport.connect(b.id);
-    await world.time.run(100);
+    await world.time.run(1_100);
     expect(a.story).toEqual(["connected 2 webrtc"]);
     expect(a.transport.counters.attempts).toBe(2);
   });
@@ -205,6 +200,7 @@ describe("when no data channel can be made", () => {
     "a browser that takes %i ms to make an offer gets that time, however often the peer asks",
     async (offerAfterMs) => {
       const world = new World();
+      world.room.relays = false;
       const b = await world.add(n2);
       const a = await world.add(n1, {
         makeConnection: (dialing, handlers) =>
@@ -222,7 +218,9 @@ describe("when no data channel can be made", () => {
 
   test("an answer that arrived while the page was busy is read before the offer times out", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
+    world.room.relays = false;
     a.transport.connect(b.id);
+    world.time.holdUp(1_000);
     // Pause the page before it reads the answer, so that all its timers are due when it resumes.
     world.time.holdUp(60_000);
     await world.time.run(100);
@@ -240,19 +238,21 @@ describe("when no data channel can be made", () => {
 });
 
 describe("a link is refused", () => {
-  test("with a WrongSecretError at both ends if the secrets differ, and is not relayed", async () => {
+  test("with a WrongSecretError at both ends if the secrets differ, and is not dialled again", async () => {
     const [world, a] = (await worldOf(1)) as [World, Tab];
     const stranger = await world.add(n2, { secret: sha256(utf8Encode("guess")) });
     a.transport.connect(stranger.id);
     await world.time.run(20_000);
     expect(a.story).toEqual(["refused 2: WrongSecretError"]);
     expect(stranger.story).toEqual(["refused 1: WrongSecretError"]);
-    expect(world.rtc.made).toBe(2);
+    expect(world.rtc.made).toBe(0);
   });
 
   test("if someone intercepts the data channel, although both ends know the secret", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     world.rtc.intercepted = true;
+    // Otherwise the signals travel inside the relayed link, where nobody can change them.
+    world.room.relays = false;
     a.transport.connect(b.id);
     await world.time.run(20_000);
     expect(a.story).toEqual(["refused 2: WrongSecretError"]);

@@ -1,7 +1,7 @@
 /**
  * Links between tabs over WebRTC data channels, plus the link to the server's seed node over its WebSocket. Links are
- * negotiated through the signaling server, this browser's room, or other members. If no data channel can be
- * established, the server or this browser's room relays the link.
+ * negotiated through the signaling server, this browser's room, or other members. A link to a peer that a server lists
+ * begins relayed, and moves to a data channel as soon as one works. This browser's room relays only if none does.
  *
  * Each peer has at most one attempt ({@link LinkAttempt}) and one established link ({@link PeerLink}). A newer link
  * replaces the older one, which is reported as `lost` followed by `connected`. If the server dies, only the seed's link
@@ -23,8 +23,10 @@ import type { LinkInfo, Transport, TransportHandlers } from "../driver/ports.ts"
 import {
   decodeRelayPayload,
   encodeRelayPayload,
+  encodeRoute,
   NO_FRAME,
   type RelayPayload,
+  type Route,
   type Session,
   wrapNodeMessage,
 } from "../wire/link-payload.ts";
@@ -33,16 +35,16 @@ import { NEWS_SINCE_PROTOCOL, type ServerNews } from "../wire/signaling-news.ts"
 import { type Cut, Cuts } from "./cuttable-channel.ts";
 import { IceConnections, type IceFactory, type IceOptions } from "./ice-servers.ts";
 import { mayLink, worthGreeting } from "./light-ids.ts";
-import { type AttemptHost, LinkAttempt, type SignalPath } from "./link-attempt.ts";
+import { type AttemptHost, LinkAttempt, MOVES_SINCE_PROTOCOL, type SignalPath } from "./link-attempt.ts";
 import { LinkHistory } from "./link-history.ts";
 import { MemberSearch, SEARCH_EVERY_MS } from "./member-search.ts";
 import { MemberSignaling } from "./member-signaling.ts";
 import { type LinkEnvironment, PeerLink } from "./peer-link.ts";
 import { PeerSearch } from "./peer-search.ts";
-import { connectWithSimplePeer } from "./rtc-connection.ts";
+import { connectWithSimplePeer, type RtcFactory } from "./rtc-connection.ts";
 import { SAME_BROWSER, SameBrowserRoom } from "./same-browser-room.ts";
 import { ServerRooms, type ServerRoomsOptions } from "./server-rooms.ts";
-import { formatSignalPayload, parseSignalPayload, type RtcSignal } from "./signal-payload.ts";
+import { formatSignalPayload, parseRtcSignal, parseSignalPayload, type RtcSignal } from "./signal-payload.ts";
 import type { Signaling } from "./signaling.ts";
 import { onWaking } from "./waking.ts";
 
@@ -53,6 +55,8 @@ const ANSWERS_MAX = 32;
 const GREETED_MAX = 3;
 const GREET_MS = 5_000;
 const SEEDS_MAX = 64;
+/** The stream of all signals on a link, so that no candidate overtakes its offer. */
+const SIGNALS = "signals";
 /** The peer may not yet know that a link younger than this is up, so a `want` from it is treated as stale. */
 const FRESH_LINK_MS = 2_000;
 
@@ -125,11 +129,16 @@ export class WebRtcTransport implements Transport {
       guests: new GuestLinks(options),
       cuts: this.#cuts,
       up: (link) => this.#onUp(link),
+      moved: ({ peer, kind }) => this.#handlers?.moved?.(peer, kind),
       message: (link, bytes) => this.#onMessage(link, bytes),
+      progressed: (link, progress) => {
+        if (this.#links.get(link.peer) === link) this.#handlers?.progressed?.(link.peer, progress);
+      },
       ended: (link, reason, error) => this.#onEnded(link, reason, error),
     };
     this.#attemptHost = {
       clock,
+      relaysFirst: this.#signaling?.place === "server",
       nextSession: () => this.#nextNumber(),
       serverKnows: (peer) => this.#joined && this.#present.has(peer),
       signal: (peer, session, signal, path) => this.#sendSignal(peer, session, signal, path),
@@ -152,7 +161,7 @@ export class WebRtcTransport implements Transport {
           .filter(({ kind, guest }) => kind !== "websocket" && guest === undefined)
           .map(({ peer }) => peer),
       isAdmitted: (guest) => this.#links.get(guest)?.isAdmitted === true,
-      send: (neighbour, message) => this.#put(neighbour, message, "foreground"),
+      send: (neighbour, message) => this.#put(neighbour, message, "foreground", SIGNALS),
       arrived: ({ from, session, payload }, via) => this.#onSignal(from, session, payload, { kind: "members", via }),
     });
     this.#memberSearch = new MemberSearch(random, clock.now());
@@ -203,10 +212,10 @@ export class WebRtcTransport implements Transport {
     if (link?.guest !== undefined) link.isAdmitted = isAdmitted;
   }
 
-  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
+  send(peer: NodeId, bytes: Uint8Array, lane: Lane, stream?: string): void {
     if (!this.#links.has(peer)) return;
     try {
-      this.#put(peer, wrapNodeMessage(bytes), lane);
+      this.#put(peer, wrapNodeMessage(bytes), lane, stream);
     } catch (error) {
       if (!(error instanceof OversizedError)) throw error;
       queueMicrotask(() => this.#handlers?.refused(error, peer));
@@ -456,20 +465,20 @@ export class WebRtcTransport implements Transport {
   }
 
   #overRtc(peer: NodeId, session: Session, dialing: boolean, signal: (data: RtcSignal) => void): PeerLink | undefined {
+    const options = { peer, session, role: dialing ? "initiator" : "responder" } as const;
+    return this.#tryRtc(peer, (connect) => PeerLink.overRtc(options, this.#environment, connect, signal));
+  }
+
+  /** Lets `make` create one WebRTC connection. Returns undefined if there can be none. */
+  #tryRtc<Made>(peer: NodeId, make: (connect: RtcFactory) => Made): Made | undefined {
     if (this.#present.has(peer) && this.#history.stalls(peer)) return undefined;
     try {
-      const role = dialing ? "initiator" : "responder";
       const meetsServer = this.#seeds.some((seed) => !this.#unwelcome.has(seed));
-      const link = PeerLink.overRtc(
-        { peer, session, role },
-        this.#environment,
-        (initiator, handlers) => this.#ice.connect(initiator, handlers, meetsServer),
-        signal,
-      );
+      const made = make((initiator, handlers) => this.#ice.connect(initiator, handlers, meetsServer));
       this.counters.connectionsMade++;
-      return link;
+      return made;
     } catch {
-      // WebRTC is unavailable or allows no more connections. The attempt falls back to a relayed link.
+      // WebRTC is unavailable or allows no more connections, which leaves the relay.
       return undefined;
     }
   }
@@ -512,7 +521,8 @@ export class WebRtcTransport implements Transport {
       return;
     }
     const { kind, session, frame } = payload;
-    const link = [this.#links.get(from), this.#attempts.get(from)?.link].find(
+    const attempt = this.#attempts.get(from);
+    const link = [this.#links.get(from), attempt?.link, attempt?.offered].find(
       (each) => each?.session === session && each.kind !== "webrtc",
     );
     // During a simulated partition, the link's channel drops the frame.
@@ -523,15 +533,16 @@ export class WebRtcTransport implements Transport {
           this.#answering(from)?.onRelayOpened(session, frame);
         return;
       case "frame":
-        if (link !== undefined) link.receive(frame);
-        else this.#relay(from, { kind: "closed", session, frame: NO_FRAME });
+        if (link === undefined) this.#relay(from, { kind: "closed", session, frame: NO_FRAME });
+        else if (link === attempt?.offered) attempt.onRelayAnswered(frame);
+        else link.receive(frame);
         return;
       case "closed":
         link?.channelLost("closed by the other side");
         return;
       case "ask":
         if (this.#isSeed(from)) this.connect(from);
-        else this.#attempts.get(from)?.onDeclined(session);
+        else attempt?.onDeclined(session);
         return;
       default:
         unreachable(kind);
@@ -539,7 +550,7 @@ export class WebRtcTransport implements Transport {
   }
 
   #relayedLinks(): PeerLink[] {
-    const links = [...this.#links.values(), ...[...this.#attempts.values()].map(({ link }) => link)];
+    const links = [...this.#links.values(), ...[...this.#attempts.values()].flatMap((it) => [it.link, it.offered])];
     return links.filter((link) => link !== undefined).filter(({ kind }) => kind !== "webrtc");
   }
 
@@ -554,6 +565,7 @@ export class WebRtcTransport implements Transport {
     if (older !== undefined) this.#loseLink(older, "replaced by a newer link");
     this.#links.set(link.peer, link);
     const { kind, protocol, guest } = link;
+    if (kind === "relayed" && protocol.max >= MOVES_SINCE_PROTOCOL) this.#upgrade(link);
     if (guest !== undefined) return this.#handlers?.connected(link.peer, { kind, protocol, guest });
     this.#search.onLinked(link.peer);
     if (kind === "websocket" && protocol.max < NEWS_SINCE_PROTOCOL) this.#ice.handedOut([]);
@@ -561,12 +573,33 @@ export class WebRtcTransport implements Transport {
     for (const other of [...this.#attempts.values()]) other.onNewWay();
   }
 
+  #upgrade(link: PeerLink): void {
+    const { peer } = link;
+    link.upgrade({
+      connect: (initiator, handlers) => this.#tryRtc(peer, (connect) => connect(initiator, handlers)),
+      signal: (session, signal) => {
+        const sequence = this.#nextNumber();
+        const payload = formatSignalPayload({ sequence, signal });
+        const route = { to: peer, from: this.#options.self, session, sequence, hops: 0, payload };
+        this.#put(peer, encodeRoute(route), "foreground", SIGNALS);
+      },
+    });
+  }
+
+  #onRoute(link: PeerLink, route: Route): void {
+    if (route.from === link.peer && route.to === this.#options.self) {
+      const signal = parseRtcSignal(parseSignalPayload(route.payload)?.signal);
+      if (signal !== undefined && link.upgradeSignal(route.session, signal)) return;
+    }
+    this.#byMembers.receive(route, link.peer);
+  }
+
   #onMessage(link: PeerLink, bytes: Uint8Array): void {
     if (this.#links.get(link.peer) !== link) return;
     try {
       const traffic = readLinkTraffic(link.peer, bytes);
       if (traffic?.kind === "node") this.#handlers?.received(link.peer, traffic.bytes);
-      else if (traffic?.kind === "route") this.#byMembers.receive(traffic.route, link.peer);
+      else if (traffic?.kind === "route") this.#onRoute(link, traffic.route);
       else if (traffic !== undefined) this.#onServerUpdate(traffic.news);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
@@ -583,6 +616,7 @@ export class WebRtcTransport implements Transport {
     if (error !== undefined) this.#handlers?.refused(error, peer);
     const attempt = this.#attempts.get(peer);
     if (attempt?.link === link) attempt.onLinkEnded(error);
+    else if (attempt?.offered === link) attempt.onOfferedEnded();
     if (isRefusal && this.#options.guest !== undefined) this.#greet();
     if (this.#links.get(peer) !== link) return;
     this.#forgetLink(peer);
@@ -592,9 +626,10 @@ export class WebRtcTransport implements Transport {
     this.#handlers?.lost(peer, reason);
   }
 
-  #put(peer: NodeId, message: Uint8Array, lane: Lane): void {
+  #put(peer: NodeId, message: Uint8Array, lane: Lane, stream: string | undefined): void {
     const link = this.#links.get(peer);
-    if (link !== undefined && !link.send(message, lane)) this.#dropLink(peer, "the other side accepts no more data");
+    if (link !== undefined && !link.send(message, lane, stream))
+      this.#dropLink(peer, "the other side accepts no more data");
   }
 
   /**

@@ -230,6 +230,11 @@ export class Driver {
       received: (peer, received) => this.#onReceived(peer, received),
       progressed: (peer, progress) => this.#step({ kind: "link-progress", peer, progress }),
       refused: (error, peer) => this.#options.onRefused?.(error, peer),
+      moved: (peer, kind) => {
+        const link = this.#links.get(peer);
+        if (link !== undefined) this.#links.set(peer, { ...link, kind });
+        this.#options.onLinks?.();
+      },
       seedChanged: () => this.#options.onLinks?.(),
     });
   }

@@ -137,6 +137,8 @@ export interface TransportHandlers {
    * was stored.
    */
   refused(error: Error, peer: NodeId | undefined): void;
+  /** The link has moved to another kind of channel, without losing or reordering a message. */
+  moved?(peer: NodeId, kind: LinkInfo["kind"]): void;
   /** The connection to the servers was made or lost. */
   seedChanged?(): void;
 }

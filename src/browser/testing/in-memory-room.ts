@@ -12,6 +12,8 @@ export class InMemoryRoom {
   #isDown = false;
   /** If false, relay envelopes are dropped. */
   relays = true;
+  /** While this is set, relay envelopes wait in it, as in a slow line. Call them to deliver them. */
+  held: (() => void)[] | undefined;
   /** The node that is announced as the server's own. */
   seed: NodeId | undefined;
 
@@ -75,7 +77,11 @@ export class InMemoryRoom {
 
   #relay(from: NodeId, to: NodeId, payload: Uint8Array): true {
     if (!this.#members.has(to)) this.#deliver(from, (handlers) => handlers.undeliverable(to, "relay"));
-    else if (this.relays) this.#deliver(to, (handlers) => handlers.relay(from, payload));
+    else if (this.relays) {
+      const deliver = (): void => this.#deliver(to, (handlers) => handlers.relay(from, payload));
+      if (this.held === undefined) deliver();
+      else this.held.push(deliver);
+    }
     return true;
   }
 

@@ -91,6 +91,11 @@ export class World {
     await transport.open({
       connected: (peer, { kind, guest }) =>
         story.push(`connected ${short(peer)} ${kind}${guest ? ` as ${guest.role}` : ""}`),
+      // The story gives the kind of channel that a link ended up on.
+      moved: (peer, kind) => {
+        const at = story.findLastIndex((line) => line.startsWith(`connected ${short(peer)} relayed`));
+        if (at >= 0) story[at] = story[at]!.replace("relayed", kind);
+      },
       lost: (peer, reason) => story.push(`lost ${short(peer)}: ${reason}`),
       received: (peer, bytes) => story.push(`${short(peer)}: ${String.fromCharCode(...bytes)}`),
       refused: (error, peer) => story.push(`refused ${short(peer)}: ${error.name}`),
