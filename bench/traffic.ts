@@ -4,7 +4,7 @@
  * baseline counts its own messages.
  */
 
-import { FRAME_KIND, FrameReader, readNotes } from "../src/wire/frame.ts";
+import { FRAME_KIND, FrameReader, LANES, readNotes } from "../src/wire/frame.ts";
 
 export interface Traffic {
   readonly writeTransactions: number;
@@ -92,7 +92,7 @@ function intercept<Host extends object, Name extends keyof Host>(
 export function messagesIn(frame: Uint8Array): number {
   const reader = new FrameReader(frame);
   const kind = reader.byte();
-  if (kind !== FRAME_KIND.foreground && kind !== FRAME_KIND.background) return 0;
+  if (!LANES.some((lane) => FRAME_KIND[lane] === kind)) return 0;
   readNotes(reader);
   reader.uint();
   let messages = 0;

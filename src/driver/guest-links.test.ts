@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, test, vi } from "vitest";
 import { NotReadyError } from "../base/errors.ts";
-import { FRAME_BYTES_MAX } from "../wire/frame.ts";
+import { FRAME_BYTES_MAX, LaneSender, NO_NOTES } from "../wire/frame.ts";
 import * as proofCode from "../wire/guest-proof.ts";
 import { filled, GUEST, guestEnd, guestOptions, issuer, MEMBER } from "../wire/testing/guest-ends.ts";
 import { type Credentials, GuestLinks } from "./guest-links.ts";
@@ -18,12 +18,13 @@ function member() {
   const own = { ...issuer, self: MEMBER, clock, random: randomBytes };
   const guests = new GuestLinks(own, { handshakesPerSecond: 2, heldBytesMax: 2 * MIB }, load);
   const story: string[] = [];
-  /** Connects a guest that completes its handshake and then reads nothing. */
+  /** Connects a guest that completes its handshake and then reads nothing, until `reads` is called. */
   const connect = (name: string) => {
     const guest = guestEnd();
+    let isReading = false;
     const pump = (): void => guest.poll(0, 0).forEach((frame) => runner.receive(frame));
     const put = (frame: Uint8Array): void => {
-      if (guest.state === "up") return;
+      if (guest.state === "up" && !isReading) return;
       guest.receive(frame, 0);
       queueMicrotask(pump);
     };
@@ -35,7 +36,7 @@ function member() {
       new TurnFlusher(queueMicrotask),
       { up: () => story.push(name), message: () => {}, closed: (reason) => story.push(`${name}: ${reason}`) },
     );
-    return { guest, runner, pump };
+    return { guest, runner, pump, reads: () => (isReading = true) };
   };
   return { clock, load, story, connect };
 }
@@ -99,9 +100,22 @@ test("unread replies and unfinished messages count together, and the link that h
   reader.runner.send(new Uint8Array(1.75 * MIB), "background");
   await clock.pass(1);
   expect(story.splice(0)).toEqual(["reader", "writer"]);
+  writer.reads();
   writer.guest.send(new Uint8Array(1.5 * MIB), "foreground");
   writer.pump();
+  await clock.pass(1);
   expect(story).toEqual(["reader: too much data is buffered for guests"]);
+});
+
+test("the bulk lane does not let a guest leave a third large message unfinished", async () => {
+  const { clock, story, connect } = member();
+  const { runner } = connect("a");
+  await clock.pass(1);
+  runner.stopOpening();
+  const sender = new LaneSender("foreground");
+  sender.enqueue(new Uint8Array(MIB));
+  runner.receive(sender.frame(NO_NOTES, 1_000));
+  expect(story).toEqual(["a", "a: oversized"]);
 });
 
 test("memory transports link guests to members in either direction, and never to each other", async () => {

@@ -164,7 +164,7 @@ test("an abandoned link sends no goodbye, and the other side times out", () => {
   const pair = new Pair();
   pair.story.length = 0;
   pair.a.abandon();
-  pair.run(12_000);
+  pair.run(32_000);
   expect(pair.story).toEqual(["a closes its channel"]);
   pair.run(1_000);
   expect(pair.story.slice(1)).toEqual(["b closes its channel", "b closed: silent"]);

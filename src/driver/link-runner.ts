@@ -67,6 +67,8 @@ export class TurnFlusher {
       this.#scheduled = false;
       const due = this.#due;
       this.#due = new Set();
+      // The links share the device's line, so they take turns. Otherwise the last would be silent for the longest.
+      while (due.size > 1) for (const each of due) if (!each.flushOne()) due.delete(each);
       for (const each of due) each.flush();
     });
   }
@@ -130,8 +132,8 @@ export class LinkRunner implements GuestLink {
    * Returns false if the link cannot accept the message. The owner must then close the link, because a link must never
    * silently skip a message.
    */
-  send(bytes: Uint8Array, lane: Lane, _stream?: string): boolean {
-    if (this.#ended || !this.#link.send(bytes, lane)) return false;
+  send(bytes: Uint8Array, lane: Lane, stream?: string): boolean {
+    if (this.#ended || !this.#link.send(bytes, lane, stream)) return false;
     this.#flusher.mark(this);
     return true;
   }
@@ -171,6 +173,13 @@ export class LinkRunner implements GuestLink {
     if (!this.#ended) this.#guests?.holds(this, this.#link.heldBytes);
   }
 
+  /** Like `flush`, but stops after one frame. Returns true if it must be called again. */
+  flushOne(): boolean {
+    if (!this.#ended && this.#put(1) > 0 && this.#link.isDue) return true;
+    this.flush();
+    return false;
+  }
+
   #keepEarly(early: Uint8Array[], frame: Uint8Array): void {
     if (early.length >= EARLY_FRAMES_MAX || frame.length > GUEST_HANDSHAKE_BYTES_MAX)
       return this.fail("too much data before the handshake");
@@ -178,8 +187,10 @@ export class LinkRunner implements GuestLink {
     if (early.length === 1) this.#guests?.enqueue(this);
   }
 
-  #put(): void {
-    for (const frame of this.#link.poll(this.#clock.now(), this.#channel.bufferedBytes)) this.#channel.put(frame);
+  #put(framesMax?: number): number {
+    const frames = this.#link.poll(this.#clock.now(), this.#channel.bufferedBytes, framesMax);
+    for (const frame of frames) this.#channel.put(frame);
+    return frames.length;
   }
 
   #act(events: readonly LinkEvent[]): void {
@@ -192,6 +203,9 @@ export class LinkRunner implements GuestLink {
           break;
         case "message":
           this.#handlers.message(event.bytes);
+          break;
+        case "progress":
+          this.#handlers.progressed?.(event.progress);
           break;
         case "closed":
           this.#put();

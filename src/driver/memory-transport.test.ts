@@ -217,10 +217,10 @@ describe("step by step", () => {
     const [a, b] = [await world.join(ada), await world.join(bob)];
     a.transport.connect(bob);
     world.run();
-    a.transport.send(bob, new Uint8Array(70_000), "foreground");
+    a.transport.send(bob, new Uint8Array(300_000), "background");
     a.transport.send(bob, new Uint8Array([5]), "background");
     world.run();
-    expect(b.log.at(-1)).toBe("received a: 5");
+    expect(b.log.filter((line) => line.startsWith("received"))).toHaveLength(2);
   });
 
   test("a link is closed when its send queue overflows because the peer does not read", async () => {

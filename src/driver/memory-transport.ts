@@ -177,7 +177,7 @@ export class MemoryTransport implements Transport {
     this.#drop(peer, "disconnected");
   }
 
-  send(peer: NodeId, bytes: Uint8Array, lane: Lane): void {
+  send(peer: NodeId, bytes: Uint8Array, lane: Lane, stream?: string): void {
     const session = this.#sessions.get(peer);
     if (session?.isUp !== true) return;
     if (bytes.length > LARGE_MESSAGE_BYTES_MAX) {
@@ -187,7 +187,7 @@ export class MemoryTransport implements Transport {
       );
       this.#hub.schedule(() => this.#handlers?.refused(error, peer));
       // A link must never silently skip a message, so close it if the peer has left too much unread.
-    } else if (!session.runner.send(bytes, lane)) this.#drop(peer, `the ${lane} queue is full`);
+    } else if (!session.runner.send(bytes, lane, stream)) this.#drop(peer, `the ${lane} queue is full`);
   }
 
   async close(): Promise<void> {
@@ -221,6 +221,7 @@ export class MemoryTransport implements Transport {
         this.#handlers?.connected(peer, { kind: "memory", protocol, ...(guest && { guest }) });
       },
       message: (bytes) => this.#handlers?.received(peer, bytes),
+      progressed: (progress) => this.#handlers?.progressed?.(peer, progress),
       closed: (reason, error) => {
         this.#sessions.delete(peer);
         if (session.isUp) this.#handlers?.lost(peer, reason);

@@ -9,6 +9,7 @@ import {
   FRAME_KIND,
   FrameReader,
   goodbyeFrame,
+  LANES,
   LaneReceiver,
   LaneSender,
   NO_NOTES,
@@ -70,9 +71,18 @@ describe("numbers", () => {
 
 test("notes are read as they were written", () => {
   const limit = fc.option(fc.maxSafeNat(), { nil: undefined });
+  const queued = fc.option(fc.subarray([...LANES], { minLength: 1 }), { nil: undefined });
   fc.assert(
     fc.property(
-      fc.record({ ping: fc.boolean(), pong: fc.boolean(), foreground: limit, background: limit }),
+      fc.record({
+        ping: fc.boolean(),
+        pong: fc.boolean(),
+        foreground: limit,
+        background: limit,
+        bulk: limit,
+        received: limit,
+        queued,
+      }),
       (notes: Notes) => {
         const reader = new FrameReader(controlFrame(notes));
         expect(reader.byte()).toBe(FRAME_KIND.control);

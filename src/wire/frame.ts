@@ -1,12 +1,14 @@
 /**
- * Frames multiplex messages over one ordered channel, in two lanes. Small messages from one turn are packed into one
+ * Frames multiplex messages over one ordered channel, in three lanes. Small messages from one turn are packed into one
  * frame, and a message larger than a frame is fragmented and reassembled by the receiver. All numbers are canonical
  * variable-length integers.
  *
- *     data frame     kind (foreground, background) | notes | sequence number in its lane | at least one record
+ *     data frame     kind (foreground, bulk, background) | notes | sequence number in its lane | at least one record
  *     record         length * 4 + 0: a whole message | length * 4 + 1, total: the first part | length * 4 + 2: the next
  *     control frame  kind | notes
- *     notes          one byte of flags (ping, pong, two grants), then the granted totals
+ *     notes          one byte of flags | granted totals | total received | one byte: the lanes with more queued
+ *
+ * The bulk lane and the last two notes exist since protocol 5.
  *
  * Flow control is credit-based: the receiver grants each lane a total number of bytes, and the sender starts a frame
  * only if its credit covers a frame of maximum size. So at most one window of data waits for a tab that is not reading.
@@ -14,21 +16,35 @@
  */
 
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
-import type { Lane } from "../core/protocol/effect.ts";
 import { MalformedMessageError, OversizedError } from "../base/errors.ts";
 import { LARGE_MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { Slab } from "../base/slab.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
+import type { Traffic } from "../core/protocol/link-progress.ts";
+
+/** The order defines the wire encoding, and which of two lanes goes first when it is the turn of both. */
+export const LANES: readonly Traffic[] = ["foreground", "bulk", "background"];
 
 /** Every node accepts frames of this size. Background frames are no larger, so they never delay a request long. */
 export const FRAME_BYTES_MIN = 16_384;
 export const FRAME_BYTES_MAX = 65_536;
 /** How many bytes may be in flight. The receiver grants more once a quarter of the window is used. */
-export const WINDOW_BYTES: Readonly<Record<Lane, number>> = { foreground: 1_048_576, background: 262_144 };
-/** How many bytes may be queued for sending. An empty queue accepts any single message. */
-export const QUEUE_BYTES_MAX: Readonly<Record<Lane, number>> = {
+export const WINDOW_BYTES: Readonly<Record<Traffic, number>> = {
+  foreground: 1_048_576,
+  bulk: 1_048_576,
+  background: 262_144,
+};
+/** The background lane's window since protocol 5. It fills a line of 10 Mbit with a round trip of 300 ms. */
+export const WIDE_BACKGROUND_BYTES = 655_360;
+/**
+ * How many bytes may be queued for sending. An empty queue accepts any single message. The foreground and bulk lanes
+ * share one allowance.
+ */
+export const QUEUE_BYTES_MAX: Readonly<Record<Traffic, number>> = {
   foreground: 32 * 1_048_576,
-  background: 8 * 1_048_576,
+  bulk: 32 * 1_048_576,
+  // A joining node requests eight pages at once, and each may hold a value of 1 MiB.
+  background: 16 * 1_048_576,
 };
 /** A message above this size carries a key with large siblings. Such messages have a separate allowance in a queue. */
 const LARGE_ABOVE_BYTES = 4 * 1_048_576;
@@ -48,6 +64,7 @@ export const FRAME_KIND = {
   background: 5,
   control: 6,
   goodbye: 7,
+  bulk: 8,
 } as const;
 
 const RECORD_WHOLE = 0;
@@ -58,6 +75,9 @@ const NOTE_PING = 1;
 const NOTE_PONG = 2;
 const NOTE_FOREGROUND = 4;
 const NOTE_BACKGROUND = 8;
+const NOTE_BULK = 16;
+const NOTE_RECEIVED = 32;
+const NOTE_QUEUED = 64;
 
 /** The error for bytes that are not a valid frame. */
 export function malformedFrame(what: string): MalformedMessageError {
@@ -145,6 +165,11 @@ export interface Notes {
   readonly pong: boolean;
   readonly foreground: number | undefined;
   readonly background: number | undefined;
+  readonly bulk?: number | undefined;
+  /** The total number of data-frame bytes that have arrived, in all lanes. */
+  readonly received?: number | undefined;
+  /** The lanes in which more is queued behind this frame. Never empty. */
+  readonly queued?: readonly Traffic[] | undefined;
 }
 
 export const NO_NOTES: Notes = { ping: false, pong: false, foreground: undefined, background: undefined };
@@ -153,7 +178,10 @@ function notesBytes(notes: Notes): number {
   return (
     1 +
     (notes.foreground === undefined ? 0 : uintBytes(notes.foreground)) +
-    (notes.background === undefined ? 0 : uintBytes(notes.background))
+    (notes.background === undefined ? 0 : uintBytes(notes.background)) +
+    (notes.bulk === undefined ? 0 : uintBytes(notes.bulk)) +
+    (notes.received === undefined ? 0 : uintBytes(notes.received)) +
+    (notes.queued === undefined ? 0 : 1)
   );
 }
 
@@ -162,22 +190,37 @@ function writeNotes(bytes: Uint8Array, at: number, notes: Notes): number {
     (notes.ping ? NOTE_PING : 0) |
     (notes.pong ? NOTE_PONG : 0) |
     (notes.foreground === undefined ? 0 : NOTE_FOREGROUND) |
-    (notes.background === undefined ? 0 : NOTE_BACKGROUND);
+    (notes.background === undefined ? 0 : NOTE_BACKGROUND) |
+    (notes.bulk === undefined ? 0 : NOTE_BULK) |
+    (notes.received === undefined ? 0 : NOTE_RECEIVED) |
+    (notes.queued === undefined ? 0 : NOTE_QUEUED);
   if (notes.foreground !== undefined) at = writeUint(bytes, at, notes.foreground);
   if (notes.background !== undefined) at = writeUint(bytes, at, notes.background);
+  if (notes.bulk !== undefined) at = writeUint(bytes, at, notes.bulk);
+  if (notes.received !== undefined) at = writeUint(bytes, at, notes.received);
+  if (notes.queued !== undefined)
+    bytes[at++] = notes.queued.reduce((bits, lane) => bits | (1 << LANES.indexOf(lane)), 0);
   return at;
 }
 
 export function readNotes(reader: FrameReader): Notes {
   const flags = reader.byte();
   if (flags === 0) return NO_NOTES;
-  if (flags >= 16) throw malformedFrame("a flag is unknown");
+  if (flags >= 128) throw malformedFrame("a flag is unknown");
   return {
     ping: (flags & NOTE_PING) !== 0,
     pong: (flags & NOTE_PONG) !== 0,
     foreground: flags & NOTE_FOREGROUND ? reader.uint() : undefined,
     background: flags & NOTE_BACKGROUND ? reader.uint() : undefined,
+    bulk: flags & NOTE_BULK ? reader.uint() : undefined,
+    received: flags & NOTE_RECEIVED ? reader.uint() : undefined,
+    queued: flags & NOTE_QUEUED ? lanesOf(reader.byte()) : undefined,
   };
+}
+
+function lanesOf(bits: number): Traffic[] {
+  if (bits === 0 || bits >= 1 << LANES.length) throw malformedFrame("a lane is unknown");
+  return LANES.filter((_, index) => bits & (1 << index));
 }
 
 export function controlFrame(notes: Notes): Uint8Array {
@@ -205,7 +248,7 @@ export function readGoodbye(reader: FrameReader): string {
 
 /** The sending side of one lane: a queue, a sequence number and the credit. */
 export class LaneSender {
-  readonly #lane: Lane;
+  readonly #lane: Traffic;
   readonly #slab = new Slab();
   #queue: Uint8Array[] = [];
   /** Index of the first message in the queue. Those before it were sent. */
@@ -217,31 +260,51 @@ export class LaneSender {
   #largeBytes = 0;
   #sequence = 0;
   #sentBytes = 0;
+  #windowBytes: number;
   #grantedBytes: number;
+  /** How many messages were ever queued, and how many of them were sent completely. */
+  enqueued = 0;
+  dequeued = 0;
   /** The allowance for large messages. Without it, one large key would close the link for all other keys. */
   largeBytesMax = LARGE_MESSAGE_BYTES_MAX;
 
-  constructor(lane: Lane) {
+  constructor(lane: Traffic) {
     this.#lane = lane;
-    this.#grantedBytes = WINDOW_BYTES[lane];
+    this.#grantedBytes = this.#windowBytes = WINDOW_BYTES[lane];
   }
 
   get heldBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** Copies the message. False if the queue is full or the message is too large. */
-  enqueue(message: Uint8Array): boolean {
+  get unsentBytes(): number {
+    return this.#queuedBytes - (this.#queue.length - this.#first) * QUEUE_ENTRY_BYTES - this.#sentOfFirst;
+  }
+
+  /** Both ends call this before the first frame. */
+  widen(windowBytes: number): void {
+    this.#grantedBytes = this.#windowBytes = windowBytes;
+  }
+
+  /** Copies the message. False if it is too large, or the allowance, which `sharer` also uses, is exhausted. */
+  enqueue(message: Uint8Array, sharer?: LaneSender): boolean {
     if (message.length > LARGE_MESSAGE_BYTES_MAX) return false;
     const bytes = message.length + QUEUE_ENTRY_BYTES;
     const isLarge = message.length > LARGE_ABOVE_BYTES;
-    const queued = isLarge ? this.#largeBytes : this.#queuedBytes - this.#largeBytes;
+    const queued = isLarge
+      ? this.#largeBytes
+      : this.#ordinaryBytes + (sharer === undefined ? 0 : sharer.#ordinaryBytes);
     if (queued > 0 && queued + bytes > (isLarge ? this.largeBytesMax : QUEUE_BYTES_MAX[this.#lane])) return false;
     if (isLarge) this.#largeBytes += bytes;
     if (this.#queuedBytes === 0) this.#slab.reuse();
     this.#queue.push(this.#slab.copy(message));
     this.#queuedBytes += bytes;
+    this.enqueued++;
     return true;
+  }
+
+  get #ordinaryBytes(): number {
+    return this.#queuedBytes - this.#largeBytes;
   }
 
   clear(): void {
@@ -254,7 +317,7 @@ export class LaneSender {
 
   /** Applies the peer's grant, which must never shrink or exceed the bytes sent by more than one window. */
   grant(totalBytes: number): void {
-    if (totalBytes < this.#grantedBytes || totalBytes > this.#sentBytes + WINDOW_BYTES[this.#lane])
+    if (totalBytes < this.#grantedBytes || totalBytes > this.#sentBytes + this.#windowBytes)
       throw malformedFrame(`a grant of ${totalBytes} bytes in the ${this.#lane} lane is out of range`);
     this.#grantedBytes = totalBytes;
   }
@@ -264,12 +327,12 @@ export class LaneSender {
     return this.#first < this.#queue.length && this.#grantedBytes - this.#sentBytes >= FRAME_BYTES_MAX;
   }
 
-  /** The next frame, of at most `frameBytesMax`. Call it only when {@link ready}. */
-  frame(notes: Notes, frameBytesMax: number): Uint8Array {
+  /** The next frame, of at most `frameBytesMax`. It ends when `dequeued` reaches `until`. Call it when {@link ready}. */
+  frame(notes: Notes, frameBytesMax: number, until = Infinity): Uint8Array {
     const headerBytes = 1 + notesBytes(notes) + uintBytes(this.#sequence);
     const records: { readonly tag: number; readonly total: number; readonly bytes: Uint8Array }[] = [];
     let size = headerBytes;
-    while (this.#first < this.#queue.length) {
+    while (this.#first < this.#queue.length && this.dequeued < until) {
       const message = this.#queue[this.#first]!;
       if (this.#sentOfFirst === 0) {
         const wholeBytes = uintBytes(message.length * 4) + message.length;
@@ -312,6 +375,7 @@ export class LaneSender {
     this.#queuedBytes -= length + QUEUE_ENTRY_BYTES;
     if (length > LARGE_ABOVE_BYTES) this.#largeBytes -= length + QUEUE_ENTRY_BYTES;
     this.#first++;
+    this.dequeued++;
     this.#sentOfFirst = 0;
     // Remove sent messages once they are half of the queue, so that a long queue is not moved for each message.
     if (this.#first * 2 >= this.#queue.length) {
@@ -330,17 +394,23 @@ interface PartialMessage {
 
 /** The receiving side of one lane. It checks the sequence and the credit, and reassembles fragmented messages. */
 export class LaneReceiver {
-  readonly #lane: Lane;
+  readonly #lane: Traffic;
   #sequence = 0;
   #takenBytes = 0;
+  #windowBytes: number;
   #grantedBytes: number;
   #partial: PartialMessage | undefined;
   #progressAt: Millis = 0;
   messageBytesMax = LARGE_MESSAGE_BYTES_MAX;
 
-  constructor(lane: Lane) {
+  constructor(lane: Traffic) {
     this.#lane = lane;
-    this.#grantedBytes = WINDOW_BYTES[lane];
+    this.#grantedBytes = this.#windowBytes = WINDOW_BYTES[lane];
+  }
+
+  /** Both ends call this before the first frame. */
+  widen(windowBytes: number): void {
+    this.#grantedBytes = this.#windowBytes = windowBytes;
   }
 
   /**
@@ -373,15 +443,15 @@ export class LaneReceiver {
     return this.#partial === undefined ? undefined : this.#progressAt;
   }
 
-  /** Resets `waitsSince`, because the delay was not the peer's fault or the other lane was using the channel. */
+  /** Resets `waitsSince`, because the delay was not the peer's fault or another lane was using the channel. */
   excuse(now: Millis): void {
     this.#progressAt = now;
   }
 
   /** The total to grant now; undefined while the increase is too small to be worth sending. */
   get grantDue(): number | undefined {
-    const total = this.#takenBytes + WINDOW_BYTES[this.#lane];
-    return total - this.#grantedBytes >= WINDOW_BYTES[this.#lane] / 4 ? total : undefined;
+    const total = this.#takenBytes + this.#windowBytes;
+    return total - this.#grantedBytes >= this.#windowBytes / 4 ? total : undefined;
   }
 
   /** Call this once the grant has been put into a frame. */

@@ -5,7 +5,14 @@ import type { Lane } from "../core/protocol/effect.ts";
 import { PROTOCOL } from "../core/protocol/protocol-versions.ts";
 import { MalformedMessageError, OversizedError, ProtocolVersionError, WrongSecretError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { controlFrame, FRAME_BYTES_MIN, FRAME_KIND, QUEUE_BYTES_MAX, WINDOW_BYTES } from "./frame.ts";
+import {
+  controlFrame,
+  FRAME_BYTES_MIN,
+  FRAME_KIND,
+  NO_NOTES,
+  QUEUE_BYTES_MAX,
+  WIDE_BACKGROUND_BYTES,
+} from "./frame.ts";
 import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import {
   BACKGROUND_WATER_BYTES,
@@ -21,6 +28,7 @@ import {
   SILENT_AFTER_MS,
   UNFINISHED_MS_MAX,
 } from "./link.ts";
+import { FIRST_WINDOW_BYTES } from "./send-window.ts";
 
 const ada = "a".repeat(32) as NodeId;
 const bob = "b".repeat(32) as NodeId;
@@ -109,6 +117,15 @@ function upPair(sealed = false): { a: End; b: End } {
   return { a, b };
 }
 
+/** A pair that has measured a fast line, so that the send window holds nothing back. */
+function fastPair(): { a: End; b: End } {
+  const { a, b } = upPair();
+  a.link.send(new Uint8Array(2_000_000), "foreground");
+  settle(a, b);
+  b.events.length = 0;
+  return { a, b };
+}
+
 describe("establishing a link", () => {
   test("each end comes up once, and only after the other's proof", () => {
     const [a, b] = [new End(linkA()), new End(linkB())];
@@ -186,6 +203,14 @@ describe("establishing a link", () => {
     expect(a.link.wake(99_000)).toEqual([]);
   });
 
+  test("a slow handshake has that long for each frame", () => {
+    const [a, b] = [new End(linkA()), new End(linkB())];
+    b.poll();
+    b.deliver(a, HANDSHAKE_MS_MAX - 1);
+    expect(a.link.wake(HANDSHAKE_MS_MAX)).toEqual([]);
+    expect(a.link.wakeAt()).toBe(2 * HANDSHAKE_MS_MAX - 1);
+  });
+
   test("a handshake that arrived while this side was busy still counts", () => {
     const [a, b] = [new End(linkA()), new End(linkB())];
     b.poll();
@@ -200,12 +225,13 @@ describe("establishing a link", () => {
 });
 
 describe("messages", () => {
-  test("arrive whole and in order within their lane, however frames, polls and buffers interleave", () => {
+  test("arrive whole and in order within their stream or lane, however frames, polls and buffers interleave", () => {
     const action = fc.oneof(
       fc.record({
         kind: fc.constant("send" as const),
         from: fc.boolean(),
         lane: fc.constantFrom<Lane>("foreground", "background"),
+        stream: fc.constantFrom(1, 2),
         length: fc.oneof(fc.nat(200), fc.nat(40_000), fc.constantFrom(16_384, 65_536, 150_000, 400_000)),
       }),
       fc.record({
@@ -219,10 +245,11 @@ describe("messages", () => {
       fc.property(
         fc.boolean(),
         fc.integer({ min: 16_384, max: 65_536 }),
+        fc.constantFrom(4, PROTOCOL.max),
         fc.array(action, { maxLength: 60 }),
-        (sealed, frameBytesMax, actions) => {
+        (sealed, frameBytesMax, max, actions) => {
           const given = sealed ? { binding: undefined } : {};
-          const { a, b } = pair({ ...given, frameBytesMax }, given);
+          const { a, b } = pair({ ...given, frameBytesMax, protocol: { min: 1, max } }, given);
           const sent = { a: [] as Uint8Array[], b: [] as Uint8Array[] };
           let serial = 0;
           for (const each of actions) {
@@ -232,9 +259,9 @@ describe("messages", () => {
             else {
               const prng = Prng.fromNumber(serial);
               const bytes = Uint8Array.from({ length: each.length + 5 }, () => prng.uint32());
-              bytes[0] = each.lane === "foreground" ? 0 : 1;
+              bytes[0] = each.lane === "foreground" ? each.stream : 0;
               new DataView(bytes.buffer).setUint32(1, serial++);
-              expect(from.link.send(bytes, each.lane)).toBe(true);
+              expect(from.link.send(bytes, each.lane, String(each.stream))).toBe(true);
               sent[each.from ? "a" : "b"].push(bytes);
             }
           }
@@ -243,7 +270,7 @@ describe("messages", () => {
             [sent.a, b.messages],
             [sent.b, a.messages],
           ] as const)
-            for (const lane of [0, 1]) {
+            for (const lane of [0, 1, 2]) {
               const wanted = messages.filter((bytes) => bytes[0] === lane);
               const found = got.filter((bytes) => bytes[0] === lane);
               expect(found.length).toBe(wanted.length);
@@ -284,12 +311,11 @@ describe("messages", () => {
 
   // Paper: D38.
   test("foreground is sent first; background frames are small and wait for a nearly empty channel", () => {
-    const { a } = upPair();
+    const { a } = fastPair();
     a.link.send(new Uint8Array(200_000), "background");
-    a.link.send(new Uint8Array(100_000), "foreground");
-    const frames = a.poll(0, 0);
-    const kinds = frames.map((frame) => frame[0]);
-    expect(kinds).toEqual([FRAME_KIND.foreground, FRAME_KIND.foreground]);
+    a.link.send(new Uint8Array(1_000), "foreground");
+    const frames = a.poll(0, BACKGROUND_WATER_BYTES - 1);
+    expect(frames.map((frame) => frame[0])).toEqual([FRAME_KIND.foreground]);
     expect(a.link.heldBack).toBe(true);
     expect(a.poll(0, BACKGROUND_WATER_BYTES)).toEqual([]);
     const background = a.poll(0, BACKGROUND_WATER_BYTES - 1);
@@ -308,7 +334,7 @@ describe("messages", () => {
   });
 
   test("one poll fills the channel to the high water mark, and at most one frame beyond", () => {
-    const { a } = upPair();
+    const { a } = fastPair();
     a.link.send(new Uint8Array(4_000_000), "foreground");
     const frames = a.poll(0, 500_000);
     const bytes = frames.reduce((sum, frame) => sum + frame.length, 500_000);
@@ -323,8 +349,42 @@ describe("messages", () => {
     expect(queued * 100_000).toBeLessThanOrEqual(QUEUE_BYTES_MAX.background);
     let bytes = 0;
     for (let i = 0; i < 1_000; i++) bytes += a.poll(0, 0).reduce((sum, frame) => sum + frame.length, 0);
-    expect(bytes).toBeLessThanOrEqual(WINDOW_BYTES.background);
+    expect(bytes).toBeLessThanOrEqual(1.25 * FIRST_WINDOW_BYTES);
     expect(a.link.heldBack).toBe(false);
+  });
+
+  test("small and large foreground messages share one allowance", () => {
+    const { a } = upPair();
+    while (a.link.send(new Uint8Array(1_000_000), "foreground"));
+    while (a.link.send(new Uint8Array(4_000), "foreground"));
+    expect(a.link.heldBytes).toBeLessThanOrEqual(QUEUE_BYTES_MAX.foreground);
+  });
+
+  test("a large message does not overtake earlier small ones", () => {
+    const { a, b } = upPair();
+    for (let i = 0; i < 100; i++) a.link.send(new Uint8Array(1_000), "foreground");
+    a.link.send(new Uint8Array(5_000), "foreground");
+    settle(a, b);
+    expect(b.messages.findIndex(({ length }) => length === 5_000)).toBe(100);
+  });
+
+  test("a peer of protocol 4 is sent only the frames and notes that it reads, and has no bulk lane", () => {
+    const { a, b } = pair({}, { protocol: { min: 1, max: 4 } });
+    for (const { link } of [a, b]) link.send(new Uint8Array(3_000_000), "foreground");
+    while (b.messages.length === 0) {
+      for (const [kind, flags] of a.poll()) expect([kind! <= FRAME_KIND.control, flags! < 16]).toEqual([true, true]);
+      while (a.deliver(b));
+      b.poll();
+      while (b.deliver(a));
+    }
+    a.events.push(...a.link.receive(Uint8Array.of(FRAME_KIND.bulk, 0, 0, 4, 9), 0));
+    expect(a.closed?.error).toBeInstanceOf(MalformedMessageError);
+  });
+
+  test("an acknowledgement of bytes that were not sent closes the link", () => {
+    const { a } = upPair();
+    a.events.push(...a.link.receive(controlFrame({ ...NO_NOTES, received: 1 }), 0));
+    expect(a.closed?.error).toBeInstanceOf(MalformedMessageError);
   });
 
   test("a peer that exceeds its credit is dropped with an error that says so", () => {
@@ -339,7 +399,7 @@ describe("messages", () => {
     }
     expect(a.closed.error).toBeInstanceOf(OversizedError);
     expect(a.closed.error?.message).toContain("credit");
-    expect(a.messages).toHaveLength(Math.floor(WINDOW_BYTES.background / 16_000));
+    expect(a.messages).toHaveLength(Math.floor(WIDE_BACKGROUND_BYTES / 16_000));
   });
 });
 
@@ -416,7 +476,7 @@ describe("bad frames", () => {
           fc.oneof(
             fc.uint8Array({ maxLength: 120 }),
             fc
-              .tuple(fc.integer({ min: 1, max: 8 }), fc.nat(15), fc.nat(2), fc.uint8Array({ maxLength: 60 }))
+              .tuple(fc.integer({ min: 1, max: 8 }), fc.nat(127), fc.nat(2), fc.uint8Array({ maxLength: 60 }))
               .map(([kind, flags, sequence, rest]) => new Uint8Array([kind, flags, sequence, ...rest])),
           ),
           { maxLength: 8 },
@@ -445,7 +505,7 @@ describe("bad frames", () => {
 });
 
 describe("heartbeat", () => {
-  test("an idle link pings after ten seconds, and stays up when it is answered", () => {
+  test("an idle link pings after thirty seconds, and stays up when it is answered", () => {
     const { a, b } = upPair();
     for (let now = PING_AFTER_MS; now <= 60_000; now += PING_AFTER_MS) {
       expect(a.link.wakeAt()).toBe(now);
@@ -576,7 +636,7 @@ describe("heartbeat", () => {
       a.link.receive(new Uint8Array([FRAME_KIND.control, 0]), now);
       a.events.push(...a.link.wake(now));
     }
-    expect(now).toBe(UNFINISHED_MS_MAX);
+    expect(now).toBe(UNFINISHED_MS_MAX + ANSWER_MS_MAX);
     expect(a.closed.error).toBeInstanceOf(MalformedMessageError);
     expect(a.messages).toEqual([]);
   });
@@ -590,7 +650,7 @@ describe("heartbeat", () => {
       a.link.receive(new Uint8Array([FRAME_KIND.control, 0]), heardAt);
       a.link.wake(heardAt);
     }
-    const now = UNFINISHED_MS_MAX + 2_700;
+    const now = UNFINISHED_MS_MAX + ANSWER_MS_MAX + 2_700;
     expect(a.link.wake(now)).toEqual([]);
     settle(a, b, now);
     expect(a.messages).toHaveLength(1);

@@ -16,6 +16,12 @@ import type { Lane } from "../core/protocol/effect.ts";
 import { TabringError } from "../base/errors.ts";
 import { LATE_AFTER_MS } from "../base/limits.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import {
+  BULK_ABOVE_BYTES,
+  type LinkProgress,
+  PROGRESS_EVERY_MS,
+  type Traffic,
+} from "../core/protocol/link-progress.ts";
 import { PROTOCOL, type ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import {
   controlFrame,
@@ -26,26 +32,36 @@ import {
   GUEST_MESSAGE_BYTES_MAX,
   QUEUE_BYTES_MAX,
   LaneReceiver,
-  LaneSender,
+  LANES,
   malformedFrame,
   type Notes,
   oversized,
   readGoodbye,
   readNotes,
+  WIDE_BACKGROUND_BYTES,
 } from "./frame.ts";
 import { Handshake, type HandshakeOptions, refuseFrame } from "./handshake.ts";
+import { OutgoingLanes } from "./outgoing-lanes.ts";
 import { FrameOpener, FrameSealer, SEAL_BYTES } from "./seal.ts";
+import { SendWindow } from "./send-window.ts";
 
 export { LATE_AFTER_MS };
 
 /** No frame is sent while the channel buffers this many bytes. 16 MiB of unsent data would kill a data channel. */
 export const HIGH_WATER_BYTES = 1_048_576;
-/** No background frame is sent while the channel buffers this many bytes, which bounds the delay of a request. */
+/** Background frames wait while the channel buffers this many bytes, unless the bulk lane would fill it instead. */
 export const BACKGROUND_WATER_BYTES = 65_536;
 /** The host sets the channel's `bufferedAmountLowThreshold` to this, and then calls {@link Link.poll} again. */
 export const LOW_WATER_BYTES = 32_768;
 
-/** How long the handshake may take. */
+/** The version that added the bulk lane and acknowledgements. */
+const BULK_SINCE_PROTOCOL = 5;
+/** Foreground frames may exceed the send window by this much, so that a request need not wait for room in it. */
+const FOREGROUND_EXTRA_BYTES = 2 * BULK_ABOVE_BYTES;
+/** A frame that is sent anyway acknowledges the peer's data once this much of it has arrived. */
+const ACKNOWLEDGE_BYTES = 512;
+
+/** How long the handshake may wait for each of the peer's frames, of which there are at most three. */
 export const HANDSHAKE_MS_MAX = 5_000;
 /** A guest's handshake may first have to wait for its code to load, and for its turn among other guests. */
 const GUEST_HANDSHAKE_MS_MAX = 10_000;
@@ -59,12 +75,17 @@ export const QUIET_MS = 500;
  * when the node has many peers and pings each one rarely. Builds up to protocol 3 ping after one second, and only need
  * the reply.
  */
-export const PING_AFTER_MS = 10_000;
-/** How long the peer has to answer a ping. An open channel does not prove that the peer is alive. */
+export const PING_AFTER_MS = 30_000;
+/** The same while the peer has more to send, so that a link that dies during a transfer is noticed promptly. */
+const STALLED_MS = 2_000;
+/**
+ * How long the peer has to answer a ping, plus {@link SendWindow.patienceMs}. An open channel does not prove that the
+ * peer is alive.
+ */
 export const ANSWER_MS_MAX = 2_500;
 /** A link is never closed as silent sooner than this after the last frame. */
 export const SILENT_AFTER_MS = 3_500;
-/** How long an unfinished message may wait for its next part. */
+/** How long an unfinished message may wait while no data arrives, plus {@link SendWindow.patienceMs}. */
 export const UNFINISHED_MS_MAX = 10_000;
 
 export interface LinkOptions extends Omit<HandshakeOptions, "protocol"> {
@@ -86,6 +107,7 @@ export type LinkEvent =
       readonly kind: "message";
       readonly bytes: Uint8Array;
     }
+  | /** The link has a backlog and is moving bytes. */ { readonly kind: "progress"; readonly progress: LinkProgress }
   | /** Once, as the last event. `error` is set if a person should see it. `reason` is always a few words. */ {
       readonly kind: "closed";
       readonly error: TabringError | undefined;
@@ -97,7 +119,9 @@ export type LinkState = "greeting" | "proving" | "up" | "closed";
 export class Link {
   readonly #expectedPeer: NodeId | undefined;
   readonly #handshake: Handshake;
-  readonly #handshakeUntil: Millis;
+  readonly #protocolMax: number;
+  readonly #handshakeMsMax: Millis;
+  readonly #startedAt: Millis;
   #state: LinkState = "greeting";
   #peer: NodeId | undefined;
   #frameBytesMax: number;
@@ -106,8 +130,22 @@ export class Link {
 
   /** Frames of the handshake and the goodbye. They are sent first, and are already sealed if they need to be. */
   #ready: Uint8Array[];
-  readonly #senders = { foreground: new LaneSender("foreground"), background: new LaneSender("background") };
-  readonly #receivers = { foreground: new LaneReceiver("foreground"), background: new LaneReceiver("background") };
+  readonly #lanes = new OutgoingLanes();
+  readonly #receivers = {
+    foreground: new LaneReceiver("foreground"),
+    bulk: new LaneReceiver("bulk"),
+    background: new LaneReceiver("background"),
+  };
+  /** Replaced when the handshake is done. */
+  #window = new SendWindow(false, 0);
+  /** The window's total after each lane's last frame. */
+  readonly #sentUpTo = { foreground: 0, bulk: 0, background: 0 };
+  /** The bytes of all data frames that have arrived, and how many of them the peer was told of. */
+  #receivedBytes = 0;
+  #toldBytes = 0;
+  #queuedAtPeer: readonly Traffic[] | undefined;
+  /** When the current backlog began or was last reported. */
+  #backlogAt: Millis | undefined;
   #pingDue = false;
   #pongDue = false;
   #heldBack = false;
@@ -127,7 +165,9 @@ export class Link {
     this.#ready = [this.#handshake.hello];
     this.#now = options.now;
     this.#heardAt = options.now;
-    this.#handshakeUntil = options.now + (options.guestProof === undefined ? HANDSHAKE_MS_MAX : GUEST_HANDSHAKE_MS_MAX);
+    this.#startedAt = options.now;
+    this.#protocolMax = (options.protocol ?? PROTOCOL).max;
+    this.#handshakeMsMax = options.guestProof === undefined ? HANDSHAKE_MS_MAX : GUEST_HANDSHAKE_MS_MAX;
   }
 
   get state(): LinkState {
@@ -146,14 +186,12 @@ export class Link {
 
   /** The size of the messages that are queued or partly received. */
   get heldBytes(): number {
-    const lanes = [...Object.values(this.#senders), ...Object.values(this.#receivers)];
-    return lanes.reduce((sum, lane) => sum + lane.heldBytes, 0);
+    return LANES.reduce((sum, lane) => sum + this.#lanes.senders[lane].heldBytes + this.#receivers[lane].heldBytes, 0);
   }
 
   /** True if `poll` has something to send. */
   get isDue(): boolean {
-    const { foreground, background } = this.#senders;
-    return this.#ready.length > 0 || foreground.ready || background.ready || this.#notesDue();
+    return this.#ready.length > 0 || LANES.some((lane) => this.#lanes.isReady(lane)) || this.#notesDue();
   }
 
   /**
@@ -178,12 +216,12 @@ export class Link {
    * LARGE_MESSAGE_BYTES_MAX, or the lane's queue is full because the peer is not reading. The host must then drop the
    * link, because a transport either delivers everything or loses the link.
    */
-  send(bytes: Uint8Array, lane: Lane): boolean {
-    return this.#state === "up" && this.#senders[lane].enqueue(bytes);
+  send(bytes: Uint8Array, lane: Lane, stream?: string): boolean {
+    return this.#state === "up" && this.#lanes.enqueue(bytes, lane, stream);
   }
 
   /** The frames to put on the channel now, in order. `bufferedBytes` is the channel's `bufferedAmount`. */
-  poll(now: Millis, bufferedBytes: number): Uint8Array[] {
+  poll(now: Millis, bufferedBytes: number, framesMax = Infinity): Uint8Array[] {
     this.#now = Math.max(this.#now, now);
     const frames = this.#ready;
     this.#ready = [];
@@ -191,25 +229,32 @@ export class Link {
     if (this.#state !== "up") return frames;
 
     let buffered = frames.reduce((sum, frame) => sum + frame.length, bufferedBytes);
-    const put = (frame: Uint8Array): void => {
+    const mayGo = (lane: Traffic): boolean => {
+      const yields = lane === "background" && !this.#lanes.isReady("bulk");
+      if (buffered < (yields ? BACKGROUND_WATER_BYTES : HIGH_WATER_BYTES)) return true;
+      this.#heldBack = true;
+      return false;
+    };
+    for (let lane = this.#lanes.next(mayGo); lane !== undefined; lane = this.#lanes.next(mayGo)) {
+      if (frames.length >= framesMax) return frames;
+      if (!this.#window.hasRoom(this.#now, lane === "foreground" ? FOREGROUND_EXTRA_BYTES : 0)) {
+        // Only an acknowledgement makes room.
+        if (!this.#window.isAsking) this.#ping();
+        break;
+      }
+      const frame = this.#dataFrame(lane);
       frames.push(this.#seal(frame));
       buffered += frame.length;
-    };
-    for (const lane of ["foreground", "background"] as const) {
-      const sender = this.#senders[lane];
-      while (sender.ready) {
-        if (buffered >= (lane === "foreground" ? HIGH_WATER_BYTES : BACKGROUND_WATER_BYTES)) {
-          this.#heldBack = true;
-          break;
-        }
-        if (this.#pingSentAt === undefined && this.#now - this.#heardAt >= QUIET_MS) this.#ping();
-        put(sender.frame(this.#takeNotes(), this.#plainBytesMax(lane)));
-      }
     }
     if (this.#notesDue()) {
       if (buffered >= HIGH_WATER_BYTES) this.#heldBack = true;
-      else put(controlFrame(this.#takeNotes()));
+      else {
+        const notes = this.#takeNotes(this.#lanes.queuedAfter(undefined, 0));
+        this.#window.onSent(0, notes.ping, this.#now);
+        frames.push(this.#seal(controlFrame(notes)));
+      }
     }
+    if (this.#window.isAsking) this.#backlogAt ??= this.#now;
     return frames;
   }
 
@@ -235,7 +280,9 @@ export class Link {
       return [];
     }
     if (this.#state !== "up") return this.#closed(undefined, "handshake timed out", undefined);
-    if (this.#now >= this.#silentAt()) return this.#closed(undefined, "silent", undefined);
+    // A peer that has not answered is not to blame for a message that it did not finish.
+    if (this.#pingSentAt !== undefined && this.#now >= this.#pingSentAt + ANSWER_MS_MAX)
+      return this.#closed(undefined, "silent", undefined);
     const error = malformedFrame("a message was begun and not finished in time");
     return this.#closed(error, error.code, error);
   }
@@ -262,6 +309,7 @@ export class Link {
 
   #onHandshakeFrame(frame: Uint8Array): LinkEvent[] {
     const step = this.#handshake.receive(frame);
+    this.#heardAt = this.#now;
     if (step.kind !== "refused" && step.proof !== undefined) this.#ready.push(step.proof);
     switch (step.kind) {
       case "proving":
@@ -271,22 +319,47 @@ export class Link {
         this.#state = "up";
         this.#peer = step.peer;
         this.#frameBytesMax = step.frameBytesMax;
-        this.#heardAt = this.#now;
         if (step.keys !== undefined) {
           this.#sealer = new FrameSealer(step.keys.send, step.keys.sent);
           this.#opener = new FrameOpener(step.keys.receive, step.keys.received);
         }
-        if (step.guest !== undefined) {
-          for (const receiver of Object.values(this.#receivers)) receiver.messageBytesMax = GUEST_MESSAGE_BYTES_MAX;
-          for (const lane of ["foreground", "background"] as const)
-            this.#senders[lane].largeBytesMax = QUEUE_BYTES_MAX[lane];
-        }
+        this.#setUpLanes(
+          Math.min(this.#protocolMax, step.protocol.max) >= BULK_SINCE_PROTOCOL,
+          step.guest !== undefined,
+        );
         return [{ kind: "up", peer: step.peer, protocol: step.protocol, guest: step.guest }];
       case "refused":
         return this.#closed(step.error, `refused: ${step.error.code}`, undefined);
       default:
         return unreachable(step);
     }
+  }
+
+  #setUpLanes(hasBulk: boolean, isGuest: boolean): void {
+    this.#window = new SendWindow(hasBulk, this.#now - this.#startedAt);
+    this.#lanes.hasBulk = hasBulk;
+    if (hasBulk)
+      for (const ends of [this.#lanes.senders, this.#receivers]) ends.background.widen(WIDE_BACKGROUND_BYTES);
+    if (!isGuest) return;
+    for (const lane of LANES) {
+      // A guest's large messages move to the bulk lane, so that it cannot make this side hold one more of them.
+      const isSmall = hasBulk && lane === "foreground";
+      this.#receivers[lane].messageBytesMax = isSmall ? BULK_ABOVE_BYTES : GUEST_MESSAGE_BYTES_MAX;
+      this.#lanes.senders[lane].largeBytesMax = QUEUE_BYTES_MAX[lane];
+    }
+  }
+
+  #dataFrame(lane: Traffic): Uint8Array {
+    const bytesMax = this.#plainBytesMax(lane);
+    const queued = this.#lanes.queuedAfter(lane, bytesMax);
+    const isQuiet = this.#pingSentAt === undefined && this.#now - this.#heardAt >= QUIET_MS;
+    const bytes = Math.min(bytesMax, this.#lanes.senders[lane].unsentBytes);
+    if (isQuiet || this.#window.wantsAnswer(bytes, queued.length > 0)) this.#ping();
+    const notes = this.#takeNotes(queued);
+    const frame = this.#lanes.frame(lane, notes, bytesMax);
+    this.#window.onSent(frame.length, notes.ping, this.#now);
+    this.#sentUpTo[lane] = this.#window.sent;
+    return frame;
   }
 
   #onFrame(received: Uint8Array): LinkEvent[] {
@@ -299,18 +372,19 @@ export class Link {
     const kind = reader.byte();
     switch (kind) {
       case FRAME_KIND.foreground:
-        this.#onNotes(readNotes(reader));
-        // Foreground frames are sent first, so a background message may have to wait for them.
-        this.#receivers.background.excuse(this.#now);
-        return this.#messages("foreground", reader, frame.length);
+        return this.#onData("foreground", reader, frame.length);
+      case FRAME_KIND.bulk:
+        if (!this.#lanes.hasBulk) throw malformedFrame("this protocol version has no bulk lane");
+        return this.#onData("bulk", reader, frame.length);
       case FRAME_KIND.background:
         if (received.length > FRAME_BYTES_MIN) throw oversized(`a background frame of ${received.length} bytes`);
-        this.#onNotes(readNotes(reader));
-        return this.#messages("background", reader, frame.length);
-      case FRAME_KIND.control:
+        return this.#onData("background", reader, frame.length);
+      case FRAME_KIND.control: {
+        const { acknowledged } = this.#window;
         this.#onNotes(readNotes(reader));
         reader.end();
-        return [];
+        return this.#progress(this.#window.acknowledged > acknowledged);
+      }
       case FRAME_KIND.goodbye:
         return this.#closed(undefined, `goodbye: ${readGoodbye(reader)}`, undefined);
       default:
@@ -318,39 +392,75 @@ export class Link {
     }
   }
 
-  #messages(lane: Lane, reader: FrameReader, frameBytes: number): LinkEvent[] {
-    return this.#receivers[lane].take(reader, frameBytes, this.#now).map((bytes) => ({ kind: "message", bytes }));
+  #onData(lane: Traffic, reader: FrameReader, frameBytes: number): LinkEvent[] {
+    this.#onNotes(readNotes(reader));
+    this.#receivedBytes += frameBytes;
+    // The lanes share the channel, so a message in another lane may have had to wait for this frame.
+    for (const other of LANES) this.#receivers[other].excuse(this.#now);
+    const messages = this.#receivers[lane].take(reader, frameBytes, this.#now);
+    const events = this.#progress(true);
+    for (const bytes of messages) events.push({ kind: "message", bytes });
+    return events;
   }
 
   #onNotes(notes: Notes): void {
     if (notes.ping) this.#pongDue = true;
-    if (notes.foreground !== undefined) this.#senders.foreground.grant(notes.foreground);
-    if (notes.background !== undefined) this.#senders.background.grant(notes.background);
+    for (const lane of LANES) if (notes[lane] !== undefined) this.#lanes.senders[lane].grant(notes[lane]);
+    this.#queuedAtPeer = notes.queued;
+    this.#window.onAnswer(notes.received, notes.pong, this.#now);
+    if (this.#window.isAsking) this.#pingSentAt = this.#now;
+  }
+
+  /** Reports are made when a frame arrives, so they need no timer, and stop when the line does. */
+  #progress(hasMoved: boolean): LinkEvent[] {
+    if (!LANES.some((lane) => this.#isSending(lane) || this.#isReceiving(lane))) {
+      this.#backlogAt = undefined;
+      return [];
+    }
+    this.#backlogAt ??= this.#now;
+    if (!hasMoved || this.#now - this.#backlogAt < PROGRESS_EVERY_MS) return [];
+    this.#backlogAt = this.#now;
+    const sending = LANES.filter((lane) => this.#isSending(lane));
+    return [{ kind: "progress", progress: { sending, receiving: LANES.filter((lane) => this.#isReceiving(lane)) } }];
+  }
+
+  /** Small messages are not acknowledged promptly, so they count only while an answer is awaited. */
+  #isSending(lane: Traffic): boolean {
+    const { isAsking, acknowledged } = this.#window;
+    return this.#lanes.senders[lane].heldBytes > 0 || (isAsking && this.#sentUpTo[lane] > acknowledged);
+  }
+
+  #isReceiving(lane: Traffic): boolean {
+    return this.#receivers[lane].waitsSince !== undefined || this.#queuedAtPeer?.includes(lane) === true;
   }
 
   #notesDue(): boolean {
-    const { foreground, background } = this.#receivers;
-    return this.#pingDue || this.#pongDue || foreground.grantDue !== undefined || background.grantDue !== undefined;
+    return this.#pingDue || this.#pongDue || LANES.some((lane) => this.#receivers[lane].grantDue !== undefined);
   }
 
   /** The notes that are due. Each is returned once. */
-  #takeNotes(): Notes {
+  #takeNotes(queued: readonly Traffic[]): Notes {
+    const { hasBulk } = this.#lanes;
+    const tells = hasBulk && this.#receivedBytes - this.#toldBytes >= (this.#pongDue ? 1 : ACKNOWLEDGE_BYTES);
     const notes: Notes = {
       ping: this.#pingDue,
       pong: this.#pongDue,
       foreground: this.#receivers.foreground.grantDue,
       background: this.#receivers.background.grantDue,
+      bulk: this.#receivers.bulk.grantDue,
+      received: tells ? this.#receivedBytes : undefined,
+      queued: hasBulk && queued.length > 0 ? queued : undefined,
     };
     this.#pingDue = false;
     this.#pongDue = false;
-    if (notes.foreground !== undefined) this.#receivers.foreground.granted(notes.foreground);
-    if (notes.background !== undefined) this.#receivers.background.granted(notes.background);
+    if (tells) this.#toldBytes = this.#receivedBytes;
+    for (const lane of LANES) if (notes[lane] !== undefined) this.#receivers[lane].granted(notes[lane]);
     return notes;
   }
 
-  #plainBytesMax(lane: Lane): number {
-    const channelBytesMax = lane === "foreground" ? this.#frameBytesMax : FRAME_BYTES_MIN;
-    return this.#sealer === undefined ? channelBytesMax : channelBytesMax - SEAL_BYTES;
+  #plainBytesMax(lane: Traffic): number {
+    const channelBytesMax = lane === "background" ? FRAME_BYTES_MIN : this.#frameBytesMax;
+    return Math.min(this.#window.frameBytes, channelBytesMax - (this.#sealer === undefined ? 0 : SEAL_BYTES));
   }
 
   #seal(frame: Uint8Array): Uint8Array {
@@ -359,7 +469,8 @@ export class Link {
 
   #pingAt(): Millis {
     // The channel is reliable, so a second ping is pointless while the first is unanswered.
-    return this.#pingSentAt === undefined ? this.#heardAt + PING_AFTER_MS : Number.POSITIVE_INFINITY;
+    if (this.#pingSentAt !== undefined) return Number.POSITIVE_INFINITY;
+    return this.#heardAt + (this.#expectsMore ? STALLED_MS : PING_AFTER_MS);
   }
 
   #ping(): void {
@@ -370,15 +481,26 @@ export class Link {
   /** Counts from the ping and not from the last frame, so that the peer has its full time to answer a late ping. */
   #silentAt(): Millis {
     if (this.#pingSentAt === undefined) return Number.POSITIVE_INFINITY;
-    return Math.max(this.#pingSentAt + ANSWER_MS_MAX, this.#heardAt + SILENT_AFTER_MS);
+    return Math.max(this.#pingSentAt + ANSWER_MS_MAX + this.#patienceMs, this.#heardAt + SILENT_AFTER_MS);
+  }
+
+  /** A side that only receives has not measured the queue in which the peer's frames wait. */
+  get #patienceMs(): Millis {
+    return this.#window.patienceMs + (this.#expectsMore ? ANSWER_MS_MAX : 0);
+  }
+
+  get #expectsMore(): boolean {
+    return LANES.some((lane) => this.#isReceiving(lane));
   }
 
   /** When the peer's next reply or fragment is due. */
   #deadline(): Millis {
-    if (this.#state !== "up") return this.#handshakeUntil;
+    if (this.#state !== "up") return this.#heardAt + this.#handshakeMsMax;
     let at = this.#silentAt();
-    for (const receiver of [this.#receivers.foreground, this.#receivers.background])
-      if (receiver.waitsSince !== undefined) at = Math.min(at, receiver.waitsSince + UNFINISHED_MS_MAX);
+    for (const lane of LANES) {
+      const { waitsSince } = this.#receivers[lane];
+      if (waitsSince !== undefined) at = Math.min(at, waitsSince + UNFINISHED_MS_MAX + this.#patienceMs);
+    }
     return at;
   }
 
@@ -393,10 +515,8 @@ export class Link {
     else if (refusal !== undefined) this.#ready.push(refuseFrame(refusal));
     this.#state = "closed";
     this.#heldBack = false;
-    for (const lane of ["foreground", "background"] as const) {
-      this.#senders[lane].clear();
-      this.#receivers[lane].clear();
-    }
+    this.#lanes.clear();
+    for (const lane of LANES) this.#receivers[lane].clear();
     return [{ kind: "closed", error, reason }];
   }
 }

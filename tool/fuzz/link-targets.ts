@@ -64,9 +64,9 @@ export const LINK_TARGETS: Readonly<Record<string, Target>> = {
     for (let round = 0; round < 4; round++) {
       for (let left = prng.below(5); left > 0; left--) {
         const bytes = new Uint8Array(prng.pick([0, 1, 9, 300, 20_000, 70_000])!).fill(prng.below(256));
-        prng.pick(links)!.send(bytes, prng.pick(["foreground", "background"] as const)!);
+        prng.pick(links)!.send(bytes, prng.pick(["foreground", "background"] as const)!, prng.pick(["a", undefined]));
       }
-      if (prng.chance(0.2)) prng.pick(links)!.wake(10_000 * (round + 1));
+      if (prng.chance(0.2)) prng.pick(links)!.wake(30_000 * (round + 1));
       if (prng.chance(0.05)) for (const last of links[0].close("done")) links[1].receive(mutateBytes(prng, last), 0);
       exchange(...links, (frame) => (prng.chance(0.2) ? mutateBytes(prng, frame) : frame));
       ok(links[1].heldBytes <= 2 * GUEST_MESSAGE_BYTES_MAX, "a link holds no more than it was sent");

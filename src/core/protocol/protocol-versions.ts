@@ -19,7 +19,7 @@
  *       guests, roles and revocations (`access/`)
  *   5   messages with one large record may exceed 16 MiB; roles match every Unicode spelling of a name; refused
  *       puts and failed table requests say whether a server's disk is full, or it is at its data limit; tagged cursors,
- *       receipts of transactions and hashes of versioned items; `still-working`
+ *       receipts of transactions and hashes of versioned items; links have a bulk lane and acknowledge bytes; `still-working`
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added

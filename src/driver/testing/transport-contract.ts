@@ -71,8 +71,8 @@ export function describeTransportContract(name: string, make: () => Promise<Tran
       const sizes = [0, 1, 16_383, 16_384, 16_385, 65_535, 65_536, 65_537, 1_048_576, 2, 0];
       const sent = sizes.map((size, i) => pattern(size, i));
       for (const bytes of sent) {
-        world.a.send(world.b, bytes, lane);
-        world.b.send(world.a, bytes, lane);
+        world.a.send(world.b, bytes, lane, "one stream");
+        world.b.send(world.a, bytes, lane, "one stream");
       }
       for (const end of [world.a, world.b])
         await world.until(`${sizes.length} messages`, () => end.received.length >= sizes.length);
@@ -92,7 +92,7 @@ export function describeTransportContract(name: string, make: () => Promise<Tran
     const sent = [9, 900, 4_096, 4_096, 4_096, 4_096, 20_000, 70_000, 9].map((size, i) => pattern(size, i));
     for (const bytes of sent) {
       const lent = bytes.slice();
-      world.a.send(world.b, lent, "foreground");
+      world.a.send(world.b, lent, "foreground", "one stream");
       if (world.a.transport.borrowsBytes === true) lent.fill(0);
     }
     await world.until("all messages", () => world.b.received.length >= sent.length);
@@ -226,8 +226,8 @@ class End {
     },
   };
 
-  send(to: End, bytes: Uint8Array, lane: Lane): void {
-    this.transport.send(to.id, bytes, lane);
+  send(to: End, bytes: Uint8Array, lane: Lane, stream?: string): void {
+    this.transport.send(to.id, bytes, lane, stream);
   }
 
   count(kind: Entry["kind"]): number {
