@@ -7,7 +7,7 @@
  *
  * A socket that exceeds its rate limit is paused, so that TCP slows the sender down and no message is lost. If the
  * pause would be too long, the socket is closed. A socket is also closed if its send buffer exceeds 4 MiB, if it
- * answers no ping for 30 s, or after three invalid messages. All limits are in `defaultLimits`.
+ * sends nothing for a minute although it is pinged, or after three invalid messages. All limits are in `defaultLimits`.
  */
 
 import { type IncomingMessage, type RequestListener, type Server, createServer } from "node:http";
@@ -60,6 +60,7 @@ export interface ServerLimits extends RoomLimits {
   /** How long the peer has to complete the WebSocket closing handshake. */
   readonly closeWithinMs: number;
   readonly joinWithinMs: number;
+  /** How often sockets are checked. Only one that has been quiet for almost twice as long is pinged. */
   readonly pingMs: number;
   /** After this many unanswered pings the socket is closed. */
   readonly pingsUnansweredMax: number;
@@ -434,6 +435,8 @@ class Signaling {
   #onMessage(connection: Connection, bytes: Uint8Array, isBinary: boolean): void {
     if (!this.#connections.has(connection.id) || connection.socket.readyState !== connection.socket.OPEN) return;
     connection.heardAt = performance.now();
+    // On a slow line, the pong may be far behind the data that is arriving.
+    connection.pingsUnanswered = 0;
     const pauseMs = isBinary
       ? connection.relayed.take(bytes.length, connection.heardAt)
       : connection.texts.take(1, connection.heardAt);
@@ -623,7 +626,10 @@ class Signaling {
   }
 
   #ping(): void {
+    // A ping wakes a phone's radio. It still goes out within 45 s, after which a visiting server would hang up.
+    const quietSince = performance.now() - 1.8 * this.#limits.pingMs;
     for (const connection of this.#connections.values()) {
+      if (connection.heardAt > quietSince) continue;
       if (connection.pingsUnanswered >= this.#limits.pingsUnansweredMax) connection.socket.terminate();
       // A socket that the server has paused cannot answer.
       else if (connection.pauseTimer === undefined) {

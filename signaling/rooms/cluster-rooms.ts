@@ -22,7 +22,7 @@ import { FRAME_BYTES_MAX, type SeedListeners, type SeedRoom } from "../server.ts
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 10_000;
 const JOIN_WITHIN_MS = 10_000;
-/** A server pings every 15 seconds. */
+/** A server pings a quiet socket sooner than this. */
 const SILENT_MS_MAX = 45_000;
 
 interface Visit {

@@ -86,7 +86,7 @@ export class ServerRooms implements Signaling {
   }
 
   restart(serverOf?: NodeId): void {
-    if (serverOf !== undefined) return this.#routes.get(serverOf)?.client.restart();
+    if (serverOf !== undefined) return this.#routes.get(serverOf)?.client.restartIfSilent();
     this.suspend();
     this.#suspended = false;
     for (const { client } of this.#rooms.values()) client.restart();

@@ -278,7 +278,7 @@ test("drained is called after a full buffer was read and has emptied", () => {
 });
 
 test.each([
-  ["within half a minute", false, 31_000],
+  ["within 40 seconds of its last message", false, 18_000],
   ["within seconds when the page wakes", true, 3_500],
 ])("a socket that looks open but carries nothing is replaced %s", (_, wakes, withinMs) => {
   const { client, sockets, latest, told, join, pass } = world();
@@ -291,6 +291,28 @@ test.each([
   pass(withinMs);
   expect(told.at(-1)).toEqual(["down"]);
   expect(sockets.map(({ closed }) => closed)).toEqual([true, false]);
+});
+
+test("a silent link costs the socket only if the socket is silent too", () => {
+  const { client, sockets, latest, join, pass } = world();
+  join();
+  pass(10_000);
+  latest().says({ type: "present", node: bob });
+  client.restartIfSilent();
+  pass(10_000);
+  expect(sockets).toHaveLength(1);
+  client.restartIfSilent();
+  expect(sockets).toHaveLength(2);
+});
+
+test("in a tunnel, one attempt follows another, and some wait long enough for a very slow line", () => {
+  const { sockets, told, join, pass } = world();
+  pass(10_600 + 14_000);
+  expect(sockets).toHaveLength(3);
+  pass(1_500);
+  expect(sockets).toHaveLength(4);
+  join();
+  expect(told).toHaveLength(1);
 });
 
 test("waking skips the retry delay, unless the client is suspended", () => {

@@ -2,10 +2,10 @@
  * The WebSocket client for the signaling server. It joins the cluster's room, reports the room's members, and carries
  * signals and relay envelopes.
  *
- * States: connecting (up to 5 s), joined, waiting to retry (250 ms, doubling up to 10 s, plus up to 25% jitter),
+ * States: connecting (up to 5 s for each step), joined, waiting to retry (250 ms, doubling up to 10 s, plus up to 25% jitter),
  * suspended (no socket until `restart`, to simulate a server outage), closed.
  *
- * A socket that died while the device slept still looks open, and a page cannot see the server's pings. So after 10 s
+ * A socket that died while the device slept still looks open, and a page cannot see the server's pings. So after 30 s
  * without a message the client sends a signal to itself, which every server version echoes, and replaces the socket if
  * nothing comes back.
  *
@@ -18,7 +18,7 @@ import { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
 import { ticketMessage } from "../wire/join-ticket.ts";
-import { LOW_WATER_BYTES } from "../wire/link.ts";
+import { ANSWER_MS_MAX, LOW_WATER_BYTES } from "../wire/link.ts";
 import {
   decodeRelay,
   encodeRelay,
@@ -56,7 +56,10 @@ export interface SignalingClientOptions {
 }
 
 const JOIN_WITHIN_MS = 5_000;
-const QUIET_MS = 10_000;
+/** Every third attempt in a row that times out gets this long, in case the line is very slow rather than dead. */
+const JOIN_SLOWLY_WITHIN_MS = 15_000;
+const QUIET_MS = 30_000;
+const ANSWER_MS = 10_000;
 /** How long the server has to answer after `wake`. */
 const WAKE_MS = 3_000;
 const RETRY_MS_MIN = 250;
@@ -86,6 +89,9 @@ export class SignalingClient implements Signaling {
   #isPolling = false;
   #isWaiting = false;
   #hasReceived = false;
+  #heardAt = 0;
+  /** How many attempts have timed out since the room was last joined. */
+  #timeouts = 0;
 
   constructor(address: string, options: SignalingClientOptions) {
     this.#address = address;
@@ -117,6 +123,12 @@ export class SignalingClient implements Signaling {
     this.#leave();
     this.#retryMs = RETRY_MS_MIN;
     this.#connect();
+  }
+
+  /** For a link that went silent. Other links share the socket, so it stays if it has carried anything meanwhile. */
+  restartIfSilent(): void {
+    if (this.#options.clock.now() - this.#heardAt >= ANSWER_MS_MAX) this.restart();
+    else this.wake();
   }
 
   wake(): void {
@@ -154,6 +166,7 @@ export class SignalingClient implements Signaling {
     socket.addEventListener("open", () => {
       if (!isCurrent()) return;
       const { self, cluster, secret } = this.#options;
+      this.#awaitJoining();
       this.#put(formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node: self }));
       this.#put(formatMessage(ticketMessage(cluster, self, this.#nodeKey, secret)));
     });
@@ -165,15 +178,29 @@ export class SignalingClient implements Signaling {
     });
     // A failed socket also emits `close`. This listener only keeps the error from being reported as unhandled.
     socket.addEventListener("error", () => {});
+    this.#awaitJoining();
+  }
+
+  #awaitJoining(): void {
     this.#stopTimer();
-    this.#stopTimer = deadline(this.#options.clock, JOIN_WITHIN_MS, () => this.#lost());
+    const withinMs = this.#timeouts % 3 === 2 ? JOIN_SLOWLY_WITHIN_MS : JOIN_WITHIN_MS;
+    this.#stopTimer = deadline(this.#options.clock, withinMs, () => {
+      this.#timeouts++;
+      // The attempt has waited already. A backoff on top of that would delay the return from a tunnel.
+      if (this.#lastError === undefined) this.#retryMs = RETRY_MS_MIN;
+      this.#lost();
+    });
   }
 
   /** Calls `silent` unless a message arrives in time. */
-  #listen(withinMs = QUIET_MS, silent = (): void => this.#probe(QUIET_MS)): void {
+  #listen(withinMs = QUIET_MS, silent = (): void => this.#probe(ANSWER_MS)): void {
+    const { clock } = this.#options;
     this.#hasReceived = false;
     this.#stopTimer();
-    this.#stopTimer = deadline(this.#options.clock, withinMs, () => (this.#hasReceived ? this.#listen() : silent()));
+    this.#stopTimer = deadline(clock, withinMs, () => {
+      if (this.#hasReceived) this.#listen(Math.max(0, this.#heardAt + QUIET_MS - clock.now()));
+      else silent();
+    });
   }
 
   #probe(withinMs: number): void {
@@ -183,6 +210,7 @@ export class SignalingClient implements Signaling {
 
   #onMessage(data: unknown): void {
     this.#hasReceived = true;
+    this.#heardAt = this.#options.clock.now();
     try {
       if (typeof data === "string") this.#onText(data);
       else if (data instanceof ArrayBuffer) {
@@ -204,6 +232,7 @@ export class SignalingClient implements Signaling {
       case "joined":
         this.#listen();
         this.#joined = true;
+        this.#timeouts = 0;
         this.#retryMs = RETRY_MS_MIN;
         return this.#handlers?.joined(message.members, message.seed ?? undefined);
       case "present":
