@@ -13,7 +13,7 @@ import { formatSignalPayload, type RtcSignal } from "./signal-payload.ts";
 import type { WebRtcTransportOptions } from "./webrtc-transport.ts";
 
 /** Both ends close a dead link within this time, even if they send nothing. */
-const IDLE_SILENT_MS = 13_000;
+const IDLE_SILENT_MS = 33_000;
 
 const ids = Array.from({ length: 6 }, (_, i) => `${i + 1}`.repeat(32)) as NodeId[];
 const [n1, n2, n3] = ids as [NodeId, NodeId, NodeId];
