@@ -4,6 +4,7 @@
  */
 
 import { MEMBERS_MAX, type NodeId } from "../core/protocol/identifiers.ts";
+import { PING_AFTER_MS } from "../wire/link.ts";
 import type { PeerLink } from "./peer-link.ts";
 
 const BRIEF_MS = 15_000;
@@ -24,7 +25,8 @@ export class LinkHistory {
   ended({ peer, kind, upAtMs }: Pick<PeerLink, "peer" | "kind" | "upAtMs">, reason: string, nowMs: number): void {
     const before = this.#peers.get(peer);
     this.#peers.delete(peer);
-    if (nowMs - upAtMs >= BRIEF_MS) return;
+    // An idle link is found to be silent only after its first ping.
+    if (nowMs - upAtMs >= BRIEF_MS + (reason === "silent" ? PING_AFTER_MS : 0)) return;
     if (this.#peers.size >= MEMBERS_MAX) this.#peers.clear();
     const count = before?.reason === reason && before.link === kind ? before.count + 1 : 1;
     this.#peers.set(peer, { reason, count, link: kind, atMs: nowMs });

@@ -471,7 +471,7 @@ describe("simulated network partitions", () => {
     await world.linked([a, b]);
     a.transport.setCut([b.id]);
     await b.transport.close();
-    await world.time.run(12_000);
+    await world.time.run(IDLE_SILENT_MS - 1_000);
     expect(a.story).toEqual([]);
     await world.time.run(1_000);
     expect(a.story).toEqual(["lost 2: silent"]);
