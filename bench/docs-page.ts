@@ -34,16 +34,18 @@ export function resultsPage(all: readonly Measurement[]): string {
   ].join("\n\n")}\n`;
 }
 
+/** Replaces what is between `<!-- title -->` and the next `<!-- end -->`. */
+export function withSection(page: string, title: string, text: string): string {
+  const mark = `<!-- ${title} -->`;
+  const start = page.indexOf(mark);
+  const end = page.indexOf("<!--", start + 1);
+  if (start < 0 || !page.startsWith("<!-- end -->", end))
+    throw new Error(`docs/performance.md lacks ${mark} or its end marker. Nothing was written. Restore the marker.`);
+  return `${page.slice(0, start)}${mark}\n\n${text || "Not measured."}\n\n${page.slice(end)}`;
+}
+
 export function filled(page: string, all: readonly Measurement[]): string {
-  for (const [title, text] of Object.entries(manualTablesOf(all))) {
-    const mark = `<!-- ${title} -->`;
-    const start = page.indexOf(mark);
-    const end = page.indexOf("<!--", start + 1);
-    if (start < 0 || !page.startsWith("<!-- end -->", end))
-      throw new Error(`docs/performance.md lacks ${mark} or its end marker. Nothing was written. Restore the marker.`);
-    page = `${page.slice(0, start)}${mark}\n\n${text || "Not measured."}\n\n${page.slice(end)}`;
-  }
-  return page;
+  return Object.entries(manualTablesOf(all)).reduce((text, section) => withSection(text, ...section), page);
 }
 
 /** Parts that were not measured again keep their published results. */
