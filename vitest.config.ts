@@ -8,6 +8,7 @@ import { defineConfig } from "vitest/config";
 import type { BrowserConfigOptions } from "vitest/node";
 import { chromiumLaunch } from "./e2e/support/browser.ts";
 import { ENTRY_POINTS, NODE_ENTRY_POINTS } from "./tool/package/entry-points.ts";
+import { withSlimSimplePeer } from "./tool/package/slim-simple-peer.ts";
 import { pageSnippets } from "./tool/docs/page-snippets.ts";
 import { excludedFiles } from "./tool/suites/unit-suites.ts";
 
@@ -29,7 +30,6 @@ const optimizeDeps = {
     "@noble/hashes/utils.js",
     "fast-check",
     "idb",
-    "simple-peer/simplepeer.min.js",
     "valibot",
     "keyv",
     "react",
@@ -101,7 +101,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        plugins: [svelte({ configFile: false }), pageSnippets("browser")],
+        plugins: [svelte({ configFile: false }), pageSnippets("browser"), withSlimSimplePeer()],
         optimizeDeps,
         test: {
           name: "browser",

@@ -3,6 +3,7 @@ import { svelte } from "@sveltejs/vite-plugin-svelte";
 import { defineConfig } from "vite";
 import { supportedBrowsers } from "../tool/browsers/check.ts";
 import { CSS_TARGET } from "../tool/browsers/minimum-versions.ts";
+import { withSlimSimplePeer } from "../tool/package/slim-simple-peer.ts";
 import { offlineBuild } from "./offline/offline-build.ts";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
@@ -13,6 +14,7 @@ export default defineConfig({
   base: "./",
   plugins: [
     svelte({ configFile: fileURLToPath(new URL("svelte.config.js", import.meta.url)) }),
+    withSlimSimplePeer(),
     offlineBuild(),
     supportedBrowsers(),
   ],
@@ -26,7 +28,8 @@ export default defineConfig({
     // Inlined assets would need an exception in a strict Content-Security-Policy.
     assetsInlineLimit: 0,
     // Warnings about slow plugins would only distract from the output of `npm start`.
-    rolldownOptions: { checks: { bundlerTimings: false } },
+    // Legal comments stay, because they hold the licence of simple-peer.
+    rolldownOptions: { checks: { bundlerTimings: false }, output: { comments: { legal: true } } },
     modulePreload: { polyfill: false },
   },
   server: { fs: { allow: [".."] } },

@@ -8,6 +8,7 @@ import { randomBytes } from "node:crypto";
 import type { Invite, Store } from "../src/api.ts";
 import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
+import * as memberCode from "../src/driver/member-start.ts";
 import { TabringStore } from "../src/store.ts";
 import { TableArchive } from "./table-history/table-archive.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
@@ -165,6 +166,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     transport.handOut(firstIceServers);
     const stopRefresh = refreshIceServers(iceServers, (list) => transport.handOut(list), notice);
     const store = new TabringStore({
+      memberCode,
       node,
       cluster,
       get invite() {

@@ -33,4 +33,5 @@ export type { ArchivePart } from "./wire/archive.ts";
 export * from "./base/errors.ts";
 export { SignalingError } from "./browser/signaling.ts";
 export { forgetCluster } from "./open/forget-cluster.ts";
-export { InsecureContextError, InvalidClusterError, knownClusters } from "./browser/identity.ts";
+export { InsecureContextError, InvalidClusterError } from "./browser/page-checks.ts";
+export { knownClusters } from "./browser/slots.ts";

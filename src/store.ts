@@ -584,6 +584,8 @@ export class TabringStore implements Store {
       input,
       random: parts.random,
       light: parts.light === true,
+      memberCode: parts.memberCode,
+      guestCode: parts.guest?.driverCode,
       isTraced: () => this.#listeners.has("trace"),
       onNote: (note, atMs) => {
         this.#listeners.tell("trace", { atMs, note });

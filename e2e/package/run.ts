@@ -109,8 +109,7 @@ await step("both installations have the same files, including licences but no de
     [],
   );
   const licences = readFileSync(join(fromGit, "node_modules/tabring/dist/THIRD-PARTY-LICENSES.txt"), "utf8");
-  for (const name of ["@noble/hashes", "idb", "simple-peer", "ieee754", "events"])
-    assert(licences.includes(`==== ${name} (`), name);
+  for (const name of ["@noble/hashes", "idb", "simple-peer"]) assert(licences.includes(`==== ${name} (`), name);
 });
 
 await step("the package includes the manual, and every page and image that the manual links to", () => {

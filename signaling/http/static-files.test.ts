@@ -109,6 +109,33 @@ test("common files get their media types, whatever their names contain", async (
     expect((await get(`/${encodeURIComponent(name)}`)).headers["content-type"]?.split(";")[0], name).toBe(type);
 });
 
+test("a site's files are cached permanently only if both their name and their folder come from a bundler", async () => {
+  const hashed = [
+    "assets/index-BIJsqZiT.js",
+    "assets/chacha-MX_1R4GI.js",
+    "assets/open-member.lazy-D-q3LJ0a.js",
+    "assets/font-Cq9xT2bk.woff2",
+    "esbuild/chunk-5QK2ZL7A.js",
+    "webpack/main.3b1f09ac5d27e6b4c810.js",
+  ];
+  const others = [
+    ...["app-settings", "app-Settings", "app-SETTINGS", "app-20240131", "lib-my-utils", "app-v2Final1"].map(
+      (name) => `assets/${name}.js`,
+    ),
+    "assets/logo.png",
+    "assets/page-BIJsqZiT.html",
+    "by-hand/app.js",
+    "by-hand/chart-Es2020Ui.js",
+    "avatars/user-Cq9xT2bk.png",
+  ];
+  const { get } = await site(Object.fromEntries([...hashed, ...others].map((name) => [name, "1"])));
+  const cachingOf = async (name: string) => [name, (await get(`/${name}`)).headers["cache-control"]];
+  expect(await Promise.all([...hashed, ...others].map(cachingOf))).toEqual([
+    ...hashed.map((name) => [name, "public, max-age=31536000, immutable"]),
+    ...others.map((name) => [name, "no-cache"]),
+  ]);
+});
+
 test("the demo keeps its security policy, and only its hashed assets are cached permanently", async () => {
   const demo = '<meta name="application-name" content="Tabring demo" />';
   const { get } = await site({ "index.html": demo, "assets/a-1234.js": "1" });

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
 import { type IncomingMessage, STATUS_CODES, type ServerResponse } from "node:http";
 import { basename, extname, join, relative, resolve, sep } from "node:path";
+import { isHashedAsset } from "./hashed-assets.ts";
 import { sendFile } from "./send-file.ts";
 
 /** Error codes that mean that the file does not exist. */
@@ -64,8 +65,11 @@ export async function serveStatic(
     answerText(response, 302, "This is a folder.", headers);
     return true;
   }
-  // The demo's assets have a hash in their names. Everything else may change with the next build.
-  const caching = site.isDemo && path.startsWith("/assets/") ? "public, max-age=31536000, immutable" : "no-cache";
+  // An address without the file's own name, such as that of a link to the latest build, may change its content.
+  const isHashed = site.isDemo
+    ? path.startsWith("/assets/")
+    : basename(path) === basename(file) && (await isHashedAsset(file));
+  const caching = isHashed ? "public, max-age=31536000, immutable" : "no-cache";
   return serveFile(site, file, { "Cache-Control": caching }, request, response);
 }
 

@@ -10,17 +10,9 @@ import { defaultParameters } from "../core/protocol/config.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { encodeMeta } from "../wire/record.ts";
-import {
-  claimFounding,
-  claimIdentity,
-  discardIdentity,
-  forgetCluster,
-  knownClusters,
-  profileZone,
-  slotDatabaseName,
-  type Identity,
-} from "./identity.ts";
+import { claimFounding, claimIdentity, discardIdentity, type Identity } from "./identity.ts";
 import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";
+import { forgetCluster, knownClusters, profileZone, slotDatabaseName } from "./slots.ts";
 
 /** A fake sessionStorage for one tab, independent of the tab that runs the tests. */
 function tabMemory(copyOf: Record<string, string> = {}) {

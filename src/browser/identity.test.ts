@@ -2,7 +2,9 @@
 
 import { afterEach, describe, expect, test, vi } from "vitest";
 import "fake-indexeddb/auto";
-import { claimIdentity, forgetCluster, InsecureContextError, InvalidClusterError, knownClusters } from "./identity.ts";
+import { claimIdentity } from "./identity.ts";
+import { InsecureContextError, InvalidClusterError } from "./page-checks.ts";
+import { forgetCluster, knownClusters } from "./slots.ts";
 
 const locks = { request: () => Promise.reject(new Error("not asked")) } as unknown as LockManager;
 

@@ -9,17 +9,15 @@
  * in localStorage, which can outlive the database.
  */
 
-import { deleteDB, openDB, type DBSchema, type IDBPDatabase } from "idb";
+import { deleteDB } from "idb";
 import { toHex } from "../base/bytes.ts";
 import type { NodeMeta } from "../core/protocol/effect.ts";
 import { StorageError, TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { memberOf } from "../core/membership/membership.ts";
-import { ANY, TEXT, parseArgument, parseOptions } from "../driver/arguments.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { asError } from "../driver/request-errors.ts";
 import { decodeMeta } from "../wire/record.ts";
-import { forgetDevice } from "./device-database.ts";
 import {
   MissingDatabaseError,
   SCHEMA_BEFORE,
@@ -27,33 +25,10 @@ import {
   type NodeDatabase,
   type StoredIdentity,
 } from "./indexeddb-storage.ts";
-import { deadline, pageClock } from "./page-clock.ts";
+import { type Host, type IdentityHost, assertCluster, usable } from "./page-checks.ts";
+import { PREFIX, SLOTS_MAX, clusterSlots, slotDatabaseName, takeLock } from "./slots.ts";
 
-export const SLOTS_MAX = 256;
 const RELOAD_WAIT_MS = 1_000;
-const PREFIX = "tabring/";
-const PROFILE_DATABASE = "tabring/profile";
-
-/**
- * A node cannot run here: the code is not running in a browser page, or WebCrypto, Web Locks or IndexedDB is
- * unavailable. Nothing was stored.
- */
-export class InsecureContextError extends TabringError {
-  constructor(why: string, whatToDo = "Open the page over https:// in an up-to-date browser") {
-    super("insecure-context", `${why}. Nothing was stored or sent. ${whatToDo}.`);
-  }
-}
-
-/** The cluster id is not 1 to 64 characters from a-z, A-Z, 0-9, `-` and `_`. Nothing was stored. */
-export class InvalidClusterError extends TabringError {
-  constructor(cluster: string) {
-    super(
-      "invalid-cluster",
-      `${JSON.stringify(cluster.slice(0, 80))} is not a valid cluster id: it must be 1 to 64 characters from a-z, ` +
-        "A-Z, 0-9, - and _. Nothing was stored. Check the invite link.",
-    );
-  }
-}
 
 export interface Identity {
   /** The first 128 bits of the SHA-256 hash of the raw `keys.publicKey`. */
@@ -70,78 +45,6 @@ export interface Identity {
   release(): Promise<void>;
 }
 
-/** The browser APIs used to claim an identity. Each defaults to the browser's own. */
-export interface IdentityHost {
-  readonly locks?: LockManager | undefined;
-  readonly subtle?: SubtleCrypto | undefined;
-  /** Per-tab storage, which remembers the slot across reloads. */
-  readonly session?: Pick<Storage, "getItem" | "setItem"> | undefined;
-  readonly reloaded?: boolean;
-}
-
-const HOST_OPTIONS = { locks: ANY, subtle: ANY, session: ANY, reloaded: ANY };
-
-type Host = { readonly locks: LockManager; readonly subtle: SubtleCrypto } & IdentityHost;
-
-/** Locks held by this page. After a reload, a second claim must not wait for a lock that the first claim holds. */
-const heldHere = new Set<string>();
-
-export function slotDatabaseName(cluster: string, slot: number): string {
-  return `${PREFIX}${cluster}/${slot}`;
-}
-
-export function assertCluster(cluster: string): void {
-  if (!/^[A-Za-z0-9_-]{1,64}$/.test(cluster)) throw new InvalidClusterError(cluster);
-}
-
-/** Throws an {@link InsecureContextError} in a worker and on a server. */
-export function assertPage(): void {
-  const here = globalThis as { window?: unknown; document?: unknown; WorkerGlobalScope?: unknown };
-  if (here.window !== undefined && here.document !== undefined) return;
-  if (here.WorkerGlobalScope !== undefined)
-    throw new InsecureContextError(
-      "A worker cannot be a node: nodes connect over WebRTC, which workers do not have",
-      "Open the store in the page, and have the worker call it through postMessage",
-    );
-  throw new InsecureContextError(
-    "A store opens only in a browser page, but this code is running elsewhere, perhaps in server-side rendering",
-    "Open the store in code that runs only in the browser, such as an effect, or use `tabring/server`",
-  );
-}
-
-export function missingHere(what: string): InsecureContextError {
-  return globalThis.isSecureContext === false
-    ? new InsecureContextError(
-        `This page cannot be a node: ${what} requires a secure context, and ${location.origin} is not secure`,
-        "Open it over https:// or from http://localhost",
-      )
-    : new InsecureContextError(
-        `This page cannot be a node: this browser has no ${what}`,
-        "Open it in an up-to-date browser",
-      );
-}
-
-/** Converts the browser's refusal of an uncontended lock into a Tabring error. */
-function refusedLock(error: unknown): TabringError {
-  if (error instanceof DOMException && error.name === "SecurityError")
-    return new InsecureContextError(
-      "This page cannot be a node: the browser does not let this site store data",
-      "Allow cookies and site data in the browser's settings for this site and, in an iframe, for the embedding site",
-    );
-  return new StorageError(
-    `The browser refused a lock for this node (${String(error)}). Nothing was stored or sent. Reload the page.`,
-  );
-}
-
-/** Rejects if Web Locks are unavailable or the browser denies access to them. */
-export async function assertLocks(options: IdentityHost = {}): Promise<void> {
-  try {
-    await usable(options).locks.query();
-  } catch (error) {
-    throw error instanceof TabringError ? error : refusedLock(error);
-  }
-}
-
 /**
  * Claims a slot of `cluster` for this tab. Prefers a free slot whose node has already met its cluster, in this order:
  *  1. resumed: the slot that this tab used before, according to sessionStorage. After a reload the old page may still
@@ -153,7 +56,7 @@ export async function assertLocks(options: IdentityHost = {}): Promise<void> {
  * data come first because, after all tabs were closed, a node without data would wait for them forever. This is the
  * only place where a database is upgraded to the schema `version`, and it happens under the slot's lock.
  *
- * Rejects with an {@link InsecureContextError}, an {@link InvalidClusterError} or a `StorageError`.
+ * Rejects with an `InsecureContextError`, an `InvalidClusterError` or a `StorageError`.
  */
 export async function claimIdentity(
   options: { readonly cluster: string; readonly version?: number | undefined } & IdentityHost,
@@ -287,162 +190,6 @@ export async function discardIdentity({ databaseName }: Pick<Identity, "database
   }
 }
 
-interface ProfileSchema extends DBSchema {
-  profile: { key: string; value: string };
-}
-
-/** Runs `use` on the profile database, which all tabs of this browser and origin share. */
-async function withProfile<Result>(use: (database: IDBPDatabase<ProfileSchema>) => Promise<Result>): Promise<Result> {
-  const database = await openDB<ProfileSchema>(PROFILE_DATABASE, 1, {
-    upgrade(upgraded) {
-      upgraded.createObjectStore("profile");
-    },
-  });
-  try {
-    return await use(database);
-  } finally {
-    database.close();
-  }
-}
-
-/** Returns the profile's string called `name`, generating it on first use. Concurrent tabs get the same value. */
-async function profileString(name: string, generate: () => string): Promise<string> {
-  return withProfile(async (database) => {
-    const transaction = database.transaction("profile", "readwrite", { durability: "strict" });
-    let text = await transaction.store.get(name);
-    if (text === undefined) {
-      text = generate();
-      await transaction.store.put(text, name);
-    }
-    await transaction.done;
-    return text;
-  });
-}
-
-/** The failure domain of this browser: 32 random hexadecimal digits for each profile and origin. */
-export async function profileZone(options: IdentityHost = {}): Promise<string> {
-  usable(options);
-  try {
-    return await profileString("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
-  } catch (error) {
-    throw new StorageError(
-      `Could not read this browser profile's id from IndexedDB (${String(error)}). Nothing was lost. ` +
-        "Allow this site to store data, or pass the `zone` option.",
-    );
-  }
-}
-
-const secretName = (cluster: string): string => `secret/${cluster}`;
-
-/**
- * Returns the secret of a cluster that was opened without one. It is stored next to the data, because any code running
- * at this origin can read both anyway.
- */
-export async function localSecret(
-  cluster: string,
-  generate: () => string,
-  options: IdentityHost = {},
-): Promise<string> {
-  await assertLocks(options);
-  try {
-    return await profileString(secretName(cluster), generate);
-  } catch (error) {
-    throw new StorageError(
-      `Could not read the cluster's secret from IndexedDB (${String(error)}). Nothing was lost. ` +
-        "Allow this site to store data, or pass the `secret` option.",
-    );
-  }
-}
-
-/**
- * Lists the clusters that have a database on this origin, sorted. Empty if the browser cannot list databases. Rejects
- * with an `InsecureContextError` if this page cannot be a node.
- *
- * ```ts
- * const isFirstVisit = !(await knownClusters()).includes("my-app");
- * ```
- */
-export async function knownClusters(options: IdentityHost = {}): Promise<string[]> {
-  parseOptions("knownClusters", options, HOST_OPTIONS);
-  usable(options);
-  return [...(await clusterSlots()).keys()].sort();
-}
-
-/** Validates the arguments of `forgetCluster`, and throws if they are invalid. */
-export function checkForgetting(cluster: string, options: IdentityHost): void {
-  parseArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
-  // Deletion is irreversible, so an unknown option such as `dryRun` must not be silently ignored.
-  parseOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
-}
-
-/** Deletes the slots of a cluster that no tab is using. The public `forgetCluster` lets their nodes leave first. */
-export async function forgetCluster(
-  cluster: string,
-  options: IdentityHost = {},
-): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[] }> {
-  checkForgetting(cluster, options);
-  // A page served over plain HTTP has no slots, but a light client may have left its cache there.
-  if (globalThis.isSecureContext === false) return forgetDevice(cluster).then(() => ({ deleted: [], held: [] }));
-  const host = usable(options);
-  const deleted: number[] = [];
-  const held: number[] = [];
-  for (const slot of (await clusterSlots()).get(cluster) ?? []) {
-    const name = slotDatabaseName(cluster, slot);
-    const release = await takeLock(host, name, 0);
-    if (release === undefined) {
-      held.push(slot);
-      continue;
-    }
-    try {
-      // A page that has the database open without holding the lock is about to close it. If it does not, the deletion
-      // stays pending, and this call does not wait for it.
-      await new Promise<void>((resolve, reject) => {
-        deleteDB(name, { blocked: () => reject(new Error("blocked")) }).then(resolve, reject);
-      });
-      deleted.push(slot);
-    } catch {
-      held.push(slot);
-    } finally {
-      await release();
-    }
-  }
-  // A tab that still has the cluster open needs its secret.
-  if (held.length === 0) await withProfile((database) => database.delete("profile", secretName(cluster)));
-  if (held.length === 0) await forgetDevice(cluster);
-  return { deleted, held };
-}
-
-/** Fills in the browser's own APIs as defaults. Throws an {@link InsecureContextError} if one is missing. */
-export function usable(options: IdentityHost): Host {
-  // The DOM types declare these APIs as always present, but insecure origins lack them.
-  const page = globalThis as { crypto?: Crypto; navigator?: { locks?: LockManager }; indexedDB?: IDBFactory };
-  const subtle = "subtle" in options ? options.subtle : page.crypto?.subtle;
-  const locks = "locks" in options ? options.locks : page.navigator?.locks;
-  if (subtle === undefined) throw missingHere("WebCrypto");
-  if (locks === undefined) throw missingHere("Web Locks");
-  if (page.indexedDB === undefined || page.indexedDB === null) throw missingHere("IndexedDB");
-  return {
-    subtle,
-    locks,
-    session: "session" in options ? options.session : pageSession(),
-    reloaded: options.reloaded ?? pageWasReloaded(),
-  };
-}
-
-function pageSession(): IdentityHost["session"] {
-  try {
-    return globalThis.sessionStorage;
-  } catch {
-    // A browser setting blocks sessionStorage. After a reload the tab then takes any free slot, usually the same one.
-    return undefined;
-  }
-}
-
-function pageWasReloaded(): boolean {
-  const [navigation] = performance.getEntriesByType("navigation");
-  return navigation !== undefined && (navigation as PerformanceNavigationTiming).type === "reload";
-}
-
 function rememberedSlot(host: Host, cluster: string): number | undefined {
   const text = host.session?.getItem(`${PREFIX}${cluster}/slot`);
   const slot = text !== undefined && text !== null && /^[0-9]{1,3}$/.test(text) ? Number(text) : SLOTS_MAX;
@@ -455,56 +202,6 @@ function rememberSlot(host: Host, cluster: string, slot: number): void {
   } catch {
     // sessionStorage is full or blocked; see `pageSession`.
   }
-}
-
-/** Lists the slots that have a database, grouped by cluster, in ascending order. */
-export async function clusterSlots(): Promise<Map<string, number[]>> {
-  const slots = new Map<string, number[]>();
-  const factory = indexedDB as Partial<IDBFactory>;
-  // Older browsers cannot list databases. Slots are then tried from 0, and opening one shows whether it has data.
-  const databases = (await factory.databases?.().catch(() => undefined)) ?? [];
-  for (const { name } of databases) {
-    const [, cluster, slot] = /^tabring\/([A-Za-z0-9_-]{1,64})\/([0-9]{1,3})$/.exec(name ?? "") ?? [];
-    if (cluster === undefined || Number(slot) >= SLOTS_MAX) continue;
-    slots.set(cluster, [...(slots.get(cluster) ?? []), Number(slot)]);
-  }
-  for (const list of slots.values()) list.sort((a, b) => a - b);
-  return slots;
-}
-
-/**
- * Acquires the exclusive lock `name`, waiting up to `waitMs`. Resolves with a function that releases the lock, or with
- * undefined if the lock is held elsewhere.
- */
-export async function takeLock(host: Host, name: string, waitMs: number): Promise<(() => Promise<void>) | undefined> {
-  if (heldHere.has(name)) return undefined;
-  const waiting = new AbortController();
-  const options: LockOptions = waitMs === 0 ? { ifAvailable: true } : { signal: waiting.signal };
-  const stopTimer = waitMs === 0 ? () => {} : deadline(pageClock, waitMs, () => waiting.abort());
-  let free = (): void => {};
-  let request: Promise<unknown> = Promise.resolve();
-  const taken = await new Promise<boolean>((settle, refuse) => {
-    request = host.locks.request(name, options, (lock) => {
-      settle(lock !== null);
-      if (lock === null) return undefined;
-      heldHere.add(name);
-      // The browser holds the lock while this promise is pending, that is, until release or until the page closes.
-      return new Promise<void>((resolve) => {
-        free = resolve;
-      });
-    });
-    // A rejection that is not caused by our timeout means that the browser refused the lock.
-    request.catch((error: unknown) => (waiting.signal.aborted ? settle(false) : refuse(refusedLock(error))));
-  }).finally(stopTimer);
-  if (!taken) return undefined;
-  let freed: Promise<void> | undefined;
-  const release = async (): Promise<void> => {
-    free();
-    heldHere.delete(name);
-    await request.catch(() => {});
-  };
-  // Only the first call has an effect, because this page may have reacquired the lock since.
-  return () => (freed ??= release());
 }
 
 /** Opens the slot's database under its lock and reads the identity, or creates one. */

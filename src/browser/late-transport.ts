@@ -12,6 +12,8 @@ import type { NodeId } from "../core/protocol/identifiers.ts";
 import { onDemand } from "../driver/on-demand.ts";
 import type { Transport, TransportHandlers } from "../driver/ports.ts";
 import type { Cut } from "./cuttable-channel.ts";
+import { EarlySocket, openEarly } from "./early-sockets.ts";
+import { mayBeMember } from "./light-ids.ts";
 import { SAME_BROWSER, SameBrowserRoom } from "./same-browser-room.ts";
 import { preloadWebRtc } from "./simple-peer.ts";
 import type { WebRtcTransport, WebRtcTransportOptions } from "./webrtc-transport.ts";
@@ -19,6 +21,17 @@ import type { WebRtcTransport, WebRtcTransportOptions } from "./webrtc-transport
 const LOAD_MS = 5_000;
 
 const linkCode = onDemand("links", () => import("./webrtc-transport.ts"));
+
+/**
+ * Starts to load the code for links and to connect to the servers, before the node's id is known. Returns functions
+ * that close the sockets which no transport has adopted.
+ */
+export function preconnect(seeds: readonly string[]): (() => void)[] {
+  if (seeds.length === 0 || seeds.includes(SAME_BROWSER)) return [];
+  // The transport's `open` reports any failure.
+  linkCode().catch(() => {});
+  return seeds.map(openEarly);
+}
 
 export class LateTransport implements Transport {
   readonly borrowsBytes = true;
@@ -39,8 +52,6 @@ export class LateTransport implements Transport {
     this.#options = options;
     this.#code = code;
     if (options.seeds.includes(SAME_BROWSER)) this.#room = new SameBrowserRoom(options);
-    // Start loading while the disk opens. `open` reports any failure.
-    else if (options.seeds.length > 0) code().catch(() => {});
   }
 
   async open(handlers: TransportHandlers): Promise<void> {
@@ -124,7 +135,8 @@ export class LateTransport implements Transport {
 
   #load(): Promise<void> {
     this.#stopTimer();
-    preloadWebRtc();
+    // A client of a server may never meet a tab, so its first connection loads simple-peer.
+    if (this.#room !== undefined || mayBeMember(this.#options.self)) preloadWebRtc();
     return (this.#loading ??= this.#code().then(
       (code) => this.#begin(code.WebRtcTransport),
       (error: unknown) => {
@@ -140,7 +152,11 @@ export class LateTransport implements Transport {
 
   #begin(Real: typeof WebRtcTransport): void {
     if (this.#handlers === undefined) return;
-    const real = (this.#real = new Real({ ...this.#options, ...(this.#room && { signaling: this.#room }) }));
+    const real = (this.#real = new Real({
+      socket: EarlySocket,
+      ...this.#options,
+      ...(this.#room && { signaling: this.#room }),
+    }));
     this.loadError = undefined;
     this.#handlers.seedChanged?.();
     real.setCut(this.#cut);

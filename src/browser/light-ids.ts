@@ -19,7 +19,7 @@ export function mayLink(a: NodeId, b: NodeId): boolean {
   return isGuestId(a) ? mayBeMember(b) : !isGuestId(b) || mayBeMember(a);
 }
 
-function mayBeMember(node: NodeId): boolean {
+export function mayBeMember(node: NodeId): boolean {
   return !node.endsWith(SUFFIX) && !isGuestId(node);
 }
 

@@ -23,7 +23,7 @@ import {
   type RoomMessage,
   SIGNALING_PROTOCOL,
 } from "../wire/room-messages.ts";
-import { missingHere } from "./identity.ts";
+import { missingHere } from "./page-checks.ts";
 import type { SignalingClientOptions } from "./signaling-client.ts";
 import { type Signaling, SignalingError, type SignalingHandlers } from "./signaling.ts";
 

@@ -1,4 +1,7 @@
-/** Loads simple-peer. The link code cannot do this itself, because a lazy chunk must not import anything. */
+/**
+ * Loads simple-peer. The link code cannot do this itself, because a lazy chunk must not import anything. Builds replace
+ * the prebuilt bundle with a smaller one; see `tool/package/slim-simple-peer.ts`.
+ */
 
 import { onDemand } from "../driver/on-demand.ts";
 

@@ -1,8 +1,10 @@
 /** Looks up the slots of this browser's closed tabs by node id, so that a page can run them beside its own node. */
 
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { type Identity, clusterSlots, readIdentity, slotDatabaseName, takeLock, usable } from "./identity.ts";
+import { type Identity, readIdentity } from "./identity.ts";
 import { SCHEMA_BEFORE } from "./indexeddb-storage.ts";
+import { usable } from "./page-checks.ts";
+import { clusterSlots, slotDatabaseName, takeLock } from "./slots.ts";
 
 /** Claims the slot of one of `nodes`, if it has data and no tab uses it. The claim is not resumed after a reload. */
 export async function claimSlotOf(cluster: string, nodes: readonly NodeId[] | "any"): Promise<Identity | undefined> {

@@ -39,13 +39,14 @@ import type { StatisticsSnapshot } from "../core/statistics/statistics.ts";
 import type { PartitionReader } from "../core/backup/partition-reader.ts";
 import type { TableAsk, TableResult } from "../core/tables/table-request.ts";
 import type { LightClient } from "../core/light-client.ts";
-import { MemberNode, type NodeView } from "../core/node.ts";
-import { needsOptInParts } from "../core/node-parts.ts";
+import type { MemberNode, NodeView } from "../core/node.ts";
 import type { StatisticsCollector } from "../core/statistics/cluster-statistics.ts";
 import { decodeMessage, encodeMessage, lendMessage } from "../wire/codec.ts";
 import { type DistributedOmit, FreezableInput, type Happening } from "./freezable-input.ts";
 import type { DiskRecords } from "./disk-records.ts";
-import { NodeDisk } from "./node-disk.ts";
+import type * as GuestCode from "./guest-start.ts";
+import type * as MemberCode from "./member-start.ts";
+import type { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
 import { forGuest } from "./guest-errors.ts";
@@ -55,12 +56,12 @@ import { type Deadline, loadedWithin, wholeMs } from "./time-limit.ts";
 import { SilenceClock } from "./silence-clock.ts";
 import { WaitingCallers } from "./waiting-callers.ts";
 
-const lightClients = onDemand("light clients", () => import("../core/light-client.ts"));
+export const loadMember = onDemand("members", () => import("./member-start.ts"));
+export const loadLightClient = onDemand("light clients", () => import("../core/light-client.ts"));
 const reaping = onDemand("reaping tombstones", () => import("../core/tombstones/reaping.ts"));
 const optInCode = onDemand("history and automatic removal", () => import("../core/opt-in-parts.ts"));
 const tableCode = onDemand("tables", () => import("./table-start.ts"));
 const accessCode = onDemand("roles and guests", () => import("./access-start.ts"));
-const guestCode = onDemand("guests", () => import("./guest-start.ts"));
 
 /**
  * How many table messages are queued while the table code loads. On overflow the oldest is dropped, which is safe
@@ -94,6 +95,10 @@ export interface DriverOptions {
   readonly seeds?: readonly NodeId[];
   /** Runs a light client, which stores nothing. */
   readonly light?: boolean;
+  /** A host that always runs members imports their code itself. Otherwise `open` loads it. */
+  readonly memberCode?: typeof MemberCode | undefined;
+  /** Required for a guest. */
+  readonly guestCode?: typeof GuestCode | undefined;
   readonly onNote?: (note: Note, atMs: Millis) => void;
   /** Whether `onNote` needs the trace events that every write produces. The default is true. */
   readonly isTraced?: () => boolean;
@@ -144,7 +149,8 @@ export class Driver {
   readonly #options: DriverOptions;
   /** Measures default timeouts. */
   readonly silence: SilenceClock;
-  readonly #disk: NodeDisk;
+  /** Undefined for a light client, and until a member's code is loaded. */
+  #disk: NodeDisk | undefined;
   readonly #input: FreezableInput;
   readonly #callers = new WaitingCallers();
   readonly #links = new Map<NodeId, LinkInfo>();
@@ -153,7 +159,8 @@ export class Driver {
   readonly #observers = new Set<NodeObserver>();
   /** Events queued until the end of the current event loop turn. */
   readonly #gathered: Happening[] = [];
-  #node: MemberNode | LightClient | undefined;
+  #member: MemberNode | undefined;
+  #client: LightClient | undefined;
   #tablesStart: Promise<void> | undefined;
   /** Defined once the table code and the stored table rows are loaded. */
   tables: TablesWatch | undefined;
@@ -175,45 +182,18 @@ export class Driver {
   constructor(options: DriverOptions) {
     this.#options = options;
     this.silence = new SilenceClock(options.clock);
-    this.#disk = new NodeDisk(options.storage, options.clock, {
-      ended: (result) => this.#step(result),
-      stored: (writes) => this.#notifyStored(writes),
-      refusalChanged: () => options.onDisk?.(),
-    });
     this.#input = options.input ?? new FreezableInput();
     this.#input.open((event) => this.#take(event));
   }
 
   /**
-   * Opens the disk and the transport, and starts the node. Rejects if the disk cannot be opened, or if the node state
-   * stored on it is corrupt.
+   * Opens the disk and the transport, and starts the node. Rejects if the node's code cannot be loaded, if the disk
+   * cannot be opened, or if the node state stored on it is corrupt.
    */
   async open(): Promise<void> {
-    const { transport, id, config, seeds } = this.#options;
-    const meta = await this.#disk.open(() =>
-      this.#node instanceof MemberNode ? this.#node.slicesPerSecond : Infinity,
-    );
-    const hasTables = (await this.#disk.tableRows(1)).entries.length > 0;
-    const Node = this.#options.light === true ? (await lightClients()).LightClient : MemberNode;
-    const guest = isGuestId(id) ? await guestCode() : undefined;
-    const optIn = Node === MemberNode && needsOptInParts(config) ? await optInCode() : undefined;
-    // The driver may have been closed during the awaits above. Nothing would then close a transport opened below.
-    if (this.#closed) throw notOpenError();
-    const options = { id, config, meta, seed: this.#seed(), seeds: seeds ?? [], hasTables, optIn };
-    const node = (this.#node = new Node(options));
-    if (guest !== undefined && !(node instanceof MemberNode)) {
-      node.addAccess(guest.OwnStanding);
-      this.#denialError = (what, why) => guest.denialError(what, why, this.standing);
-    }
-    // Not awaited: if the reaper fails to load, the only effect is that tombstones are kept longer.
-    if (node instanceof MemberNode && config.reapAfterMs < Infinity)
-      reaping().then(
-        ({ Reaping }) => node.addReaper(Reaping),
-        (error: unknown) => this.#options.onRefused?.(asError(error), undefined),
-      );
-    this.#step({ kind: "started", wall: this.#options.clock.wall() });
-    if (hasTables) this.#wantTables();
-    if (this.#disk.accessRow !== undefined) this.#wantAccess();
+    const { transport, light } = this.#options;
+    await (light === true ? this.#startClient() : this.#startMember());
+    this.#assertNotClosed();
     await transport.open({
       connected: (peer, link) => {
         this.#links.set(peer, link);
@@ -286,7 +266,7 @@ export class Driver {
 
   /** Changes roles or revocations. Rejects if the code for guests cannot be loaded. A light client needs `Client`. */
   async changeAccess(change: AccessChange, Client?: typeof ListClient): Promise<AccessChangeResult> {
-    if (Client !== undefined && !(this.#node instanceof MemberNode)) this.#node?.addListClient(Client);
+    if (Client !== undefined) this.#client?.addListClient(Client);
     if (this.#lacksAccess()) await this.#startAccess();
     const read = ({ result }: AnswerOf<"access-changed">) => result;
     return this.#submit({ kind: "change-access", change }, read, { closedMessage: CLOSED_IN_ACCESS });
@@ -299,12 +279,12 @@ export class Driver {
 
   /** A member's roles, revocations and guests; undefined until the code for them is loaded. */
   get access(): Pick<MemberAccess, "list" | "guests"> | undefined {
-    return this.#node instanceof MemberNode ? this.#node.access : undefined;
+    return this.#member?.access;
   }
 
   /** What the members have decided about this guest; undefined before the first decision, and for other nodes. */
   get standing(): GuestStanding | undefined {
-    return this.#node instanceof MemberNode ? undefined : this.#node?.access?.standing;
+    return this.#client?.access?.standing;
   }
 
   /** Replaces a guest's links, so that their handshakes present its new grant. */
@@ -335,7 +315,7 @@ export class Driver {
     timeoutMs: Millis | undefined,
     signal?: AbortSignal,
   ): Promise<AnswerOf<"report-statistics">> {
-    if (this.#node instanceof MemberNode) this.#node.addCollector(Collector);
+    this.#member?.addCollector(Collector);
     const read = (answer: AnswerOf<"report-statistics">) => answer;
     return this.#submit({ kind: "client-statistics", timeoutMs }, read, { signal });
   }
@@ -401,7 +381,7 @@ export class Driver {
   }
 
   get diskRefusal(): string | undefined {
-    return this.#disk.refusal;
+    return this.#disk?.refusal;
   }
 
   get statistics(): StatisticsSnapshot | undefined {
@@ -425,7 +405,8 @@ export class Driver {
 
   /** Reads the node's own disk. Rejects if the disk does not answer or the node is closed. */
   recordsOf(key: Key): Promise<DiskRecords> {
-    return this.#disk.recordsOf(key);
+    if (this.#options.light === true) return Promise.resolve({ record: undefined, damaged: false, hints: [] });
+    return this.#disk?.recordsOf(key) ?? Promise.reject(notOpenError());
   }
 
   linkOf(peer: NodeId): LinkInfo["kind"] | undefined {
@@ -441,7 +422,61 @@ export class Driver {
     this.#cancelTimer?.();
     this.#callers.rejectAll();
     await this.#options.transport.close();
-    await this.#disk.close();
+    await (this.#disk ?? this.#options.storage).close();
+  }
+
+  get #node(): MemberNode | LightClient | undefined {
+    return this.#member ?? this.#client;
+  }
+
+  /** The driver may be closed while `open` waits. Nothing would then close a disk or a transport that opens later. */
+  #assertNotClosed(): void {
+    if (this.#closed) throw notOpenError();
+  }
+
+  async #startClient(): Promise<void> {
+    const { id, config, seeds = [], guestCode: guest, clock } = this.#options;
+    const code = await loadLightClient();
+    this.#assertNotClosed();
+    this.#client = new code.LightClient({ id, config, meta: undefined, seed: this.#seed(), seeds });
+    if (guest !== undefined) {
+      this.#client.addAccess(guest.OwnStanding);
+      this.#denialError = (what, why) => guest.denialError(what, why, this.standing);
+    }
+    this.#step({ kind: "started", wall: clock.wall() });
+  }
+
+  async #startMember(): Promise<void> {
+    const { id, config, seeds = [], storage, clock, onDisk, onRefused } = this.#options;
+    const code = this.#options.memberCode ?? (await loadMember());
+    this.#assertNotClosed();
+    const disk = (this.#disk = new code.NodeDisk(storage, clock, {
+      ended: (result) => this.#step(result),
+      stored: (writes) => this.#notifyStored(writes),
+      refusalChanged: () => onDisk?.(),
+    }));
+    const meta = await disk.open(() => this.#member?.slicesPerSecond ?? Infinity);
+    const hasTables = (await disk.tableRows(1)).entries.length > 0;
+    const optIn = code.needsOptInParts(config) ? await optInCode() : undefined;
+    this.#assertNotClosed();
+    const node = (this.#member = new code.MemberNode({
+      id,
+      config,
+      meta,
+      seed: this.#seed(),
+      seeds,
+      hasTables,
+      optIn,
+    }));
+    // Not awaited: if the reaper fails to load, the only effect is that tombstones are kept longer.
+    if (config.reapAfterMs < Infinity)
+      reaping().then(
+        ({ Reaping }) => node.addReaper(Reaping),
+        (error: unknown) => onRefused?.(asError(error), undefined),
+      );
+    this.#step({ kind: "started", wall: clock.wall() });
+    if (hasTables) this.#wantTables();
+    if (disk.accessRow !== undefined) this.#wantAccess();
   }
 
   #startTables(): Promise<void> {
@@ -474,13 +509,13 @@ export class Driver {
   }
 
   #lacksAccess(): boolean {
-    return this.#node instanceof MemberNode && this.#node.access === undefined;
+    return this.#member !== undefined && this.#member.access === undefined;
   }
 
   #startAccess(): Promise<void> {
     return (this.#accessStart ??= accessCode().then(
       ({ startAccess }) => {
-        const corruption = startAccess(this.#node as MemberNode, this.#disk);
+        const corruption = startAccess(this.#member!, this.#disk!);
         if (corruption !== undefined) this.#options.onRefused?.(corruption, undefined);
         for (const [peer, link] of this.#links) if (link.guest !== undefined) this.#onConnected(peer, link);
       },
@@ -614,8 +649,8 @@ export class Driver {
       const doubtMs = this.#options.clock.jump?.doubtMs;
       const isQuiet = this.#options.isTraced?.() === false;
       let effects: Effect[];
-      if (node instanceof MemberNode && this.#observers.size === 0)
-        effects = node.stepAll(this.#gathered.splice(0), this.#at, isQuiet, undefined, wall, doubtMs);
+      if (this.#member !== undefined && this.#observers.size === 0)
+        effects = this.#member.stepAll(this.#gathered.splice(0), this.#at, isQuiet, undefined, wall, doubtMs);
       else {
         // Step through one event at a time, so that observers can see which event caused which effects.
         const event: NodeEvent = { wall, ...(doubtMs && { doubtMs }), ...this.#gathered.shift()!, at: this.#at };
@@ -662,15 +697,15 @@ export class Driver {
       case "disconnect":
         return this.#options.transport.disconnect(effect.peer);
       case "load":
-        return this.#disk.load(effect);
+        return this.#disk!.load(effect);
       case "store":
-        return this.#disk.store(effect);
+        return this.#disk!.store(effect);
       case "scan":
-        return void this.#disk.scan(effect);
+        return void this.#disk!.scan(effect);
       case "list-keys":
-        return void this.#disk.listKeys(effect);
+        return void this.#disk!.listKeys(effect);
       case "load-leaves":
-        return void this.#disk.loadLeaves(effect);
+        return void this.#disk!.loadLeaves(effect);
       case "answer":
         return this.#callers.answer(effect.request, effect.what);
       case "channel-heard":

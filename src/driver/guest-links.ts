@@ -18,8 +18,16 @@ import type { Clock } from "./ports.ts";
 
 /** A guest has `guest`, and every other node has `secret`. */
 export interface Credentials extends Pick<HandshakeOptions, "self" | "cluster" | "secret"> {
-  /** `key` is the guest's private key, 32 random bytes. `grant` is called for every handshake. */
-  readonly guest?: { readonly key: Uint8Array; readonly grant: () => string } | undefined;
+  readonly guest?: GuestCredentials | undefined;
+}
+
+interface GuestCredentials {
+  /** The guest's private key, 32 random bytes. */
+  readonly key: Uint8Array;
+  /** Called for every handshake. */
+  readonly grant: () => string;
+  /** A page has the handshake's code in the guest's own chunk. Without it, the code is loaded separately. */
+  readonly proofCode?: Awaited<ReturnType<typeof proofCode>>;
 }
 
 interface GuestLinksOptions extends Credentials {
@@ -67,7 +75,8 @@ export class GuestLinks {
     this.#limits = limits;
     this.#loadCode = loadCode;
     this.#rate = new TokenBucket(limits.handshakesPerSecond, limits.handshakesPerSecond, clock.now());
-    if (guest !== undefined) this.#load();
+    this.#code = guest?.proofCode;
+    if (guest !== undefined && this.#code === undefined) this.#load();
   }
 
   /** A link may call this only after `beginHandshake`. */

@@ -7,9 +7,8 @@ const inFlight = new Set<Promise<unknown>>();
 
 /** Returns a function that loads the module once. After a failure, the next call tries again. */
 export function onDemand<Module>(what: string, load: () => Promise<Module>): () => Promise<Module> {
-  let loaded: Module | undefined;
-  return async () => {
-    if (loaded !== undefined) return loaded;
+  let result: Promise<Module> | undefined;
+  const attempt = async (): Promise<Module> => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     // Time out, because older Rollup versions can deadlock: a chunk waits for a top-level await that waits for it.
     const timeout = new Promise<never>((_, reject) => {
@@ -18,7 +17,7 @@ export function onDemand<Module>(what: string, load: () => Promise<Module>): () 
     const loading = Promise.race([load(), timeout]);
     inFlight.add(loading);
     try {
-      return (loaded = await loading);
+      return await loading;
     } catch (error) {
       throw new NotReadyError(
         `The code for ${what} could not be loaded (${String(error)}). Nothing was changed. ` +
@@ -29,6 +28,12 @@ export function onDemand<Module>(what: string, load: () => Promise<Module>): () 
       inFlight.delete(loading);
     }
   };
+  // Concurrent callers share one attempt, because each load of a built chunk creates its classes anew.
+  return () =>
+    (result ??= attempt().catch((error: unknown) => {
+      result = undefined;
+      throw error;
+    }));
 }
 
 /** Makes virtual test clocks wait for other work that takes real time, as they do for a load. */

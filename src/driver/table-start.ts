@@ -32,16 +32,16 @@ export interface ArchivePort extends ArchiveJobs {
  */
 export async function startTables(
   node: MemberNode | LightClient,
-  disk: NodeDisk,
+  disk: NodeDisk | undefined,
   archive?: ArchivePort,
 ): Promise<TablesWatch> {
   const saved = new Map<string, string | undefined>();
-  for (let after: string | undefined, done = false; !done;) {
+  for (let after: string | undefined, done = false; disk !== undefined && !done;) {
     const page = await disk.tableRows(PAGE_ROWS, after);
     for (const [key, bytes] of page.entries) saved.set((after = key), decodeTableRow(bytes));
     done = page.done;
   }
-  disk.encodeTableRow = encodeTableRow;
+  if (disk !== undefined) disk.encodeTableRow = encodeTableRow;
   node.addTables(Tables, saved);
   if (archive !== undefined) node.tables!.archive = archive;
   return new TablesWatch(node, archive);

@@ -1,7 +1,7 @@
 /** Checks that the options of `openStore` describe a store that can run in Node: a light client or a guest. */
 
 import type { GuestStoreOptions, OpenStoreOptions } from "../api.ts";
-import { InsecureContextError } from "../browser/identity.ts";
+import { InsecureContextError } from "../browser/page-checks.ts";
 import { SAME_BROWSER } from "../browser/same-browser-room.ts";
 import { assertSecret, parseParameters } from "../open/open-store.ts";
 import { InvalidClusterOptionsError, openOptions } from "../store/open-options.ts";

@@ -1,13 +1,13 @@
 /** Deletes this browser's data for a cluster, after its nodes have left the cluster if they can. */
 
 import type { Store } from "../api.ts";
-import { type IdentityHost, checkForgetting, clusterSlots, forgetCluster as deleteSlots } from "../browser/identity.ts";
+import type { IdentityHost } from "../browser/page-checks.ts";
 import { pageClock } from "../browser/page-clock.ts";
-import { claimSlotOf } from "../browser/spare-slots.ts";
+import { checkForgetting, clusterSlots, forgetCluster as deleteSlots } from "../browser/slots.ts";
 import { deliverOutbox } from "../offline/last-delivery.ts";
 import { takeCouriers } from "./couriers.ts";
 import { forgetGuests } from "./forget-guests.ts";
-import { type Reopener, takeReopener } from "./open-store.ts";
+import { type Reopener, takeReopener } from "./reopeners.ts";
 
 /** The time limits for reaching another member (REACH_MS) and for transferring the nodes' data (LEAVE_MS). */
 const REACH_MS = 8_000;
@@ -46,7 +46,7 @@ export async function forgetCluster(
     forgetGuests(cluster, couriers),
   ]);
   const before = reopen === undefined ? [] : ((await clusterSlots()).get(cluster) ?? []);
-  if (reopen !== undefined) await leaveAll(cluster, reopen);
+  if (reopen !== undefined) await leaveAll(reopen);
   const { deleted, held } = await deleteSlots(cluster, options);
   // A node that left has already deleted its own database, so it is missing from `deleted`.
   const all = new Set([...before, ...deleted].filter((slot) => !held.includes(slot)));
@@ -55,13 +55,13 @@ export async function forgetCluster(
   return { deleted: [...all].sort((a, b) => a - b), held, handedOver };
 }
 
-async function leaveAll(cluster: string, reopen: Reopener): Promise<void> {
+async function leaveAll(reopen: Reopener): Promise<void> {
   const stores: Store[] = [];
   try {
     while (stores.length < LEAVERS_MAX) {
-      const identity = await claimSlotOf(cluster, "any");
-      if (identity === undefined) break;
-      stores.push(await reopen(identity));
+      const store = await reopen();
+      if (store === undefined) break;
+      stores.push(store);
     }
     const own = new Set(stores.map(({ status }) => status.node));
     const signal = abortedAfter(LEAVE_MS);

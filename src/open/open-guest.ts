@@ -8,6 +8,7 @@ import { pageClock } from "../browser/page-clock.ts";
 import { Credentials } from "../store/access/credentials.ts";
 import { Guest } from "../store/access/guest.ts";
 import type { Keyring } from "../store/access/keyring.ts";
+import * as proofCode from "../wire/guest-proof.ts";
 import { addCourier } from "./couriers.ts";
 import { guestDatabaseName, updateKeyring } from "./guest-database.ts";
 import { lightParts } from "./light-parts.ts";
@@ -100,7 +101,8 @@ function openGuest(options: GuestStoreOptions, guest: Guest, loginListeners: Set
 async function opening(options: GuestStoreOptions, guest: Guest): Promise<Opening> {
   const { cluster, seeds, iceServers, seal, cache = true } = options;
   const grant = guest.credentials.shareable;
-  const link = guest.newNode(random);
+  const { self, guest: credentials } = guest.newNode(random);
+  const link = { self, guest: { ...credentials, proofCode } };
   const parts = {
     ...(await lightParts(options)),
     node: link.self,

@@ -3,7 +3,8 @@
  */
 
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { claimFounding, forgetCluster } from "../browser/identity.ts";
+import { claimFounding } from "../browser/identity.ts";
+import { forgetCluster } from "../browser/slots.ts";
 import type { OpenStoreOptions } from "../api.ts";
 import { inviteLink, parseInvite } from "./invite.ts";
 import { newCluster, openStore } from "./open-store.ts";

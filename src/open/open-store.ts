@@ -1,28 +1,16 @@
 /**
- * Opens a store in a page: claims an identity for this tab, and creates its IndexedDB storage and its links.
- * `page-store.ts` runs a node on them. If a step fails, everything opened before it is closed again.
+ * Opens a store in a page: checks the options, loads the code of its role, and creates the parts on which
+ * `page-store.ts` runs a node. If a step fails, everything opened before it is closed again.
  */
 
-import type { GuestStoreOptions, Invite, LocalStoreOptions, OpenStoreOptions } from "../api.ts";
+import type { GuestStoreOptions, LocalStoreOptions, OpenStoreOptions } from "../api.ts";
 import { toHex } from "../base/bytes.ts";
-import {
-  type Identity,
-  claimFounding,
-  claimIdentity,
-  assertCluster,
-  assertPage,
-  discardIdentity,
-  localSecret,
-  profileZone,
-} from "../browser/identity.ts";
-import { cacheLimits } from "../browser/cache-limits.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
-import { IndexedDbStorage, SCHEMA_BEFORE } from "../browser/indexeddb-storage.ts";
-import { LateTransport } from "../browser/late-transport.ts";
+import { preconnect } from "../browser/late-transport.ts";
 import { lightId } from "../browser/light-ids.ts";
-import { pageClock } from "../browser/page-clock.ts";
+import { assertCluster, assertPage } from "../browser/page-checks.ts";
 import { SAME_BROWSER } from "../browser/same-browser-room.ts";
-import { inTurnOfTabs } from "../browser/turn-of-tabs.ts";
+import { localSecret } from "../browser/slots.ts";
 import { LIGHT_CANARY, validateCanaryInterval } from "../store/canary.ts";
 import {
   type ClusterParameters,
@@ -34,14 +22,14 @@ import {
   parametersFrom,
 } from "../core/protocol/config.ts";
 import { WrongSecretError } from "../base/errors.ts";
-import type { NodeId } from "../core/protocol/identifiers.ts";
-import { Journal } from "../driver/journal.ts";
+import { loadLightClient, loadMember } from "../driver/driver.ts";
 import { onDemand } from "../driver/on-demand.ts";
 import { InvalidClusterOptionsError, openOptions } from "../store/open-options.ts";
-import { type CloseBecause, type MakeOpening, type Opening, PageStore } from "./page-store.ts";
+import { type MakeOpening, type Opening, PageStore } from "./page-store.ts";
 import { WATCHED_LOGIN, loginListeners } from "./page-logins.ts";
 import { addCourier } from "./couriers.ts";
 import { lightParts } from "./light-parts.ts";
+import { askToPersist, inviteOf, transportOf } from "./page-parts.ts";
 import { newCluster, parseSecret, random } from "./secret.ts";
 import { SharedStores, untilAborted } from "./shared-stores.ts";
 import { announce } from "./store-observers.ts";
@@ -51,21 +39,9 @@ import type { TabringStore } from "../store.ts";
 export { newCluster, parseSecret };
 
 const guestCode = onDemand("guests", () => import("./open-guest.ts"));
-const spareCode = onDemand("spare seats", () => import("../store/tables/spare-tabs.ts"));
+const memberCode = onDemand("members", () => import("./open-member.ts"));
 
 const stores = new SharedStores<TabringStore>();
-
-/** Runs a node on a slot that is already claimed, and releases the slot on failure. */
-export type Reopener = (slot: Identity) => Promise<TabringStore>;
-/** One reopener per cluster, with the options of this page's last member. The secret is kept only in memory. */
-const reopeners = new Map<string, Reopener>();
-
-/** Removes and returns the function that reopens the nodes of a cluster that this page has had open. */
-export function takeReopener(cluster: string): Reopener | undefined {
-  const reopener = reopeners.get(cluster);
-  reopeners.delete(cluster);
-  return reopener;
-}
 
 /**
  * Opens this tab's node of a cluster.
@@ -87,7 +63,7 @@ export function takeReopener(cluster: string): Reopener | undefined {
  *   is invalid;
  * - an `InsecureContextError` or `StorageError` if this page cannot run a node, for example over plain HTTP;
  * - an `AccessError` if `grant` yields no grant, or the login's own error if this browser has no earlier grant;
- * - a `NotReadyError` if the code for a light client or a guest cannot be loaded;
+ * - a `NotReadyError` if the code for a member, a light client or a guest cannot be loaded;
  * - the abort reason if `signal` aborts.
  */
 export function openStore(options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions): Promise<TabringStore>;
@@ -106,11 +82,13 @@ export async function openStore(
   assertSecret(withDefaults.secret);
   const parameters = parseParameters(withDefaults);
   assertPage();
-  const full = isLocal
-    ? { ...withDefaults, secret: await localSecret(cluster, () => withDefaults.secret) }
-    : withDefaults;
-  const name = JSON.stringify([cluster, full.secret, light, full.seal]);
-  return stores.open(name, () => openOwn(full, parameters).then(announce), full.shared === true, signal);
+  return whilePreparing(withDefaults, light ? [loadLightClient] : [memberCode, loadMember], async () => {
+    const full = isLocal
+      ? { ...withDefaults, secret: await localSecret(cluster, () => withDefaults.secret) }
+      : withDefaults;
+    const name = JSON.stringify([cluster, full.secret, light, full.seal]);
+    return stores.open(name, () => openOwn(full, parameters).then(announce), full.shared === true, signal);
+  });
 }
 
 async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
@@ -118,14 +96,35 @@ async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
   parseParameters({ ...options, light: true });
   assertPage();
   signal?.throwIfAborted();
-  const identifying = guestCode().then((code) => code.identifyGuest(options, loginListeners));
-  const identified = untilAborted(identifying, signal);
-  if (typeof options.grant === "function" && !(WATCHED_LOGIN in options.grant))
-    for (const listener of loginListeners) listener(options.cluster, identified);
-  const { name, open } = await identified;
-  // Even without a cache, eviction would cost the guest of a shared link its key, which is its identity.
-  if (options.persist !== false) void askToPersist();
-  return stores.open(name, () => open().then(announce), shared, signal);
+  return whilePreparing(options, [guestCode, loadLightClient], async () => {
+    const identifying = guestCode().then((code) => code.identifyGuest(options, loginListeners));
+    const identified = untilAborted(identifying, signal);
+    if (typeof options.grant === "function" && !(WATCHED_LOGIN in options.grant))
+      for (const listener of loginListeners) listener(options.cluster, identified);
+    const { name, open } = await identified;
+    // Even without a cache, eviction would cost the guest of a shared link its key, which is its identity.
+    if (options.persist !== false) void askToPersist();
+    return stores.open(name, () => open().then(announce), shared, signal);
+  });
+}
+
+/**
+ * Starts everything that `open` needs from the network at once, so that it takes one step: the role's chunks, the code
+ * for links, and the connections to the servers. Whoever needs a chunk later reports its failure.
+ */
+async function whilePreparing(
+  { seeds, signal }: Pick<OpenStoreOptions, "seeds" | "signal">,
+  chunks: readonly (() => Promise<unknown>)[],
+  open: () => Promise<TabringStore>,
+): Promise<TabringStore> {
+  if (signal?.aborted === true) return open();
+  for (const load of chunks) load().catch(() => {});
+  const closers = preconnect(seeds);
+  try {
+    return await open();
+  } finally {
+    for (const closeUnused of closers) closeUnused();
+  }
 }
 
 export function assertSecret(secret: string): void {
@@ -174,95 +173,11 @@ function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Prom
     addCourier(options.cluster, "secret", {
       open: () => PageStore.open(() => lightOpening({ ...options, cache: true }, secret), undefined),
     });
-  const make: MakeOpening = (closeBecause, before) =>
+  const make: MakeOpening = async (closeBecause, before) =>
     options.light === true
       ? lightOpening(options, secret)
-      : memberOpening(options, secret, parameters, closeBecause, before);
+      : (await memberCode()).memberOpening(options, secret, parameters, closeBecause, before);
   return PageStore.open(make, options.canaryMs);
-}
-
-function inviteOf({ cluster, secret, seeds, seal }: OpenStoreOptions): Invite {
-  return { cluster, secret, seeds, ...(seal && { seal }) };
-}
-
-function transportOf(
-  self: NodeId,
-  { cluster, seeds, iceServers }: OpenStoreOptions,
-  secret: Uint8Array,
-  nodeKey?: Identity["nodeKey"],
-): LateTransport {
-  return new LateTransport({ self, cluster, secret, nodeKey, seeds: [...seeds], iceServers, random, clock: pageClock });
-}
-
-async function memberOpening(
-  options: OpenStoreOptions,
-  secret: Uint8Array,
-  parameters: ClusterParameters,
-  closeBecause: CloseBecause,
-  before: NodeId | undefined,
-  spare?: Identity,
-): Promise<Opening> {
-  // Builds before protocol version 3 cannot open a database with a journal.
-  const version = (options.writesProtocol ?? Infinity) < 3 ? SCHEMA_BEFORE : undefined;
-  const identity = spare ?? (await claimIdentity({ cluster: options.cluster, version }));
-  // A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released.
-  const openSpare = (slot: Identity) =>
-    PageStore.open(
-      (close) =>
-        memberOpening({ ...options, found: false, persist: false }, secret, parameters, close, undefined, slot),
-      undefined,
-    );
-  if (spare === undefined) reopeners.set(options.cluster, openSpare);
-  try {
-    const database = new IndexedDbStorage({
-      databaseName: identity.databaseName,
-      storeId: identity.storeId,
-      version,
-      onClosed: (why) =>
-        closeBecause(`another tab ${why} its database; reload this tab`, why === "deleted" ? "lost" : "kept"),
-      onWiped: () =>
-        closeBecause("the browser has deleted its database; reload this tab to start as a new node", "lost"),
-    });
-    const parts: StoreParts = {
-      ...options,
-      node: identity.node,
-      invite: inviteOf(options),
-      ...cacheLimits(),
-      storage: new Journal(database, pageClock),
-      device: options.cache === false || spare ? undefined : new DeviceDatabase(options.cluster),
-      transport: transportOf(identity.node, options, secret, identity.nodeKey),
-      clock: pageClock,
-      random,
-      zone: options.zone ?? (await profileZone()),
-      expects: options.quorum,
-      // Without seeds, nodes cannot meet, so each node creates its own cluster and needs no claim.
-      ...(options.seeds.length > 0 && { claimFounding: () => claimFounding(options.cluster, identity) }),
-      inTurnOfTabs,
-      isSpare: spare !== undefined,
-      spares: spare ? undefined : async (host) => (await spareCode()).spareTabs(host, openSpare),
-      discard: () => discardIdentity(identity),
-      abandon: () => {
-        database.abandon();
-        void identity.release();
-      },
-      onClosed: () => identity.release(),
-    };
-    if (options.persist !== false) void askToPersist();
-    // If another tab took this page's node while the page was away, the new node joins the existing cluster.
-    const mayCreate = options.found === true && (before === undefined || before === identity.node);
-    return { parts, found: mayCreate ? parameters : undefined };
-  } catch (error) {
-    await identity.release();
-    throw error;
-  }
-}
-
-async function askToPersist(): Promise<void> {
-  try {
-    await navigator.storage.persist();
-  } catch {
-    // This browser or frame does not allow persistent storage. The store works without it.
-  }
 }
 
 /** A light client gets a new node id each time it opens. */

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { OpenStoreOptions } from "../api.ts";
-import { forgetCluster } from "../browser/identity.ts";
+import { forgetCluster } from "../browser/slots.ts";
 import { WrongSecretError } from "../base/errors.ts";
 import { openOptions } from "./open-options.ts";
 import { newCluster, openStore, parseSecret } from "../open/open-store.ts";

@@ -9,7 +9,7 @@ import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { Ring } from "../core/ring/ring.ts";
 import type { VoteCount } from "../core/tables/table-request.ts";
 import type { DeviceDisk } from "../driver/device-disk.ts";
-import type { Driver } from "../driver/driver.ts";
+import type { Driver, DriverOptions } from "../driver/driver.ts";
 import type { Clock, Storage, Transport } from "../driver/ports.ts";
 import type { ArchivePort } from "../driver/table-start.ts";
 import type { Credentials } from "./access/credentials.ts";
@@ -67,6 +67,7 @@ export interface Spares {
 /** How a store drives its guest. `access/guest.ts` implements and documents it. */
 export interface StoreGuest extends GuestHost {
   readonly credentials: Credentials;
+  readonly driverCode: DriverOptions["guestCode"];
   readonly verdict: Error | undefined;
   readonly mayUseDevice: boolean;
   ownPart(disk: DeviceDisk): DeviceDisk;
@@ -108,6 +109,8 @@ export interface StoreParts extends Configured {
   readonly zone: string;
   /** Runs a light client, which does not use the storage. */
   readonly light?: boolean | undefined;
+  /** See `DriverOptions`. */
+  readonly memberCode?: DriverOptions["memberCode"];
   /** Where the cache and the outbox are kept. Without it, the store has no cache and queues no writes. */
   readonly device?: DeviceDisk | undefined;
   /** For a store without `device`: the disk that the person's other tabs use, so that `signOut` reaches them. */

@@ -9,6 +9,7 @@ import type { NodeId } from "../core/protocol/identifiers.ts";
 import { PROTOCOL, type ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import type { LeapingClock } from "../driver/leaping-clock.ts";
+import * as memberCode from "../driver/member-start.ts";
 import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../driver/memory-transport.ts";
 import type { Storage } from "../driver/ports.ts";
@@ -100,6 +101,7 @@ export abstract class MemoryNodes {
     const device = entryOf(this.devices, n, MemoryDevice);
     const store = new build.TabringStore({
       node: link.self,
+      memberCode,
       secretBytes: secret,
       cluster,
       storage: this.storageOf?.(n) ?? new MemoryStorage({ disk }),

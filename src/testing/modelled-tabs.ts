@@ -11,6 +11,7 @@ import { WebRtcTransport } from "../browser/webrtc-transport.ts";
 import { type ClusterParameters, parametersFrom } from "../core/protocol/config.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
+import * as memberCode from "../driver/member-start.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { codeLoading } from "../driver/on-demand.ts";
 import type { Clock } from "../driver/ports.ts";
@@ -78,7 +79,7 @@ export class ModelledTabs {
     });
     const storage = new MemoryStorage({ disk: this.#diskOf(n) });
     const own = { node, cluster: "model", storage, transport, clock, random, zone: `zone-${n}` };
-    const store = new TabringStore({ ...own, ...this.#parts, ...parts });
+    const store = new TabringStore({ ...own, memberCode, ...this.#parts, ...parts });
     this.stores.set(n, store);
     await store.open(undefined);
     return store;

@@ -69,44 +69,64 @@ const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code
 const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
 /** The limits leave some slack, so they catch a large module in the wrong chunk but not ordinary growth. */
-const BYTES_MAX = { start: 188_000, linked: 249_000, groups: 65_000 };
+const BYTES_MAX = { start: 113_000, guest: 185_000, light: 162_000, member: 236_000, groups: 68_000 };
 
-test("openStore stays within its limits, and starts without WebRTC, archives, tables and guests", async () => {
+/** What `openStore` requests in one step for each role, if it has a server. */
+const LINKS = "webrtc-transport.lazy.js";
+const ROLES = {
+  guest: ["open-guest.lazy.js", "light-client.lazy.js", LINKS],
+  light: ["light-client.lazy.js", LINKS],
+  member: ["open-member.lazy.js", "member-start.lazy.js", LINKS, "simple-peer-slim.js"],
+};
+
+const modulesOf = (chunks: readonly Chunk[]): string[] => chunks.flatMap(({ moduleIds }) => moduleIds);
+
+/** The source files behind these chunks. A lazy chunk is one module, whose source map lists its files. */
+function sourcesOf(chunks: readonly Chunk[]): string[] {
+  return modulesOf(chunks).flatMap((id) => {
+    const map = id.endsWith(".lazy.js") ? files.get(`${id.slice(id.indexOf("/dist/") + 6)}.map`) : undefined;
+    return map === undefined ? id : (JSON.parse(map) as { sources: string[] }).sources;
+  });
+}
+
+test("each role loads only its own code, within its limit, and no archives or tables", async () => {
   const chunks = await chunksOf("openStore");
-  const start = loadedWith(chunks, "core/node.js");
-  const linked = loadedWith(chunks, "core/node.js", "webrtc-transport.lazy.js", "simplepeer.min.js");
+  const start = loadedWith(chunks);
+  const guest = loadedWith(chunks, ...ROLES.guest);
+  const light = loadedWith(chunks, ...ROLES.light);
+  const member = loadedWith(chunks, ...ROLES.member);
   const groups = chunks.filter(({ name }) => name === "table-start.lazy");
-  const bytes = { start: bytesOf(start), linked: bytesOf(linked), groups: bytesOf(groups) };
+  const parts = { start, guest, light, member, groups };
+  const sizes = Object.entries(parts).map(([name, part]) => `${name} ${kilobytes(bytesOf(part))}`);
   console.log(
-    `Gzipped kB: ${kilobytes(bytes.start)} at startup, ${kilobytes(bytes.linked)} with links, ` +
-      `${kilobytes(bytesOf(chunks))} in all.\n` +
+    `Gzipped kB: ${sizes.join(", ")}, all ${kilobytes(bytesOf(chunks))}.\n` +
       `By chunk: ${chunks.map((chunk) => `${chunk.name} ${kilobytes(bytesOf([chunk]))}`).join(", ")}.`,
   );
+  const ofMembers = /\/(node|node-parts|node-disk|identity|indexeddb-storage|journal|simple-peer-slim)\.[jt]s$/;
+  expect(new Set(sourcesOf(member).flatMap((id) => ofMembers.exec(id)?.[1] ?? [])).size).toBe(7);
+  expect(sourcesOf(guest).filter((id) => ofMembers.test(id))).toEqual([]);
   const later =
-    /simplepeer|\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
+    /\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;
-  expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
-  expect(start.flatMap(({ moduleIds }) => moduleIds).filter((id) => /history-pruner|auto-removal/.test(id))).toEqual(
-    [],
-  );
+  expect(modulesOf(member).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
+  expect(sourcesOf(member).filter((id) => /history-pruner|auto-removal/.test(id))).toEqual([]);
   const ofGuests =
     /@noble\/curves|\/(grant|noise|guest-proof|member-access|value-cipher|core\/access\/(?!person)[^.]*)\.(?!load)/;
-  expect(linked.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofGuests.test(id))).toEqual([]);
+  expect(modulesOf([...member, ...light]).filter((id) => ofGuests.test(id))).toEqual([]);
   // Features with their own entry points must not even be lazy chunks of this page.
   const ofOtherEntries =
     /\/dist\/(signaling|cli|playwright|src\/(files|dynamodb|inspector|svelte|react|crdt|node|bindings|reconcile))[./]/;
   const all = chunks.flatMap(({ moduleIds }) => moduleIds);
   expect(all.filter((id) => id.includes("/dist/src/")).length).toBeGreaterThan(0);
   const ofDynamoDb = /dynamodb\/(?!engine\.load)|big\.js/;
-  const withTables = loadedWith(chunks, "core/node.js", "table-start.lazy.js", "table-calls.lazy.js");
+  const withTables = loadedWith(chunks, ...ROLES.member, "table-start.lazy.js", "table-calls.lazy.js");
   expect(withTables.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofDynamoDb.test(id))).toEqual([]);
   expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
   expect(groups).toHaveLength(1);
-  expect(bytes.start).toBeLessThanOrEqual(BYTES_MAX.start);
-  expect(bytes.linked).toBeLessThanOrEqual(BYTES_MAX.linked);
-  expect(bytes.groups).toBeLessThanOrEqual(BYTES_MAX.groups);
+  for (const name of Object.keys(parts) as (keyof typeof parts)[])
+    expect(bytesOf(parts[name]), name).toBeLessThanOrEqual(BYTES_MAX[name]);
   // A lazy chunk that imports nothing from the entry cannot deadlock on the page's top-level await.
-  const lazy = chunks.filter(({ isEntry, name }) => !isEntry && !name.startsWith("simplepeer"));
+  const lazy = chunks.filter(({ isEntry }) => !isEntry);
   expect(lazy.length).toBeGreaterThan(0);
   const atStart = start.map(({ fileName }) => fileName);
   expect(lazy.flatMap(({ imports }) => imports).filter((name) => atStart.includes(name))).toEqual([]);
@@ -129,9 +149,12 @@ async function secondRun(run: () => Promise<unknown[]>): Promise<unknown[]> {
   return run();
 }
 
+/** Members load their code on demand. */
+const LIKE_A_PAGE = { memberCode: undefined } as object;
+
 /** Exercises the features that load on demand. Returns their results and a digest of every step of every node. */
 async function transcriptOf(Cluster: typeof MemoryCluster): Promise<unknown[]> {
-  const cluster = await Cluster.of(2, "built", {}, { history: { notes: { keepMs: 3_600_000 } } });
+  const cluster = await Cluster.of(2, "built", {}, { ...LIKE_A_PAGE, history: { notes: { keepMs: 3_600_000 } } });
   const { clock, stores } = cluster;
   const [member, light] = [stores[0]!, await cluster.open(3, true)];
   const steps = createHash("sha256");
@@ -252,12 +275,13 @@ test("with reapAfterMs, the built code loads its reaper and drops a tombstone", 
   await cluster.close();
 });
 
-test("without the lazy chunks a member works, and calls that need one reject with NotReadyError", async () => {
+test("without the lazy chunks a member that has its code works, and calls that need one reject with NotReadyError", async () => {
   const cluster = await builtCluster("offline").of(1);
   const [{ clock }, store] = [cluster, cluster.stores[0]!];
   const notes = store.bucket<string>("notes");
   await clock.during(notes.put("today", "tea"));
   for (const call of [
+    () => builtCluster("offline").of(1, "offline", {}, LIKE_A_PAGE),
     () => builtCluster("offline").of(1, "offline", {}, { removeAfterMs: 60_000 }),
     () => store.restore(() => store.export()),
     () => store.rewind("notes", 0),

@@ -1,6 +1,7 @@
 /**
- * Compiles each source file into one module of the package. Besides removing types, it makes two changes that reduce
- * what a page loads: dynamic imports go through lazy chunks, and the `memory` getters are removed.
+ * Compiles each source file into one module of the package. Besides removing types, it makes three changes that reduce
+ * what a page loads: dynamic imports go through lazy chunks, simple-peer comes without polyfills, and the `memory`
+ * getters are removed.
  */
 
 import { readFileSync } from "node:fs";
@@ -8,17 +9,23 @@ import MagicString from "magic-string";
 import { transformWithOxc } from "vite";
 import { ENTRIES } from "./entries.ts";
 import { buildLazyChunk, redirectDynamicImports, staticImportsOf } from "./lazy-chunks.ts";
-import { type Mapped, traced, withEdits } from "./source-maps.ts";
+import { PREBUILT, slimSimplePeer } from "./slim-simple-peer.ts";
+import { type Mapped, generated, traced, withEdits } from "./source-maps.ts";
 import { ROOT, type Source, importOf, nameOf, parse } from "./syntax.ts";
+
+const SLIM = "simple-peer-slim.js";
 
 /** Returns every module by its path in `dist`. */
 export async function compile(): Promise<Map<string, Mapped>> {
   const sources = await transpile(ENTRIES.map((entry) => entry.replace(/ts$/, "js")));
-  const modules = new Map<string, Mapped>();
+  const modules = new Map<string, Mapped>([[`src/browser/${SLIM}`, generated(await slimSimplePeer())]]);
   const lazyEntries = new Set<string>();
   for (const source of sources.values()) {
     const edits = new MagicString(source.text);
     for (const path of redirectDynamicImports(sources, source, edits)) lazyEntries.add(path);
+    for (const node of source.nodes)
+      if (node.type === "ImportExpression" && importOf(node, source.path) === PREBUILT)
+        edits.update(node.start, node.end, `import("./${SLIM}")`);
     removeMemoryGetters(source, edits);
     modules.set(source.path, withEdits(source.transpiled, edits));
   }

@@ -20,20 +20,33 @@ import { type Source, type Sources, importOf, nameOf, parse } from "./syntax.ts"
 
 /** A page uses little or none of these modules at startup. They are stateless, so each lazy chunk gets its own copy. */
 const COPIED = new Set([
-  "src/browser/spare-slots.js",
+  "src/base/rolling-window.js",
   "src/core/backup/history-ledger.js",
   "src/core/backup/partition-reader.js",
   "src/core/load/load-plan.js",
+  "src/core/load/load.js",
   "src/core/membership/membership-plan.js",
   "src/core/overlay/absent-members.js",
+  "src/core/overlay/liveness.js",
+  "src/core/overlay/neighbours.js",
+  "src/core/overlay/router.js",
+  "src/core/repair/merkle-forest.js",
+  "src/core/replica/key-cache.js",
+  "src/core/replica/leaf-sums.js",
+  "src/core/ring/token-claims.js",
+  "src/core/ring/token-spacing.js",
   "src/core/statistics/statistics.js",
   "src/core/tombstones/reaping.js",
   "src/open/guest-database.js",
   "src/wire/signaling-news.js",
 ]);
 
+/** Classes that one chunk throws and another recognizes, so there must be a single copy. */
+const SHARED = new Set(["src/driver/no-room.js"]);
+
 const withSuffix = (path: string, suffix: "load" | "lazy"): string => path.replace(/js$/, `${suffix}.js`);
-const specifier = (from: string, to: string): string => `"./${posix.relative(posix.dirname(from), to)}"`;
+const specifier = (from: string, to: string): string =>
+  to.startsWith("src/") ? `"./${posix.relative(posix.dirname(from), to)}"` : `"${to}"`;
 
 /** Replaces each `import()` of one of our modules with a call of its loader. Returns the paths of those modules. */
 export function redirectDynamicImports(sources: Sources, { path, nodes }: Source, edits: MagicString): string[] {
@@ -46,13 +59,13 @@ export function redirectDynamicImports(sources: Sources, { path, nodes }: Source
   });
 }
 
-/** The paths of `entry` and of every module that it imports statically, directly or indirectly. */
+/** The path of `entry`, and every module and package that it imports statically, directly or indirectly. */
 export function staticImportsOf(sources: Sources, entry: string): Set<string> {
   const paths = new Set([entry]);
   for (const path of paths)
-    for (const statement of sources.get(path)!.program.body) {
+    for (const statement of sources.get(path)?.program.body ?? []) {
       const from = importOf(statement, path);
-      if (from !== undefined && sources.has(from)) paths.add(from);
+      if (from !== undefined) paths.add(from);
     }
   return paths;
 }
@@ -63,7 +76,8 @@ export async function buildLazyChunk(
   atStart: ReadonlySet<string>,
   path: string,
 ): Promise<[path: string, module: Mapped][]> {
-  const isPassed = (id: string): boolean => !COPIED.has(id) && (atStart.has(id) || id.endsWith(".load.js"));
+  const isPassed = (id: string): boolean =>
+    !COPIED.has(id) && (atStart.has(id) || SHARED.has(id) || id.endsWith(".load.js"));
   const bundled = await bundle(modules, path, isPassed);
   const { text, program } = parse(path, bundled.code);
   const edits = new MagicString(text);

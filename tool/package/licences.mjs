@@ -3,9 +3,10 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { root } from "../packages.mjs";
 
-/** The prebuilt file of simple-peer contains these packages, although it does not declare them as dependencies. */
-const UNDECLARED = { "simple-peer": ["events", "process"] };
+/** The bundles contain this package's own source and none of its dependencies; see `slim-simple-peer.ts`. */
+const SLIM = "simple-peer";
 
 function folderOf(name, dependent) {
   const places = createRequire(join(dependent, "package.json")).resolve.paths(`${name}/`);
@@ -17,12 +18,12 @@ function folderOf(name, dependent) {
 /** The licence texts of the packages that own `files`, and of their dependencies. Throws if one is missing. */
 export function licencesOf(files) {
   const folders = new Set(files.flatMap((file) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(file) ?? []));
+  folders.add(folderOf(SLIM, root));
   const texts = new Set();
   for (const folder of folders) {
     const { name, license, author, dependencies = {} } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
     if (license === undefined) throw new Error(`${name} declares no licence, so it must not be bundled.`);
-    for (const other of [...Object.keys(dependencies), ...(UNDECLARED[name] ?? [])])
-      folders.add(folderOf(other, folder));
+    if (name !== SLIM) for (const other of Object.keys(dependencies)) folders.add(folderOf(other, folder));
     const file = readdirSync(folder).find((each) => /^licen[sc]e/i.test(each));
     const text =
       file === undefined

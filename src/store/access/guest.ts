@@ -15,6 +15,7 @@ import { type Person, guestId, operationPrefix } from "../../core/access/person.
 import { type AccessAction, Rights } from "../../core/access/rights.ts";
 import { type NodeId, type OperationId, SINGLE_USE } from "../../core/protocol/identifiers.ts";
 import type { DeviceDisk } from "../../driver/device-disk.ts";
+import * as driverCode from "../../driver/guest-start.ts";
 import { linkDisk } from "../../offline/link-disk.ts";
 import { GuestBuckets } from "../buckets/guest-buckets.ts";
 import { Listeners } from "../listeners.ts";
@@ -34,6 +35,7 @@ const CONNECTING_MS = 5_000;
 const OTHER_USER = "another user has signed in";
 
 export class Guest implements StoreGuest {
+  readonly driverCode = driverCode;
   readonly person: Person;
   readonly credentials: Credentials;
   /** The store's buckets get their guest code from here, so that it loads with this chunk. */

@@ -1,7 +1,7 @@
 /** Spare voters with the browser's real locks and databases. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { forgetCluster } from "../../browser/identity.ts";
+import { forgetCluster } from "../../browser/slots.ts";
 import { newCluster, openStore } from "../../open/open-store.ts";
 
 const PATIENT = { timeoutMs: 60_000 };

@@ -1,0 +1,29 @@
+/** The parts that the stores of a page build in the same way, whatever their role. */
+
+import type { Invite, OpenStoreOptions } from "../api.ts";
+import type { Identity } from "../browser/identity.ts";
+import { LateTransport } from "../browser/late-transport.ts";
+import { pageClock } from "../browser/page-clock.ts";
+import type { NodeId } from "../core/protocol/identifiers.ts";
+import { random } from "./secret.ts";
+
+export function inviteOf({ cluster, secret, seeds, seal }: OpenStoreOptions): Invite {
+  return { cluster, secret, seeds, ...(seal && { seal }) };
+}
+
+export function transportOf(
+  self: NodeId,
+  { cluster, seeds, iceServers }: OpenStoreOptions,
+  secret: Uint8Array,
+  nodeKey?: Identity["nodeKey"],
+): LateTransport {
+  return new LateTransport({ self, cluster, secret, nodeKey, seeds: [...seeds], iceServers, random, clock: pageClock });
+}
+
+export async function askToPersist(): Promise<void> {
+  try {
+    await navigator.storage.persist();
+  } catch {
+    // This browser or frame does not allow persistent storage. The store works without it.
+  }
+}
