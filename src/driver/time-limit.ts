@@ -46,6 +46,11 @@ export class Deadline {
     return new Deadline(this.#clocks, this.limitMs, Math.min(ms, this.#silenceMs));
   }
 
+  /** The deadline of work that outlasts its call while it makes progress. */
+  unlimited(): Deadline {
+    return new Deadline(this.#clocks, Infinity, this.leftMs);
+  }
+
   /** Calls `expired` at the deadline, and may call it twice. Returns a function that cancels the call. */
   watch(expired: () => void): () => void {
     const after = (clock: Timing, ms: Millis) => (ms < Infinity ? clock.after(wholeMs(ms), expired) : undefined);

@@ -17,6 +17,7 @@ import type {
 } from "../store/buckets/request-host.ts";
 import { clientKey } from "../store/canary.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { BULK_ABOVE_BYTES } from "../core/protocol/link-progress.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { EMPTY, covers, descends, equal, joinClocks } from "../core/replica/dvvset.ts";
@@ -145,17 +146,38 @@ export class DeviceRequests {
     const sent = this.#drafts.markSent(draft, row);
     if (coversLater) await this.#briefly(device.flush(), options.endsAt);
     const endsAt = options.endsAt.part((ms) => ms - Math.min(SAVING_MS, ms / 4));
-    const result = await keptPut(host, key, write, { ...options, endsAt }, true).catch((error: unknown) => {
+    // A large write outlasts the caller's time limit, because the outbox would otherwise send all its bytes again.
+    const outlasts = endsAt.limitMs < Infinity && (write.value?.length ?? 0) > BULK_ABOVE_BYTES;
+    const request = keptPut(host, key, write, { ...options, endsAt: outlasts ? endsAt.unlimited() : endsAt }, true);
+    const sending = request.catch((error: unknown) => {
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;
       return unlessAbsence(error);
     });
-    if (result === undefined) delivery.onUnanswered(sent);
-    if (result === undefined) return this.#queue(sent, draft, options.endsAt, true);
+    const result = await (outlasts ? unlessLate(sending, endsAt) : sending);
+    if (result === undefined) {
+      const queueing = this.#queue(sent, draft, options.endsAt, true);
+      if (outlasts)
+        delivery.holdBack(
+          sent,
+          this.#acceptLate(
+            sent,
+            write,
+            queueing.then(() => sending),
+          ),
+        );
+      return queueing;
+    }
     const acknowledged = this.#acknowledged(sent, write, result);
     // After a crash, `unspread` must still count a write that only this member's own node has.
     if (!acknowledged.reached) await this.#briefly(device.draftsSaved(), options.endsAt);
     return acknowledged;
+  }
+
+  async #acceptLate(sent: Row, write: ClientWrite, sending: Promise<Kept<Acknowledged> | undefined>): Promise<void> {
+    const result = await sending;
+    const row = this.#device.outbox.find(sent.key, sent.operation);
+    if (result !== undefined && row !== undefined && this.#device.isUsable) this.#acknowledged(row, write, result);
   }
 
   /** Waits for the device's disk, but not for so long that a stuck disk fails the call. */
@@ -240,6 +262,13 @@ export class DeviceRequests {
     const nodes = { answered: [], silent: [], refused: [], hintedFor: [] };
     return { coordinator: this.#host.self(), needed: 1, ...counts, ...nodes, elapsedMs: 0 };
   }
+}
+
+/** Settles like `waiting`, or resolves with undefined at the deadline. */
+function unlessLate<Result>(waiting: Promise<Result>, endsAt: Deadline): Promise<Result | undefined> {
+  return new Promise(
+    (resolve, reject) => void waiting.finally(endsAt.watch(() => resolve(undefined))).then(resolve, reject),
+  );
 }
 
 function unlessAbsence(error: unknown): undefined {

@@ -13,7 +13,6 @@ import { AccessError, OverloadedError } from "../base/errors.ts";
 import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
-import { BULK_ABOVE_BYTES } from "../core/protocol/link-progress.ts";
 import { EMPTY, descends } from "../core/replica/dvvset.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
@@ -44,7 +43,7 @@ export class OutboxDelivery {
   readonly #refused = new WeakSet<Row>();
   /** The keys to check in the next pass. Entries that need more nodes are skipped until the status changes. */
   readonly #keys = new Set<Key>();
-  /** The operation ids of large entries whose first copy may still be queued on a link. */
+  /** The operation ids of the entries that are held back. */
   readonly #inTransit = new Set<string>();
   #reachable = 0;
   #present = 0;
@@ -80,13 +79,12 @@ export class OutboxDelivery {
     return outbox.rowsOf(key).some((row) => !row.isStored && !outbox.holds.isInCall(row) && !this.#isSetAside(row));
   }
 
-  /** A call has given up on the entry. Its copy may still be on a slow link, so the next one waits for silence. */
-  onUnanswered(row: Row): void {
-    if (bytesOf(row) <= BULK_ABOVE_BYTES) return;
-    this.#inTransit.add(row.operation);
-    this.#host.silence.after(0, () => {
-      this.#inTransit.delete(row.operation);
-      this.#wake([row.key]);
+  /** Does not send the entry until `sending` has settled: its call has ended, but its request is still in flight. */
+  holdBack({ key, operation }: Row, sending: Promise<unknown>): void {
+    this.#inTransit.add(operation);
+    void Promise.allSettled([sending]).then(() => {
+      this.#inTransit.delete(operation);
+      this.#wake([key]);
     });
   }
 
