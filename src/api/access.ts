@@ -66,7 +66,10 @@ export type LoginResult = string | { readonly grant: string } | null;
 export interface SignOutOptions {
   /** Deletes unsent and refused writes, instead of rejecting while there are any. Defaults to false. */
   readonly discardUnsent?: boolean | undefined;
-  /** How long a store that is online waits for its unsent writes to leave, in milliseconds. Defaults to 5,000. */
+  /**
+   * How long a store that is online waits for its unsent writes to leave, in milliseconds. Defaults to 5,000, not
+   * counting the time in which a slow link makes progress.
+   */
   readonly timeoutMs?: number | undefined;
 }
 

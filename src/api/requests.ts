@@ -25,8 +25,8 @@ export interface GetOptions {
    */
   readonly pr?: number;
   /**
-   * The time limit for the whole call in milliseconds, including reads, retries and waits. Defaults to 5,000, or 15,000
-   * in a bucket with `offline: "keep"`.
+   * The time limit for the whole call in milliseconds, including reads, retries and waits. Without it, a call waits
+   * while a slow link makes progress, and ends after 5 s of silence, or 15 s in a bucket with `offline: "keep"`.
    */
   readonly timeoutMs?: number;
   /** Aborts the request. */
@@ -54,8 +54,8 @@ export interface PutOptions {
    */
   readonly dw?: number;
   /**
-   * The time limit for the whole call in milliseconds, including reads, retries and waits. Defaults to 5,000, or 15,000
-   * in a bucket with `offline: "keep"`.
+   * The time limit for the whole call in milliseconds, including reads, retries and waits. Without it, a call waits
+   * while a slow link makes progress, and ends after 5 s of silence, or 15 s in a bucket with `offline: "keep"`.
    */
   readonly timeoutMs?: number;
   /** Stops waiting for the result. The write may still take effect. */

@@ -25,6 +25,7 @@ import { limitMutants } from "./limit-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
 import type { SeedsReport } from "./run-to-failure.ts";
+import { slowRequestMutants } from "./slow-request-mutants.ts";
 import { splitMutants } from "./split-mutants.ts";
 import { tableMutants } from "./table-mutants.ts";
 
@@ -54,6 +55,7 @@ export const mutants = [
   ...historyMutants,
   ...backupMutants,
   ...linkMutants,
+  ...slowRequestMutants,
   ...guestMutants,
   ...limitMutants,
   ...splitMutants,
