@@ -346,7 +346,7 @@ export class LightClient {
       this.#reader ? this.#reader.start(request, wanted) : this.#answer(request, NOTHING_GATHERED),
     "client-gather-more": ({ request }) =>
       this.#reader ? this.#reader.more(request) : this.#answer(request, NOTHING_GATHERED),
-    "client-follow": (event) => this.#follower.start(event.request, event),
+    "client-follow": (event) => this.#follower.start(event.request, event, event.cached),
     "client-follow-more": ({ request }) => this.#follower.more(request),
     "client-table": ({ request }) => {
       if (this.tables === undefined) this.#answer(request, NO_TABLES);

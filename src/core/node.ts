@@ -330,7 +330,7 @@ export class MemberNode {
     "change-membership": ({ request, change, wallMs }) => this.#parts.membership.change(request, change, wallMs),
     "client-gather": ({ request, wanted }) => this.#parts.partitionReader!.start(request, wanted),
     "client-gather-more": ({ request }) => this.#parts.partitionReader?.more(request),
-    "client-follow": (event) => this.#parts.follower.start(event.request, event),
+    "client-follow": (event) => this.#parts.follower.start(event.request, event, event.cached),
     "client-follow-more": ({ request }) => this.#parts.follower.more(request),
     "client-table": ({ request }) => {
       if (this.tables === undefined) this.#effects.push({ kind: "answer", request, what: NO_TABLES });

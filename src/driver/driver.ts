@@ -366,9 +366,9 @@ export class Driver {
    * Subscribes to a window of keys. Each item holds the changes since the previous item. Throws when the signal aborts
    * or the node is closed.
    */
-  async *follow(wanted: WantedKeys, signal: AbortSignal): AsyncGenerator<Followed> {
+  async *follow(wanted: WantedKeys, signal: AbortSignal, cached?: Followed["records"]): AsyncGenerator<Followed> {
     const request = this.#callers.nextRequest();
-    let event: CallerEvent = { kind: "client-follow", ...wanted };
+    let event: CallerEvent = { kind: "client-follow", ...wanted, ...(cached && { cached }) };
     try {
       for (;;) {
         const { what } = await this.#submit(event, (answer: AnswerOf<"followed">) => answer, { request, signal });

@@ -68,7 +68,7 @@ export class RecordCache {
     // A few photos would evict everything else, so chunks have their own cache (`device-files.ts`).
     if (set.siblings.length === 0 || isFileChunk(key)) return this.#remove(key);
     const wall = this.#wall();
-    const isSaved = before !== undefined && equal(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
+    const isSaved = before !== undefined && isIdentical(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
     const usedAt = isSaved ? before.usedAt : wall;
     if (!isSaved || isAnnounced) {
       const value = (): Saved => ({ record: encodeRecord({ set, minted: undefined }), usedAt });
@@ -124,4 +124,12 @@ export class RecordCache {
     this.#records.delete(key);
     this.#writer.set(cachedName(key), {});
   }
+}
+
+/** Copies of one version can differ, as when a member has lowered the timestamp of a guest's write. */
+function isIdentical(a: DvvSet, b: DvvSet): boolean {
+  return (
+    equal(a, b) &&
+    a.siblings.every(({ at, checksum }, i) => at === b.siblings[i]!.at && checksum === b.siblings[i]!.checksum)
+  );
 }

@@ -1,7 +1,8 @@
 /** The binary encoding of the messages with which a node follows keys. */
 
 import { RENEWED_MAX } from "../core/follow/followed.ts";
-import { KEY_BYTES_MAX } from "../core/protocol/identifiers.ts";
+import { RANGES_MAX } from "../core/follow/known-ranges.ts";
+import { KEY_BYTES_MAX, PARTITIONS_MAX, type Partition } from "../core/protocol/identifiers.ts";
 import type {
   FollowEnd,
   FollowNews,
@@ -10,12 +11,14 @@ import type {
   FollowRenewed,
   FollowRequest,
   FollowVersion,
+  KnownRanges,
   WindowBounds,
 } from "../core/protocol/message.ts";
-import { boolean, choice, fromForm, list, message, optional, struct, text, uint } from "./fields.ts";
+import { type Field, boolean, choice, fromForm, list, message, optional, struct, text, uint } from "./fields.ts";
+import { malformed } from "./primitives.ts";
 import { logId, position } from "./repair-messages.ts";
 import { PAGE_RECORDS_MAX } from "./transfer-messages.ts";
-import { clock, digest, dvvSet, key, nodeIds, partitions, records, request } from "./values.ts";
+import { clock, digest, dvvSet, key, nodeIds, partitions, recordDigests, records, request } from "./values.ts";
 
 const prefix = text("the start of keys", 0, KEY_BYTES_MAX);
 const isOneKey = boolean("whether one key is wanted");
@@ -32,6 +35,40 @@ const bounds = struct<WindowBounds>({
   until,
 });
 
+const known = struct<KnownRanges>({
+  ranges: recordDigests("known ranges", RANGES_MAX),
+  isAll: boolean("whether these are all known ranges"),
+});
+
+const runs = list("runs of partitions", PARTITIONS_MAX, 2, struct({ gap: uint("a gap"), length: uint("a run", 1) }));
+
+/**
+ * Layout from form 5 on: `(gap length)*`. Most nodes serve all partitions or none, and an idle page repeats that in
+ * every renewal. Runs do not touch, so a gap counts from the second partition after the previous run.
+ */
+const partitionRuns: Field<readonly Partition[]> = {
+  write(encoder, some, form, whole) {
+    if (form < 5) return partitions.write(encoder, some, form, whole);
+    const found: { gap: number; length: number }[] = [];
+    for (const [i, partition] of some.entries()) {
+      const gap = partition - (some[i - 1] ?? -2) - 2;
+      if (gap < 0) found.at(-1)!.length++;
+      else found.push({ gap, length: 1 });
+    }
+    runs.write(encoder, found, form, whole);
+  },
+  read(decoder, form, whole) {
+    if (form < 5) return partitions.read(decoder, form, whole);
+    const some: Partition[] = [];
+    for (const { gap, length } of runs.read(decoder, form, whole)) {
+      const first = (some.at(-1) ?? -2) + 2 + gap;
+      if (first + length > PARTITIONS_MAX) throw malformed("a run of partitions ends beyond the last one");
+      for (let i = 0; i < length; i++) some.push(first + i);
+    }
+    return some;
+  },
+};
+
 export const followRequest = message<FollowRequest>("follow-request", {
   request,
   prefix,
@@ -39,19 +76,27 @@ export const followRequest = message<FollowRequest>("follow-request", {
   after: followedTo,
   since: optional("whether a position is known", struct<NonNullable<FollowRequest["since"]>>({ log: logId, position })),
   window: fromForm(4, optional("whether there is a window", bounds), undefined),
+  known: fromForm(5, optional("whether records are known", known), undefined),
 });
+
+const outcome = choice<FollowPage["outcome"]>("the outcome of a page", ["page", "restart", "refused"]);
 
 export const followPage = message<FollowPage>("follow-page", {
   request,
-  outcome: choice("the outcome of a page", ["page", "restart", "refused"]),
+  outcome: {
+    read: outcome.read,
+    // A route through an older member loses `same`, and the follower would take the missing records for absent.
+    write: (encoder, given, form, { same }) => outcome.write(encoder, form < 5 && same ? "restart" : given),
+  },
   records: records(PAGE_RECORDS_MAX),
   next: optional("whether there is a next page", followedTo),
-  serves: partitions,
+  serves: partitionRuns,
   log: logId,
   upTo: position,
   until: fromForm(4, until, undefined),
   unreached: fromForm(4, nodeIds("holders that were not reached"), []),
   isFull: fromForm(4, boolean("whether all leases are taken"), false),
+  same: fromForm(5, optional("whether ranges match", list("ranges", RANGES_MAX, 1, uint("a range"))), undefined),
 });
 
 export const followNews = message<FollowNews>("follow-news", { prefix, key, set: dvvSet });
@@ -65,13 +110,13 @@ const lease = struct<FollowRenew["leases"][number]>({ prefix, isOneKey, window: 
 export const followRenew = message<FollowRenew>("follow-renew", {
   request,
   leases: list("leases", RENEWED_MAX, 8, lease),
-  values: partitions,
+  values: partitionRuns,
 });
 
 export const followRenewed = message<FollowRenewed>("follow-renewed", {
   request,
   changes: list("changes", RENEWED_MAX, 3, struct<FollowRenewed["changes"][number]>({ key, digest })),
   stale: list("stale windows", RENEWED_MAX, 1, windowId),
-  serves: partitions,
+  serves: partitionRuns,
   upTo: position,
 });

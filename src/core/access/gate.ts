@@ -6,6 +6,7 @@
 
 import { unreachable } from "../../base/assert.ts";
 import { utf8Length } from "../../base/bytes.ts";
+import { RANGE_KEYS_MAX } from "../follow/known-ranges.ts";
 import { refusalOf } from "../load/refusals.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -106,13 +107,16 @@ export class Gate {
       case "follow-news":
         // The guest learns of a withheld change when it renews its lease, and then reads the key's latest version.
         return rights.can("read", message.key) && this.#budgetOf(guest!).tryPush(bytesOf(message));
-      case "follow-page":
-        this.#parts.follows.onPage(to, message);
-        this.#budgetOf(guest!).charge({
-          read: message.records.reduce((sum, each) => sum + bytesOf(each), 0),
-          written: 0,
-        });
+      case "follow-page": {
+        const isLeased = this.#parts.follows.onPage(to, message);
+        // Comparing a range does not read its values, so its records cost only their overhead.
+        const compared = (message.same?.length ?? 0) * RANGE_KEYS_MAX * RECORD_OVERHEAD_BYTES;
+        const read = message.records.reduce((sum, each) => sum + bytesOf(each), compared);
+        this.#budgetOf(guest!).charge({ read, written: 0 });
+        // A matching range confirms records without naming them. A lease lasts only while its keys may be read.
+        if (compared > 0 && !isLeased) return false;
         return message.records.every(({ key }) => rights.can("read", key));
+      }
       case "follow-renewed":
         return message.changes.every(({ key }) => rights.can("read", key));
       case "channel-message":

@@ -9,7 +9,7 @@
 import { emptyPage } from "../follow/empty-page.ts";
 import type { FollowRelay } from "../follow/follow-relay.ts";
 import { LEASE_MS, nameOf } from "../follow/followed.ts";
-import { windowOf } from "../follow/leases.ts";
+import { hasEnded, windowOf } from "../follow/leases.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { FollowPage, FollowRenew, FollowRequest, FollowedWindow } from "../protocol/message.ts";
@@ -87,12 +87,13 @@ export class GuestFollows {
     lease.usage = this.#relay.usageOf(asked);
   }
 
-  /** The page is being sent to the guest. */
-  onPage(node: NodeId, { request, outcome, records }: FollowPage): void {
+  /** The page is being sent to the guest. Returns whether the guest still has the lease that it belongs to. */
+  onPage(node: NodeId, { request, outcome, records }: FollowPage): boolean {
     const lease = [...(this.#leases.get(node)?.values() ?? [])].find((each) => each.request === request);
-    if (lease === undefined || outcome !== "page") return;
+    if (lease === undefined || outcome !== "page") return lease !== undefined;
     const unread = lease.unread ?? this.#relay.usageOf(lease.asked)?.bytes ?? 0;
     lease.unread = records.reduce((left, { set }) => Math.max(0, left - heldBytes(set)), unread);
+    return true;
   }
 
   /**
@@ -125,7 +126,7 @@ export class GuestFollows {
 
   onTick(): void {
     for (const [node, leases] of this.#leases)
-      for (const [id, { endsAt }] of leases) if (endsAt <= this.#env.now) this.onEnd(node, id);
+      for (const [id, { endsAt }] of leases) if (hasEnded(this.#env, node, endsAt)) this.onEnd(node, id);
     for (const [person, until] of this.#barred) if (until <= this.#env.now) this.#barred.delete(person);
     while ((this.#abandoned[0]?.endsAt ?? Infinity) <= this.#env.now) {
       const { payer, usage, unread } = this.#abandoned.shift()!;

@@ -18,10 +18,11 @@ import type { DvvSet } from "../replica/dvvset.ts";
 import { emptyPage } from "./empty-page.ts";
 import type { FollowReplies } from "./follow-server.ts";
 import { partitionsOf } from "./follow-sources.ts";
-import { type Followed, LEASE_MS, RENEWED_MAX, type WantedKeys, isBeyond, nameOf } from "./followed.ts";
+import { type Followed, LEASE_MS, RENEWED_MAX, type WantedKeys, isBeyond, nameOf, sortIn } from "./followed.ts";
 import type { Follower } from "./follower.ts";
-import { leaseName, windowOf } from "./leases.ts";
-import { heldBytes, recordBytes } from "../replica/record-size.ts";
+import { PageRecords } from "./known-ranges.ts";
+import { hasEnded, leaseName, windowOf } from "./leases.ts";
+import { heldBytes } from "../replica/record-size.ts";
 
 const RELAYED_FACTOR = 4;
 const WAITING_MAX = 256;
@@ -39,6 +40,8 @@ interface Relayed {
   readonly log: string;
   /** Ordered by the position of each record's last change, ascending. */
   readonly records: Map<Key, { readonly set: DvvSet; readonly position: number }>;
+  /** The keys in the window's order, for clients that have some of the records. Dropped when the keys change. */
+  sorted?: readonly Key[] | undefined;
   /** The position of the window's last change. */
   position: number;
   state: Omit<Followed, "records">;
@@ -86,6 +89,8 @@ export class FollowRelay {
       return this.#node.reply(from, { ...emptyPage(asked, "refused"), isFull }, epoch);
     const relayed = known ?? this.#begin(wanted);
     this.#lease(relayed, from, asked);
+    // The client no longer waits for its earlier request, and would discard that page after downloading it.
+    if (asked.window !== undefined) dropWaiting(relayed, leaseName(from, asked));
     relayed.waiting.push({ to: from, epoch, asked });
     this.#answer(relayed);
   }
@@ -116,6 +121,10 @@ export class FollowRelay {
     const relayed = this.#byRequest.get(request);
     if (relayed === undefined) return false;
     const { wanted } = relayed;
+    if (state.progressAt !== relayed.state.progressAt && state.waits)
+      for (const { to } of relayed.waiting) this.#env.keepWaiting(to);
+    if (state.until !== relayed.state.until || records.some(({ key }) => !relayed.records.has(key)))
+      relayed.sorted = undefined;
     if (state.until !== relayed.state.until)
       for (const key of relayed.records.keys()) if (isBeyond(wanted, key, state.until)) dropRecord(relayed, key);
     relayed.state = state;
@@ -143,12 +152,13 @@ export class FollowRelay {
     if (relayed?.leases.delete(name) !== true) return;
     relayed.wasForGuest = true;
     this.#leases--;
-    relayed.waiting.push(...relayed.waiting.splice(0).filter(({ to, asked }) => leaseName(to, asked) !== name));
+    dropWaiting(relayed, name);
   }
 
   onTimer(): void {
     for (const [name, { request, leases, wasForGuest }] of this.#relayed) {
-      for (const [lease, { endsAt }] of leases) if (endsAt <= this.#env.now && leases.delete(lease)) this.#leases--;
+      for (const [lease, { node, endsAt }] of leases)
+        if (hasEnded(this.#env, node, endsAt) && leases.delete(lease)) this.#leases--;
       if (leases.size > 0) continue;
       this.#relayed.delete(name);
       this.#byRequest.delete(request);
@@ -204,41 +214,49 @@ export class FollowRelay {
     for (const { to, epoch, asked } of waiting) this.#node.reply(to, this.#pageFor(relayed, asked), epoch);
   }
 
-  #pageFor({ log, records, state, wanted }: Relayed, asked: FollowRequest): FollowPage {
+  #pageFor(relayed: Relayed, asked: FollowRequest): FollowPage {
+    const { log, records, state, wanted } = relayed;
     const { ring, config } = this.#env;
     if (!state.answered || state.limited === true || ring === undefined)
       return { ...emptyPage(asked, "refused"), isFull: state.limited === true };
     if (asked.since !== undefined && asked.since.log !== log) return { ...emptyPage(asked, "restart"), log };
+    // Known ranges are compared in key order, with a key as the cursor. Otherwise the cursor is a position.
+    const known = asked.since === undefined ? asked.known : undefined;
     const after = asked.since?.position ?? Number(asked.after || 0);
-    const found: { readonly key: Key; readonly set: DvvSet }[] = [];
-    let bytes = 0;
-    let last = 0;
-    let hasMore = false;
-    for (const [key, record] of records) {
-      if (record.position <= after) continue;
-      if (found.length === RECORDS_PER_PAGE_MAX || (found.length > 0 && bytes >= config.transferPageBytesMax)) {
-        hasMore = true;
-        break;
-      }
-      found.push({ key, set: record.set });
-      bytes += recordBytes(record.set);
-      last = record.position;
+    const content = new PageRecords(wanted, known);
+    let last = { cursor: "", position: 0 };
+    let next: string | undefined;
+    for (const key of known ? (relayed.sorted ??= sortIn(wanted, [...records.keys()])) : records.keys()) {
+      const { set, position } = records.get(key)!;
+      if (known ? asked.after !== "" && !isBeyond(wanted, key, asked.after) : position <= after) continue;
+      const isFull = content.records.length === RECORDS_PER_PAGE_MAX || content.bytes >= config.transferPageBytesMax;
+      next = isFull ? last.cursor : content.endBefore(key);
+      if (next !== undefined) break;
+      content.add(key, set);
+      last = { cursor: known ? key : String(position), position };
     }
+    const { same } = content;
+    const hasMore = next !== undefined;
     // A protocol 3 client checks all partitions, even when it follows a single key.
     const partitions = partitionsOf(ring, { ...wanted, isOneKey: wanted.isOneKey && asked.window !== undefined });
     return {
       ...emptyPage(asked, "page"),
-      records: found,
-      next: hasMore ? String(last) : undefined,
+      records: content.records,
+      ...(same && { same }),
+      next,
       serves: state.complete && !hasMore ? partitions : [],
       until: state.until,
       unreached: state.unreached ?? [],
       log,
       // An initial listing is followed by the changes since its first page. A partial page of changes reports only the
       // position that it reached.
-      upTo: hasMore && asked.since !== undefined ? last : this.#position,
+      upTo: hasMore && asked.since !== undefined ? last.position : this.#position,
     };
   }
+}
+
+function dropWaiting({ waiting }: Relayed, lease: string): void {
+  waiting.push(...waiting.splice(0).filter(({ to, asked }) => leaseName(to, asked) !== lease));
 }
 
 function dropRecord(relayed: Relayed, key: Key): void {

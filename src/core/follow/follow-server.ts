@@ -6,7 +6,8 @@
  * their records.
  *
  * Limits: PAGES_MAX concurrent pages, plus `followedMax` for single keys; LEASES_FACTOR × `followedMax` leases. A page
- * ends once it has KEYS_PER_PAGE_MAX keys or `transferPageBytesMax` bytes.
+ * ends once it has KEYS_PER_PAGE_MAX keys or `transferPageBytesMax` bytes. Records that the follower has do not count
+ * (`known-ranges.ts`), until the page has read READ_FACTOR times as much.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -35,6 +36,7 @@ import { type KeyRange, keysIn } from "../ring/key-range.ts";
 import { emptyPage } from "./empty-page.ts";
 import { partitionsOf } from "./follow-sources.ts";
 import { type KeyWindow, RENEWED_MAX, contains } from "./followed.ts";
+import { PageRecords } from "./known-ranges.ts";
 import { Leases, windowOf } from "./leases.ts";
 import { WindowIndex } from "./window-index.ts";
 import { recordBytes } from "../replica/record-size.ts";
@@ -42,6 +44,7 @@ import { recordBytes } from "../replica/record-size.ts";
 const PAGES_MAX = 256;
 const LEASES_FACTOR = 16;
 const KEYS_PER_PAGE_MAX = 256;
+const READ_FACTOR = 8;
 /** How many records are read in the first batch, before their size is known. */
 const FIRST_READS = 8;
 /** A prefix followed by this string sorts after every key with that prefix. */
@@ -61,8 +64,9 @@ interface Page {
   readonly to: NodeId;
   readonly epoch: Epoch;
   readonly asked: FollowRequest;
-  readonly records: { readonly key: Key; readonly set: DvvSet }[];
-  bytes: number;
+  readonly content: PageRecords;
+  /** The records that were read, including those that the follower has. */
+  readonly found: { count: number; bytes: number };
   /** The key range requested from the disk. */
   range?: KeyRange;
   /** The keys still to be added, in order. Keys taken from the log include their position. */
@@ -130,8 +134,8 @@ export class FollowServer {
       to: from,
       epoch,
       asked,
-      records: [],
-      bytes: 0,
+      content: new PageRecords(window, asked.since === undefined ? asked.known : undefined),
+      found: { count: 0, bytes: 0 },
       unread: [],
       reading: 0,
       read: new Map(),
@@ -148,7 +152,7 @@ export class FollowServer {
       page.unread = changes.filter(({ key }) => contains(window, key));
     } else if (asked.isOneKey) page.unread = asked.prefix === "" ? [] : [{ key: asked.prefix as Key }];
     else {
-      page.range = rangeOf(window, asked.after);
+      page.range = rangeOf(window, asked.after, KEYS_PER_PAGE_MAX * (asked.known?.ranges.length ? READ_FACTOR : 1));
       return this.#env.emit({ kind: "list-keys", ticket, range: page.range });
     }
     this.#readOn(ticket, page);
@@ -238,12 +242,18 @@ export class FollowServer {
   /** Adds the records just read to the page, then reads as many more keys as are likely to fit. */
   #readOn(ticket: Ticket, page: Page): void {
     const { transferPageBytesMax } = this.#env.config;
-    const { records } = page;
+    const { content, found } = page;
     for (const [i, { key, position }] of page.unread.slice(0, page.reading).entries()) {
       const set = page.read.get(key);
-      if (set !== undefined) records.push({ key, set });
-      page.bytes += set === undefined ? 0 : recordBytes(set);
-      const isFull = records.length >= KEYS_PER_PAGE_MAX || page.bytes >= transferPageBytesMax;
+      const end = content.endBefore(key);
+      if (end !== undefined) return this.#end(ticket, { ...page, next: end }, "page");
+      if (set !== undefined) {
+        content.add(key, set);
+        found.count++;
+        found.bytes += recordBytes(set);
+      }
+      const bytes = Math.max(content.bytes, found.bytes / READ_FACTOR);
+      const isFull = content.records.length >= KEYS_PER_PAGE_MAX || bytes >= transferPageBytesMax;
       if (!isFull || i === page.unread.length - 1) continue;
       page.next = position === undefined ? key : "";
       page.upTo = position ?? page.upTo;
@@ -251,14 +261,14 @@ export class FollowServer {
     }
     page.unread = page.unread.slice(page.reading);
     if (page.unread.length === 0) return this.#end(ticket, page, "page");
-    const fitting = Math.ceil(((transferPageBytesMax - page.bytes) * records.length) / Math.max(1, page.bytes));
-    const keys = page.unread.slice(0, Math.min(fitting || FIRST_READS, KEYS_PER_PAGE_MAX - records.length));
+    const fitting = Math.ceil(((transferPageBytesMax - content.bytes) * found.count) / Math.max(1, found.bytes));
+    const keys = page.unread.slice(0, Math.min(fitting || FIRST_READS, KEYS_PER_PAGE_MAX - content.records.length));
     page.reading = keys.length;
     page.read.clear();
     for (const { key } of keys) this.#replica.read(key, { kind: "follow", ticket, key });
   }
 
-  #end(ticket: Ticket, { to, epoch, asked, records, upTo, next }: Page, outcome: FollowPage["outcome"]): void {
+  #end(ticket: Ticket, { to, epoch, asked, content, upTo, next }: Page, outcome: FollowPage["outcome"]): void {
     const { ring } = this.#env;
     const wasOpen = this.#pages.delete(ticket);
     assert(wasOpen, "a follow page ended twice");
@@ -271,12 +281,13 @@ export class FollowServer {
       isOneKey: asked.isOneKey && asked.window !== undefined,
     });
     const serves = partitions.filter((partition) => this.#node.answersFor(partition));
-    this.#node.reply(to, { ...page, records, next, serves, upTo }, epoch);
+    const { records, same } = content;
+    this.#node.reply(to, { ...page, records, ...(same && { same }), next, serves, upTo }, epoch);
   }
 }
 
 /** The key range of the page after the key `last`, or of the first page if `last` is empty. */
-function rangeOf({ prefix, after, until, reverse = false, limit }: KeyWindow, last: string): KeyRange {
+function rangeOf({ prefix, after, until, reverse = false, limit }: KeyWindow, last: string, keysMax: number): KeyRange {
   const start = last || after;
   // No key lies between a key and the same key followed by U+0000.
   const lowest = (reverse ? until : start && `${start}\0`) ?? "";
@@ -284,6 +295,6 @@ function rangeOf({ prefix, after, until, reverse = false, limit }: KeyWindow, la
   const highest = (reverse ? start : until && `${until}\0`) ?? end;
   // A window with a small limit needs a second page only if it ran into deleted keys, and there may be many of those,
   // so later pages are full size.
-  const countMax = Math.min(KEYS_PER_PAGE_MAX, last === "" ? (limit ?? Infinity) : Infinity);
+  const countMax = Math.min(keysMax, last === "" ? (limit ?? Infinity) : Infinity);
   return { from: lowest > prefix ? lowest : prefix, before: highest < end ? highest : end, reverse, countMax };
 }

@@ -8,6 +8,11 @@ export const LEASE_MS: Millis = 30_000;
 /** The maximum number of leases in a renewal, and of changes in its reply. */
 export const RENEWED_MAX = 1_024;
 
+export interface KeyedRecord {
+  readonly key: Key;
+  readonly set: DvvSet;
+}
+
 /** The keys that start with `prefix`, in ascending order, or descending if `reverse` is set. */
 export interface WantedKeys {
   readonly prefix: string;
@@ -27,7 +32,7 @@ export interface KeyWindow extends WantedKeys {
 
 export interface Followed {
   /** Keys that are new or have changed since the last update, each with its full known state. */
-  readonly records: readonly { readonly key: Key; readonly set: DvvSet }[];
+  readonly records: readonly KeyedRecord[];
   /**
    * True if the updates so far include every previously acknowledged write, as a get with R + W > N would, and later
    * writes will be pushed automatically.
@@ -46,15 +51,22 @@ export interface Followed {
   /** True if the result is incomplete because this node, or a member it needs, has reached `followedMax`. */
   readonly limited?: boolean | undefined;
   /**
-   * On a light client, the number of times that a member has begun to list the keys. Each listing sends every record
+   * On a light client, the number of times that a member has begun to list the keys. Each listing yields every record
    * again, and supersedes the earlier ones once it is complete, because a restored server has lost records.
    */
   readonly listing?: number | undefined;
+  /** While the result is incomplete, this changes every few seconds as long as pages are arriving, however slowly. */
+  readonly progressAt?: Millis | undefined;
 }
 
 /** Whether `key` comes after `bound` in the window's order. Always false if `bound` is undefined. */
 export function isBeyond({ reverse }: WantedKeys, key: string, bound: string | undefined): boolean {
   return bound !== undefined && (reverse === true ? key < bound : key > bound);
+}
+
+/** Sorts the keys in place, in the window's order. */
+export function sortIn({ reverse }: WantedKeys, keys: Key[]): Key[] {
+  return reverse === true ? keys.sort().reverse() : keys.sort();
 }
 
 export function contains(window: KeyWindow, key: string): boolean {

@@ -9,7 +9,11 @@
  * arrived here), lost (link down, or request refused). One message renews all leases at a member. Values are fetched
  * only for windows that turn out to be stale.
  *
- * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values.
+ * A listing leaves out the records that the follower already has (`known-ranges.ts`), so a member lists its own replica
+ * before it asks the others.
+ *
+ * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values; per member,
+ * LATER_PAGES_MAX requests for the later pages of lists, which are known to be large.
  */
 
 import { isGuestId } from "../access/person.ts";
@@ -29,20 +33,28 @@ import { recordDigest } from "../repair/merkle-forest.ts";
 import type { LogPosition } from "../repair/write-log.ts";
 import { EMPTY, descends } from "../replica/dvvset.ts";
 import { lackingHolders, membersFor, partitionsOf, valueSenders } from "./follow-sources.ts";
-import { type Followed, RENEWED_MAX, type WantedKeys, isBeyond } from "./followed.ts";
+import { type Followed, type KeyedRecord, RENEWED_MAX, type WantedKeys, isBeyond } from "./followed.ts";
+import { KnownRecords, MEMBER_RANGES_MAX, RANGES_MAX } from "./known-ranges.ts";
 import { WindowIndex } from "./window-index.ts";
 import { WindowRecords } from "./window-records.ts";
 
 const TICK_MS: Millis = 500;
 /** The interval between lease renewals, which also detect lost updates. A lease lasts three times as long. */
 const RENEW_MS: Millis = 10_000;
-/** The timeout for a page. It doubles each time it expires, because a disk or link may really be that slow. */
+/** The interval once a window has not changed for this long. It leaves time to repeat one lost renewal. */
+const IDLE_RENEW_MS: Millis = 22_000;
+/** How long a source may be silent. It doubles each time it expires, because a disk may really be that slow. */
 const REPLY_TIMEOUT_MS: Millis = 5_000;
 const REPLY_TIMEOUT_MS_MAX: Millis = 40_000;
 /** How long a freshly started node needs to link to the other members, and a new member to start serving reads. */
 const LINKS_MS: Millis = 2_000;
 /** How long to wait for the value of an announced version before fetching it from the member that announced it. */
 const VALUE_MS: Millis = 200;
+/** How long the other members' listings wait for each page of this node's own replica. */
+const OWN_PAGE_MS: Millis = 500;
+/** How often a caller that is waiting for a complete result is told that pages are still arriving. */
+const PROGRESS_MS: Millis = 2_000;
+const LATER_PAGES_MAX = 2;
 const VERSIONS_MAX = 16_384;
 /** The maximum number of records delivered to the caller at once. */
 const BATCH_RECORDS_MAX = 1_024;
@@ -63,6 +75,10 @@ interface Source {
   usefulAt: Millis;
   /** Where the next page begins. */
   after: string;
+  /** What this listing may leave out. Undefined if that is nothing, or the source's build always sends everything. */
+  known: KnownRecords | undefined;
+  /** The next page is requested as soon as this node's own listing, or the pages of other windows, allow it. */
+  isQueued: boolean;
   /** Everything that the source had up to this position in its log has arrived. */
   log: { readonly log: string; readonly position: LogPosition } | undefined;
   /** The head of the source's log when the first page was requested. */
@@ -99,6 +115,9 @@ class Following extends WindowRecords {
   unreached: readonly NodeId[] = [];
   wasRefused = false;
   listing: number | undefined;
+  progressAt: Millis | undefined;
+  /** When following began, or a change last arrived. */
+  changedAt: Millis = 0;
 }
 
 const NO_PARTITIONS: readonly Partition[] = [];
@@ -132,12 +151,13 @@ export class Follower {
     return this.#followings.size === 0 ? this.#followings : [this.#followings, this.#versions, this.#tickAt];
   }
 
-  start(request: RequestId, wanted: WantedKeys): void {
+  start(request: RequestId, wanted: WantedKeys, cached?: readonly KeyedRecord[]): void {
     if (request >= 0 && this.#callers >= this.#env.config.followedMax) {
       const refused = { complete: false, waits: false, answered: false, older: false, limited: true };
       return this.#node.followed(request, { records: [], ...refused });
     }
-    const following = new Following(wanted);
+    const following = new Following(wanted, cached);
+    following.changedAt = this.#env.now;
     following.request = request;
     following.id = this.#env.nextRequest();
     following.unsettledAt = this.#ringAt ?? this.#env.now;
@@ -177,6 +197,7 @@ export class Follower {
     else
       for (const following of this.#index.containing(message.key)) {
         following.merge(message.key, message.set);
+        following.changedAt = this.#env.now;
         // Trimming sorts the window, which is too expensive to do for every change, so allow twice the limit.
         following.trim(2);
         this.#notifyCaller(following);
@@ -235,7 +256,10 @@ export class Follower {
     for (const following of this.#followings.values())
       for (const [node, source] of following.sources) {
         (followingsAt.get(node) ?? followingsAt.set(node, []).get(node)!).push(following);
-        const isLate = source.asked !== undefined && now - source.askedAt >= source.answerMs;
+        const isWaiting = source.asked !== undefined || source.isQueued;
+        const movedAt = isWaiting ? this.#env.progressAt(node, "foreground", "bulk") : -Infinity;
+        this.#onProgress(following, source, movedAt);
+        const isLate = source.asked !== undefined && now - Math.max(source.askedAt, movedAt) >= source.answerMs;
         if (isLate) {
           this.#forgetRequest(source);
           source.answerMs = Math.min(2 * source.answerMs, REPLY_TIMEOUT_MS_MAX);
@@ -248,7 +272,10 @@ export class Follower {
           isRenewable &&
           !this.#isLight &&
           (source.values !== this.#valuesFrom(node) || source.until !== following.until);
-        const waitMs = isOutdated || this.#isBehind(following, node, source) ? TICK_MS : RENEW_MS;
+        const renewMs = isRenewable && source.askedAt - following.changedAt > RENEW_MS ? IDLE_RENEW_MS : RENEW_MS;
+        const waitMs = isOutdated || source.isQueued || this.#isBehind(following, node, source) ? TICK_MS : renewMs;
+        // The longer pause of an idle window is no reason to choose another member.
+        if (waitMs === IDLE_RENEW_MS) source.usefulAt = Math.max(source.usefulAt, now - RENEW_MS);
         if (now - source.askedAt < waitMs) continue;
         if (isRenewable) due.add(node);
         else this.#requestPage(following, node, source);
@@ -260,6 +287,12 @@ export class Follower {
       if (following.state?.complete === false) following.state = undefined;
       this.#notifyCaller(following);
     }
+  }
+
+  #onProgress(following: Following, source: Source, at: Millis): void {
+    source.usefulAt = Math.max(source.usefulAt, at);
+    const isNews = at - (following.progressAt ?? following.changedAt) >= PROGRESS_MS;
+    if (isNews && following.told?.complete !== true) following.progressAt = at;
   }
 
   /** Whether the member is lost, or is needed for partitions that it did not serve as of its last reply. */
@@ -300,6 +333,8 @@ export class Follower {
         answerMs: REPLY_TIMEOUT_MS,
         usefulAt: now,
         after: "",
+        known: undefined,
+        isQueued: false,
         log: undefined,
         begunAt: undefined,
         serves: undefined,
@@ -315,7 +350,7 @@ export class Follower {
     return this.#node.askSelf === undefined;
   }
 
-  /** Chooses a light client's member. A new member has to resend everything, so the current one is preferred. */
+  /** Chooses a light client's member. A new member has to list the window again, so the current one is preferred. */
   #chosen({ sources }: Following, present: readonly NodeId[]): readonly NodeId[] {
     const able = present.filter((node) => this.#canQuery(node));
     const good = able.filter((node) => {
@@ -366,14 +401,56 @@ export class Follower {
 
   #requestPage(following: Following, node: NodeId, source: Source): void {
     source.askedAt = this.#env.now;
-    if (!this.#canQuery(node)) return;
+    source.isQueued = this.#canQuery(node) && this.#mustQueue(following, node, source);
+    if (!this.#canQuery(node) || source.isQueued) return;
     const request = this.#env.nextRequest();
     source.asked = request;
     // Only a request for changes is certain to fetch an announced version; the next page may cover other keys.
     if (source.log !== undefined) source.isStale = false;
     this.#pending.set(request, following);
-    const asked = { request, ...windowIn(following), after: source.after, since: source.log };
+    if (source.log === undefined && source.after === "") source.known = this.#knownAt(following, node);
+    const known = source.known?.rangesAfter(source.after);
+    const asked = { request, ...windowIn(following), after: source.after, since: source.log, ...(known && { known }) };
     if (!this.#send(node, { kind: "follow-request", ...asked })) this.#forgetRequest(source);
+  }
+
+  #mustQueue({ sources, isOneKey }: Following, node: NodeId, { log, after }: Source): boolean {
+    const { self, now } = this.#env;
+    if (node === self || isOneKey || log !== undefined) return false;
+    if (after !== "") {
+      const others = [...this.#pending.values()].flatMap((other) => other.sources.get(node) ?? []);
+      return new Set(others.filter((other) => other.asked !== undefined && other.after !== "")).size >= LATER_PAGES_MAX;
+    }
+    const own = sources.get(self);
+    const isListing = own?.asked !== undefined && own.log === undefined && now - own.askedAt < OWN_PAGE_MS;
+    return isListing && this.#comparesRanges(node);
+  }
+
+  /** A page from `node` has arrived, which other requests may have been waiting for. */
+  #requestQueued(following: Following, node: NodeId): void {
+    const waiting =
+      node === this.#env.self
+        ? [...following.sources].map(([other, source]) => [following, other, source] as const)
+        : [...this.#followings.values()].map((other) => [other, node, other.sources.get(node)] as const);
+    for (const [window, member, source] of waiting) {
+      if (source?.isQueued !== true) continue;
+      this.#onProgress(window, source, this.#env.now);
+      this.#requestPage(window, member, source);
+    }
+  }
+
+  /** Protocol 5 added both `still-working` and known ranges. */
+  #comparesRanges(node: NodeId): boolean {
+    return node !== this.#env.self && this.#env.reads(node, "still-working");
+  }
+
+  /** The records that the source probably has too. A relay has the whole window, and a member its own partitions. */
+  #knownAt(following: Following, node: NodeId): KnownRecords | undefined {
+    if (!this.#comparesRanges(node)) return undefined;
+    const isHeld = ({ key }: KeyedRecord) => this.#isLight || this.#env.listOf(key)?.counted.includes(node) === true;
+    const records = following.expected().filter(isHeld);
+    if (records.length === 0) return undefined;
+    return new KnownRecords(following, records, this.#isLight ? RANGES_MAX : MEMBER_RANGES_MAX);
   }
 
   /** Renews all leases at the member, including those that are not due yet, so that they stay synchronized. */
@@ -423,6 +500,7 @@ export class Follower {
     if (following === undefined || source?.asked !== page.request) return;
     this.#forgetRequest(source);
     this.#take(following, from, source, page);
+    if (!following.isOneKey) this.#requestQueued(following, from);
     this.#notifyCaller(following);
   }
 
@@ -455,9 +533,12 @@ export class Follower {
     }
     following.endAt(page.until);
     following.unreached = page.unreached;
-    for (const { key, set } of page.records) following.merge(key, set);
+    for (const { key, set } of [...page.records, ...(source.known?.recordsIn(page.same ?? []) ?? [])])
+      following.merge(key, set);
+    if (source.log !== undefined && page.records.length > 0) following.changedAt = this.#env.now;
     following.trim(1);
-    if (page.next !== undefined || page.serves.length > 0) source.usefulAt = this.#env.now;
+    if (page.next !== undefined) this.#onProgress(following, source, this.#env.now);
+    else if (page.serves.length > 0) source.usefulAt = this.#env.now;
     const here = { log: page.log, position: page.upTo };
     const isInKeyOrder = source.log === undefined && !this.#isLight && this.#isCurrentBuild(from);
     if (source.log !== undefined) source.log = here;
@@ -473,10 +554,11 @@ export class Follower {
     }
     // Changes made while the pages were being read are in the log after this position.
     source.log ??= source.begunAt;
-    source.begunAt = undefined;
+    source.begunAt = source.known = undefined;
     source.after = "";
     source.serves = new Set(page.serves);
-    source.answerMs = Math.max(REPLY_TIMEOUT_MS, 2 * (this.#env.now - source.askedAt));
+    const silentSince = Math.max(source.askedAt, this.#env.progressAt(from, "foreground", "bulk"));
+    source.answerMs = Math.max(REPLY_TIMEOUT_MS, 2 * (this.#env.now - silentSince));
     if (source.isStale) this.#requestPage(following, from, source);
   }
 
@@ -532,10 +614,13 @@ export class Follower {
       ...(following.state ??= this.#stateOf(following)),
       until: following.until,
       listing: following.listing,
+      progressAt: following.progressAt,
     };
+    // A listing that is under way has its own copy.
+    if (state.complete) following.unconfirmed.clear();
     const { told, news } = following;
     const isUnchanged =
-      (["complete", "waits", "answered", "older", "limited", "until", "listing"] as const).every(
+      (["complete", "waits", "answered", "older", "limited", "until", "listing", "progressAt"] as const).every(
         (name) => told?.[name] === state[name],
       ) && told?.unreached?.join() === state.unreached?.join();
     if (news.size === 0 && isUnchanged) return;

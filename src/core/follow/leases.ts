@@ -1,5 +1,6 @@
 /** Tracks which nodes receive updates for which keys. A lease expires LEASE_MS after its last renewal. */
 
+import type { Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition } from "../protocol/identifiers.ts";
 import type { FollowedWindow } from "../protocol/message.ts";
 import { type KeyWindow, LEASE_MS } from "./followed.ts";
@@ -26,6 +27,11 @@ export function windowOf({ prefix, isOneKey, window }: FollowedWindow): KeyWindo
 
 export function leaseName(node: NodeId, { prefix, isOneKey, window }: FollowedWindow): string {
   return window === undefined ? `${node} ${isOneKey} ${prefix}` : `${node} ${window.id}`;
+}
+
+/** A client cannot renew its lease at a relay while it waits for a page, which may take minutes on a slow line. */
+export function hasEnded(env: Environment, client: NodeId, endsAt: Millis): boolean {
+  return endsAt <= env.now && env.progressAt(client, "foreground", "bulk") + LEASE_MS <= env.now;
 }
 
 export class Leases {

@@ -9,7 +9,15 @@
 import { assert } from "../../base/assert.ts";
 import type { Key } from "../protocol/identifiers.ts";
 import { type DvvSet, equal, isDeleted, sync } from "../replica/dvvset.ts";
-import { type Followed, type KeyWindow, type WantedKeys, contains, isBeyond } from "./followed.ts";
+import {
+  type Followed,
+  type KeyWindow,
+  type KeyedRecord,
+  type WantedKeys,
+  contains,
+  isBeyond,
+  sortIn,
+} from "./followed.ts";
 
 export class WindowRecords implements KeyWindow {
   readonly prefix: string;
@@ -22,8 +30,11 @@ export class WindowRecords implements KeyWindow {
   readonly news = new Set<Key>();
   /** How many of the known keys are not deleted. */
   present = 0;
+  /** Records from the caller's cache or an earlier listing. They count only once a member has confirmed them. */
+  readonly unconfirmed = new Map<Key, DvvSet>();
 
-  constructor({ prefix, isOneKey, after, reverse = false, limit }: WantedKeys) {
+  constructor({ prefix, isOneKey, after, reverse = false, limit }: WantedKeys, cached: readonly KeyedRecord[] = []) {
+    for (const { key, set } of cached) this.unconfirmed.set(key, set);
     this.prefix = prefix;
     this.isOneKey = isOneKey;
     this.after = after;
@@ -63,7 +74,21 @@ export class WindowRecords implements KeyWindow {
     }
   }
 
+  /** The records that members probably have, in the window's order and up to its probable end. */
+  expected(): KeyedRecord[] {
+    const records: KeyedRecord[] = [];
+    let left = this.until === undefined ? (this.limit ?? Infinity) : Infinity;
+    for (const key of sortIn(this, [...new Set([...this.known.keys(), ...this.unconfirmed.keys()])])) {
+      if (left === 0 || !contains(this, key)) continue;
+      const set = this.known.get(key) ?? this.unconfirmed.get(key)!;
+      records.push({ key, set });
+      left -= presence(set);
+    }
+    return records;
+  }
+
   forget(): void {
+    for (const [key, set] of this.known) this.unconfirmed.set(key, set);
     this.known.clear();
     this.news.clear();
     this.present = 0;

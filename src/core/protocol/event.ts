@@ -5,7 +5,7 @@ import type { BucketProperties } from "../membership/buckets.ts";
 import type { ClusterParameters } from "./config.ts";
 import type { ReadRecord, ScannedRecord } from "./effect.ts";
 import type { Gathering } from "../backup/partition-read.ts";
-import type { WantedKeys } from "../follow/followed.ts";
+import type { KeyedRecord, WantedKeys } from "../follow/followed.ts";
 import type { Epoch, Key, Millis, NodeId, Partition, RequestId, Ticket } from "./identifiers.ts";
 import type { LinkProgress } from "./link-progress.ts";
 import type { MembershipChange } from "../membership/membership-change.ts";
@@ -65,7 +65,12 @@ export type NodeEvent = {
     /** Requests the next page. */
     | { readonly kind: "client-gather-more"; readonly request: RequestId }
     /** Follows a window of keys; see `follower.ts`. */
-    | ({ readonly kind: "client-follow"; readonly request: RequestId } & WantedKeys)
+    | ({
+        readonly kind: "client-follow";
+        readonly request: RequestId;
+        /** Records that the caller has. Those that are still current are delivered without being downloaded. */
+        readonly cached?: readonly KeyedRecord[] | undefined;
+      } & WantedKeys)
     /** Waits for the next update. */
     | { readonly kind: "client-follow-more"; readonly request: RequestId }
     /** Answered by `table-result`. */

@@ -481,6 +481,15 @@ export interface FollowRequest extends FollowedWindow {
   /** The `next` cursor of the previous page; empty at the start. */
   readonly after: string;
   readonly since: { readonly log: string; readonly position: LogPosition } | undefined;
+  /** Since protocol 5: the records after `after` that the sender has. Ignored with `since`. */
+  readonly known?: KnownRanges | undefined;
+}
+/** See `follow/known-ranges.ts`. */
+export interface KnownRanges {
+  /** Consecutive ranges in the window's order, each with its last key. */
+  readonly ranges: readonly { readonly key: Key; readonly digest: number }[];
+  /** If false, the sender has more records, so the page ends with the last range. */
+  readonly isAll: boolean;
 }
 export interface FollowPage {
   readonly kind: "follow-page";
@@ -500,6 +509,8 @@ export interface FollowPage {
   readonly unreached: readonly NodeId[];
   /** Since protocol 4: the request was refused because the sender has reached its limit of leases. */
   readonly isFull: boolean;
+  /** Since protocol 5: the indexes of the request's known ranges whose records are left out, because they match. */
+  readonly same?: readonly number[] | undefined;
 }
 /**
  * Renews these leases and requests the changes after their log positions. The receiver sends values only for the

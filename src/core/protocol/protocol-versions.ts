@@ -19,7 +19,9 @@
  *       guests, roles and revocations (`access/`)
  *   5   messages with one large record may exceed 16 MiB; roles match every Unicode spelling of a name; refused
  *       puts and failed table requests say whether a server's disk is full, or it is at its data limit; tagged cursors,
- *       receipts of transactions and hashes of versioned items; links have a bulk lane and acknowledge bytes; `still-working`
+ *       receipts of transactions and hashes of versioned items; links have a bulk lane and acknowledge bytes;
+ *       `still-working`; pages of lists leave out known ranges, and write partitions as runs; routed messages use the
+ *       formats of this version
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
@@ -90,11 +92,11 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "reap-drop": [2],
   "archive-request": [2],
   "archive-page": [2],
-  "follow-request": [3, 4],
-  "follow-page": [3, 4],
+  "follow-request": [3, 4, 5],
+  "follow-page": [3, 4, 5],
   "follow-news": [3],
-  "follow-renew": [4],
-  "follow-renewed": [4],
+  "follow-renew": [4, 5],
+  "follow-renewed": [4, 5],
   "follow-version": [4],
   "follow-end": [4],
   "access-message": [4, 5],
@@ -104,7 +106,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "view-request": [2],
   "view-reply": [2, 4],
   liveness: [4],
-  routed: [4],
+  routed: [4, 5],
   unlink: [4],
 };
 

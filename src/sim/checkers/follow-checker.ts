@@ -5,6 +5,7 @@
  *   known.
  * - In a settled cluster, every follower has all keys of its window, with the versions that their owners hold.
  *
+ * Each follower starts with the records of the previous one as its cache, however stale they are.
  * If a following node stops, another node takes its place. Limits: FOLLOWERS_MAX followers at a time, in a quarter of
  * the seeds.
  */
@@ -46,6 +47,7 @@ export class FollowChecker {
   readonly #sometimes: Sometimes;
   readonly #isOn: boolean;
   readonly #followings = new Set<Following>();
+  #cache = new Map<Key, DvvSet>();
 
   constructor(simulator: Simulator, history: History, records: RecordChecker, prng: Prng, sometimes: Sometimes) {
     this.#simulator = simulator;
@@ -98,7 +100,9 @@ export class FollowChecker {
       older: false,
     };
     this.#followings.add(following);
-    following.request = this.#simulator.follow(node, following.window, (what) => {
+    const cached = [...this.#cache].map(([key, set]) => ({ key, set }));
+    this.#cache = following.known;
+    following.request = this.#simulator.follow(node, { ...following.window, cached }, (what) => {
       if (!this.#followings.has(following)) return;
       if (what === undefined) {
         this.#followings.delete(following);

@@ -184,6 +184,8 @@ export class Rogue {
       window: { id: prng.below(6), after: bound(), until: bound(), reverse: prng.chance(0.3), limit },
       after: prng.pick(["", "", "-1", "not a number"])!,
       since: undefined,
+      // Unsorted ranges, which may lie outside the window.
+      ...(limit === 1 && { known: { ranges: keys.slice(0, 8).map((key) => ({ key, digest: 1 })), isAll: false } }),
     };
   }
 

@@ -1671,6 +1671,24 @@ export const mutants = mutantsIn<Mutant>({
       replace: "listed",
     },
   },
+  "core/follow/known-ranges.ts": {
+    "range-matches-by-its-last-key": {
+      trap: "A returning visitor sees the list as it was at the last visit.",
+      bug: "A range is left out of the page whenever the member has its last key.",
+      caughtBy: ["scenario"],
+      scenario: "followed-from-a-cache",
+      find: "!== range.digest) return;",
+      replace: "< 0) return;",
+    },
+    "known-records-are-sent-anyway": {
+      trap: "Every visit downloads the whole list.",
+      bug: "A matching range is named, but its records stay in the page.",
+      caughtBy: ["scenario"],
+      scenario: "followed-from-a-cache",
+      find: "records.splice(this.#start)",
+      replace: "records.slice(this.#start)",
+    },
+  },
   "core/follow/follow-sources.ts": {
     "one-key-without-stand-ins": {
       trap: "A live value misses writes while an owner is down.",
@@ -1715,7 +1733,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A follower relies on the news alone and never asks what it has missed.",
       caughtBy: ["scenario"],
       scenario: "followed-through-losses",
-      find: "? TICK_MS : RENEW_MS;",
+      find: "? TICK_MS : renewMs;",
       replace: "? TICK_MS : Infinity;",
     },
     "newcomer-is-not-asked-again": {
@@ -1725,6 +1743,14 @@ export const mutants = mutantsIn<Mutant>({
       scenario: "followed-while-joining",
       find: "if (following.told?.complete === true) return false;",
       replace: "if (following.told !== undefined) return false;",
+    },
+    "page-times-out-while-it-arrives": {
+      trap: "A large value is downloaded again and again on a slow line.",
+      bug: "The timeout of a page runs from its request, whatever the link is doing.",
+      caughtBy: ["scenario"],
+      scenario: "followed-on-a-slow-line",
+      find: "now - Math.max(source.askedAt, movedAt)",
+      replace: "now - source.askedAt",
     },
     "follower-never-waits-longer": {
       trap: "A list never loads from a slow disk.",

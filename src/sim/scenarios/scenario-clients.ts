@@ -84,7 +84,10 @@ export class ScenarioClients {
   #follow(node: NodeId, prefix: string, words: readonly string[]): void {
     const after = words.find((word) => word.startsWith("after="))?.slice("after=".length) as Key | undefined;
     const [isOneKey, reverse] = [words.includes("only"), words.includes("reverse")];
-    const wanted = { prefix, isOneKey, after, reverse, limit: numbersOf(words).get("limit") };
+    const cache = words.find((word) => word.startsWith("cached="))?.slice("cached=".length);
+    const had = cache === undefined ? [] : this.followed.get(this.#cluster.node(cache))!.records;
+    const cached = [...had].map(([key, set]) => ({ key, set }));
+    const wanted = { prefix, isOneKey, after, reverse, limit: numbersOf(words).get("limit"), cached };
     const followed = { records: new Map<Key, DvvSet>(), state: "waiting" };
     this.followed.set(node, followed);
     const request = this.#world.follow(node, wanted, (what) => {

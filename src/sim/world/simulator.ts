@@ -452,7 +452,11 @@ export class Simulator extends EventQueue {
    * Follows keys at a node. Calls `answer` for each update, or with undefined if the node stops. `followMore` requests
    * the next update.
    */
-  follow(node: NodeId, wanted: WantedKeys, answer: (what: Followed | undefined) => void): RequestId {
+  follow(
+    node: NodeId,
+    wanted: WantedKeys & { readonly cached?: Followed["records"] },
+    answer: (what: Followed | undefined) => void,
+  ): RequestId {
     return this.#host(node).ask(
       { kind: "client-follow", request: this.#nextRequest++, ...wanted },
       "followed",

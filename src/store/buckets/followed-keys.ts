@@ -33,7 +33,7 @@ const DEADLINES_MS: Millis = 10_000;
 export type State = Live<unknown>["state"];
 
 export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed" | "guest"> {
-  follow(wanted: WantedKeys, signal: AbortSignal): AsyncIterable<Followed>;
+  follow(wanted: WantedKeys, signal: AbortSignal, cached: Followed["records"]): AsyncIterable<Followed>;
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
   readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
   onRead(key: Key, set: DvvSet): void;
@@ -95,6 +95,8 @@ export class FollowedKeys {
   #isFresh = true;
   readonly #host: FollowHost;
   readonly #records = new Map<Key, DvvSet>();
+  /** Cached records that members have confirmed. They lose `local` together, once no more pages are expected. */
+  readonly #confirmed = new Set<Key>();
   readonly #own = new Map<Key, { readonly write: Version; stored?: Stored; cancel?: () => void }>();
   readonly #deadlines = new Map<Key, Millis>();
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
@@ -148,12 +150,29 @@ export class FollowedKeys {
     if (this.#stop.signal.aborted) return;
     this.#wanted = { ...this.#wanted, limit };
     this.isWidening = true;
+    this.#awaitMore();
+    this.#attempt.abort();
+  }
+
+  /** Starts, or starts again, the time after which silent members make the state "offline". */
+  #awaitMore(): void {
+    if (this.state === "loading") this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
+    if (!this.isWidening) return;
     this.#arm("widening", LOADING_MS, () => {
       [this.isWidening, this.isStuck] = [false, true];
       this.#merge([], "offline");
       this.#show([]);
     });
-    this.#attempt.abort();
+  }
+
+  /** The records that need not be downloaded again if they are still current. */
+  #cached(): Followed["records"] {
+    const { device } = this.#host;
+    const keys = this.isOneKey ? [this.prefix as Key] : new Set([...device.keys(this.prefix), ...this.#records.keys()]);
+    return [...keys].flatMap((key) => {
+      const set = this.#records.get(key) ?? device.cache.get(key);
+      return set === EMPTY || !contains(this.#wanted, key) ? [] : [{ key, set }];
+    });
   }
 
   /** Calls `changed` with the keys of each change, until the returned function is called. */
@@ -219,7 +238,7 @@ export class FollowedKeys {
 
   async #follow(): Promise<void> {
     const { signal } = (this.#run = new AbortController());
-    this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
+    this.#awaitMore();
     const { device } = this.#host;
     this.showAgain(this.isOneKey ? [this.prefix as Key] : device.keys(this.prefix));
     this.#arm("cut-off", device.patienceMs(this.shown.size > 0), () => {
@@ -243,9 +262,12 @@ export class FollowedKeys {
     let held: Followed["records"][] | undefined = isFirst || this.#wanted.limit === undefined ? undefined : [];
     let isSettled = false;
     let listing: Listing | undefined;
-    for await (const followed of this.#host.follow(this.#wanted, attempt)) {
+    let progressAt: Millis | undefined;
+    for await (const followed of this.#host.follow(this.#wanted, attempt, this.#cached())) {
       const { records, complete, waits, answered, older, until, unreached = [], limited = false } = followed;
       if (attempt.aborted) return;
+      if (records.length > 0 || followed.progressAt !== progressAt) this.#awaitMore();
+      progressAt = followed.progressAt;
       // Older builds are read in full, so a limit saves nothing.
       if (older && this.#wanted.limit !== undefined) return this.#restartFollowing(undefined);
       if (followed.listing !== listing?.number)
@@ -264,7 +286,8 @@ export class FollowedKeys {
       if (complete && listing?.records !== undefined) {
         this.#merge([], "live", this.#replace(listing.records, listing.since));
         listing.records = undefined;
-      } else this.#merge(held?.flat() ?? records, complete ? "live" : waits || older ? this.state : "offline");
+      } else
+        this.#merge(held?.flat() ?? records, complete ? "live" : waits || older ? this.state : "offline", [], waits);
       if (hasGrown) this.showAgain(this.#host.device.keys(this.prefix));
       held = undefined;
       if (becomesLimited) this.#show([]);
@@ -322,16 +345,22 @@ export class FollowedKeys {
     return changed;
   }
 
-  #merge(records: Followed["records"], state: State, replaced: readonly Key[] = []): void {
+  #merge(records: Followed["records"], state: State, replaced: readonly Key[] = [], waits = false): void {
     if (this.#stop.signal.aborted) return;
     const changed = records.flatMap(({ key, set }) => {
       const before = this.#records.get(key) ?? EMPTY;
       const merged = sync(before, set);
       if (!this.has(key) || equal(before, merged)) return [];
       this.#records.set(key, merged);
-      return [key];
+      if (!waits || !equal(merged, this.shown.get(key)?.stored ?? EMPTY)) return [key];
+      this.#confirmed.add(key);
+      return [];
     });
     for (const key of replaced) changed.push(key);
+    if (!waits) {
+      for (const key of this.#confirmed) changed.push(key);
+      this.#confirmed.clear();
+    }
     if (changed.length === 0 && state === this.state) return;
     if (state !== this.state) {
       this.#liveSince = state === "live" ? this.#host.device.cache.tick : undefined;
@@ -339,9 +368,8 @@ export class FollowedKeys {
       if (state === "live") for (const { address, isLocal } of this.shown.values()) if (isLocal) changed.push(address);
     }
     this.state = state;
-    if (state === "loading") this.#arm("loading", LOADING_MS, () => this.#merge([], "offline"));
-    else this.#timers.get("loading")?.();
-    this.#show(changed);
+    if (state !== "loading") this.#timers.get("loading")?.();
+    this.#show([...new Set(changed)]);
   }
 
   #show(keys: readonly Key[]): void {

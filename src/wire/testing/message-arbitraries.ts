@@ -542,6 +542,9 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     after: address,
     since: maybe(record({ log: logId, position: uint })),
     window: maybe(windowBounds),
+    known: maybe(
+      record({ ranges: fc.array(record({ key, digest: fc.nat() }), { maxLength: 3 }), isAll: fc.boolean() }),
+    ),
   }),
   "follow-page": record({
     request: uint,
@@ -554,6 +557,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     until: maybe(key),
     unreached: nodeIds,
     isFull: fc.boolean(),
+    same: maybe(fc.array(uint, { maxLength: 3 })),
   }),
   "follow-renew": record({
     request: uint,
