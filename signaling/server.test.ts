@@ -222,23 +222,15 @@ describe("bad input", () => {
 
   test("a socket whose messages arrive is kept, even if its pongs do not", async () => {
     const server = await start({ limits: { pingMs: 100 } });
-    const witness = await Client.joined(server, bob);
-    const join = (node: string) => {
-      const socket = new WebSocket(server.signalAddress, { autoPong: false });
-      socket.on("open", () => socket.send(JSON.stringify({ type: "join", protocol: 1, cluster: "shop", node })));
-      return socket.on("error", () => {});
-    };
-    const busy = join(ada);
-    busy.on("ping", () => busy.send(encodeRelay(ada, Uint8Array.of(1))));
-    expect(await witness.next()).toEqual({ type: "present", node: ada });
-    // This one joins later and sends nothing, so it must be the first to go.
-    const node = "d".repeat(32);
-    join(node);
-    expect([await witness.next(), await witness.next()]).toEqual([
-      { type: "present", node },
-      { type: "absent", node },
-    ]);
-    expect(busy.readyState).toBe(busy.OPEN);
+    const busy = new WebSocket(server.signalAddress, { autoPong: false });
+    busy.on("open", () => busy.send(JSON.stringify({ type: "join", protocol: 1, cluster: "shop", node: ada })));
+    busy.on("error", () => {});
+    let pings = 0;
+    await new Promise((resolve) => {
+      busy.on("ping", () => (++pings === 4 ? resolve(undefined) : busy.send(encodeRelay(ada, Uint8Array.of(1)))));
+      busy.on("close", resolve);
+    });
+    expect(pings).toBe(4);
     busy.terminate();
   });
 

@@ -100,6 +100,23 @@ describe("a transfer fills the line, and loses no link", () => {
     expect(2_000 + smallMs + world.until(() => peer.got.length === 3)).toBeLessThan(1.2 * lineMs(1_000_000, BAD));
   });
 
+  test("on a line whose delay has grown to a second", () => {
+    const world = new World({});
+    const peer = world.peers[0]!;
+    const speed = (world.line.speed = { kbps: 200, latencyMs: 1_000 });
+    world.device.send(peer, 500_000, "background");
+    expect(world.until(() => peer.got.length === 1)).toBeLessThan(1.2 * lineMs(500_000, speed));
+  });
+
+  test("or recovers, if the delay grows in the middle of it", () => {
+    const world = new World(SLOW);
+    const peer = world.peers[0]!;
+    world.device.send(peer, 1_000_000);
+    world.run(2_000);
+    world.line.speed = { ...SLOW, latencyMs: 1_000 };
+    expect(world.until(() => peer.got.length === 1)).toBeLessThan(40_000);
+  });
+
   test.each(["up", "down", "both"])("four links share 100 kbit: %s", (way) => {
     const world = new World(CRAWLING, 4);
     const { device, peers } = world;

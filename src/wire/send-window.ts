@@ -23,6 +23,8 @@ const GROWTH_MAX = 8;
 const TARGET_MS = 400;
 /** The line may have changed if the window was not used for this long. */
 const STALE_MS = 1_000;
+/** How long a delay must outlast a shrinking window to be accepted. TCP repairs a loss sooner. */
+const IMPOSED_AFTER_MS = 3_000;
 /** The slowest that a backlog is expected to move: on 100 kbit, shared by four links. */
 const SLOWEST_BYTES_PER_MS = 3;
 
@@ -43,8 +45,13 @@ export class SendWindow {
   readonly #asks: Ask[] = [];
   #usedAt = Number.NEGATIVE_INFINITY;
   #lowestRttMs: Millis;
+  /** The lowest round trip since the last pause. */
   #afterPauseRttMs: Millis = 0;
   #recentRttMs: Millis = 0;
+  /** When the round trip rose well above the target, and the window at that time. */
+  #late: { readonly at: Millis; readonly bytes: number } | undefined;
+  /** A round trip that a smaller window did not shorten. Forgotten after a pause. */
+  #imposedRttMs: Millis = 0;
 
   /** `peerCounts`: the peer's pongs say how much it has received. `handshakeMs` is at least one round trip. */
   constructor(peerCounts: boolean, handshakeMs: Millis) {
@@ -127,16 +134,22 @@ export class SendWindow {
     const rttMs = now - at;
     this.#lowestRttMs = Math.min(this.#lowestRttMs, rttMs);
     this.#recentRttMs += (rttMs - this.#recentRttMs) / 2;
-    if (isAfterPause) this.#afterPauseRttMs = rttMs;
+    this.#afterPauseRttMs = isAfterPause ? rttMs : Math.min(this.#afterPauseRttMs, rttMs);
+    if (isAfterPause) [this.#imposedRttMs, this.#late] = [0, undefined];
     // The time of a lone small frame says nothing about the line's rate.
     if (inFlight < Math.min(BULK_ABOVE_BYTES, this.frameBytes) / 2) return;
     this.#usedAt = now;
     const targetMs = Math.max(
       TARGET_MS,
       this.#lowestRttMs + Math.min(this.#lowestRttMs, TARGET_MS),
-      // The path may have become longer. This is capped, because the delay may also be another link's queue.
-      Math.min(1.5 * this.#afterPauseRttMs, 2 * TARGET_MS),
+      // The path may have become longer. This adds less, because the delay may also be another link's queue.
+      this.#afterPauseRttMs + Math.min(this.#afterPauseRttMs, TARGET_MS) / 2,
+      1.1 * this.#imposedRttMs,
     );
+    this.#late = rttMs > 1.25 * targetMs ? (this.#late ?? { at: now, bytes: this.#bytes }) : undefined;
+    // The delay comes from a worse path or another program's queue. Yielding to it would starve the link.
+    if (this.#late !== undefined && now - this.#late.at > IMPOSED_AFTER_MS && this.#bytes <= this.#late.bytes / 4)
+      this.#imposedRttMs = Math.min(rttMs, this.#recentRttMs);
     const fitting = inFlight * Math.min(GROWTH_MAX, targetMs / rttMs) + PACKET_BYTES;
     if (rttMs <= targetMs) this.#bytes = Math.min(WINDOW_BYTES_MAX, Math.max(this.#bytes, fitting));
     // One late answer may be a lost packet or a busy peer, so it at most halves the window.
