@@ -31,6 +31,24 @@ export interface DeviceOptions {
   readonly light?: boolean;
   /** Options for the device's browser context, such as `devices["Pixel 7"]`. They override those of `test.use`. */
   readonly context?: BrowserContextOptions;
+  /** Starts the device on a slow line; see {@link Device.throttle}. */
+  readonly throttle?: Throttle;
+}
+
+/** The speed of a device's line. */
+export interface Throttle {
+  /** Kilobits a second in each direction; at least 1. Unlimited if omitted. */
+  readonly kbps?: number;
+  /** Added to every round trip, half in each direction. */
+  readonly latencyMs?: number;
+}
+
+/** The bytes of the messages that have crossed a device's line, without the headers of the network. */
+export interface Traffic {
+  /** From the device to the server and to other devices. */
+  readonly sent: number;
+  /** From the server and other devices to the device. */
+  readonly received: number;
 }
 
 /** The options of a wait. */
@@ -74,7 +92,7 @@ export interface Tabring {
    * later devices. Nothing passes between groups, also after a reload or in a new tab. Replaces an earlier partition.
    */
   partition(...groups: readonly (readonly Party[])[]): Promise<void>;
-  /** Ends the partition, and brings offline devices back online. */
+  /** Ends the partition, and brings offline devices back online. Throttled devices stay throttled. */
   heal(): Promise<void>;
 }
 
@@ -90,6 +108,8 @@ export interface Device {
   readonly tabs: readonly Page[];
   /** The first 100 uncaught errors in the device's pages. They do not fail the test. */
   readonly errors: readonly Error[];
+  /** What the device has sent and received so far while it was throttled. `throttle({})` counts without a limit. */
+  readonly traffic: Traffic;
   /** Opens another tab, by default at the address with which the device was created. */
   newTab(link?: string | URL): Promise<Page>;
   /**
@@ -110,6 +130,11 @@ export interface Device {
    * still reach each other over their existing links, and its pages still load.
    */
   setOffline(offline: boolean): Promise<void>;
+  /**
+   * Puts the device on a slow line, or with `null` takes it off. All its tabs share the line, for the WebSocket and for
+   * WebRTC. The speed also applies to messages that are already queued, and after a reload. Pages load at full speed.
+   */
+  throttle(speed: Throttle | null): Promise<void>;
   /**
    * Pauses all scripts in all tabs, as when a laptop's lid is closed. Connections stay open, but nothing answers.
    * Playwright's calls on these pages wait until `thaw`. Needs Chromium.

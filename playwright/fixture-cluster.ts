@@ -69,7 +69,7 @@ export class FixtureCluster implements Tabring {
 
   async device(name: string, options?: DeviceOptions): Promise<Device> {
     parseArgument("The name of a device", name, DEVICE_NAME, NO_DEVICE);
-    const { link, light = false, context } = deviceOptionsOf(options);
+    const { link, light = false, context, throttle = null } = deviceOptionsOf(options);
     if (this.#names.has(name))
       throw new InvalidArgumentError(
         `This test already has a device named ${name}. ${NO_DEVICE} Call its \`newTab\` or \`reopen\` instead.`,
@@ -89,6 +89,7 @@ export class FixtureCluster implements Tabring {
     const device = await FixtureDevice.attach(name, browserContext, address, this.#host);
     this.#devices.push(device);
     this.#host.network.add(name);
+    this.#host.network.throttle(name, throttle);
     await this.#announceNetwork();
     await device.newTab();
     return device;

@@ -5,7 +5,8 @@ import type { Store } from "../src/api.ts";
 import { NotReadyError } from "../src/base/errors.ts";
 import { FLAG, FUNCTION, kind, parseArgument } from "../src/driver/arguments.ts";
 import type { Sample } from "./agreement.ts";
-import type { Device } from "./fixture-api.ts";
+import type { Device, Throttle, Traffic } from "./fixture-api.ts";
+import { throttleOf } from "./fixture-options.ts";
 import type { ServerHost } from "./fixture-server.ts";
 import type { Network } from "./network.ts";
 import { type AgentGlobal, type AgentHost, BINDING, agentScript } from "./page-agent.ts";
@@ -51,9 +52,12 @@ export class FixtureDevice implements Device {
       reach: async () => network.reachOf(name),
       claim: async (fingerprint) => network.claim(fingerprint, name),
       ownerOf: async (fingerprint) => network.ownerOf(fingerprint),
+      carry: (direction, bytes) => network.lineOf(name).carry(direction, bytes),
       trace: async (lines) => trace?.add(lines),
     };
-    await context.exposeFunction(BINDING, (call: keyof AgentHost, text: string) => calls[call](text));
+    await context.exposeFunction(BINDING, (call: keyof AgentHost, first: never, second: never) =>
+      calls[call](first, second),
+    );
     await context.addInitScript(agentScript(name, trace !== undefined));
     context.on("weberror", (event) => {
       if (device.errors.length < ERRORS_MAX) device.errors.push(event.error());
@@ -69,6 +73,10 @@ export class FixtureDevice implements Device {
     const [page] = this.tabs;
     if (page === undefined) throw new NotReadyError(`The device ${this.name} has no open tab. Call \`reopen\` first.`);
     return page;
+  }
+
+  get traffic(): Traffic {
+    return { ...this.#host.network.lineOf(this.name).traffic };
   }
 
   get isFrozen(): boolean {
@@ -122,6 +130,14 @@ export class FixtureDevice implements Device {
     parseArgument("The argument of setOffline", offline, FLAG, NOTHING_CHANGED);
     await this.#host.act(offline ? `Take ${this.name} offline` : `Bring ${this.name} online`, () => {
       this.#host.network.setOffline(this.name, offline);
+      return this.#host.announceNetwork();
+    });
+  }
+
+  async throttle(given: Throttle | null): Promise<void> {
+    const speed = given === null ? null : throttleOf(given, NOTHING_CHANGED);
+    await this.#host.act(speed === null ? `Stop throttling ${this.name}` : `Throttle ${this.name}`, () => {
+      this.#host.network.throttle(this.name, speed);
       return this.#host.announceNetwork();
     });
   }
@@ -200,6 +216,8 @@ export class FixtureDevice implements Device {
     // Playwright takes its screenshots of a failed test while the context closes, which a paused page would block.
     await this.#resume().catch(() => undefined);
     await this.context.close();
+    // Queued messages would keep their timers running after the test.
+    this.#host.network.throttle(this.name, null);
   }
 
   /** A frame that has not begun to load, such as a lazy iframe, has no script to talk to, and a call would hang. */

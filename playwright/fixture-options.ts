@@ -1,9 +1,21 @@
 /** Validates the options and arguments that a test passes to the fixture. An unknown option is always rejected. */
 
 import { resolve } from "node:path";
-import { ANY, FLAG, type Kinds, MILLIS_MAX, OBJECT, TEXT, kind, oneOf, parseOptions } from "../src/driver/arguments.ts";
+import {
+  ANY,
+  FLAG,
+  type Kinds,
+  MILLIS_MAX,
+  OBJECT,
+  TEXT,
+  isPlain,
+  kind,
+  oneOf,
+  parseArgument,
+  parseOptions,
+} from "../src/driver/arguments.ts";
 import { NOTHING_STARTED, SERVER_OPTIONS } from "../signaling/server-options.ts";
-import type { DeviceOptions, TabringOptions, WaitOptions } from "./fixture-api.ts";
+import type { DeviceOptions, TabringOptions, Throttle, WaitOptions } from "./fixture-api.ts";
 import { SERVER } from "./network.ts";
 
 const SET_BY_FIXTURE = ["port", "host", "http", "https", "address", "dataFolder"];
@@ -11,6 +23,12 @@ const SET_BY_FIXTURE = ["port", "host", "http", "https", "address", "dataFolder"
 const TIMEOUT = kind(
   `a number of milliseconds from 1 to ${MILLIS_MAX}`,
   (given) => typeof given === "number" && given >= 1 && given <= MILLIS_MAX,
+);
+const SPEED = kind("an object such as { kbps: 1000, latencyMs: 100 }", isPlain);
+const RATE = kind("a finite number of kilobits a second, 1 or more", (n) => Number.isFinite(n) && (n as number) >= 1);
+const LATENCY = kind(
+  `a number of milliseconds from 0 to ${MILLIS_MAX}`,
+  (given) => typeof given === "number" && given >= 0 && given <= MILLIS_MAX,
 );
 export const LINK = kind(
   "an absolute or relative URL",
@@ -38,13 +56,19 @@ export function tabringOptionsOf(given: unknown, root: string): TabringOptions {
 }
 
 export function deviceOptionsOf(given: unknown): DeviceOptions {
-  return parseOptions<DeviceOptions>(
+  const options = parseOptions<DeviceOptions>(
     "device",
     given,
-    { link: LINK, light: FLAG, context: OBJECT },
+    { link: LINK, light: FLAG, context: OBJECT, throttle: SPEED },
     NO_DEVICE,
     "refused",
   );
+  return options.throttle === undefined ? options : { ...options, throttle: throttleOf(options.throttle, NO_DEVICE) };
+}
+
+export function throttleOf(given: unknown, nothing: string): Throttle {
+  parseArgument("The speed of throttle", given, SPEED, nothing);
+  return parseOptions<Throttle>("throttle", given, { kbps: RATE, latencyMs: LATENCY }, nothing, "refused");
 }
 
 export function waitOptionsOf(call: string, given: unknown): WaitOptions {

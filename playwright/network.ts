@@ -1,12 +1,14 @@
 /**
- * The simulated network of one test: which side each device and the server are on. The pages enforce it; see
- * `page-gate.ts`.
+ * The simulated network of one test: which side each device and the server are on, and each device's line. The pages
+ * enforce it; see `page-gate.ts`.
  *
  * Limits: the owners of the latest CONNECTIONS_MAX WebRTC connections. An owner is looked up while the connection is
  * being negotiated, and never afterwards.
  */
 
 import { BoundedMap } from "../src/base/bounded-map.ts";
+import { DeviceLine } from "./device-line.ts";
+import type { Throttle } from "./fixture-api.ts";
 import type { Reach } from "./page-gate.ts";
 
 /** The server's name among the parties. No device can have it. */
@@ -16,14 +18,23 @@ const REST = "rest";
 const CONNECTIONS_MAX = 10_000;
 
 export class Network {
-  readonly #devices = new Set<string>();
+  readonly #lines = new Map<string, DeviceLine>();
   readonly #offline = new Set<string>();
   readonly #owners = new BoundedMap<string, string>(CONNECTIONS_MAX);
   #groups: readonly (readonly string[])[] = [];
   #version = 0;
 
   add(device: string): void {
-    this.#devices.add(device);
+    this.#lines.set(device, new DeviceLine());
+    this.#version++;
+  }
+
+  lineOf(device: string): DeviceLine {
+    return this.#lines.get(device)!;
+  }
+
+  throttle(device: string, speed: Throttle | null): void {
+    this.lineOf(device).throttle(speed);
     this.#version++;
   }
 
@@ -54,7 +65,7 @@ export class Network {
   }
 
   get sides(): Record<string, string> {
-    return Object.fromEntries([SERVER, ...this.#devices].map((party) => [party, this.sideOf(party)]));
+    return Object.fromEntries([SERVER, ...this.#lines.keys()].map((party) => [party, this.sideOf(party)]));
   }
 
   reachOf(device: string): Reach {
@@ -62,8 +73,9 @@ export class Network {
     return {
       version: this.#version,
       isOffline: this.#offline.has(device),
+      isThrottled: this.lineOf(device).isThrottled,
       server: this.sideOf(SERVER) === side,
-      devices: [...this.#devices].filter((other) => this.sideOf(other) === side),
+      devices: [...this.#lines.keys()].filter((other) => this.sideOf(other) === side),
       others: side === REST,
     };
   }

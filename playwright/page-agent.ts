@@ -5,6 +5,7 @@
 
 import type { Store } from "../src/api.ts";
 import { type GateHost, type Reach, installGate } from "./page-gate.ts";
+import { slowDown } from "./page-line.ts";
 import { type StoreProbe, probeOf } from "./store-probe.ts";
 import { recordStore } from "./store-recorder.ts";
 
@@ -29,7 +30,7 @@ export interface PageAgent {
 export type AgentGlobal = typeof globalThis & { __tabring?: PageAgent };
 
 export function agentScript(device: string, isTraced: boolean): string {
-  const parts = [installGate, probeOf, isTraced ? recordStore : undefined].map(String);
+  const parts = [installGate, slowDown, probeOf, isTraced ? recordStore : undefined].map(String);
   return `(${String(installAgent)})(${JSON.stringify(BINDING)}, ${JSON.stringify(device)}, ${parts.join(", ")})`;
 }
 
@@ -38,6 +39,7 @@ function installAgent(
   binding: string,
   device: string,
   gate: typeof installGate,
+  slow: typeof slowDown,
   probe: typeof probeOf,
   record: typeof recordStore | undefined,
 ): void {
@@ -51,11 +53,13 @@ function installAgent(
       (reach) => installed.update(reach),
       () => {},
     );
-  const update = gate({
+  const host: GateHost = {
     reach: () => call("reach"),
     claim: (fingerprint) => call("claim", fingerprint),
     ownerOf: (fingerprint) => call("ownerOf", fingerprint),
-  });
+    carry: (direction, bytes) => call("carry", direction, bytes),
+  };
+  const update = gate(host, device, slow);
 
   /** The stores that were open at the last call of `stores`, each with the function that flushes its trace. */
   const opened = new Map<Store, (() => void) | undefined>();

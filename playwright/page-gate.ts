@@ -9,11 +9,14 @@
  * `installGate` is sent to the page as text, so it must not refer to anything outside its own body.
  */
 
+import type { PageLine, slowDown } from "./page-line.ts";
+
 /** What one device can reach. */
 export interface Reach {
   /** Increases with each change, so that a page can ignore an answer that was overtaken. */
   readonly version: number;
   readonly isOffline: boolean;
+  readonly isThrottled: boolean;
   readonly server: boolean;
   /** The devices on this side, including this one. */
   readonly devices: readonly string[];
@@ -22,7 +25,7 @@ export interface Reach {
 }
 
 /** The calls from a page to the test process. A WebRTC connection is identified by its certificate's fingerprint. */
-export interface GateHost {
+export interface GateHost extends Pick<PageLine, "carry"> {
   reach(): Promise<Reach>;
   claim(fingerprint: string): Promise<void>;
   /** Returns null for a connection of a page that belongs to no device. */
@@ -30,23 +33,31 @@ export interface GateHost {
 }
 
 /** Returns the function through which the test process reports a change. */
-export function installGate(host: GateHost): (reach: Reach) => void {
+export function installGate(host: GateHost, device: string, slow: typeof slowDown): (reach: Reach) => void {
   /** Undefined until the test process has answered. Nothing is sent before then. */
   let reach: Reach | undefined;
   let onKnown: () => void;
   const known = new Promise<void>((resolve) => (onKnown = resolve));
   /** The open sockets, each with the sends that are waiting for `reach`. */
-  const sockets = new Map<WebSocket, (() => void)[]>();
-  const channels = new Map<RTCPeerConnection, { readonly channel: RTCDataChannel; peer?: string | null }>();
+  const sockets = new Map<WebSocket, { readonly held: (() => void)[]; readonly cut: () => void }>();
+  const channels = new Map<
+    RTCPeerConnection,
+    { readonly channel: RTCDataChannel; readonly cut: () => void; peer?: string | null }
+  >();
+  /** The tabs of one device reach each other without its line. */
+  const lineTo = (peer: () => string | null | undefined): PageLine => ({
+    isSlow: () => reach?.isThrottled !== false && peer() !== device,
+    carry: (direction, bytes) => host.carry(direction, bytes),
+  });
 
   const enforce = (): void => {
     if (reach === undefined) return;
-    for (const [socket, held] of sockets)
+    for (const { held, cut } of sockets.values())
       if (reach.server) for (const send of held.splice(0)) send();
-      else socket.close();
-    for (const [connection, { channel, peer }] of channels) {
+      else cut();
+    for (const [connection, { channel, cut, peer }] of channels) {
       const isReachable = peer === undefined || (peer === null ? reach.others : reach.devices.includes(peer));
-      if (!isReachable) channel.close();
+      if (!isReachable) cut();
       if (channel.readyState === "closed") channels.delete(connection);
     }
   };
@@ -76,14 +87,20 @@ export function installGate(host: GateHost): (reach: Reach) => void {
     constructor(url: string | URL, protocols?: string | string[]) {
       super(url, protocols);
       if (!new URL(this.url).pathname.endsWith("/signal")) return;
-      sockets.set(this, []);
+      sockets.set(this, {
+        held: [],
+        cut: slow(
+          this,
+          lineTo(() => undefined),
+        ),
+      });
       this.addEventListener("close", () => sockets.delete(this));
       enforce();
     }
 
     override send(data: Parameters<WebSocket["send"]>[0]): void {
       // The server says nothing to a socket that has not joined a room, so holding the sends blocks both directions.
-      const held = reach === undefined ? sockets.get(this) : undefined;
+      const held = reach === undefined ? sockets.get(this)?.held : undefined;
       if (held === undefined) super.send(data);
       else held.push(() => super.send(data));
     }
@@ -100,10 +117,16 @@ export function installGate(host: GateHost): (reach: Reach) => void {
     override createDataChannel(label: string, init?: RTCDataChannelInit): RTCDataChannel {
       const channel = super.createDataChannel(label, init);
       if (label !== "tabring") return channel;
-      channels.set(this, { channel });
       // A closing channel may still deliver what it has queued. This listener runs before the store's.
       channel.addEventListener("message", (event) => {
-        if (channel.readyState !== "open") event.stopImmediatePropagation();
+        if (event.isTrusted && channel.readyState !== "open") event.stopImmediatePropagation();
+      });
+      channels.set(this, {
+        channel,
+        cut: slow(
+          channel,
+          lineTo(() => channels.get(this)?.peer),
+        ),
       });
       channel.addEventListener("close", () => channels.delete(this));
       return channel;

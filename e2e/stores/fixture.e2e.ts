@@ -134,6 +134,26 @@ test.describe("with a server that keeps no data", () => {
   });
 });
 
+test("a throttle applies to a device's new tab, outlasts a cut, and can be lifted", async ({ tabring }) => {
+  const ada = await tabring.device("ada");
+  await tabring.online();
+  expect(ada.traffic).toEqual({ sent: 0, received: 0 });
+  await ada.throttle({ kbps: 10_000, latencyMs: 20 });
+  await ada.reopen();
+  await ada.setOffline(true);
+  await tabring.server.store.bucket("drafts").put("first", "x".repeat(100_000), { w: 1 });
+  await tabring.heal();
+  await tabring.converged();
+  expect(ada.traffic.received).toBeGreaterThan(100_000);
+
+  // This value would need the line for 13 minutes.
+  await ada.throttle({ kbps: 1 });
+  await tabring.server.store.bucket("drafts").put("second", "y".repeat(100_000), { w: 1, timeoutMs: 20_000 });
+  await ada.throttle(null);
+  await tabring.converged();
+  expect(ada.errors).toEqual([]);
+});
+
 test("wrong arguments are rejected by name, and change nothing", async ({ tabring }) => {
   const ada = await tabring.device("ada");
   const wrong: [() => Promise<unknown>, string][] = [
@@ -151,6 +171,10 @@ test("wrong arguments are rejected by name, and change nothing", async ({ tabrin
     [() => tabring.online([ada.page as never]), "The first argument of online"],
     [() => tabring.guestLink("reader" as never), "guestLink"],
     [() => ada.setOffline(undefined as never), "setOffline"],
+    [() => ada.throttle(undefined as never), "The speed of throttle"],
+    [() => ada.throttle({ kbps: 0 }), "kbps"],
+    [() => ada.throttle({ latencyMs: -1 }), "latencyMs"],
+    [() => tabring.device("bob", { throttle: { mbps: 1 } as never }), "mbps"],
     [() => ada.evaluate("store.status" as never), "evaluate"],
     [() => ada.reopen(""), "The link"],
   ];
