@@ -59,7 +59,9 @@ export class DeviceLine {
       queue.waiting.shift();
       queue.freeAt = leftAt;
       this.traffic[direction] += bytes;
-      setTimeout(arrive, Math.max(0, waitMs + latencyMs / 2));
+      const flightMs = waitMs + latencyMs / 2;
+      if (flightMs > 0) setTimeout(arrive, flightMs);
+      else arrive();
     }
   }
 }
