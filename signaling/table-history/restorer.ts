@@ -89,9 +89,9 @@ export class Restorer {
 
   /** Returns whether the step was applied. */
   async #send(step: Step, job: string, target: ArchivedTable, number = 0, items: string[] = []): Promise<boolean> {
-    const { clock, random } = this.#host.parts();
+    const { random } = this.#host.parts();
     const ask = { kind: "stage", step, number, job, target, items, operation: toHex(random(16)) } as const;
-    for (const end = clock.now() + STEP_MS; clock.now() < end; await this.sender.pause()) {
+    for (const end = this.sender.endOf({}, STEP_MS); end.leftMs > 0; await this.sender.pause()) {
       const result = await this.sender.send(ask, undefined, end);
       if (result.outcome === "written") return result.failed === undefined;
       if (result.outcome === "failed" && !["no-majority", "not-ready", "overloaded"].includes(result.failure.code))

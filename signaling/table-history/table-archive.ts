@@ -172,7 +172,7 @@ export class TableArchive implements ArchivePort {
     const written = await sender
       .write<"written">({}, end, (id) => ({ kind: "restore-tables", tables: [], ...id }))
       .catch(() => undefined);
-    while (written !== undefined && this.#parts.clock.now() < end && !this.#isStopped) {
+    while (written !== undefined && end.leftMs > 0 && !this.#isStopped) {
       const { log, era, isDoubtful } = this.#replica!;
       if (!log.hasRows || isDoubtful) break;
       if (era === written.report.era && log.commitIndex >= written.report.index) return log.rows;

@@ -28,8 +28,8 @@ export interface ExportOptions {
    */
   readonly incomplete?: "refuse" | "tell";
   /**
-   * The time limit for each partition and for each page of the tables, in milliseconds. Defaults to 30,000. The tables
-   * get at least 5,000, so that they can elect a leader.
+   * How long each partition and each page of the tables waits without progress, in milliseconds. Defaults to 30,000.
+   * The tables get at least 5,000, so that they can elect a leader.
    */
   readonly partTimeoutMs?: number;
   /** Aborts the export. */
@@ -266,7 +266,7 @@ export interface RewindReport extends RewindPreview {
 export interface RewindOptions {
   /** The rewind considers every write that at least `w` nodes acknowledged. Defaults to the cluster's w. */
   readonly w?: number;
-  /** The time limit for each partition, in milliseconds. Defaults to 30,000. */
+  /** How long each partition waits without progress, in milliseconds. Defaults to 30,000. */
   readonly partTimeoutMs?: number;
   /** Aborts the call. */
   readonly signal?: AbortSignal;

@@ -35,7 +35,7 @@ export type {
 
 /** Options for every table request. An unknown option causes an error. */
 export interface RequestOptions {
-  /** The time limit for the request, in milliseconds. Defaults to 5,000. */
+  /** The time limit for the request, in milliseconds. By default it fails after 5,000 without progress. */
   readonly timeoutMs?: number | undefined;
   /** Stops waiting for the result. A write may still take effect. */
   readonly signal?: AbortSignal | undefined;

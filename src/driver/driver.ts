@@ -297,7 +297,7 @@ export class Driver {
   }
 
   /** Sends a table request. Rejects if the table code or the stored table rows cannot be loaded. */
-  async table(ask: TableAsk, timeoutMs: Millis, signal?: AbortSignal): Promise<TableResult> {
+  async table(ask: TableAsk, timeoutMs: Millis, signal?: AbortSignal, limitMs?: Millis): Promise<TableResult> {
     const starting = this.#isOpen() ? this.#startTables() : Promise.resolve();
     // Once the tables are loaded, a request needs no timer for this wait.
     const [, leftMs = timeoutMs] = await loadedWithin(
@@ -306,7 +306,7 @@ export class Driver {
       starting,
     );
     const read = ({ result }: AnswerOf<"table-result">) => result;
-    return this.#submit({ kind: "client-table", ask, timeoutMs: leftMs }, read, { signal });
+    return this.#submit({ kind: "client-table", ask, timeoutMs: leftMs, limitMs }, read, { signal });
   }
 
   /** The statistics of all members, and the members that did not answer. */

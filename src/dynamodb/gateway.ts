@@ -23,6 +23,7 @@ import { type Outcome, TableSender } from "../store/tables/table-sender.ts";
 import { backupReply, isBackupCall, withRestorableTimes } from "./backups.ts";
 import { callOf, hasEmptyReply, hasToken, isRead, sourceOf } from "./calls.ts";
 import { type DynamoDbResponse, type Failure, errorOf, guestRefusal, replyLost, responseOf } from "./responses.ts";
+import type { Deadline } from "../driver/time-limit.ts";
 import { SeenWrites } from "./seen-writes.ts";
 
 const TIMEOUT_MS: Millis = 10_000;
@@ -41,7 +42,7 @@ export interface DynamoDbRequest {
 }
 
 interface Limits {
-  readonly end: Millis;
+  readonly end: Deadline;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -82,7 +83,7 @@ export class Gateway {
   }
 
   async #reply(request: DynamoDbRequest): Promise<DynamoDbReply> {
-    const { headers, body, timeoutMs = TIMEOUT_MS, signal, enforceCapacity } = request;
+    const { headers, body, signal, enforceCapacity } = request;
     const header = (name: string) => (typeof headers[name] === "string" && headers[name]) || undefined;
     const call = { ...callOf(header("x-amz-target"), body), ...(enforceCapacity === true && { isMetered: true }) };
     if (this.#host.guest() !== undefined) throw guestRefusal();
@@ -95,7 +96,7 @@ export class Gateway {
       const endpoint = { Address: header("host") ?? header(":authority"), CachePeriodInMinutes: 1_440 };
       return { isError: false, body: JSON.stringify({ Endpoints: [endpoint] }) };
     }
-    const limits = { end: this.#sender.endOf({ timeoutMs }), signal };
+    const limits = { end: this.#sender.endOf(request, TIMEOUT_MS), signal };
     const invocation = header("amz-sdk-invocation-id");
     if (isBackupCall(call))
       return backupReply(call, this.#archives(request, invocation && operationOf(invocation, call)));
@@ -126,7 +127,7 @@ export class Gateway {
     const source = sourceOf(call);
     // A replica that has just started may not know which of its entries are committed until it hears from a leader.
     if (source === "leader-first" || (source === "any" && this.#floor === undefined)) {
-      const end = (this.#host.parts().clock.now() + limits.end) / 2;
+      const end = limits.end.part((leftMs) => leftMs / 2);
       const result = await this.#send(askOf(false), { ...limits, end });
       if (!("failure" in result) || result.failure.code === "throttled") return result;
     }
@@ -202,7 +203,7 @@ export class Gateway {
     // A store that is not closed throws while its page is being restored, or if it cannot load the code for tables.
     const isTransient = code === "stopped" ? !this.#over.aborted : code === "no-majority" || code === "not-ready";
     if (!isTransient) return false;
-    if (this.#host.parts().clock.now() + ATTEMPT_MS_MIN > end) return false;
+    if (end.leftMs < ATTEMPT_MS_MIN) return false;
     await this.#sender.pause();
     return true;
   }

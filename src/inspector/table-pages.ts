@@ -130,7 +130,7 @@ async function ask<Name extends TableResult["outcome"]>(store: Store, request: T
   const guest = host.guest();
   const refusal = guest && knownRefusal(guest, request);
   if (refusal !== undefined) throw refusal;
-  const result = await host.driver().table(request, defaultConfig.requestTimeoutMs, signal);
+  const result = await host.driver().table(request, defaultConfig.requestTimeoutMs, signal, Infinity);
   if (result.outcome === "failed") throw tableError(result.failure, request, guest);
   return result as Extract<TableResult, { outcome: Name }>;
 }

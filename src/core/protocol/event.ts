@@ -79,6 +79,8 @@ export type NodeEvent = {
         readonly request: RequestId;
         readonly ask: TableAsk;
         readonly timeoutMs: Millis | undefined;
+        /** Progress on slow links extends `timeoutMs` up to this total. Without it, a given `timeoutMs` is final. */
+        readonly limitMs?: Millis | undefined;
       }
     /** Sends a message on a channel; not answered. */
     | { readonly kind: "channel-post"; readonly post: ChannelPost }

@@ -16,6 +16,7 @@ import type { MessageOf } from "./group-message.ts";
 import { isOnlyVoter } from "./leader.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
+import { QUEUED_MS, linksOf } from "./slow-links.ts";
 
 /** The winner waits this many lease durations, which tolerates one clock running 50% faster than another. */
 const LEASES_WAITED = 1.5;
@@ -171,7 +172,9 @@ export class Election {
   }
 
   #trustsLeader(insists: boolean): boolean {
-    const { reachesLeader, heardAt = -Infinity, host } = this.#replica;
+    const { reachesLeader, heardAt = -Infinity, host, leader } = this.#replica;
+    // The leader is not silent while one of its messages, or one to it, is crossing a slow link.
+    if (reachesLeader && host.now - linksOf(host).progressAt(leader!, []) < QUEUED_MS) return true;
     return reachesLeader && !(insists && host.now - heardAt >= LEADER_SILENCE_MS);
   }
 

@@ -6,6 +6,7 @@ import type { DynamoDbEngine } from "./dynamodb-engine.ts";
 import type { LogPosition, Page } from "./entry.ts";
 import type { GroupMessage } from "./group-message.ts";
 import type { History } from "./history.ts";
+import type { SlowLinks } from "./slow-links.ts";
 import type { GroupChange, TableAsk, TableResult, TableVotes } from "./table-request.ts";
 
 /** A member that has not departed and whose build supports tables. */
@@ -38,6 +39,8 @@ export interface PartitionsHost {
   route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void;
   /** Creates a group on this node. The returned function tells whether the group has its own voters yet. */
   found(group: number, seed: GroupSeed): () => boolean;
+  /** When a slow link last moved data from this node, as the leader of the group, to one of its followers. */
+  replicatedAt?(group: number): Millis;
   isRetired(group: number): boolean;
   /** Changes with this node's copy of the catalog. */
   readonly routesDigest: number | undefined;
@@ -86,9 +89,12 @@ export interface GroupHost {
   isOlder(node: NodeId): boolean;
   /** Whether all members that are not dormant speak protocol 5, and may write it; see `item-versions.ts`. */
   allKnowBumps?(): boolean;
+  /** Whether the peer speaks protocol 5; see `elided-entries.ts`. */
+  readsElided?(node: NodeId): boolean;
   /** Undefined until the node's host has loaded that code. Calling this asks it to. */
   dynamoDb?(): DynamoDbEngine | undefined;
   readonly archive?: ArchiveJobs | undefined;
+  readonly links?: SlowLinks;
   /** Returns a random integer from 0 to `below - 1`. */
   random(below: number): number;
   nextRequest(): RequestId;

@@ -154,13 +154,13 @@ export class Group {
     return true;
   }
 
-  onClient(request: RequestId, given: TableAsk, timeoutMs: Millis): void {
+  onClient(request: RequestId, given: TableAsk, timeoutMs: Millis, limitMs = timeoutMs): void {
     // Validate here, because peers would drop a malformed request without replying.
     const ask = fitting(askShape, given);
     const failure = { code: "invalid", fault: "The request exceeds a size or nesting limit for tables" } as const;
     if (ask === undefined) this.#host.answer(request, { outcome: "failed", failure });
     else if (ask.kind === "resign") this.resign(timeoutMs, (result) => this.#host.answer(request, result));
-    else this.#requests.start({ kind: "client", request }, ask, timeoutMs);
+    else this.#requests.start({ kind: "client", request, limitMs }, ask, timeoutMs);
     if (ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();
   }
 
@@ -195,8 +195,8 @@ export class Group {
   }
 
   /** Routes a guest's request, which `guest-requests.ts` has checked, like the request of a light client. */
-  onGuest(ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void): void {
-    this.#requests.start({ kind: "guest", reply }, ask, timeoutMs, 1);
+  onGuest(ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void, from?: NodeId): void {
+    this.#requests.start({ kind: "guest", reply, from }, ask, timeoutMs, 1);
   }
 
   /**
@@ -209,6 +209,17 @@ export class Group {
     if (leads || !log.hasRows || now - Math.max(heardAt, this.#checkedAt) < UNHEARD_MS) return;
     this.#checkedAt = now;
     this.#scheduleStatus();
+  }
+
+  /** A slow link to a member has moved data. */
+  onProgress(): void {
+    this.#requests.onProgress(this.#leadership?.leader.movedAt(votersOf(this.replica.log.config)) ?? -Infinity);
+  }
+
+  /** See `PartitionsHost.replicatedAt`. */
+  get replicatedAt(): Millis {
+    const leader = this.#leadership?.leader;
+    return leader?.movedAt(leader.followers) ?? -Infinity;
   }
 
   onAbandoned(request: RequestId): void {

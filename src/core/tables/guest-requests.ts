@@ -107,7 +107,7 @@ export class GuestRequests {
         // The guest may have lost its right while the request waited. Its retry then gets the denial.
         const group = isAllowed(currentRights()) ? this.#parts.group() : undefined;
         if (group === undefined) ended({ outcome: "failed", failure: { code: "overloaded" } });
-        else group.onGuest(ask, now + timeoutMs - this.#parts.now(), ended);
+        else group.onGuest(ask, now + timeoutMs - this.#parts.now(), ended, from);
       },
       end: (result) => {
         this.#count([all, own], -1);

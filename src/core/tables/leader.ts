@@ -15,12 +15,14 @@
 
 import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
-import { type Entry, entryWeight } from "./entry.ts";
+import { eliderOf } from "./elided-entries.ts";
+import { type Entry, type Page, entryWeight } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
 import { bumpRows } from "./item-versions.ts";
 import type { Snapshot } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
+import { QUEUED_MS, REQUEST_LANES, linksOf } from "./slow-links.ts";
 
 const BATCH_WEIGHT = 256 * 1_024;
 const RETRY_MS = 400;
@@ -31,6 +33,8 @@ const RETRY_MS_MAX = 1_000;
  */
 const PROMPT_WEIGHT_MAX = 1_048_576;
 const WEIGHT_PER_MS = 250;
+/** A slow link may first report progress after RETRY_MS. A message above this weight waits for that report. */
+const HEAVY_WEIGHT = 64 * 1_024;
 /**
  * A follower is unresponsive once a message has been sent more often than this without a reply. Count retries, not
  * elapsed time, because the leader itself may have been suspended.
@@ -59,7 +63,7 @@ interface Progress {
   /** The commit index that the follower was last sent. -1 forces another message. */
   sentCommitIndex: number;
   /** The snapshot that is being sent, and its next page. */
-  transfer: { readonly snapshot: Snapshot; page: number } | undefined;
+  transfer: { readonly snapshot: Snapshot; page: number; elide?: (page: Page) => Page } | undefined;
   isUntrusted: boolean;
   /**
    * Whether the follower has accepted the leader's term history on this link. "disputed" means that the follower's
@@ -200,6 +204,18 @@ export class Leader {
     const servers = copies.filter(({ isServer }) => isServer);
     const hasIt = ({ node }: { readonly node: NodeId }): boolean => this.has(node, index);
     return servers.length > 0 || copies.length === 0 ? servers.every(hasIt) : copies.some(hasIt);
+  }
+
+  /** When a slow link last made progress while a message to one of these followers was in flight. */
+  movedAt(nodes: readonly NodeId[]): Millis {
+    const links = linksOf(this.#replica.host);
+    let at = -Infinity;
+    for (const node of nodes) {
+      const follower = this.#followers.get(node);
+      if (follower?.inFlight === undefined) continue;
+      at = Math.max(at, links.progressAt(node, follower.transfer === undefined ? REQUEST_LANES : ["background"]));
+    }
+    return at;
   }
 
   hasCaughtUp(node: NodeId): boolean {
@@ -343,6 +359,9 @@ export class Leader {
       const { inFlight, nextIndex, matchIndex, transfer, ackedRound, sentCommitIndex } = follower;
       if (!host.reachable(node)) follower.inFlight = undefined;
       if (!host.reachable(node) || follower.isUntrusted) continue;
+      // The message may still be queued. A retry would follow it, and count towards UNRESPONSIVE_AFTER.
+      if (inFlight !== undefined && now >= inFlight.retryAt)
+        inFlight.retryAt = Math.max(inFlight.retryAt, this.movedAt([node]) + QUEUED_MS);
       const lacks =
         nextIndex <= lastToSend || matchIndex === undefined || transfer !== undefined || sentCommitIndex < 0;
       const isStale =
@@ -379,7 +398,9 @@ export class Leader {
     if (follower.transfer !== undefined) {
       const { snapshot, page: number } = follower.transfer;
       const { pages, ...whole } = snapshot;
-      const page = { page: pages[number]!, number, count: pages.length };
+      const isSlow = this.movedAt([node]) > -Infinity && replica.host.readsElided?.(node) === true;
+      const elide = isSlow ? (follower.transfer.elide ??= eliderOf(pages)) : undefined;
+      const page = { page: elide?.(pages[number]!) ?? pages[number]!, number, count: pages.length };
       follower.sentCommitIndex = -1;
       inFlight.retryAt += transferMs(page.page.entries);
       return replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, history: log.history });
@@ -397,5 +418,6 @@ export class Leader {
 
 function transferMs(entries: readonly Entry[]): Millis {
   const weight = entries.reduce((sum, entry) => sum + entryWeight(entry), 0);
-  return Math.ceil(Math.max(0, weight - PROMPT_WEIGHT_MAX) / WEIGHT_PER_MS);
+  const reportMs = weight > HEAVY_WEIGHT ? RETRY_MS_MAX : 0;
+  return Math.max(reportMs, Math.ceil((weight - PROMPT_WEIGHT_MAX) / WEIGHT_PER_MS));
 }

@@ -17,6 +17,7 @@ import * as shapes from "./group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, type TermStart, lastTerms, unknownUpTo, upTo } from "./history.ts";
 import { PAGE_WEIGHT, Rows } from "./rows.ts";
 import { StoredPages } from "./stored-pages.ts";
+import { filledIn } from "./elided-entries.ts";
 import type { TableDisk } from "./table-disk.ts";
 
 const LOG_WEIGHT_MAX = 4 * 1_048_576;
@@ -279,7 +280,7 @@ export class Log {
     const isStaged = count > UNSTAGED_PAGES_MAX;
     rows.load(page);
     if (isStaged && page.entries.length === 0) this.#pages.stage(page);
-    if (pages.push(page) < count) return pages.length;
+    if (pages.push(filledIn(page, rows)) < count) return pages.length;
     this.#adopt({ ...copy, pages }, copy.history, rows);
     if (isStaged) this.#pages.adoptStaged();
     else this.#pages.replace(rows.pages());

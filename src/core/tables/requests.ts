@@ -3,12 +3,14 @@
  * leader, then the voters, then other members, which may have a route that this node lacks. Each attempt has its own
  * request id, and the first reply wins. Operation ids ensure that a write is applied once however often it is sent.
  *
- * A request fails early if the nodes that it can reach have no quorum, and otherwise at its deadline.
+ * A request fails early if the nodes that it can reach have no quorum, and otherwise at its deadline. While it
+ * waits for a slow link that is making progress, it is not sent again, and its deadline moves up to its limit.
  *
  * Limits: REQUESTS_MAX requests, and HOPS_MAX hops for each.
  */
 
 import { isGuestId } from "../access/person.ts";
+import { BACKLOG_MS_MAX } from "../load/peer-progress.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import { Admission, DRAW_POLL_MS } from "./capacity/admission.ts";
@@ -27,6 +29,7 @@ import type { Replica } from "./replica.ts";
 import { protocolOf } from "./request-protocol.ts";
 import { SLICE_PAUSE_MS } from "./rows.ts";
 import { type Service, mayNeedNoEntry } from "./serving.ts";
+import { QUEUED_MS, REQUEST_LANES, SILENCE_MS, linksOf } from "./slow-links.ts";
 import type { TableAsk, TableFailure, TableResult, VoteCount } from "./table-request.ts";
 
 const REQUESTS_MAX = 10_000;
@@ -46,9 +49,13 @@ const EXPIRED_MAX = 1_000;
 const THROUGH_OLDER = "The table is partitioned, and the request came from or through an older version of Tabring";
 
 type Caller =
-  | { readonly kind: "client"; readonly request: RequestId }
+  | { readonly kind: "client"; readonly request: RequestId; readonly limitMs: Millis }
   | { readonly kind: "peer"; readonly request: RequestId; readonly from: NodeId }
-  | { readonly kind: "guest" | "call"; readonly reply: (result: TableResult) => void }
+  | {
+      readonly kind: "guest" | "call";
+      readonly reply: (result: TableResult) => void;
+      readonly from?: NodeId | undefined;
+    }
   | { readonly kind: "own" };
 type NoMajority = Extract<TableFailure, { code: "no-majority" }>;
 
@@ -57,7 +64,9 @@ interface Request {
   readonly ask: TableAsk;
   readonly hops: number;
   readonly startedAt: Millis;
-  readonly deadline: Millis;
+  deadline: Millis;
+  /** Progress does not move the deadline beyond this time. */
+  readonly limit: Millis;
   retryAt: Millis;
   /** The attempts in flight, and the node that each was sent to. */
   readonly open: Map<RequestId, NodeId>;
@@ -92,6 +101,8 @@ export class Requests {
   readonly #replica: Replica;
   readonly #parts: RequestParts;
   readonly #requests = new Set<Request>();
+  /** The requests that were passed to the router, which bounds their number. */
+  readonly #routed = new Set<Request>();
   readonly #byAttempt = new Map<RequestId, Request>();
   /**
    * The attempts already received. Duplicates are dropped, because one could succeed after the original was rejected.
@@ -114,7 +125,9 @@ export class Requests {
   }
 
   get wakeAt(): Millis {
-    return this.#requests.size === 0 ? Infinity : this.#dueAt;
+    let at = this.#requests.size === 0 ? Infinity : this.#dueAt;
+    for (const { limit } of this.#overrun(this.#replica.host.now)) at = Math.min(at, limit);
+    return at;
   }
 
   get memory(): unknown {
@@ -136,6 +149,7 @@ export class Requests {
       hops,
       startedAt: now,
       deadline: now + timeoutMs,
+      limit: now + Math.max(timeoutMs, caller.kind === "client" ? caller.limitMs : BACKLOG_MS_MAX),
       retryAt: now,
       open: new Map(),
       tried: new Set(caller.kind === "peer" ? [caller.from] : []),
@@ -198,6 +212,33 @@ export class Requests {
     this.onResult(this.#replica.host.self, number, this.#noMajority(mayTakeEffect));
   }
 
+  /** A slow link has made progress. `replicatedAt` is the leader's latest progress with its voters. */
+  onProgress(replicatedAt: Millis): void {
+    const { host } = this.#replica;
+    const links = linksOf(host);
+    for (const request of [...this.#requests, ...this.#routed]) {
+      const { caller, open, limit, deadline } = request;
+      // A long poll waits for changes, and not for the followers.
+      const isReplicating = [...open.values()].includes(host.self) && request.ask.kind !== "changes";
+      const ownAt = this.#routed.has(request) ? links.movedAt : isReplicating ? replicatedAt : -Infinity;
+      if (Math.max(ownAt, this.#movedAt(request)) < host.now) continue;
+      request.deadline = Math.min(limit, Math.max(deadline, host.now + SILENCE_MS));
+      if ("from" in caller && caller.from !== undefined) links.keepWaiting(caller.from);
+    }
+  }
+
+  /** When the link of one of the request's open attempts last made progress. */
+  #movedAt({ open }: Request): Millis {
+    const links = linksOf(this.#replica.host);
+    return Math.max(...[...open.values()].map((node) => links.progressAt(node, REQUEST_LANES)));
+  }
+
+  /** The routed requests that the router would keep beyond their limit, because slow links extend its deadlines. */
+  #overrun(now: Millis): Request[] {
+    const extendedTo = linksOf(this.#replica.host).movedAt + SILENCE_MS;
+    return extendedTo <= now ? [] : [...this.#routed].filter(({ limit }) => limit < extendedTo);
+  }
+
   /** Some deadlines are earlier now; see `#deadlineOf`. */
   onDiskFailed(): void {
     this.#dueAt = this.#replica.host.now;
@@ -231,6 +272,9 @@ export class Requests {
 
   advance(): void {
     const { now } = this.#replica.host;
+    for (const request of this.#overrun(now))
+      if (now >= request.limit && this.#routed.delete(request))
+        this.#end(request, this.#noMajority(needsEntry(request.ask)));
     if (this.#requests.size === 0) this.#dueAt = Infinity;
     if (now < this.#dueAt) return;
     this.#dueAt = Infinity;
@@ -283,6 +327,8 @@ export class Requests {
       return this.#wake(request, Infinity);
     // Repeating a long poll would use up a guest's limits, and its member retries on its behalf anyway.
     if (ask.kind === "changes" && open.size > 0 && isGuestId(host.self)) return this.#wake(request, Infinity);
+    const queuedUntil = this.#movedAt(request) + QUEUED_MS;
+    if (host.now < queuedUntil) return this.#wake(request, queuedUntil);
     const isReadable = (node: NodeId): boolean =>
       (protocolOf(ask) === 3 && !request.avoidsOlder) || !host.isOlder(node);
     const targets = this.#targets(hops, isReadable);
@@ -329,9 +375,11 @@ export class Requests {
       return this.#end(request, failed({ code: "invalid", fault: THROUGH_OLDER }));
     const isInDoubt = this.#mayTakeEffect(request);
     this.#forget(request);
-    this.#replica.host.partitions!.route(ask, deadline, caller.kind !== "client", (result) =>
-      this.#end(request, isInDoubt && result.outcome === "failed" ? withEffect(result, true) : result),
-    );
+    this.#routed.add(request);
+    this.#replica.host.partitions!.route(ask, deadline, caller.kind !== "client", (result) => {
+      if (!this.#routed.delete(request)) return;
+      this.#end(request, isInDoubt && result.outcome === "failed" ? withEffect(result, true) : result);
+    });
   }
 
   /** Serves an eventual read from this node's replica. Returns undefined if the leader has to be asked instead. */

@@ -8,9 +8,11 @@ import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
 import { type View, hasDeparted, isKeeper, memberOf } from "../membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../protocol/effect.ts";
+import { BACKLOG_MS_MAX } from "../load/peer-progress.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Happening } from "../protocol/event.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import type { Traffic } from "../protocol/link-progress.ts";
 import type { TableMessage } from "../protocol/message.ts";
 import { reads } from "../protocol/protocol-versions.ts";
 import type { DynamoDbEngine } from "./dynamodb-engine.ts";
@@ -20,6 +22,7 @@ import type { Group } from "./group.ts";
 import { GuestRequests, type GuestSender } from "./guest-requests.ts";
 import { Groups } from "./partitions/groups.ts";
 import type { SavedTables } from "./replica.ts";
+import { REQUEST_LANES } from "./slow-links.ts";
 
 export type { SavedTables } from "./replica.ts";
 
@@ -52,6 +55,17 @@ export class Tables {
   readonly #changes = new Set<NodeId | undefined>();
   /** Created at the first table message from a guest. */
   #guests: GuestRequests | undefined;
+  readonly #links = {
+    progressAt: (peer: NodeId, lanes: readonly Traffic[]) => this.#env.progressAt(peer, ...lanes),
+    movedAt: -Infinity,
+    toldAt: -Infinity,
+    keepWaiting: (peer: NodeId): void => {
+      if (peer === this.#env.self) this.#links.toldAt = this.#env.now;
+      else this.#env.keepWaiting(peer);
+    },
+  };
+  /** Whether a slow link to a member has made progress in this step. */
+  #hasMoved = false;
   #isDiskFull = false;
   #isTouched = false;
   #wakeAt: Millis = Infinity;
@@ -93,14 +107,26 @@ export class Tables {
     if (event.kind === "storage-failed") this.#isDiskFull = event.noRoom === "disk-full";
     if (event.kind === "client-table") {
       const { request, ask, timeoutMs = this.#env.config.requestTimeoutMs } = event;
+      const limitMs = Math.min(event.limitMs ?? event.timeoutMs ?? Infinity, BACKLOG_MS_MAX);
       if (!this.#node.isStarted()) this.#env.emit({ kind: "answer", request, what: NO_TABLES });
       else if (ask.kind === "resign") this.#touch().resign(request, timeoutMs);
-      else this.#touch().main.onClient(request, ask, timeoutMs);
+      else this.#touch().main.onClient(request, ask, timeoutMs, limitMs);
     } else if (hosted === undefined) return;
     else if (event.kind === "stored" || event.kind === "storage-failed")
       this.#isTouched = hosted.onStored(event.ticket, event.kind === "stored") || this.#isTouched;
+    else if (event.kind === "link-progress") this.#onProgress(event.peer, false);
+    else if (event.kind === "message-received" && event.message.kind === "still-working")
+      this.#onProgress(event.from, true);
     else if (event.kind === "client-abandoned") this.#touch().main.onAbandoned(event.request);
     else if (event.kind === "closing") this.#touch().each((group) => group.onClosing());
+  }
+
+  #onProgress(peer: NodeId, isTold: boolean): void {
+    // No request waits for a light client or a guest.
+    if (!this.#membersNow().some(({ node }) => node === peer)) return;
+    this.#links.movedAt = Math.max(this.#links.movedAt, this.#links.progressAt(peer, REQUEST_LANES));
+    if (isTold) this.#links.toldAt = this.#env.now;
+    this.#hasMoved = true;
   }
 
   /** A message that does not parse is ignored. */
@@ -134,6 +160,8 @@ export class Tables {
 
   settle(): void {
     const { now, timers } = this.#env;
+    if (this.#hasMoved) this.#touch().each((group) => group.onProgress());
+    this.#hasMoved = false;
     const queue = this.#guests?.queue;
     queue?.advance(now);
     const isStarting = this.#saved !== undefined && this.#node.isStarted();
@@ -222,12 +250,14 @@ export class Tables {
       hasDeparted: isOver,
       reachable: (id) => id === env.self || (env.reachable(id) && env.reads(id, "table-message")),
       isOlder: (id) => id !== env.self && node.versionWith(id) < 4,
+      readsElided: (id) => node.versionWith(id) >= 5,
       allKnowBumps: () => env.protocol >= 5,
       dynamoDb: () => {
         this.wantsDynamoDb = this.dynamoDb === undefined;
         return this.dynamoDb;
       },
       archive: this.archive,
+      links: this.#links,
       random: (below) => env.random.below(below),
       nextRequest: () => env.nextRequest(),
       send(to, message) {

@@ -30,8 +30,10 @@ const PAGE_TIMEOUT_MS_MIN = 5_000;
 /** How often the export starts again because the snapshot's leader has changed. */
 const SNAPSHOTS_MAX = 5;
 const RELEASE_MS = 1_000;
+/** The leader releases a snapshot after 30 seconds without a request, and a page can take longer on a slow line. */
+const RENEW_MS = 10_000;
 
-/** Undefined if the cluster has no Raft group. `timeoutMs` applies to each page. */
+/** Undefined if the cluster has no Raft group. `timeoutMs` limits the silence for each page. */
 export async function readTables(
   host: StoreHost,
   timeoutMs: Millis,
@@ -45,7 +47,7 @@ export async function readTables(
     if (read.code === "no-table" && !hasHeardOfTables(host)) return undefined;
     if (read.code === "older-node" && !hasHeardOfTables(host)) {
       // Nodes of protocol 3 do not gossip about tables. Only a survey does not make them create a group.
-      const survey = await sender.send({ kind: "plan-recovery" }, signal, sender.endOf(limits));
+      const survey = await sender.send({ kind: "plan-recovery" }, signal, sender.endOf({}, limits.timeoutMs));
       if (survey.outcome === "plan" && survey.plan.era === "") return undefined;
     }
     if (read.code !== "changes-gone" || attempt === SNAPSHOTS_MAX) return gapOf(read);
@@ -71,10 +73,19 @@ async function readSnapshot(
   moment?: string,
 ): Promise<Row[] | TableFailure> {
   const pages: (readonly Row[])[] = [];
+  const { clock } = host.parts();
+  const renew = (): void => {
+    // No rows follow this position, so the reply is small.
+    sender.send({ kind: "export", ...name, from: 2 ** 31 }, undefined, sender.endOf({})).catch(() => {});
+    stopRenewing = clock.after(RENEW_MS, renew);
+  };
+  let stopRenewing = clock.after(RENEW_MS, renew);
   try {
     for (let from: number | undefined = 0; from !== undefined;) {
       const page = await readPage(host, sender, name, from, limits);
       if ("code" in page) return page;
+      // Each group's snapshot is renewed under its own name.
+      if (page.snapshots !== undefined) stopRenewing();
       if (page.snapshots !== undefined) return await readGroups(host, sender, limits, page.snapshots);
       // A delayed copy of the first request can make another leader take a later snapshot under the same id.
       if ((moment ??= momentOf(page.report)) !== momentOf(page.report)) return { code: "changes-gone" };
@@ -83,6 +94,7 @@ async function readSnapshot(
     }
     return pages.flat();
   } finally {
+    stopRenewing();
     // If this fails, the leader releases the snapshot a little later by itself.
     if (moment !== undefined)
       await sender
@@ -116,7 +128,7 @@ const momentOf = ({ by, era, term, index }: TableReport): string => [by, era, te
 
 /** Waits for missing voters until the time limit, as the export of a partition waits for missing members. */
 async function readPage(host: StoreHost, sender: TableSender, name: SnapshotName, from: number, limits: Limits) {
-  const end = sender.endOf(limits);
+  const end = sender.endOf({}, limits.timeoutMs);
   let failure: TableFailure | undefined;
   do {
     const result = await sender.send({ kind: "export", ...name, from }, limits.signal, end);
@@ -128,7 +140,7 @@ async function readPage(host: StoreHost, sender: TableSender, name: SnapshotName
     // The member that knew of no tables may be the last to hear of them.
     if (code === "changes-gone" || code === "older-node" || (code === "no-table" && !hasHeardOfTables(host))) break;
     await sender.pause();
-  } while (host.parts().clock.now() < end);
+  } while (end.leftMs > 0);
   return failure;
 }
 

@@ -90,7 +90,6 @@ function heldTypesOf(addresses: readonly string[]): KeyType[] {
 }
 
 export class TableRestore {
-  readonly #host: StoreHost;
   readonly #sender: TableSender;
   readonly #options: RestoreOptions;
   readonly #tables: readonly CheckedTable[];
@@ -98,7 +97,6 @@ export class TableRestore {
 
   constructor(host: StoreHost, tables: readonly CheckedTable[], options: RestoreOptions) {
     const { table, into } = options;
-    this.#host = host;
     this.#sender = new TableSender(host);
     this.#options = options;
     this.#tables = table === undefined || into === undefined ? tables : tables.map((each) => renamed(each, into));
@@ -154,7 +152,7 @@ export class TableRestore {
   /** Returns the outcomes in the reply. `state` says what has been restored if this request changes nothing. */
   async #write<Each>(askOf: (id: OperationId) => TableAsk, state: string): Promise<Each[]> {
     const [sender, { signal }] = [this.#sender, this.#options];
-    const end = sender.endOf({ timeoutMs: REQUEST_TIMEOUT_MS });
+    const end = sender.endOf({}, REQUEST_TIMEOUT_MS);
     let begun = sender.operations.begin(undefined);
     for (let isInDoubt = false; ;) {
       signal?.throwIfAborted();
@@ -172,7 +170,7 @@ export class TableRestore {
       }
       const isPassing = failure.code === "no-majority" || failure.code === "overloaded";
       if (isPassing) await sender.pause();
-      if (!isPassing || this.#host.parts().clock.now() >= end)
+      if (!isPassing || end.leftMs <= 0)
         throw restoreError(failure, ask, isInDoubt && state === NOTHING ? REPEAT : state);
     }
   }

@@ -22,7 +22,7 @@ import {
   cursorAt,
 } from "../../core/tables/table-request.ts";
 import { FLAG, oneOf, parseArgument } from "../../driver/arguments.ts";
-import { within } from "../../driver/time-limit.ts";
+import { type Deadline, within } from "../../driver/time-limit.ts";
 import { untilAborted } from "../../open/shared-stores.ts";
 import type { StoreHost } from "../parts.ts";
 import { ArchiveCalls } from "../point-in-time/archive-calls.ts";
@@ -275,8 +275,7 @@ export class TableCalls {
     }));
   }
 
-  #requestsOf(kind: WriteKind, options: RequestOptions, end: Millis | undefined): WriteRequests {
-    const { clock } = this.#host.parts();
+  #requestsOf(kind: WriteKind, options: RequestOptions, end: Deadline | undefined): WriteRequests {
     return {
       isBatch: kind === "batch",
       read: async (writes) => {
@@ -293,14 +292,14 @@ export class TableCalls {
       newOperation: () => this.sender.operations.begin(undefined).operation,
       backOff: async (msMax) => {
         const ms = this.#host.random().below(msMax);
-        if (clock.now() + ms >= (end ?? Infinity)) return false;
+        if (ms >= (end?.leftMs ?? Infinity)) return false;
         await this.sender.pause(ms);
         return true;
       },
     };
   }
 
-  async #writeOnce(kind: WriteKind, writes: readonly ItemWrite[], options: WriteOptions, end: Millis) {
+  async #writeOnce(kind: WriteKind, writes: readonly ItemWrite[], options: WriteOptions, end: Deadline) {
     let operation = "";
     const outcome = await this.sender.write<"written">(options, end, (id) => {
       const ask = { kind, writes, ...id };
@@ -346,7 +345,7 @@ export class TableCalls {
 
   /** A member withholds the reply once a guest has lost its right, so the guest must end the long poll itself. */
   #poll(ask: TableAsk, signal: AbortSignal | undefined): Promise<Outcome<"changes">> {
-    const reply = this.sender.ask<"changes">(ask, { timeoutMs: CHANGES_WAIT_MS, signal });
+    const reply = this.sender.ask<"changes">(ask, { signal }, this.sender.endOf({}, CHANGES_WAIT_MS));
     const guest = this.#host.guest();
     if (guest === undefined) return reply;
     return new Promise((resolve, reject) => {

@@ -10,7 +10,7 @@ import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { TableAsk, TableFailure, TableResult, TableSettings, VoteCount } from "../../core/tables/table-request.ts";
 import { forGuest } from "../../driver/guest-errors.ts";
-import { timeLeft } from "../../driver/time-limit.ts";
+import { Deadline, wholeMs } from "../../driver/time-limit.ts";
 import type { StoreHost } from "../parts.ts";
 import { OperationIds } from "./operation-ids.ts";
 import { knownRefusal } from "./table-denials.ts";
@@ -33,7 +33,7 @@ export class TableSender {
   /** Sends the request that `askOf` makes for an operation id, which is `options.operation` or a new one. */
   async write<Name extends "written" | "dynamodb">(
     options: WriteOptions,
-    end: Millis,
+    end: Deadline,
     askOf: (id: { readonly operation: string; readonly since: number }) => TableAsk,
   ): Promise<Outcome<Name>> {
     this.operations.onRoutes(this.#host.driver().tables?.routesIndex ?? 0);
@@ -96,17 +96,17 @@ export class TableSender {
   }
 
   /** Retries within the timeout while this page reopens closed tabs that hold missing votes. */
-  async send(ask: TableAsk, signal: AbortSignal | undefined, end: Millis): Promise<TableResult> {
+  async send(ask: TableAsk, signal: AbortSignal | undefined, end: Deadline): Promise<TableResult> {
     const guest = this.#host.guest();
     if (guest?.doubt?.isHolding === true && "writes" in ask)
-      await guest.doubt.hold({ signal, timeoutMs: timeLeft(this.#host.parts().clock, end) }, () => Promise.resolve());
+      await guest.doubt.hold({ signal, timeoutMs: wholeMs(end.leftMs) }, () => Promise.resolve());
     this.#host.assertOpen();
-    const [driver, { clock }] = [this.#host.driver(), this.#host.parts()];
+    const driver = this.#host.driver();
     const refusal = guest && knownRefusal(guest, ask);
     if (refusal !== undefined) throw refusal;
     // Errors keep naming the caller's operation id, because a generated id contains the index that a retry needs.
     const sent = guest && "writes" in ask ? { ...ask, operation: guest.operation(ask.operation) } : ask;
-    const send = () => driver.table(sent, Math.max(0, end - clock.now()), signal);
+    const send = () => driver.table(sent, Math.max(0, end.leftMs), signal, end.limitMs);
     let result = await send();
     while (result.outcome === "failed") {
       const { failure } = result;
@@ -123,18 +123,24 @@ export class TableSender {
     return result;
   }
 
-  endOf({ timeoutMs = defaultConfig.requestTimeoutMs }: RequestOptions): Millis {
-    return this.#host.parts().clock.now() + timeoutMs;
+  /** The caller's `timeoutMs` is final. Without one, the request ends after `silenceMs` without progress. */
+  endOf(
+    { timeoutMs }: { readonly timeoutMs?: Millis | undefined },
+    silenceMs = defaultConfig.requestTimeoutMs,
+  ): Deadline {
+    const { clock } = this.#host.parts();
+    const clocks = { now: () => clock.now(), after: clock.after.bind(clock), silence: this.#host.driver().silence };
+    return new Deadline(clocks, timeoutMs ?? Infinity, timeoutMs === undefined ? silenceMs : Infinity);
   }
 
   /**
    * Returns the open spare nodes, after a short pause for their links to come up. Returns none if the deadline is too
    * close, but the nodes still open in the background.
    */
-  async openSpares(votes: VoteCount, end: Millis): Promise<readonly NodeId[]> {
+  async openSpares(votes: VoteCount, end: Deadline): Promise<readonly NodeId[]> {
     const { clock } = this.#host.parts();
     const opening = this.#host.spareSeats().then((spares) => spares?.open(votes) ?? []);
-    const leftMs = end - clock.now() - RETRY_MS;
+    const leftMs = end.leftMs - RETRY_MS;
     if (leftMs <= 0) return [];
     let cancel = (): void => undefined;
     const late = new Promise<NodeId[]>((resolve) => (cancel = clock.after(leftMs, () => resolve([]))));

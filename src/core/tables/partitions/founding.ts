@@ -5,6 +5,7 @@
 
 import type { GroupSeed } from "../group-host.ts";
 import type { Replica } from "../replica.ts";
+import { SILENCE_MS } from "../slow-links.ts";
 import type { Task } from "./tasks.ts";
 
 const POLL_MS = 20;
@@ -19,7 +20,10 @@ export const orderOf = ({ era, term }: Replica, sequence: number): string =>
 /** Returns true once the group's data is on the disks of its own voters, and false if that takes too long. */
 export function* found({ host }: Replica, group: number, seed: GroupSeed): Task<boolean> {
   const isEstablished = host.partitions!.found(group, seed);
-  for (const deadline = host.now + COPYING_MS_MAX; host.now < deadline;) {
+  // An abandoned copy would start again from nothing, so one that is making progress is left to finish.
+  const isMoving = (): boolean => host.now - (host.partitions!.replicatedAt?.(group) ?? -Infinity) < SILENCE_MS;
+  for (let deadline = host.now + COPYING_MS_MAX; host.now < deadline;) {
+    if (isMoving()) deadline = Math.max(deadline, host.now + SILENCE_MS);
     yield { at: host.now + POLL_MS };
     if (isEstablished()) return true;
   }

@@ -53,6 +53,7 @@ export class Groups {
       },
       route: (...given) => this.#routerNow().route(...given),
       found: (number, seed) => this.#found(number, seed),
+      replicatedAt: (number) => this.all.get(number)?.replicatedAt ?? -Infinity,
       isRetired: (number) => this.#isRetired(number),
       get routesDigest() {
         return routes()?.digest;

@@ -8,6 +8,7 @@
 import type { Row } from "../entry.ts";
 import type { PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
+import { linksOf } from "../slow-links.ts";
 import { type Task, type Tasks, call, callAll, isFailed } from "./tasks.ts";
 import {
   DECISIONS,
@@ -75,8 +76,12 @@ export class OpenTransactions {
     const { host } = this.#replica;
     const id = address.slice(INTENTS.length);
     for (let waitMs = PATIENCE_MS; ; waitMs = RETRY_MS) {
+      const wasPending = this.#pending.rows.has(address);
       yield { at: host.now + waitMs, until: () => this.#isGone(address) };
       if (this.#isGone(address)) return;
+      // Asking aborts an undecided transaction, whose intent or next step may still be crossing a slow link.
+      const { movedAt, toldAt } = linksOf(host);
+      if (host.now - Math.max(toldAt, wasPending ? movedAt : -Infinity) < PATIENCE_MS) continue;
       const outcome = yield* call<"written">(host, home, resolveAsk(id, since));
       // A group is retired only after it has delivered all its decisions.
       if (isFailed(outcome) && !host.partitions!.isRetired(home)) continue;

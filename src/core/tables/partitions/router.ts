@@ -23,9 +23,11 @@ import {
   allOrFailure,
   call,
   callAll,
+  extended,
   failed,
   isFailed,
   randomId,
+  waitFor,
 } from "./tasks.ts";
 import type { WritesAsk } from "./transaction-rows.ts";
 import { mayTakeEffect, transact, withEffect } from "./two-phase-commit.ts";
@@ -113,7 +115,7 @@ export class Router {
 
   *#refreshed(deadline: Millis): Task<Failed | undefined> {
     const number = this.refresh();
-    yield { at: deadline, until: () => this.#reads.ended >= number };
+    yield* waitFor(this.#host, () => this.#reads.ended >= number, deadline);
     return this.#reads.ended >= number ? this.#readFailure : this.#parts.timedOut();
   }
 
@@ -121,7 +123,7 @@ export class Router {
     const host = this.#host;
     if (!this.#hasRoutes && tablesOf(ask).length > 0) {
       const number = this.refresh();
-      yield { at: deadline, until: () => this.#hasRoutes || this.#reads.ended >= number };
+      yield* waitFor(host, () => this.#hasRoutes || this.#reads.ended >= number, deadline);
     }
     // A guest's stamp from the future would make a partition take all later writes for forgotten ones.
     const isAhead = (): boolean => isForwarded && "writes" in ask && (ask.since ?? 0) > this.#committed;
@@ -139,10 +141,10 @@ export class Router {
         failure = isBehind ? undefined : yield* this.#tick(deadline);
         if ("operation" in ask) failure ??= failed({ code, mayTakeEffect: false, index: this.#committed });
       } else if (code === "elsewhere") {
-        yield { at: Math.min(deadline, host.now + Math.min(RETRY_MS_MAX, attempt * RETRY_MS)) };
+        yield { at: Math.min(extended(host, deadline), host.now + Math.min(RETRY_MS_MAX, attempt * RETRY_MS)) };
         failure = yield* this.#refreshed(deadline);
       }
-      if (host.now >= deadline) failure ??= this.#parts.timedOut();
+      if (host.now >= extended(host, deadline)) failure ??= this.#parts.timedOut();
       if (failure !== undefined) return withEffect(failure, isInDoubt);
     }
   }

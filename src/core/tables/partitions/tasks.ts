@@ -5,6 +5,7 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
+import { SILENCE_MS, linksOf } from "../slow-links.ts";
 import type { TableAsk, TableFailure, TableResult } from "../table-request.ts";
 
 /** A task continues once `until` returns true, or at the time `at`. */
@@ -58,6 +59,16 @@ export class Tasks {
   }
 }
 
+/** A task's deadline, which moves while slow links make progress, so that its later steps still have time. */
+export const extended = (host: GroupHost, deadline: Millis): Millis =>
+  Math.max(deadline, linksOf(host).movedAt + SILENCE_MS);
+
+/** Waits until the condition holds, or the extended deadline has passed. */
+export function* waitFor(host: GroupHost, until: () => boolean, deadline: Millis): Task {
+  do yield { at: extended(host, deadline), until };
+  while (!until() && host.now < extended(host, deadline));
+}
+
 /** Sends the requests in parallel. The kind of a request decides the kind of its result, which `Name` states. */
 export function* callAll<Name>(
   host: GroupHost,
@@ -65,7 +76,7 @@ export function* callAll<Name>(
   deadline?: Millis,
 ): Task<ResultOf<Name>[]> {
   const results: ResultOf<Name>[] = [];
-  const timeoutMs = deadline === undefined ? BACKGROUND_MS : Math.max(0, deadline - host.now);
+  const timeoutMs = deadline === undefined ? BACKGROUND_MS : Math.max(0, extended(host, deadline) - host.now);
   let open = requests.length;
   for (const [i, [group, ask]] of requests.entries())
     host.call!(group, ask, timeoutMs, (result) => {

@@ -10,6 +10,7 @@ import type { Millis } from "../../protocol/identifiers.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import type { GroupHost } from "../group-host.ts";
 import type { RowView } from "../row-view.ts";
+import { linksOf } from "../slow-links.ts";
 import type { FoundItem, TableResult } from "../table-request.ts";
 import type { LoggedStep, Share, Transaction } from "./partition-request.ts";
 import { type Target, addressIn } from "./routes.ts";
@@ -63,7 +64,7 @@ export function* transact(
     const guards = ask.guards?.filter((_, position) => positions.includes(position));
     const operation = operationOf(transaction.id, "prepare");
     const prepare = { ...ask, writes, guards, operation, route: { ...route, transaction, admitted } };
-    let result = yield* call<"written">(host, group, prepare, deadline);
+    let result = yield* keepingLocks(host, prepared, call<"written">(host, group, prepare, deadline));
     admitted = [...new Set([...admitted, ...writes.map(({ table }) => table)])];
     prepared.push(result);
     const changed = writes.filter(({ kind }) => kind !== "check");
@@ -86,7 +87,7 @@ export function* transact(
   const [home] = division.at(-1)!;
   const more = receipt.steps.length > 0 && { receipt };
   const commit = { ...ask, route: { ...home.route, transaction, vote, admitted, ...more } };
-  const decided = yield* call<"written">(host, home.group, commit, deadline);
+  const decided = yield* keepingLocks(host, prepared, call<"written">(host, home.group, commit, deadline));
   if (isFailed(decided)) {
     if (!mayTakeEffect(decided)) abort();
     return decided;
@@ -99,6 +100,20 @@ export function* transact(
   }
   if (decided.transaction.id !== transaction.id) abort();
   return yield* finish(host, { ...decided, report: withUnitsOf(decided.report, [...prepared, decided]) }, deadline);
+}
+
+/** Runs a step. While it waits for a slow link, the prepared groups are told that their coordinator is still there. */
+function* keepingLocks<Result>(host: GroupHost, prepared: readonly TableResult[], step: Task<Result>): Task<Result> {
+  const links = linksOf(host);
+  for (let next = step.next(); ; next = step.next()) {
+    if (next.done === true) return next.value;
+    const { until } = next.value;
+    while (!until!()) {
+      const { movedAt } = links;
+      yield { until: () => until!() || links.movedAt > movedAt };
+      if (links.movedAt > movedAt) for (const each of prepared) if ("report" in each) links.keepWaiting(each.report.by);
+    }
+  }
 }
 
 /** Tells the participants of the deciding attempt its outcome, and collects their items for the reply. */
