@@ -677,6 +677,7 @@ export class MemberNode {
         this.#parts.onServed(message.key);
         this.#parts.admission.onForeground();
       }
+      if (message.purpose === "hint") this.#parts.exchange.onHint(from);
       this.#parts.replicaServer.onPut(from, message);
     },
     "replica-put-reply": (message, from) => {

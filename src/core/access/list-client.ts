@@ -2,7 +2,7 @@
  * Lets a light client read the members' access list and merge another into it, for exports and restores. The client has
  * proved that it knows the secret, so it uses the messages of `list-replication.ts` like a member without a disk.
  *
- * Limit: one list for each caller that is waiting, for at most GIVE_UP_MS.
+ * Limit: one list for each caller that is waiting, for at most GIVE_UP_MS of silence.
  */
 
 import { hash52 } from "../../base/hash52.ts";
@@ -66,7 +66,8 @@ export class ListClient {
   onTimer(): void {
     this.#evaluate();
     for (const exchange of this.#exchanges.values())
-      for (const node of this.#members()) if (!exchange.replied.has(node)) this.#ask(node, exchange);
+      for (const node of this.#members())
+        if (!exchange.replied.has(node) && !this.#isQueued(node, exchange)) this.#ask(node, exchange);
     if (this.#exchanges.size > 0) this.#env.timers.set("exchange", this.#env.now + REPEAT_MS);
   }
 
@@ -75,13 +76,24 @@ export class ListClient {
     const members = this.#members();
     for (const [request, { since, isWrite, list, replied }] of this.#exchanges) {
       const unconfirmed = members.filter((node) => !replied.has(node));
-      const isComplete = now - since >= WAIT_MS || !unconfirmed.some((node) => this.#env.reachable(node));
+      const silentMs = now - Math.max(since, ...unconfirmed.map((node) => this.#movedAt(node)));
+      const isComplete = silentMs >= WAIT_MS || !unconfirmed.some((node) => this.#env.reachable(node));
       // Builds without guests have no list, so there is nothing to read from them.
       const hasNoList = !isWrite && ring !== undefined && members.length === 0;
       if (hasNoList || (replied.size > 0 && isComplete))
         this.#answer(request, { outcome: "changed", unconfirmed, list });
-      else if (now - since >= GIVE_UP_MS) this.#answer(request, { outcome: "failed", code: "not-ready" });
+      else if (silentMs >= GIVE_UP_MS) this.#answer(request, { outcome: "failed", code: "not-ready" });
     }
+  }
+
+  #movedAt(node: NodeId): Millis {
+    return this.#env.progressAt(node, "foreground", "bulk");
+  }
+
+  /** Whether the first request or its reply may still be on a slow link. Either can hold a large list. */
+  #isQueued(node: NodeId, { since }: Exchange): boolean {
+    const { now } = this.#env;
+    return now > since && now - this.#movedAt(node) < WAIT_MS;
   }
 
   #members(): NodeId[] {

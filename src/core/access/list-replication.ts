@@ -12,6 +12,7 @@ import { hash52 } from "../../base/hash52.ts";
 import { type Member, hasDeparted, isGone, memberOf } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
+import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { AccessMessage } from "../protocol/message.ts";
 import { type AccessList, EMPTY_LIST, listShape, mergeLists, withChange } from "./access-list.ts";
 import { type ListMessage, accessMessage, listMessageShape, parseJson } from "./access-message.ts";
@@ -207,7 +208,10 @@ export class ListReplication {
     const { now } = this.#env;
     if (!this.#isCompared && this.#comparingSince !== undefined) {
       const isDone = (member: Member) => isGone(member) || this.#peers.get(member.node)?.isCompared === true;
-      this.#isCompared = now - this.#comparingSince >= WAIT_MS || this.#others().every(isDone);
+      // A list with the missed revocations may be on its way over a slow link.
+      const isArriving = (member: Member) => !isDone(member) && this.#isMoving(member.node);
+      const isOverdue = now - this.#comparingSince >= WAIT_MS && !this.#others().some(isArriving);
+      this.#isCompared = isOverdue || this.#others().every(isDone);
       if (this.#isCompared) this.#node.changed();
     }
     if (this.#isCompared) for (const { request, change } of this.#waiting.splice(0)) this.#apply(request, change);
@@ -215,9 +219,14 @@ export class ListReplication {
       if (!each.digests.has(this.#durable.digest)) continue;
       const unconfirmed = [...each.unconfirmed];
       if (now < each.until && unconfirmed.some((node) => this.#env.reachable(node))) continue;
+      if (unconfirmed.some((node) => this.#isMoving(node))) continue;
       this.#confirmations.delete(each);
       this.#answer(each.request, { outcome: "changed", unconfirmed });
     }
+  }
+
+  #isMoving(node: NodeId): boolean {
+    return this.#env.now - this.#env.progressAt(node, "foreground", "bulk") < WAIT_MS;
   }
 
   /** The other members that could admit a guest. A dormant member may be serving guests beyond a network partition. */
@@ -245,6 +254,8 @@ export class ListReplication {
     const { list, digest } = this.#current;
     const sent = this.#peers.get(to)?.sent;
     if (sent?.digest === digest && now - sent.at < config.slowReplyMs) return;
+    // A newer list waits too. The digests that follow the queued one show whether it is still needed.
+    if (sent !== undefined && this.#isMoving(to) && isLarge(list)) return;
     if (this.#send(to, { type: "list", list })) this.#peer(to).sent = { digest, at: now };
   }
 
@@ -261,6 +272,8 @@ export class ListReplication {
     this.#env.emit({ kind: "answer", request, what: { kind: "access-changed", result } });
   }
 }
+
+const isLarge = (list: AccessList): boolean => JSON.stringify(list).length > BULK_ABOVE_BYTES;
 
 function copyOf(list: AccessList): Copy {
   return { list, digest: hash52(JSON.stringify(list)) };

@@ -19,6 +19,7 @@ import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import { isDormant, isGone, isKeeper, presentMembers } from "../membership/membership.ts";
 import type { ArchivePage, ArchiveRequest } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
+import { hasBacklog, silentMs } from "../load/silence.ts";
 import type { PartitionReadServer } from "./partition-read-server.ts";
 
 const PARTS_MAX = 64;
@@ -50,7 +51,7 @@ interface Part {
   /** The id of the caller's request. */
   readonly request: RequestId;
   readonly wanted: Gathering;
-  readonly deadline: Millis;
+  deadline: Millis;
   askedAt: Millis;
   /** True while the caller is waiting for a page. */
   wantsPage: boolean;
@@ -185,17 +186,27 @@ export class PartitionReader {
   }
 
   onTimer(): void {
-    const { now, config } = this.#env;
+    const { config } = this.#env;
     this.#forgetIdle(IDLE_MS);
     for (const part of [...this.#parts.values()]) {
       for (const [node, { request, askedAt, after }] of [...part.asked]) {
-        if (now - askedAt < config.transferTimeoutMs) continue;
+        if (hasBacklog(this.#env, node)) this.#onProgress(part);
+        if (silentMs(this.#env, node, askedAt) < config.transferTimeoutMs) continue;
         part.asked.delete(node);
         this.#bySent.delete(request);
         this.#failed(part, node, after);
       }
       this.#advance(part);
     }
+  }
+
+  /** The time that pages spend on a slow line counts neither as waiting for a member nor as the caller's absence. */
+  #onProgress(part: Part): void {
+    const { now } = this.#env;
+    // Only the first attempt extends the deadline, or attempts that fail after a long download would never end.
+    if (part.attempts === 1) part.deadline = now + part.wanted.timeoutMs;
+    // The caller reads one partition after the other, so the parts that it has opened ahead wait for this one.
+    for (const other of this.#parts.values()) other.askedAt = now;
   }
 
   onPeerDown(peer: NodeId): void {

@@ -9,7 +9,7 @@
  *   dropped     acknowledged as durable, and unchanged since it was sent
  *
  * After a failed delivery the hint is kept. Delivery is retried when a peer comes up, and every `hintScanMs`. Limits:
- * `hintsInFlightMax` deliveries per target, `hintsMax` hints, and `transferTimeoutMs` for a reply.
+ * `hintsInFlightMax` deliveries or PUSHED_BYTES_MAX per target, `hintsMax` hints, and `transferTimeoutMs` of silence.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -18,6 +18,8 @@ import type { HintIndex } from "./hint-index.ts";
 import { parseHintAddress } from "../ring/address.ts";
 import type { Key, Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import { memberOf } from "../membership/membership.ts";
+import { LARGE_BYTES, PUSHED_BYTES_MAX, silentMs } from "../load/silence.ts";
+import { recordBytes } from "../replica/record-size.ts";
 import { Tally } from "../requests/quorum.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -55,6 +57,8 @@ const HINT_BYTES_PER_SCAN = 1_048_576;
 const SCAN_AGAIN_MS = 1_000;
 /** The cost of a delivery in slices of background work. It is one record rather than a whole page. */
 const SLICES_PER_HINT = 0.25;
+/** 100 kbit. The sender of a routed message sees no progress beyond its own link, so it allows for this rate. */
+const ROUTED_BYTES_PER_MS = 12;
 
 export class HintedHandoff {
   readonly #env: Environment;
@@ -63,6 +67,8 @@ export class HintedHandoff {
   /** By target, then by key. */
   readonly #inFlight = new Map<NodeId, Map<Key, Delivery>>();
   readonly #bySent = new Map<RequestId, Delivery>();
+  /** The targets whose last hint was large. Cleared at each periodic scan. */
+  readonly #large = new Set<NodeId>();
   #scanning: Ticket | undefined;
 
   constructor(
@@ -88,6 +94,7 @@ export class HintedHandoff {
     const inFlight = [...this.#inFlight.values()].flatMap((deliveries) => [...deliveries.values()]);
     return {
       scanning: this.#scanning,
+      large: this.#large,
       inFlight: inFlight.map((delivery) => ({ ...delivery, tally: delivery.tally?.memory })),
     };
   }
@@ -139,11 +146,23 @@ export class HintedHandoff {
   }
 
   onScanTimer(): void {
-    const { now, config } = this.#env;
+    this.#large.clear();
     for (const deliveries of this.#inFlight.values())
       for (const delivery of deliveries.values())
-        if (delivery.sent.size > 0 && now - delivery.startedAt > config.transferTimeoutMs) this.#end(delivery);
+        if (delivery.sent.size > 0 && this.#hasTimedOut(delivery)) this.#end(delivery);
     for (const target of this.#index.targets()) this.#scan(target);
+  }
+
+  #hasTimedOut({ target, sent, startedAt }: Delivery): boolean {
+    const bytes = this.#env.isRouting === true ? this.#bytesInFlight(target) : 0;
+    const timeoutMs = this.#env.config.transferTimeoutMs + (bytes > LARGE_BYTES ? bytes / ROUTED_BYTES_PER_MS : 0);
+    return [...sent.values()].every((node) => silentMs(this.#env, node, startedAt) > timeoutMs);
+  }
+
+  #bytesInFlight(target: NodeId): number {
+    let bytes = 0;
+    for (const { set } of this.#inFlight.get(target)?.values() ?? []) if (set !== undefined) bytes += recordBytes(set);
+    return bytes;
   }
 
   /** Makes sure that the next scan is scheduled while there are hints. */
@@ -208,7 +227,10 @@ export class HintedHandoff {
 
   #scan(target: NodeId): void {
     const inFlight = this.#inFlight.get(target);
+    if (this.#bytesInFlight(target) >= PUSHED_BYTES_MAX) return;
     for (const key of this.#index.keysFor(target)) {
+      // Most of a full batch of large hints would be read in vain, because only a few can be sent.
+      if (this.#large.has(target) && (this.#inFlight.get(target)?.size ?? 0) >= 2) return;
       if ((this.#inFlight.get(target)?.size ?? 0) >= this.#env.config.hintsInFlightMax) return;
       if (inFlight?.has(key) === true) continue;
       const { nodes, needed } = this.#recipients(key, target);
@@ -235,6 +257,9 @@ export class HintedHandoff {
   #deliver(delivery: Delivery, set: DvvSet): void {
     const { ring, config, now } = this.#env;
     const { key, target } = delivery;
+    if (this.#bytesInFlight(target) >= PUSHED_BYTES_MAX) return this.#end(delivery);
+    if (recordBytes(set) > PUSHED_BYTES_MAX / 4) this.#large.add(target);
+    else this.#large.delete(target);
     delivery.startedAt = now;
     const { nodes, needed, entrusted } = this.#recipients(key, target);
     delivery.set = set;

@@ -114,10 +114,12 @@ describe("a leaving node", () => {
     fixture.answer(2, first.get(2)!, false);
     expect(fixture.departed).toEqual([]);
     const second = fixture.tick().asked();
-    // A reply to an earlier request, or from a different member, does not count.
-    fixture.answer(3, first.get(3)!, true).answer(2, second.get(3)!, true);
+    // A reply from a different member does not count, but a late one does.
+    fixture.answer(2, second.get(3)!, true);
     expect(fixture.departed).toEqual([]);
-    fixture.answer(3, second.get(3)!, true).answer(2, second.get(2)!, true);
+    fixture.answer(3, first.get(3)!, true);
+    expect(fixture.departed).toEqual(["left"]);
+    fixture.answer(2, second.get(2)!, true);
     expect(fixture.departed).toEqual(["left"]);
     expect(fixture.tick(3).asked().size).toBe(0);
     expect(fixture.departed).toEqual(["left"]);

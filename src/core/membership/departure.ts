@@ -22,6 +22,7 @@ import type { Environment } from "../protocol/environment.ts";
 import type { PartitionRelease } from "../transfer/partition-release.ts";
 
 const ASK_MS = 500;
+const ASKED_MAX = 1_024;
 
 export interface DepartureActions {
   /** Whether this node is a voter for the tables. Its vote must move to another node first. */
@@ -105,7 +106,8 @@ export class Departure {
       this.#depart();
       return;
     }
-    this.#asked.clear();
+    // Earlier requests stay valid, because a reply may take longer than ASK_MS.
+    for (const request of [...this.#asked.keys()].slice(0, -ASKED_MAX)) this.#asked.delete(request);
     const { incarnation, version } = own;
     for (const { node } of ring.view.members.filter((member) => member !== own && stays(member))) {
       const request = this.#env.nextRequest();

@@ -143,7 +143,7 @@ export interface Config {
   readonly hintsInFlightMax: number;
   /** The maximum number of hints kept for other nodes. A write that needs another hint is rejected. */
   readonly hintsMax: number;
-  /** How long a transfer waits for a page before it repeats the request. */
+  /** How long a peer may be silent before background work repeats a request; see `load/silence.ts`. */
   readonly transferTimeoutMs: Millis;
   readonly transferPageBytesMax: number;
   /** How many partitions are copied concurrently. */

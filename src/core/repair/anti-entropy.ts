@@ -7,12 +7,15 @@
  *   resting      Only after a reconnect: the peer is catching up too, so the trees would still differ.
  *   comparing    One exchange covers all partitions that both nodes hold. The next turn waits for it to finish.
  *
+ * No turn begins while a link to a member has a backlog, because it would find the queued records missing.
+ *
  * Limits: one turn at a time. If nothing differs, a turn costs two requests, regardless of the number of keys.
  */
 
 import type { Millis, NodeId, Partition } from "../protocol/identifiers.ts";
 import { holds, memberOf } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
+import { BACKLOG_ENDS_MS } from "../load/silence.ts";
 import type { RecentWrites } from "./recent-writes.ts";
 import type { TreeExchange } from "./tree-exchange.ts";
 
@@ -24,6 +27,8 @@ const REST_MS = 1_000;
 const NEXT_BACK_MS = 100;
 /** How long this node leaves it to a peer that has caught up from this node's log to start the comparison. */
 const LEFT_TO_PEER_MS = 10_000;
+/** The longest pause for backlogs, so that a slow member cannot keep this node from comparing with the others. */
+const PAUSE_MS_MAX = 600_000;
 
 interface Turn {
   readonly peer: NodeId;
@@ -46,6 +51,7 @@ export class AntiEntropy {
   readonly #servedAt = new Map<NodeId, Millis>();
   #turn: Turn | undefined;
   #dueAt: Millis = Infinity;
+  #pausedSince: Millis | undefined;
 
   constructor(env: Environment, recent: Pick<RecentWrites, "start">, exchange: Pick<TreeExchange, "start">) {
     this.#env = env;
@@ -54,7 +60,8 @@ export class AntiEntropy {
   }
 
   get memory(): unknown {
-    return { turns: this.#turns, back: this.#back, servedAt: this.#servedAt, turn: this.#turn, dueAt: this.#dueAt };
+    const times = { servedAt: this.#servedAt, dueAt: this.#dueAt, pausedSince: this.#pausedSince };
+    return { turns: this.#turns, back: this.#back, turn: this.#turn, ...times };
   }
 
   get size(): number {
@@ -84,6 +91,7 @@ export class AntiEntropy {
 
   onTimer(): void {
     this.#arm(this.#env.now + this.#env.config.antiEntropyMs);
+    if (this.#pauses()) return;
     if (this.#turn?.state === "resting") {
       this.#compare(this.#turn);
       return;
@@ -125,6 +133,13 @@ export class AntiEntropy {
     this.#turn = undefined;
     const soon = this.#env.now + NEXT_BACK_MS;
     if (turn.covered && this.#back.size > 0 && this.#dueAt > soon) this.#arm(soon);
+  }
+
+  #pauses(): boolean {
+    const { ring, now } = this.#env;
+    const isBusy = ring?.view.members.some(({ node }) => now - this.#env.progressAt(node) < BACKLOG_ENDS_MS) === true;
+    this.#pausedSince = isBusy ? (this.#pausedSince ?? now) : undefined;
+    return this.#pausedSince !== undefined && now - this.#pausedSince < PAUSE_MS_MAX;
   }
 
   #compare(turn: Turn): void {

@@ -17,6 +17,7 @@ import { holds, isDormant, memberOf } from "../membership/membership.ts";
 import { DEPTH, type Digest, type MerkleForest, leafOf, recordDigest } from "./merkle-forest.ts";
 import type { RecentReply, RecentRequest } from "../protocol/message.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
+import { silentMs } from "../load/silence.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { TreeExchange } from "./tree-exchange.ts";
 import type { LogPosition, WriteLog } from "./write-log.ts";
@@ -165,7 +166,7 @@ export class RecentWrites {
     if (catchUp === undefined) return;
     // Only time out requests to the peer. The disk and the exchange have their own timeouts.
     const waits = catchUp.request !== undefined;
-    if (waits && this.#env.now - catchUp.lastProgressAt >= this.#env.config.transferTimeoutMs)
+    if (waits && silentMs(this.#env, catchUp.peer, catchUp.lastProgressAt) >= this.#env.config.transferTimeoutMs)
       this.#end(catchUp, "failed");
     else this.#arm();
   }

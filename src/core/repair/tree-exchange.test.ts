@@ -315,13 +315,20 @@ describe("an exchange", () => {
       const here = new Map<Key, Had>(cluster.slice(0, 4).map((key) => [key, freshWrite(EMPTY, 0, large())]));
       const there = new Map<Key, Had>(cluster.slice(2, 6).map((key) => [key, freshWrite(EMPTY, 0, large())]));
       const { pair, messages, here: side, there: other } = pairWith(here, there);
-      pair.exchange(direction);
+      // Anti-entropy leaves large records to be pulled.
+      side.exchange.start(other.id, [...new Set(cluster.map(partitionOfKey))], direction, { kind: "merge", serial: 1 });
+      pair.run();
       const union = new Map(cluster.map((key) => [key, join(here.get(key), there.get(key))]));
       expect(plain(contentsOf(side))).toEqual(plain(direction === "push" ? here : union));
       expect(plain(contentsOf(other))).toEqual(plain(direction === "pull" ? there : union));
       const count = (kind: Message["kind"]): number => messages.filter(({ message }) => message.kind === kind).length;
       expect(count("leaf-request")).toBe(2);
       if (direction !== "push") expect(count("fetch-reply")).toBe(4);
+      let inFlight = 0;
+      for (const { message } of messages) {
+        if (message.kind === "replica-put") expect(++inFlight).toBeLessThanOrEqual(2);
+        if (message.kind === "replica-put-reply") inFlight--;
+      }
       expect(leftoversOf(side)).toEqual([]);
       expect(leftoversOf(other)).toEqual([]);
     }

@@ -7,8 +7,11 @@
  *   exchanging  Differing records are fetched and merged here, then sent back if the peer is missing something.
  *   ended       settled: every difference is durably repaired. failed: a refusal, a read error or a timeout.
  *
- * Limits: EXCHANGES_MAX exchanges, each with LISTINGS_MAX leaves, one fetch and PUSHES_MAX records in flight. An
- * exchange fails if a reply takes longer than `transferTimeoutMs`.
+ * A slow link should carry each record once, although several peers and hints offer it. Over such a link, concurrent
+ * exchanges therefore share what they fetch, and routine repair only pulls and gives way to hints.
+ *
+ * Limits: EXCHANGES_MAX exchanges, each with LISTINGS_MAX leaves, one fetch, and PUSHES_MAX records or PUSHED_BYTES_MAX
+ * in flight. An exchange fails after `transferTimeoutMs` of silence.
  */
 
 import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
@@ -16,10 +19,12 @@ import { partitionRange, rangeFrom } from "../ring/address.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Key, Millis, NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
 import { type LeafCorrected, checkLeaf, listedRecords } from "./leaf-check.ts";
-import { DEPTH, FANOUT, LEAVES_PER_PARTITION } from "./merkle-forest.ts";
+import { DEPTH, FANOUT, LEAVES_PER_PARTITION, recordDigest } from "./merkle-forest.ts";
 import type { Digest, Leaf, MerkleForest, Observation } from "./merkle-forest.ts";
 import type { FetchReply, LeafReply, PutPurpose, ReplicaGetReply, TreeReply } from "../protocol/message.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
+import { BACKLOG_ENDS_MS, LARGE_BYTES, PUSHED_BYTES_MAX, isSlowLink, silentMs } from "../load/silence.ts";
+import { recordBytes } from "../replica/record-size.ts";
 import { mayBeOversized } from "../replica/oversized.ts";
 import type { Replica } from "../replica/replica.ts";
 
@@ -31,6 +36,8 @@ const PUSHES_MAX = 16;
 const PAUSE_MS = 250;
 const REFUSALS_MAX = 16;
 const KEYS_PER_FETCH = 64;
+const SHARED_MAX = 256;
+const PULLED_ABOVE_BYTES = 65_536;
 /** The cost of sending one record, in slices of background work. A whole page costs one slice. */
 const SLICES_PER_RECORD = 0.25;
 const RECORDS_PER_SCAN = 256;
@@ -86,6 +93,10 @@ interface Exchange {
   readonly listings: Map<Leaf, Listing>;
   /** Keys whose records must be fetched. */
   readonly wanted: Key[];
+  /** The digests that the peer listed for the wanted keys. */
+  readonly listed: Map<Key, Digest>;
+  /** Records that other exchanges have fetched since this one last had nothing listed. */
+  readonly shared: Map<Key, DvvSet>;
   fetch: { readonly request: RequestId; readonly keys: readonly Key[] } | undefined;
   /** Fetched records that are being merged here. */
   readonly merging: Map<Key, DvvSet>;
@@ -93,7 +104,9 @@ interface Exchange {
   readonly toSend: Map<Key, DvvSet>;
   /** Keys being read for sending, each with the peer's record. */
   readonly reading: Map<Key, DvvSet>;
-  readonly sent: Map<RequestId, { readonly key: Key; readonly theirs: DvvSet }>;
+  readonly sent: Map<RequestId, { readonly key: Key; readonly theirs: DvvSet; readonly bytes: number }>;
+  /** Whether the last record that was read for sending was large. */
+  sendsLarge: boolean;
   /** The number of consecutive refusals, and the time until which sending is paused. */
   refusals: number;
   pausedUntil: Millis;
@@ -115,6 +128,8 @@ export class TreeExchange {
   readonly #byRequest = new Map<RequestId, Exchange>();
   readonly #byScan = new Map<Ticket, { readonly exchange: Exchange; readonly listing: Listing }>();
   #sessions = 0;
+  /** When a hint last arrived over a slow link. */
+  #hintAt: Millis = -Infinity;
 
   constructor(
     env: Environment,
@@ -134,7 +149,7 @@ export class TreeExchange {
   }
 
   get memory(): unknown {
-    return { exchanges: [...this.#exchanges.values()], sessions: this.#sessions };
+    return { exchanges: [...this.#exchanges.values()], sessions: this.#sessions, hintAt: this.#hintAt };
   }
 
   /**
@@ -179,11 +194,14 @@ export class TreeExchange {
       leaves: [],
       listings: new Map(),
       wanted: [],
+      listed: new Map(),
+      shared: new Map(),
       fetch: undefined,
       merging: new Map(),
       toSend: new Map(),
       reading: new Map(),
       sent: new Map(),
+      sendsLarge: false,
       refusals: 0,
       pausedUntil: 0,
       unreadable: false,
@@ -213,10 +231,16 @@ export class TreeExchange {
     for (const exchange of [...this.#exchanges.values()]) {
       if (exchange.waits && !isAwaitingReply(exchange)) continue;
       if (exchange.toSend.size > 0) this.#advance(exchange);
-      const silent = this.#env.now - exchange.lastAnswerAt >= this.#env.config.transferTimeoutMs;
+      else if (exchange.wanted.length > 0 && !exchange.waits) this.#advance(exchange);
+      const silent = silentMs(this.#env, exchange.peer, exchange.lastAnswerAt) >= this.#env.config.transferTimeoutMs;
       if (silent && exchange.merging.size === 0 && exchange.reading.size === 0) this.#end(exchange, "failed");
     }
     this.#arm();
+  }
+
+  /** Called when a peer delivers a hint to this node. */
+  onHint(from: NodeId): void {
+    if (isSlowLink(this.#env, from)) this.#hintAt = this.#env.now;
   }
 
   onPeerDown(peer: NodeId): void {
@@ -263,7 +287,8 @@ export class TreeExchange {
   onFetchReply(from: NodeId, { request, records, answered }: FetchReply): void {
     const exchange = this.#answered(from, request);
     const { fetch } = exchange ?? {};
-    if (exchange === undefined || fetch?.request !== request) return;
+    if (exchange === undefined) return this.#onLateRecords(from, records);
+    if (fetch?.request !== request) return;
     exchange.fetch = undefined;
     const asked = fetch.keys.slice(0, answered);
     const found = new Map(records.map(({ key, set }) => [key, set]));
@@ -276,7 +301,27 @@ export class TreeExchange {
     for (const key of asked) exchange.merging.set(key, found.get(key)!);
     const { puts, session } = exchange;
     for (const key of asked) this.#replica.merge(key, found.get(key)!, puts, { kind: "exchange", session, key });
+    for (const key of asked) exchange.listed.delete(key);
+    if (isSlowLink(this.#env, from)) this.#share(exchange, found);
     this.#advance(exchange);
+  }
+
+  /** Keeps large records whose exchange has timed out, so that the next exchange does not fetch them again. */
+  #onLateRecords(from: NodeId, records: FetchReply["records"]): void {
+    for (const { key, set } of records) {
+      const isHolder = this.#env.listOf(key)?.counted.includes(from) === true;
+      if (recordBytes(set) > LARGE_BYTES && isHolder && this.#env.mayStore(key))
+        this.#replica.merge(key, set, "repair", { kind: "nobody" });
+    }
+  }
+
+  /** Offers fetched records to the other exchanges, whose listings may predate them. */
+  #share(source: Exchange, records: ReadonlyMap<Key, DvvSet>): void {
+    for (const other of [...this.#exchanges.values()]) {
+      if (other === source || other.direction === "push" || other.listings.size + other.listed.size === 0) continue;
+      for (const [key, set] of records) if (other.shared.size < SHARED_MAX) other.shared.set(key, set);
+      this.#advance(other);
+    }
   }
 
   /** Handles the peer's acknowledgement or refusal of a record. */
@@ -452,6 +497,7 @@ export class TreeExchange {
       const there = theirs.get(key) ?? 0;
       if (here === there && here !== 0) continue;
       exchange.differing++;
+      if (there !== 0 && exchange.direction !== "push") exchange.listed.set(key, there);
       if (there !== 0 && exchange.direction !== "push") exchange.wanted.push(key);
       else if (here !== 0 && exchange.direction !== "pull") exchange.toSend.set(key, EMPTY);
     }
@@ -459,18 +505,50 @@ export class TreeExchange {
   }
 
   #fetchRecords(exchange: Exchange): boolean {
+    if (exchange.fetch === undefined && exchange.shared.size > 0) this.#takeShared(exchange);
     if (exchange.fetch !== undefined || exchange.wanted.length === 0 || exchange.merging.size > 0) return true;
-    if (!this.#mayWork(exchange)) return true;
+    // The sender of the hints cannot know what this node has fetched, and would send it again.
+    if (isRoutine(exchange) && this.#env.now - this.#hintAt < BACKLOG_ENDS_MS) return false;
+    if (this.#awaitsOther(exchange) || !this.#mayWork(exchange)) return true;
     const request = this.#env.nextRequest();
     const keys = exchange.wanted.splice(0, KEYS_PER_FETCH);
     exchange.fetch = { request, keys };
     return this.#send(exchange, request, { kind: "fetch-request", request, keys });
   }
 
+  /** Merges the wanted records that another exchange has fetched, as if the peer had sent them. */
+  #takeShared(exchange: Exchange): void {
+    const { wanted, listed, shared, listings, merging, puts, session } = exchange;
+    const isShared = (key: Key): boolean => shared.has(key) && recordDigest(key, shared.get(key)!) === listed.get(key);
+    const taken = new Map(wanted.filter(isShared).map((key) => [key, shared.get(key)!]));
+    wanted.push(...wanted.splice(0).filter((key) => !taken.has(key)));
+    for (const [key, set] of taken) {
+      listed.delete(key);
+      shared.delete(key);
+      merging.set(key, set);
+    }
+    if (listings.size + wanted.length === 0) shared.clear();
+    for (const [key, set] of taken) this.#replica.merge(key, set, puts, { kind: "exchange", session, key });
+  }
+
+  /** Whether another exchange is fetching one of the wanted keys over a slow link. Its reply resumes this exchange. */
+  #awaitsOther(exchange: Exchange): boolean {
+    for (const { peer, fetch } of this.#exchanges.values()) {
+      if (fetch === undefined || !isSlowLink(this.#env, peer)) continue;
+      if (!fetch.keys.some((key) => exchange.listed.has(key))) continue;
+      exchange.lastAnswerAt = this.#env.now;
+      return true;
+    }
+    return false;
+  }
+
   #sendRecords(exchange: Exchange): boolean {
     if (this.#env.now < exchange.pausedUntil) return true;
-    const atOnce = exchange.refusals > 0 ? 1 : PUSHES_MAX;
+    // The peer may be getting the same records from a third node. It pulls whatever it still lacks in its own turn.
+    if (isRoutine(exchange) && isSlowLink(this.#env, exchange.peer)) exchange.toSend.clear();
+    const atOnce = exchange.refusals > 0 ? 1 : exchange.sendsLarge ? 2 : PUSHES_MAX;
     for (const [key, theirs] of [...exchange.toSend]) {
+      if (unacknowledgedBytes(exchange) >= PUSHED_BYTES_MAX) break;
       if (exchange.reading.size + exchange.sent.size >= atOnce || !this.#mayWork(exchange, SLICES_PER_RECORD)) break;
       exchange.toSend.delete(key);
       exchange.reading.set(key, theirs);
@@ -486,12 +564,17 @@ export class TreeExchange {
     exchange.reading.delete(key);
     if (outcome === "failed") exchange.unreadable = true;
     if (outcome === "found" && ring !== undefined && !equal(set, theirs)) {
+      const bytes = recordBytes(set);
+      // The link may be slow without having shown it yet, so the peer is left to pull a large record.
+      if (isRoutine(exchange) && bytes > PULLED_ABOVE_BYTES) return this.#advance(exchange);
+      exchange.sendsLarge = bytes > PUSHED_BYTES_MAX / 4;
+      if (unacknowledgedBytes(exchange) >= PUSHED_BYTES_MAX) return void exchange.toSend.set(key, theirs);
       const request = this.#env.nextRequest();
       const ttlMs = this.#env.config.transferTimeoutMs;
       const { puts: purpose } = exchange;
       const put = { kind: "replica-put", request, ring: ring.digest, ttlMs, purpose, key, set } as const;
       if (this.#send(exchange, request, { ...put, hintFor: undefined, durability: "strict" }))
-        exchange.sent.set(request, { key, theirs });
+        exchange.sent.set(request, { key, theirs, bytes });
       else if (mayBeOversized(set)) exchange.unreadable = true;
       else return this.#end(exchange, "failed");
     }
@@ -531,6 +614,15 @@ export class TreeExchange {
     if (this.#exchanges.size > 0 && !this.#env.timers.has("exchange"))
       this.#env.timers.set("exchange", this.#env.now + this.#env.config.transferTimeoutMs / 2);
   }
+}
+
+/** Whether the exchange is part of anti-entropy, which both nodes repeat and nothing waits for. */
+function isRoutine({ purpose }: Exchange): boolean {
+  return purpose.kind === "anti-entropy" || purpose.kind === "recent-writes";
+}
+
+function unacknowledgedBytes({ sent }: Exchange): number {
+  return [...sent.values()].reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Whether a reply from the peer or from the local disk is outstanding. */

@@ -8,6 +8,7 @@
  * Limits: one request per source at a time, for at most PARTITIONS_PER_REQUEST partitions.
  */
 
+import { silentMs } from "../load/silence.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import type { TreeReply } from "../protocol/message.ts";
@@ -75,7 +76,7 @@ export class EmptyPartitions {
   askAgain(): void {
     this.#refusing.clear();
     for (const [source, { partitions, askedAt }] of this.#queries) {
-      if (this.#env.now - askedAt < this.#env.config.transferTimeoutMs) continue;
+      if (silentMs(this.#env, source, askedAt) < this.#env.config.transferTimeoutMs) continue;
       this.#queries.delete(source);
       for (const partition of partitions) this.#toCopy.add(partition);
     }

@@ -21,6 +21,7 @@ import { holds, isGone, memberOf, stays } from "../membership/membership.ts";
 import type { ReleaseReply, ReleaseRequest } from "../protocol/message.ts";
 import { type Ring, placementDigest } from "../ring/ring.ts";
 import { tokenShares } from "../ring/token-claims.ts";
+import { hasBacklog } from "../load/silence.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
 import { type Environment, scan } from "../protocol/environment.ts";
 
@@ -299,6 +300,8 @@ export class PartitionRelease {
   /** Asks the owners whether they serve the releasable partitions. Supersedes any request that still lacks replies. */
   #queryOwners(): void {
     const { ring } = this.#env;
+    // The reply to a new request would wait behind the same backlog, and be superseded in its turn.
+    if ([...(this.#query?.requests.values() ?? [])].some((owner) => hasBacklog(this.#env, owner))) return;
     this.#query = undefined;
     if (ring === undefined) return;
     const partitions = this.#releasable(ring).filter((p) => !this.#released.has(p) && this.#isReady(p));

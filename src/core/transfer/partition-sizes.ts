@@ -87,7 +87,7 @@ export class PartitionSizes {
     const epoch = this.#env.epochOf(from);
     const known = partitions.filter((partition) => partition < (this.#env.ring?.view.claims.length ?? 0));
     if (this.#counts.length >= COUNTS_MAX)
-      this.#env.send(from, { kind: "sizes-reply", request, sizes: [] }, "background");
+      this.#env.send(from, { kind: "sizes-reply", request, sizes: [] }, "foreground");
     else this.#counts.push(newCount({ node: from, epoch }, request, known));
     this.#nextPage();
   }
@@ -148,7 +148,7 @@ export class PartitionSizes {
   }
 
   #sendRequest(node: NodeId, request: RequestId, partitions: readonly Partition[]): boolean {
-    return this.#env.send(node, { kind: "sizes-request", request, partitions }, "background");
+    return this.#env.send(node, { kind: "sizes-request", request, partitions }, "foreground");
   }
 
   /** Assigns each partition to a holder, preferably this node. */
@@ -189,7 +189,7 @@ export class PartitionSizes {
   #reply({ to, request, sizes }: Count): void {
     const reply = { kind: "sizes-reply", request, sizes } as const;
     if (to === "own") this.onReply(this.#env.self, reply);
-    else this.#env.send(to.node, reply, "background", to.epoch);
+    else this.#env.send(to.node, reply, "foreground", to.epoch);
   }
 
   #evaluate(own: RequestId, { request, waiting, sizes }: Inquiry): void {

@@ -19,6 +19,7 @@ import type { LocalMembership } from "../membership/local-membership.ts";
 import type { MerkleForest } from "../repair/merkle-forest.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
 import type { Environment } from "../protocol/environment.ts";
+import { silentMs } from "../load/silence.ts";
 
 const ASK_MS = 150;
 /** Long enough for gossip to reveal a serving holder that other nodes know about and this node does not. */
@@ -147,7 +148,7 @@ export class ReadActivation {
     { incarnation, version }: { readonly incarnation: number; readonly version: number },
   ): void {
     const { now, config } = this.#env;
-    if (peer.asked !== undefined && now - peer.asked.at < config.transferTimeoutMs / 2) return;
+    if (peer.asked !== undefined && silentMs(this.#env, node, peer.asked.at) < config.transferTimeoutMs / 2) return;
     const request = this.#env.nextRequest();
     peer.asked = { request, version, at: now };
     this.#env.send(node, { kind: "known-request", request, incarnation, version }, "background");

@@ -13,6 +13,7 @@ import { keyOfRecord, partitionRange, rangeFrom } from "../ring/address.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Epoch, Millis, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
 import { holds, memberOf } from "../membership/membership.ts";
+import { silentMs } from "../load/silence.ts";
 import type { TransferPage, TransferRequest } from "../protocol/message.ts";
 import { type Environment, scan } from "../protocol/environment.ts";
 
@@ -56,11 +57,13 @@ export class TransferServer {
 
   /** Resumes queued requests. Expired ones are dropped, because their senders have moved on to another source. */
   onSlice(): void {
-    const { now, config } = this.#env;
+    const { config } = this.#env;
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const page of waiting)
-      if (page.epoch === this.#env.epochOf(page.to) && now - page.askedAt < config.transferTimeoutMs) this.#begin(page);
+    for (const page of waiting) {
+      const isAwaited = silentMs(this.#env, page.to, page.askedAt) < config.transferTimeoutMs;
+      if (page.epoch === this.#env.epochOf(page.to) && isAwaited) this.#begin(page);
+    }
   }
 
   #begin(page: Page): void {

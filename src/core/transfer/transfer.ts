@@ -9,8 +9,8 @@
  *   held      the updated entry is stored and then gossiped, batched with other partitions that are ready
  *
  * A copy from one source may lack writes that only other holders have, so `read-activation.ts` then compares it with
- * more of them. Limits: `transfersInFlightMax` concurrent partitions; one page of `transferPageBytesMax` per source,
- * with a timeout of `transferTimeoutMs`.
+ * more of them. Limits: `transfersInFlightMax` concurrent partitions, or BACKLOGGED_MAX while a link has a backlog; one
+ * page of `transferPageBytesMax` or one record per partition; `transferTimeoutMs` of silence from the source.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -22,6 +22,8 @@ import type { MerkleForest } from "../repair/merkle-forest.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
+import { LARGE_BYTES, hasBacklog, silentMs } from "../load/silence.ts";
+import { recordBytes } from "../replica/record-size.ts";
 import type { EmptyPartitions } from "./empty-partitions.ts";
 
 /**
@@ -34,6 +36,8 @@ const ANNOUNCE_MS = 500;
  * member's entry, which takes a moment.
  */
 const RETRY_MS = 50;
+/** Two pages keep a slow line busy. More would only delay the other background messages. */
+const BACKLOGGED_MAX = 2;
 
 interface Copy {
   readonly partition: Partition;
@@ -133,14 +137,15 @@ export class Transfer {
   }
 
   onTimer(): void {
-    const { now, config } = this.#env;
+    const { config } = this.#env;
     this.#dueAt = Infinity;
     this.#retryMs = Math.min(2 * this.#retryMs, config.transferTimeoutMs);
     this.#empty.askAgain();
     const givenUp = this.#missing().filter((partition) => this.#isGivenUp(partition));
     if (givenUp.length > 0) this.#finish(givenUp);
     for (const copy of this.#copies.values()) {
-      if (copy.state === "reading" && now - copy.askedAt >= config.transferTimeoutMs) this.#failed(copy);
+      if (copy.state === "reading" && silentMs(this.#env, copy.source!, copy.askedAt) >= config.transferTimeoutMs)
+        this.#failed(copy);
       if (copy.state !== "idle") continue;
       // All sources were tried, so start again with the first one.
       if (this.#sources(copy.partition).every((node) => copy.tried.has(node))) copy.tried.clear();
@@ -188,7 +193,8 @@ export class Transfer {
 
   onPage(from: NodeId, page: TransferPage): void {
     const copy = this.#bySent.get(page.request);
-    if (copy?.source !== from || copy.state !== "reading" || copy.partition !== page.partition) return;
+    if (copy === undefined) return this.#onLatePage(from, page);
+    if (copy.source !== from || copy.state !== "reading" || copy.partition !== page.partition) return;
     if (page.outcome === "refused") {
       this.#failed(copy);
       this.#tryNextSource(copy);
@@ -202,6 +208,13 @@ export class Transfer {
     const origin = { kind: "transfer", request: page.request } as const;
     for (const { key, set } of page.records) this.#replica.merge(key, set, "transfer", origin);
     if (copy.pending === 0) this.#pageDone(copy);
+  }
+
+  /** Keeps the records of a large page that has timed out, so that the next attempt compares trees and skips them. */
+  #onLatePage(from: NodeId, { partition, records }: TransferPage): void {
+    if (!this.#copies.has(partition) || !this.#sources(partition).includes(from)) return;
+    if (records.reduce((bytes, { set }) => bytes + recordBytes(set), 0) <= LARGE_BYTES) return;
+    for (const { key, set } of records) this.#replica.merge(key, set, "transfer", { kind: "nobody" });
   }
 
   onCompletion(completion: Completion): void {
@@ -243,7 +256,9 @@ export class Transfer {
       missing.filter((partition) => !this.#copies.has(partition) && this.#forest.root(partition) === 0),
       (partition) => this.#sources(partition),
     );
+    const isBacklogged = ({ source }: Copy): boolean => source !== undefined && hasBacklog(this.#env, source);
     for (const partition of missing) {
+      if ([...this.#copies.values()].filter(isBacklogged).length >= BACKLOGGED_MAX) break;
       if (this.#copies.size >= this.#env.config.transfersInFlightMax) break;
       if (this.#copies.has(partition) || this.#ready.has(partition) || awaited.has(partition)) continue;
       const copy: Copy = {

@@ -715,8 +715,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A hint is never delivered.",
       bug: "A delivery whose acknowledgement was lost is not repeated.",
       caughtBy: ["convergence"],
-      find: "now - delivery.startedAt > config.transferTimeoutMs) this.#end(delivery);",
-      replace: "now < delivery.startedAt) this.#end(delivery);",
+      find: "this.#hasTimedOut(delivery)) this.#end(delivery);",
+      replace: "this.#env.now < delivery.startedAt) this.#end(delivery);",
     },
     "removed-takes-its-hints-along": {
       trap: "An acknowledged write is lost.",

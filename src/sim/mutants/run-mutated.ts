@@ -26,6 +26,7 @@ import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
 import type { SeedsReport } from "./run-to-failure.ts";
 import { slowRequestMutants } from "./slow-request-mutants.ts";
+import { slowBackgroundMutants } from "./slow-background-mutants.ts";
 import { splitMutants } from "./split-mutants.ts";
 import { tableMutants } from "./table-mutants.ts";
 
@@ -59,6 +60,7 @@ export const mutants = [
   ...guestMutants,
   ...limitMutants,
   ...splitMutants,
+  ...slowBackgroundMutants,
   ...combinedMutants,
   ...archiveMutants,
   ...applicationMutants,

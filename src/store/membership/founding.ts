@@ -19,6 +19,8 @@ const SERVER_MS: Millis = 5_000;
 const CONNECT_MS: Millis = 15_000;
 /** Short, because a node that knows the cluster reports it as soon as the link is up. */
 const REPORT_MS: Millis = 1_000;
+/** The longest wait for that report if the links were slow to connect. */
+const SLOW_LINK_MS_MAX: Millis = 4_000;
 const POLL_MS: Millis = 100;
 /** The retry interval while another tab of this browser is bootstrapping, or has data of the cluster. */
 const CLAIM_AGAIN_MS: Millis = 2_000;
@@ -34,6 +36,8 @@ export class Founding {
   #release: (() => Promise<void>) | undefined;
   #situation: Situation | undefined;
   #since: Millis = 0;
+  /** How long the links took to connect. A report needs no more round trips than that. */
+  #connectingMs: Millis = 0;
   #cancel: () => void = () => undefined;
 
   constructor(host: StoreHost, parameters: ClusterParameters) {
@@ -75,7 +79,10 @@ export class Founding {
 
   /** Bootstraps the cluster if it is time to. Returns the delay before the next check, or 0 if none is needed. */
   async #poll(): Promise<Millis> {
-    const { clock, claimFounding = () => Promise.resolve(() => Promise.resolve()) } = this.#parts;
+    const { claimFounding = () => Promise.resolve(() => Promise.resolve()) } = this.#parts;
+    // A large view may be arriving over a slow link.
+    const clock = this.#host.driver().silence;
+    if (this.#situation === "connecting") this.#connectingMs = clock.now() - this.#since;
     const [situation, requiredMs] = this.#evaluate();
     if (situation !== this.#situation) {
       this.#situation = situation;
@@ -104,7 +111,7 @@ export class Founding {
     // All of these nodes may want to bootstrap. Stagger them by id, so that the later nodes learn of the first.
     const turnMs = REPORT_MS * others.filter((node) => node < self).length;
     return others.every((node) => this.#host.driver().linkOf(node) !== undefined)
-      ? ["connected", REPORT_MS + turnMs]
+      ? ["connected", Math.max(REPORT_MS, Math.min(SLOW_LINK_MS_MAX, this.#connectingMs)) + turnMs]
       : ["connecting", CONNECT_MS + turnMs];
   }
 
