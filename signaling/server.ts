@@ -131,6 +131,8 @@ export interface ServerOptions {
 }
 
 export interface SeedListeners {
+  /** The node has just been told that it is in this server's room. */
+  readonly joined?: (node: NodeId) => void;
   readonly absent: (node: NodeId) => void;
   readonly relay: (from: NodeId, payload: Uint8Array) => void;
   readonly drained: (node: NodeId) => void;
@@ -563,6 +565,10 @@ class Signaling {
         case "message":
           this.#send(this.#connections.get(send.socket), formatMessage(send.message));
           if (send.message.type === "error" && send.message.code === "not-joined") this.#count(send.socket);
+          if (send.message.type === "joined") {
+            const place = this.#rooms.places.get(send.socket);
+            if (place !== undefined) this.#seeds.get(place.cluster)?.joined?.(place.node);
+          }
           break;
         case "relay":
           this.#send(this.#connections.get(send.socket), encodeRelay(send.from, send.bytes));

@@ -14,14 +14,15 @@ import type { GuestPass } from "../../src/core/access/guest-protocol.ts";
 import { isGuestId } from "../../src/core/access/person.ts";
 import type { Lane } from "../../src/core/protocol/effect.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { ProtocolRange } from "../../src/core/protocol/protocol-versions.ts";
+import { PROTOCOL, type ProtocolRange } from "../../src/core/protocol/protocol-versions.ts";
 import { type GuestLinkLimits, GuestLinks } from "../../src/driver/guest-links.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "../../src/driver/link-runner.ts";
 import type { Clock, TransportHandlers } from "../../src/driver/ports.ts";
 import type { StoreTransport } from "../../src/store/parts.ts";
-import { NONCE_BYTES, type Role } from "../../src/wire/handshake.ts";
+import { Handshake, NONCE_BYTES, type Role } from "../../src/wire/handshake.ts";
 import {
   decodeRelayPayload,
+  EARLY_HELLO,
   encodeRelayPayload,
   NO_FRAME,
   RELAYED_FRAME_BYTES_MAX,
@@ -79,6 +80,8 @@ export class SeedTransport implements StoreTransport {
   readonly #guests: GuestLinks;
   readonly #up = new Map<NodeId, SeedLink>();
   readonly #opened = new Map<NodeId, SeedLink>();
+  /** The early hellos that no link has used yet. At most one for each node in the room. */
+  readonly #earlyHellos = new Map<NodeId, { readonly nonce: Uint8Array; readonly sentAt: number }>();
   #handlers: TransportHandlers | undefined;
   #cut: Parameters<StoreTransport["setCut"]>[0] = "none";
   #iceServers: readonly IceServer[] = [];
@@ -104,6 +107,7 @@ export class SeedTransport implements StoreTransport {
   open(handlers: TransportHandlers): Promise<void> {
     this.#handlers = handlers;
     this.#options.room.listen({
+      joined: (node) => this.#sendEarlyHello(node),
       absent: (node) => this.#onAbsent(node),
       relay: (from, payload) => this.#onRelay(from, payload),
       isAdmitted: (guest) => this.#up.get(guest)?.lastUpdate !== undefined,
@@ -201,7 +205,24 @@ export class SeedTransport implements StoreTransport {
     return Promise.resolve();
   }
 
+  /** A hello does not depend on the peer's, so sending it sooner changes nothing in what the handshake proves. */
+  #sendEarlyHello(peer: NodeId): void {
+    if (this.#handlers === undefined || this.#isCut(peer) || this.#isVisited(peer)) return;
+    // An `open` that relies on an earlier hello may be in flight.
+    const nonce = this.#earlyHellos.get(peer)?.nonce ?? this.#options.random(NONCE_BYTES);
+    this.#earlyHellos.set(peer, { nonce, sentAt: this.#options.clock.now() });
+    const { hello } = new Handshake(this.#endOf(peer, "responder", nonce));
+    this.#sendPayload(peer, { kind: "frame", session: EARLY_HELLO, frame: hello });
+  }
+
+  #endOf(peer: NodeId, role: Role, nonce: Uint8Array) {
+    const { self, cluster, secret } = this.#options;
+    const frames = { binding: undefined, frameBytesMax: RELAYED_FRAME_BYTES_MAX, protocol: PROTOCOL };
+    return { self, peer, cluster, secret, role, nonce, ...frames };
+  }
+
   #onAbsent(node: NodeId): void {
+    this.#earlyHellos.delete(node);
     this.#abandon(this.#opened, node);
     if (this.#abandon(this.#up, node)) this.#handlers?.lost(node, "left the server");
   }
@@ -245,7 +266,10 @@ export class SeedTransport implements StoreTransport {
 
   #begin(peer: NodeId, session: Session, role: Role): void {
     this.#abandon(this.#opened, peer);
-    const { self, cluster, secret, random, clock, room } = this.#options;
+    const { random, clock, room } = this.#options;
+    // A nonce serves one handshake only, or a recorded proof could be replayed.
+    const early = this.#earlyHellos.get(peer);
+    this.#earlyHellos.delete(peer);
     let isFirst = role === "initiator";
     const channel: FrameChannel = {
       put: (frame) => {
@@ -259,15 +283,9 @@ export class SeedTransport implements StoreTransport {
     };
     const runner = new LinkRunner(
       {
-        self,
-        peer,
-        cluster,
-        secret,
-        role,
-        nonce: random(NONCE_BYTES),
-        binding: undefined,
+        ...this.#endOf(peer, role, early?.nonce ?? random(NONCE_BYTES)),
+        helloSentAt: early?.sentAt,
         guests: this.#guests,
-        frameBytesMax: RELAYED_FRAME_BYTES_MAX,
       },
       channel,
       clock,

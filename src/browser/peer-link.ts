@@ -6,6 +6,7 @@
  * at most once each, and no callbacks after it has ended the link itself.
  */
 
+import { equalBytes } from "@noble/ciphers/utils.js";
 import type { GuestPass } from "../core/access/guest-protocol.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import type { TabringError } from "../base/errors.ts";
@@ -59,6 +60,9 @@ export class PeerLink {
   #relayed: RelayedChannel | undefined;
   #upgrade: LinkUpgrade | undefined;
   #ended = false;
+  #hasReceived = false;
+  /** The server's early hello, until the server repeats it in this link's session. */
+  #earlyHello: Uint8Array | undefined;
   /** When the link came up, or moved to its data channel. */
   upAtMs = 0;
   /** The protocol versions that the peer reads; known when the link is up. */
@@ -145,8 +149,20 @@ export class PeerLink {
     if (!this.#ended) this.#connection?.signal(data);
   }
 
+  /** See `EARLY_HELLO`. It is ignored unless this link to a server is still waiting for a hello. */
+  receiveEarlyHello(frame: Uint8Array): void {
+    if (this.kind !== "websocket" || this.#hasReceived) return;
+    this.receive(frame);
+    this.#earlyHello = frame.slice();
+  }
+
   receive(frame: Uint8Array): void {
     if (this.#ended) return;
+    const early = this.#earlyHello;
+    this.#earlyHello = undefined;
+    this.#hasReceived = true;
+    // The hellos differ if the server has used the early one for another link. That is nobody's fault, so no refusal.
+    if (early !== undefined) return equalBytes(frame, early) ? undefined : this.channelLost("the hello has changed");
     if (this.#relayed === undefined) this.#channel?.receive(frame);
     else this.#relayed.fromRelay(frame);
   }

@@ -22,6 +22,7 @@ import { TurnFlusher, type TurnScheduler } from "../driver/link-runner.ts";
 import type { LinkInfo, Transport, TransportHandlers } from "../driver/ports.ts";
 import {
   decodeRelayPayload,
+  EARLY_HELLO,
   encodeRelayPayload,
   encodeRoute,
   NO_FRAME,
@@ -533,7 +534,8 @@ export class WebRtcTransport implements Transport {
           this.#answering(from)?.onRelayOpened(session, frame);
         return;
       case "frame":
-        if (link === undefined) this.#relay(from, { kind: "closed", session, frame: NO_FRAME });
+        if (session === EARLY_HELLO) attempt?.link?.receiveEarlyHello(frame);
+        else if (link === undefined) this.#relay(from, { kind: "closed", session, frame: NO_FRAME });
         else if (link === attempt?.offered) attempt.onRelayAnswered(frame);
         else link.receive(frame);
         return;

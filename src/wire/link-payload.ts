@@ -130,6 +130,11 @@ export interface RelayPayload {
 }
 
 export const NO_FRAME = new Uint8Array();
+/**
+ * A `frame` of this session is a server's early hello: the hello with which it will answer the tab's next `open`. It
+ * follows `joined`, so the tab can send its proof a round trip sooner. Older tabs answer `closed`, which has no effect.
+ */
+export const EARLY_HELLO: Session = 0;
 
 export function encodeRelayPayload({ kind, session, frame }: RelayPayload): Uint8Array {
   const encoder = startEncoding();

@@ -90,6 +90,8 @@ export const UNFINISHED_MS_MAX = 10_000;
 
 export interface LinkOptions extends Omit<HandshakeOptions, "protocol"> {
   readonly now: Millis;
+  /** Set if this side's hello was sent earlier, so that the handshake's duration still covers a round trip. */
+  readonly helloSentAt?: Millis | undefined;
   /** The protocol versions of this build. Only tests pass others. */
   readonly protocol?: ProtocolRange;
 }
@@ -165,7 +167,7 @@ export class Link {
     this.#ready = [this.#handshake.hello];
     this.#now = options.now;
     this.#heardAt = options.now;
-    this.#startedAt = options.now;
+    this.#startedAt = options.helloSentAt ?? options.now;
     this.#protocolMax = (options.protocol ?? PROTOCOL).max;
     this.#handshakeMsMax = options.guestProof === undefined ? HANDSHAKE_MS_MAX : GUEST_HANDSHAKE_MS_MAX;
   }

@@ -191,7 +191,8 @@ export class Follower {
   }
 
   onMessage(from: NodeId, message: FollowPage | FollowRenewed | FollowNews | FollowVersion): void {
-    if (message.kind === "follow-page") this.#onPage(from, message);
+    if (this.#isLight && this.#env.ring === undefined) this.#onPremature(from);
+    else if (message.kind === "follow-page") this.#onPage(from, message);
     else if (message.kind === "follow-renewed") this.#onRenewed(from, message);
     else if (message.kind === "follow-version") this.#onVersion(from, message);
     else
@@ -209,7 +210,7 @@ export class Follower {
     const waiting = [...this.#followings.values()].filter(({ sources }) => sources.has(peer));
     for (const following of this.#followings.values()) {
       following.state = undefined;
-      this.#updateSources(following);
+      this.#updateSources(following, peer);
     }
     this.#refresh(peer, waiting);
   }
@@ -304,18 +305,20 @@ export class Follower {
     return partitionsOf(ring, following).some((partition) => !serves.has(partition) && counts(partition));
   }
 
-  /** Queries newly needed members, and drops those that are no longer needed. */
-  #updateSources(following: Following): void {
+  /**
+   * Queries newly needed members, and drops those that are no longer needed. Any member can serve a light client, so
+   * one that has no view yet queries its `newPeer`, and gets the first page in the same round trip as the view.
+   */
+  #updateSources(following: Following, newPeer?: NodeId): void {
     const { ring, self, now } = this.#env;
-    if (ring === undefined) return;
+    if (ring === undefined && (!this.#isLight || newPeer === undefined)) return;
+    const known = () =>
+      ring ? presentMembers(ring.view).map(({ node }) => node) : [...following.sources.keys(), newPeer!];
     // Query this node even if it holds nothing, because writes made offline may exist only on its disk.
     const members = new Set(
       this.#isLight
-        ? this.#chosen(
-            following,
-            presentMembers(ring.view).map(({ node }) => node),
-          )
-        : [self, ...membersFor(ring, following, (node) => this.#canQuery(node))],
+        ? this.#chosen(following, known())
+        : [self, ...membersFor(ring!, following, (node) => this.#canQuery(node))],
     );
     for (const [node, source] of following.sources) {
       if (members.has(node)) continue;
@@ -492,6 +495,15 @@ export class Follower {
   #forgetRequest(source: Source): void {
     if (source.asked !== undefined) this.#pending.delete(source.asked);
     source.asked = undefined;
+  }
+
+  /** A reply has overtaken the view, which may yet show that the peer is of another cluster. It is requested again. */
+  #onPremature(from: NodeId): void {
+    for (const following of this.#followings.values()) {
+      const source = following.sources.get(from);
+      if (source !== undefined) this.#leave(following, from, source);
+      following.sources.delete(from);
+    }
   }
 
   #onPage(from: NodeId, page: FollowPage): void {
