@@ -102,6 +102,7 @@ export class PageCluster {
       zone: node,
       // A node stays an owner of the cart however long the visitor leaves it cut off.
       dormantAfterMs: Infinity,
+      quietAfterMs: Infinity,
     });
     store.inspector.observe({
       stepped: () => undefined,

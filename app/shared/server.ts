@@ -14,7 +14,8 @@ export function seedAddress(): string {
 /** The options of `openStore` that say which cluster to open, where, and with which credential. */
 export function storeOptionsOf({ cluster, secret, grant, sameBrowser }: Invite) {
   const seeds = [sameBrowser === true ? "same-browser" : seedAddress()];
-  return { cluster, secret, seeds, ...(grant !== undefined && { grant }) };
+  // The demo must show a cut at once, also after nobody has touched it for a while.
+  return { cluster, secret, seeds, quietAfterMs: Infinity, ...(grant !== undefined && { grant }) };
 }
 
 /** The status is 0 if the server does not respond. */

@@ -48,7 +48,17 @@ export interface LocalStoreOptions extends Omit<OpenStoreOptions, "secret" | "se
 /** The options of `openStore` for a guest: a light client that has a grant instead of the secret. */
 export interface GuestStoreOptions extends Pick<
   OpenStoreOptions,
-  "cluster" | "seeds" | "seal" | "quorum" | "merges" | "cache" | "persist" | "shared" | "signal" | "iceServers"
+  | "cluster"
+  | "seeds"
+  | "seal"
+  | "quorum"
+  | "merges"
+  | "cache"
+  | "persist"
+  | "shared"
+  | "signal"
+  | "iceServers"
+  | "quietAfterMs"
 > {
   /** A grant from {@link Store.grant}, or a function that fetches one for the signed-in user. */
   readonly grant: string | Login;
@@ -139,6 +149,12 @@ export interface OpenStoreOptions {
    * when no data is at stake or a new node cannot join.
    */
   readonly dormantAfterMs?: number;
+  /**
+   * After this many milliseconds without a request or a change, a link is checked only every 20 seconds, which saves
+   * data and battery. An idle page then takes up to 25 seconds to notice a dead link. With `Infinity`, links are
+   * checked every second. At least 1,000; defaults to 10,000.
+   */
+  readonly quietAfterMs?: number;
   /** A display name of 1 to 64 characters for this member, such as "Ada's phone". All members see it in `nodes()`. */
   readonly label?: string;
   /**

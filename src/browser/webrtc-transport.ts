@@ -624,8 +624,11 @@ export class WebRtcTransport implements Transport {
     this.#forgetLink(peer);
     if (!this.#isCut(peer)) this.#history.ended(link, reason, this.#options.clock.now());
     // The socket claims to be open but carries nothing: replace it.
-    if (link.kind === "websocket" && reason === "silent" && this.#cuts.current === "none") this.#meetServer(peer);
+    const isServerSilent = link.kind === "websocket" && reason === "silent" && this.#cuts.current === "none";
+    if (isServerSilent) this.#meetServer(peer);
     this.#handlers?.lost(peer, reason);
+    // A socket that still carries other traffic is kept, so no new join will lead to a greeting.
+    if (isServerSilent) this.#greet();
   }
 
   #put(peer: NodeId, message: Uint8Array, lane: Lane, stream: string | undefined): void {

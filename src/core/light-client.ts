@@ -297,6 +297,7 @@ export class LightClient {
       overdueMs: () => this.#config.slowReplyMs,
       progressAt: (peer, ...lanes) => this.#progress.at(peer, lanes),
       keepWaiting: (requester) => this.#progress.keepWaiting(requester),
+      rests: (peer, lastAt) => this.#detector.pace.rests(peer, lastAt),
       reads: (peer, kind) => reads(this.#sender.versionWith(peer), kind),
       protocol: PROTOCOL_MIN,
       mayWork: () => true,
@@ -370,7 +371,7 @@ export class LightClient {
     "link-progress": ({ peer, progress }) => this.#progress.onLinkProgress(peer, progress),
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
-    visibility: () => undefined,
+    visibility: ({ hidden }) => (hidden ? undefined : this.#detector.pace.stir()),
     // A light client never bootstraps a cluster and has no disk.
     "found-cluster": () => undefined,
     closing: () => undefined,

@@ -268,6 +268,7 @@ export class MemberNode {
       overdueMs: () => this.#parts.slowPeers.overdueMs,
       progressAt: (peer, ...lanes) => this.#parts.progress.at(peer, lanes),
       keepWaiting: (requester) => this.#parts.progress.keepWaiting(requester),
+      rests: (peer, lastAt) => this.#parts.detector.pace.rests(peer, lastAt),
       reads: (peer, kind) => reads(this.#parts.sender.versionWith(peer), kind),
       get protocol() {
         return protocol();
@@ -395,6 +396,7 @@ export class MemberNode {
     },
     wake: () => undefined,
     visibility: ({ hidden }) => {
+      if (!hidden) this.#parts.detector.pace.stir();
       this.#parts.membership.setHidden(hidden);
       this.#parts.replica.sharedFlush.begin();
     },

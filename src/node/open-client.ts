@@ -82,7 +82,7 @@ async function guestOf({ grant }: GuestStoreOptions): Promise<Identity> {
 }
 
 async function connect(
-  { cluster, seeds, seal, quorum, merges }: OpenStoreOptions | GuestStoreOptions,
+  { cluster, seeds, seal, quorum, merges, quietAfterMs }: OpenStoreOptions | GuestStoreOptions,
   { invite, link, guest }: Identity,
   name: string,
 ): Promise<TabringStore> {
@@ -110,6 +110,7 @@ async function connect(
     light: true,
     expects: quorum,
     merges,
+    quietAfterMs,
   });
   contacts.set(contact, name);
   try {

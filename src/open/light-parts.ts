@@ -19,9 +19,9 @@ export const NO_DISK: Storage = {
 };
 
 export async function lightParts(
-  options: Pick<OpenStoreOptions, "cluster" | "seeds" | "quorum" | "merges">,
+  options: Pick<OpenStoreOptions, "cluster" | "seeds" | "quorum" | "merges" | "quietAfterMs">,
 ): Promise<Omit<StoreParts, "node" | "transport">> {
-  const { cluster, seeds, quorum: expects, merges } = options;
+  const { cluster, seeds, quorum: expects, merges, quietAfterMs } = options;
   // The tabs of one browser discover each other through Web Locks.
   if (seeds.includes(SAME_BROWSER)) await assertLocks();
   return {
@@ -32,6 +32,7 @@ export async function lightParts(
     zone: "light",
     expects,
     merges,
+    quietAfterMs,
     inTurnOfTabs,
     light: true,
   };

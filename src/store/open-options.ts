@@ -56,6 +56,10 @@ const OPEN: Kinds<OpenStoreOptions & Pick<GuestStoreOptions, "grant">> = {
   light: FLAG,
   cache: FLAG,
   canaryMs: ANY,
+  quietAfterMs: kind(
+    "at least 1,000 milliseconds, or Infinity",
+    (given) => typeof given === "number" && given >= 1_000,
+  ),
   shared: FLAG,
   signal: SIGNAL,
   iceServers: iceOption(NOTHING),

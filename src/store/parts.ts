@@ -41,6 +41,7 @@ const CONFIGURABLE = [
   "removeAfterMs",
   "dormantAfterMs",
   "dormantMax",
+  "quietAfterMs",
   "label",
   "history",
   "lightPeersMax",
@@ -141,6 +142,7 @@ export function configOf(parts: StoreParts): Config {
   return {
     ...defaultConfig,
     dormantAfterMs: "auto",
+    quietAfterMs: 10_000,
     ...(Object.fromEntries(given) as Partial<Config>),
     zone: parts.zone,
     linksMax: parts.light === true ? LIGHT_LINKS_MAX : linksMax,

@@ -110,6 +110,8 @@ export abstract class MemoryNodes {
       zone: `zone-${n}`,
       [cache ? "device" : "unusedDevice"]: device.disk(),
       discard: async () => void this.discarded.push(n),
+      // A test that cuts the network expects its nodes to notice within seconds, however long they were idle.
+      quietAfterMs: Infinity,
       ...parts,
       ...this.partsOf?.(n),
     });

@@ -273,11 +273,18 @@ export class Follower {
           isRenewable &&
           !this.#isLight &&
           (source.values !== this.#valuesFrom(node) || source.until !== following.until);
-        const renewMs = isRenewable && source.askedAt - following.changedAt > RENEW_MS ? IDLE_RENEW_MS : RENEW_MS;
+        // On a quiet link, the node's beat sets the pace instead, so that the renewal shares its burst.
+        const isIdle = source.askedAt - following.changedAt > RENEW_MS && this.#env.rests?.(node, now) !== true;
+        const renewMs = isRenewable && isIdle ? IDLE_RENEW_MS : RENEW_MS;
         const waitMs = isOutdated || source.isQueued || this.#isBehind(following, node, source) ? TICK_MS : renewMs;
         // The longer pause of an idle window is no reason to choose another member.
         if (waitMs === IDLE_RENEW_MS) source.usefulAt = Math.max(source.usefulAt, now - RENEW_MS);
         if (now - source.askedAt < waitMs) continue;
+        if (waitMs === RENEW_MS && isRenewable && this.#env.rests?.(node, source.askedAt) === true) {
+          // The member is not asked, so this time says nothing about its usefulness.
+          source.usefulAt = Math.min(now, source.usefulAt + TICK_MS);
+          continue;
+        }
         if (isRenewable) due.add(node);
         else this.#requestPage(following, node, source);
       }

@@ -11,11 +11,14 @@
  *            avoid the peer
  *   down     the peer is still silent after `downAfterMs`. The link is closed and dialled again
  *
+ * A quiet link is pinged only once per beat (`idle-pace.ts`). Once a ping is sent, the times above are the same.
+ *
  * Limits: one state per member or linked peer; `linksMax` links to members; `lightPeersMax` light clients.
  */
 
 import { isGuestId } from "../access/person.ts";
 import { EPOCHS_PER_INCARNATION } from "./epochs.ts";
+import { BEAT_MS, IdlePace } from "./idle-pace.ts";
 import type { Epoch, Millis, NodeId } from "../protocol/identifiers.ts";
 import { memberOf } from "./membership.ts";
 import type { Message, Ping, Pong, Probe, ProbeReply } from "../protocol/message.ts";
@@ -39,6 +42,8 @@ const HIDDEN_TAB_FACTOR = 2;
 const JUMPS_MAX = 3;
 /** A light client is pinged after this long without a message. The time is long because nothing waits for it. */
 const LIGHT_SILENCE_MS = 15_000;
+/** The same if links may be quiet. The client's own beat comes first, so that its radio is woken only once. */
+const QUIET_LIGHT_SILENCE_MS = BEAT_MS + 5_000;
 /** How long a light client over the limit stays linked, so that it can learn the members and connect to another. */
 const TOO_MANY_MS = 1_000;
 
@@ -91,6 +96,7 @@ export interface DetectorActions {
 }
 
 export class FailureDetector {
+  readonly pace: IdlePace;
   readonly #env: Environment;
   readonly #node: DetectorActions;
   readonly #peers = new Map<NodeId, Peer>();
@@ -103,6 +109,7 @@ export class FailureDetector {
   constructor(env: Environment, incarnation: number, actions: DetectorActions) {
     this.#env = env;
     this.#node = actions;
+    this.pace = new IdlePace(env);
     // Start at a random offset, so that no epoch is reused if the disk, and with it the incarnation, is rolled back.
     this.#lastEpoch = incarnation * EPOCHS_PER_INCARNATION + env.random.below(EPOCHS_PER_INCARNATION / 2);
   }
@@ -161,7 +168,15 @@ export class FailureDetector {
   }
 
   get memory(): unknown {
-    return [this.#peers, this.#lastEpoch, this.#sequence, this.#health, this.#renewing, this.#tickDueAt];
+    return [
+      this.#peers,
+      this.#lastEpoch,
+      this.#sequence,
+      this.#health,
+      this.#renewing,
+      this.#tickDueAt,
+      this.pace.memory,
+    ];
   }
 
   /** `protocol` comes from the link's handshake. */
@@ -210,6 +225,7 @@ export class FailureDetector {
     else if (message.kind === "pong") this.onPong(from, epoch, message);
     else if (!this.accepts(from, epoch)) this.#env.note({ what: "late-dropped", from, message: message.kind });
     else {
+      this.pace.onMessage(from, message);
       this.heard(from);
       return true;
     }
@@ -237,6 +253,7 @@ export class FailureDetector {
     trust(peer);
     if (peer.theirEpoch > 0 && peer.state !== "up") {
       peer.state = "up";
+      this.pace.onPeerUp(from);
       peer.redialWaitMs = this.#env.config.redialMs;
       this.#env.note({ what: "peer-up", peer: from });
       this.#node.up(from);
@@ -250,6 +267,7 @@ export class FailureDetector {
     this.#adopt(peer, message.epoch);
     this.#emit(peer, { kind: "pong", sequence: message.sequence, epoch: peer.ourEpoch });
     this.heard(from);
+    if (!peer.light) this.pace.onPingedByMember();
   }
 
   onPong(from: NodeId, epoch: Epoch, message: Pong): void {
@@ -299,6 +317,7 @@ export class FailureDetector {
    * than JUMPS_MAX jumps is disconnected.
    */
   onClockJump(): void {
+    this.pace.stir();
     this.#health = HEALTH_MAX;
     for (const peer of this.#peers.values()) {
       if (!peer.linked) continue;
@@ -351,6 +370,7 @@ export class FailureDetector {
   onTimer(): void {
     const { now, config } = this.#env;
     if (this.#tickDueAt !== undefined && now - this.#tickDueAt > config.pingMs) this.#worsen();
+    this.pace.onTick();
     this.#evaluate();
     this.#pingSome();
     this.#redial();
@@ -397,6 +417,8 @@ export class FailureDetector {
   }
 
   #askOthers(peer: Peer): void {
+    // This node's own network may be the cause, so check the other links too.
+    if (!peer.light) this.pace.stir();
     const others = this.up().filter((node) => node !== peer.node);
     for (const node of this.#env.random.shuffled(others).slice(0, this.#env.config.indirectProbes)) {
       this.#env.send(node, { kind: "probe", sequence: ++this.#sequence, target: peer.node }, "foreground");
@@ -438,6 +460,7 @@ export class FailureDetector {
     trust(peer);
     this.#evaluateRenewal();
     if (before === "down") return;
+    if (!peer.light) this.pace.stir();
     this.#env.note({ what: "peer-down", peer: peer.node });
     if (before === "up") this.#node.down(peer.node);
   }
@@ -447,13 +470,15 @@ export class FailureDetector {
     const others = linked.filter((peer) => !peer.light);
     const trusted = others.filter((peer) => peer.overdueSince === undefined);
     const isCalm = others.length > PINGED_ALL && trusted.length === others.length;
-    const chosen = trusted.sort((a, b) => a.heardAt - b.heardAt).slice(0, isCalm ? 1 : PINGED_ALL);
+    const awake = trusted.filter((peer) => !this.pace.rests(peer.node, peer.heardAt));
+    const chosen = awake.sort((a, b) => a.heardAt - b.heardAt).slice(0, isCalm ? 1 : PINGED_ALL);
     const { now, config } = this.#env;
     // While all replies are late, so are pongs, and more pings would make them later still.
     const lateMs = this.#env.overdueMs() - config.slowReplyMs;
     const quietMs = (isCalm ? others.length / 2 : 1) * config.pingMs + lateMs;
+    const lightMs = this.pace.isOn ? QUIET_LIGHT_SILENCE_MS : LIGHT_SILENCE_MS;
     for (const peer of linked) {
-      const due = now - peer.heardAt >= (peer.light ? LIGHT_SILENCE_MS : quietMs);
+      const due = now - peer.heardAt >= (peer.light ? lightMs : quietMs);
       const again = peer.overdueSince !== undefined && now - peer.pingedAt >= lateMs;
       if ((due && (peer.light || chosen.includes(peer))) || again || peer.theirEpoch === 0) this.#ping(peer);
     }

@@ -126,6 +126,7 @@ export class Gossip {
       seeds.length > 0 && this.#env.random.chance(SEED_CHANCE)
         ? this.#env.random.pick(seeds)
         : this.#env.random.pick(this.#detector.up());
+    if (peer !== undefined && this.#env.rests?.(peer, this.#env.now - this.#env.config.gossipMs) === true) return;
     if (peer !== undefined) this.greet(peer);
     // With a larger fan-out, updates spread in fewer rounds but take more messages.
     if (this.#env.config.gossipFanOut === 1) return;

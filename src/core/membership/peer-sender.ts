@@ -19,7 +19,7 @@ export interface PeerSenderEvents {
   sent(peer: NodeId, message: Message): void;
 }
 
-type Detector = Pick<FailureDetector, "epochOf" | "readsOf" | "reachable">;
+type Detector = Pick<FailureDetector, "epochOf" | "readsOf" | "reachable" | "pace">;
 type Routes = Pick<Overlay, "routes" | "epochOf" | "send">;
 
 export class PeerSender {
@@ -53,6 +53,7 @@ export class PeerSender {
     const effect = { kind: "send", to, epoch, lane, message } as const;
     if (routes === undefined) this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
     else if (!routes.send(to, message, lane)) return false;
+    this.#detector.pace.onMessage(to, message);
     this.#events.sent(to, message);
     return true;
   }

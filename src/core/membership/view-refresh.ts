@@ -1,6 +1,6 @@
 /**
  * Keeps a light client's view of the members fresh (paper, section 6.4). The client polls a random member every 10
- * seconds, and immediately when it learns that its view is stale. States, in order:
+ * seconds, or once per beat while idle, and immediately when it learns that its view is stale. States, in order:
  *
  *   idle      until the next poll, or until a member's reply shows a different view
  *   asking    a member is asked whether its view differs. This takes a few bytes each way, and usually it does not
@@ -16,6 +16,7 @@ import { TokenBucket } from "../../base/token-bucket.ts";
 import { mergeBuckets } from "./buckets.ts";
 import { parametersDifference } from "../protocol/config.ts";
 import type { FailureDetector } from "./failure-detector.ts";
+import { REST_STEP_MS } from "./idle-pace.ts";
 import type { Millis, NodeId, RequestId, RingDigest } from "../protocol/identifiers.ts";
 import { mergeView, newest } from "./membership.ts";
 import type { ViewReply } from "../protocol/message.ts";
@@ -145,6 +146,9 @@ export class ViewRefresh {
 
   onTurnTimer(): void {
     const { timers, now, config, random } = this.#env;
+    const rests = (peer: NodeId): boolean => this.#env.rests?.(peer, this.#confirmedAt ?? -Infinity) === true;
+    const candidates = this.#node.candidates();
+    if (candidates.length > 0 && candidates.every(rests)) return timers.set("view-turn", now + REST_STEP_MS);
     timers.set("view-turn", now + config.viewRefreshMs * (1 - JITTER + (2 * JITTER * random.below(1_001)) / 1_000));
     if (this.#asking === undefined) this.#ask(undefined);
   }

@@ -126,6 +126,11 @@ export interface Config {
   readonly loadFromPerSecond: number;
   /** A linked peer is pinged after this long without a message, or later with many peers (`failure-detector.ts`). */
   readonly pingMs: Millis;
+  /**
+   * After this long without other traffic, a link's pings, gossip and renewals slow down; see `idle-pace.ts`. Stores
+   * set it. Infinity, the default in simulations, keeps the paper's steady pace.
+   */
+  readonly quietAfterMs: Millis;
   /** After this long without a message from a peer, this node asks other nodes whether they hear from that peer. */
   readonly suspectAfterMs: Millis;
   /** After this long without a message, this node treats the peer as down and closes the link. */
@@ -320,6 +325,7 @@ export const defaultConfig: Config = {
   gossipFanOut: 1,
   loadFromPerSecond: 16,
   pingMs: 1_000,
+  quietAfterMs: Number.POSITIVE_INFINITY,
   suspectAfterMs: 2_000,
   downAfterMs: 3_500,
   indirectProbes: 3,

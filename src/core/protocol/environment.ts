@@ -117,6 +117,11 @@ export interface Environment {
    * this whenever that link makes progress; at most one message is sent per report interval.
    */
   keepWaiting(requester: NodeId): void;
+  /**
+   * Whether periodic work with the peer, last done at `lastAt`, should wait although it is due: the link is quiet, and
+   * the node has had no beat since (`idle-pace.ts`).
+   */
+  rests?(node: NodeId, lastAt: Millis): boolean;
   /** Whether the peer reads this kind of message, by its handshake or else by gossip. Check this before sending. */
   reads(node: NodeId, kind: Message["kind"]): boolean;
   /** The newest protocol version that all members read and this node may write; see `protocol-versions.ts`. */

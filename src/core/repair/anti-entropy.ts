@@ -13,6 +13,7 @@
  */
 
 import type { Millis, NodeId, Partition } from "../protocol/identifiers.ts";
+import { REST_STEP_MS } from "../membership/idle-pace.ts";
 import { holds, memberOf } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { BACKLOG_ENDS_MS } from "../load/silence.ts";
@@ -90,6 +91,7 @@ export class AntiEntropy {
   }
 
   onTimer(): void {
+    if (this.#rests()) return this.#arm(this.#env.now + REST_STEP_MS);
     this.#arm(this.#env.now + this.#env.config.antiEntropyMs);
     if (this.#pauses()) return;
     if (this.#turn?.state === "resting") {
@@ -140,6 +142,12 @@ export class AntiEntropy {
     const isBusy = ring?.view.members.some(({ node }) => now - this.#env.progressAt(node) < BACKLOG_ENDS_MS) === true;
     this.#pausedSince = isBusy ? (this.#pausedSince ?? now) : undefined;
     return this.#pausedSince !== undefined && now - this.#pausedSince < PAUSE_MS_MAX;
+  }
+
+  /** True while all peers are quiet, so that the next turn waits for the node's beat. */
+  #rests(): boolean {
+    if (this.#turn !== undefined || this.#turns.size === 0) return false;
+    return [...this.#turns].every((peer) => this.#env.rests?.(peer, this.#env.now - 2 * REST_STEP_MS) === true);
   }
 
   #compare(turn: Turn): void {

@@ -16,6 +16,7 @@ import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { combinedMutants } from "./combined-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
+import { idleMutants } from "./idle-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
@@ -49,6 +50,7 @@ const SCRATCH = join(PROJECT, "test-results", "mutants");
 export const mutants = [
   ...bucketMutants,
   ...dormancyMutants,
+  ...idleMutants,
   ...tableMutants,
   ...itemMutants,
   ...indexMutants,

@@ -102,6 +102,7 @@ export class ScenarioCluster {
       hintsMax: numbers.get("hints") ?? defaultConfig.hintsMax,
       removeAfterMs: numbers.get("grace") ?? defaultConfig.removeAfterMs,
       dormantAfterMs: numbers.get("dormancy") === 0 ? "auto" : numbers.get("dormancy"),
+      quietAfterMs: numbers.get("quiet") ?? defaultConfig.quietAfterMs,
       dormantMax: numbers.get("remember") ?? defaultConfig.dormantMax,
       reapAfterMs: (numbers.get("reap") ?? Infinity) * 1_000,
       spareClockEntriesMax: numbers.get("spare") ?? defaultConfig.spareClockEntriesMax,

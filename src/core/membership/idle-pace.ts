@@ -1,0 +1,97 @@
+/**
+ * Slows a node's upkeep (pings, gossip, view polls, lease renewals and anti-entropy) on links that carry nothing else,
+ * so that an idle page costs little data and a phone's radio can sleep. States of a link:
+ *
+ *   busy   for `quietAfterMs` after it comes up or carries any other message, and after anything that concerns the
+ *          whole node: a new view, a suspicion, a lost member, a jump of the clock, or the page becoming visible
+ *   quiet  upkeep waits for the node's next **beat**, so that all of it shares one burst every BEAT_MS
+ *
+ * Only the sender waits. Pings are answered at once, so no build suspects a quiet peer, and no message has changed.
+ * A ring that routes is never quiet, because its members are known to be alive only through their neighbours.
+ *
+ * Limit: one entry per busy link.
+ */
+
+import type { Environment } from "../protocol/environment.ts";
+import type { Millis, NodeId, RingDigest } from "../protocol/identifiers.ts";
+import type { Message } from "../protocol/message.ts";
+
+/** Shorter than a follower's lease and than the idle times of links and sockets (30 s), so that those add nothing. */
+export const BEAT_MS: Millis = 20_000;
+/** How often upkeep that waits for a beat checks for it. */
+export const REST_STEP_MS: Millis = 500;
+
+/** The messages that are sent although nothing happens. Any difference that they find leads to other messages. */
+const UPKEEP: ReadonlySet<Message["kind"]> = new Set([
+  "ping",
+  "pong",
+  "gossip-digest",
+  "view-request",
+  "view-reply",
+  // A guest is told its standing with each view reply.
+  "access-message",
+  "liveness",
+  "follow-renew",
+  "follow-renewed",
+  "recent-request",
+  "recent-reply",
+  "tree-request",
+  "tree-reply",
+] as const);
+
+export class IdlePace {
+  readonly #env: Environment;
+  /** When each busy link last carried something other than upkeep. */
+  readonly #busy = new Map<NodeId, Millis>();
+  #stirredAt: Millis = -Infinity;
+  #beatAt: Millis = -Infinity;
+  #ring: RingDigest | undefined;
+
+  constructor(env: Environment) {
+    this.#env = env;
+  }
+
+  get isOn(): boolean {
+    return this.#env.config.quietAfterMs < Infinity;
+  }
+
+  get memory(): unknown {
+    return [this.#busy, this.#stirredAt, this.#beatAt, this.#ring];
+  }
+
+  /** See `Environment.rests`. */
+  rests(peer: NodeId, lastAt: Millis): boolean {
+    if (!this.isOn || lastAt < this.#beatAt || this.#env.isRouting === true) return false;
+    const activeAt = Math.max(this.#stirredAt, this.#busy.get(peer) ?? -Infinity);
+    return this.#env.now - activeAt >= this.#env.config.quietAfterMs;
+  }
+
+  /** Makes all links busy. */
+  stir(): void {
+    if (this.isOn) this.#stirredAt = this.#env.now;
+  }
+
+  /** A peer that has come up may have missed changes, so nothing waits for a beat. */
+  onPeerUp(peer: NodeId): void {
+    if (this.isOn) this.#busy.set(peer, this.#env.now);
+  }
+
+  /** A message is being sent to the peer, or has arrived from it. */
+  onMessage(peer: NodeId, { kind }: Message): void {
+    if (this.isOn && !UPKEEP.has(kind)) this.#busy.set(peer, this.#env.now);
+  }
+
+  /** The radio is awake anyway, so a beat that is half due happens now. The members' beats thus fall into step. */
+  onPingedByMember(): void {
+    if (this.isOn && this.#env.now - this.#beatAt >= BEAT_MS / 2) this.#beatAt = this.#env.now;
+  }
+
+  onTick(): void {
+    if (!this.isOn) return;
+    const { now, ring, config } = this.#env;
+    if (ring === undefined || ring.digest !== this.#ring) this.stir();
+    this.#ring = ring?.digest;
+    if (now - this.#beatAt >= BEAT_MS) this.#beatAt = now;
+    for (const [peer, at] of this.#busy) if (now - at >= config.quietAfterMs) this.#busy.delete(peer);
+  }
+}
