@@ -4,8 +4,15 @@
  * own database, `tabring/<cluster>/device/<person>`.
  */
 
-import { type IDBPDatabase, deleteDB, openDB } from "idb";
-import { BLOB, type DeviceDisk, type DeviceEntry, type DeviceListener } from "../driver/device-disk.ts";
+import { type IDBPDatabase, deleteDB, openDB, unwrap } from "idb";
+import {
+  BLOB,
+  type DeviceDisk,
+  type DeviceEntry,
+  type DeviceListener,
+  READ_ANYWAY_MAX,
+  UNREAD,
+} from "../driver/device-disk.ts";
 import { forgetBlobs, readBlob, writeBlob } from "./device-blobs.ts";
 
 /** For lazy chunks, which must not import a package that the page has loaded at startup. */
@@ -33,13 +40,25 @@ export class DeviceDatabase implements DeviceDisk {
     this.#channel.onmessage = ({ data }: MessageEvent<readonly DeviceEntry[]>) => listener.changed(data);
   }
 
-  read(prefix: string): Promise<DeviceEntry[]> {
+  read(prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]> {
     if (prefix.endsWith(BLOB)) return readBlob(this.#name, prefix).then((blob) => (blob ? [[prefix, blob]] : []));
     return this.#use(async (database) => {
       const { store } = database.transaction(STORE);
-      const range = IDBKeyRange.bound(prefix, `${prefix}\uffff\uffff`);
-      const [names, values] = await Promise.all([store.getAllKeys(range), store.getAll(range), store.transaction.done]);
-      return names.map((name, at): DeviceEntry => [name as string, values[at]]);
+      const end = `${prefix}\uffff\uffff`;
+      const range = IDBKeyRange.bound(prefix, end);
+      const naming = store.getAllKeys(range) as Promise<string[]>;
+      const valuesAround = async (lazy: string): Promise<unknown[]> => {
+        const skipped = (await naming).filter((name) => name.startsWith(lazy));
+        if (skipped.length <= READ_ANYWAY_MAX) return store.getAll(range);
+        const [before, after] = await Promise.all([
+          store.getAll(IDBKeyRange.bound(prefix, skipped[0], false, true)),
+          store.getAll(IDBKeyRange.bound(skipped.at(-1), end, true, false)),
+        ]);
+        return [...(before as unknown[]), ...skipped.map(() => UNREAD), ...(after as unknown[])];
+      };
+      const reading = lazyPrefix === undefined ? store.getAll(range) : valuesAround(lazyPrefix);
+      const [names, values] = await Promise.all([naming, reading, store.transaction.done]);
+      return names.map((name, at): DeviceEntry => [name, values[at]]);
     });
   }
 
@@ -54,14 +73,15 @@ export class DeviceDatabase implements DeviceDisk {
   #transact(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void> {
     return this.#use(async (database) => {
       const transaction = database.transaction(STORE, "readwrite", { durability: isStrict ? "strict" : "relaxed" });
-      const { store } = transaction;
-      const requests = entries.map(([name, value]) =>
-        value === undefined ? store.delete(name) : store.put(value, name),
-      );
+      // A failed request aborts the transaction, so an import need not pay for a promise and two listeners per entry.
+      const store = unwrap(transaction.store);
+      for (const [name, value] of entries)
+        if (value === undefined) store.delete(name);
+        else store.put(value, name);
       // Without an explicit commit, the browser waits for the page to handle each result, which a closing page never
       // does.
       transaction.commit();
-      await Promise.all([transaction.done, ...requests]);
+      await transaction.done;
     });
   }
 

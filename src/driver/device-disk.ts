@@ -14,6 +14,11 @@ export type DeviceEntry = readonly [name: string, value: unknown];
  */
 export const BLOB = "\0blob";
 
+/** Stands for a value that `DeviceDisk.read` has left out. */
+export const UNREAD = null;
+/** Up to this many values are read in less time than a second transaction would take. */
+export const READ_ANYWAY_MAX = 256;
+
 export interface DeviceListener {
   /** Another tab has announced these changes. */
   changed(entries: readonly DeviceEntry[]): void;
@@ -23,8 +28,11 @@ export interface DeviceListener {
 
 export interface DeviceDisk {
   open(listener: DeviceListener): void;
-  /** The entries whose names begin with the prefix, except those that continue with U+FFFF twice. */
-  read(prefix: string): Promise<DeviceEntry[]>;
+  /**
+   * The entries whose names begin with the prefix, except those that continue with U+FFFF twice. If more than
+   * READ_ANYWAY_MAX of them begin with `lazyPrefix`, their values may be UNREAD.
+   */
+  read(prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]>;
   /** Writes all entries or none, after all earlier writes. A strict write survives a power failure. */
   write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void>;
   /** Notifies the other open tabs of these changes. */
@@ -44,8 +52,12 @@ export class MemoryDevice {
     let own: DeviceListener | undefined;
     return {
       open: (listener) => void this.#listeners.add((own = listener)),
-      read: async (prefix) =>
-        structuredClone([...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`)),
+      read: async (prefix, lazyPrefix) => {
+        const entries = [...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`);
+        const lazy = entries.filter(([name]) => lazyPrefix !== undefined && name.startsWith(lazyPrefix));
+        if (lazy.length > READ_ANYWAY_MAX) for (const entry of lazy) entry[1] = UNREAD;
+        return structuredClone(entries);
+      },
       write: async (entries) => {
         if (this.isFull && entries.some(([, value]) => value !== undefined))
           throw new StorageError("The disk is full.");

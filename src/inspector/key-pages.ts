@@ -64,6 +64,7 @@ export async function readKeys(
     if (read.complete !== true && read.answered !== true) break;
   }
   if (isUnreached) gaps.push(unreachedGap([...unreached]));
+  await internals[1].loading(prefix, false);
 
   const page = { prefix, isOneKey: false, after, until };
   const keys = [...new Set([...records.keys(), ...cache.keys(), ...outbox.keys()])]

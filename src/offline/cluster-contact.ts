@@ -9,6 +9,7 @@ import { isDormant, isGone, isKeeper, presentMembers } from "../core/membership/
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { OperationDots } from "../core/replica/operation-dots.ts";
+import { ringOf } from "../core/ring/ring.ts";
 import type { StoreHost } from "../store/parts.ts";
 
 export class ClusterContact {
@@ -78,6 +79,18 @@ export class ClusterContact {
   /** The number of members that store data and are part of the ring, whether or not this node has a link to them. */
   get presentHolders(): number {
     return this.view === undefined ? 0 : presentMembers(this.view).filter(({ capacity }) => capacity > 0).length;
+  }
+
+  /** Whether this node's replica has the key, in a ring so small that those of the browser's other tabs have it too. */
+  replicates(key: Key): boolean {
+    const { view } = this;
+    if (view === undefined || this.isLight || this.presentHolders > view.parameters.n) return false;
+    return ringOf(view).listOf(key).counted.includes(this.#host.parts().node);
+  }
+
+  /** Whether a quorum of writers is all holders, so that a put's coordinator knows as much as a read would find. */
+  isEveryCopyComplete(key: Key, w: number | undefined): boolean {
+    return !this.isCutOff && !this.missesServer && this.presentHolders <= this.writersOf(key, w);
   }
 
   /** Whether the ring has continued without a keeping server, which will return with data that the ring lacks. */

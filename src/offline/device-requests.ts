@@ -67,6 +67,7 @@ export class DeviceRequests {
   async get(address: Key, given: ReadOptions, needsValue: boolean): Promise<Looked> {
     const [host, device, key] = [this.#host, this.#device, clientKey(address)];
     const options = { ...given, endsAt: endOf(host, given) };
+    if (device.cache.unread.has(key)) await device.loading(key, true);
     const since = device.cache.tick;
     if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
     if (!device.serves(key, options)) {
@@ -113,6 +114,7 @@ export class DeviceRequests {
     const [host, device, drafts, key] = [this.#host, this.#device, this.#drafts, clientKey(address)];
     const { write, prefer } = host.prepare(key, value, given, terms);
     const options = { ...given, prefer, endsAt: endOf(host, given) };
+    if (device.cache.unread.has(key)) await device.loading(key, true);
     if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
     if (!device.serves(key, options)) {
       if (given.draft !== undefined) drafts.withdraw(given.draft);

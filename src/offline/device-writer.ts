@@ -18,6 +18,8 @@ export interface Change {
   readonly isAnnounced?: boolean;
   /** Whether the change may be dropped if the disk is full. */
   readonly isOptional?: boolean;
+  /** Whether the change is only announced, in its place among the others, and not written. */
+  readonly isUnsaved?: boolean;
 }
 
 export class DeviceWriter {
@@ -105,7 +107,7 @@ export class DeviceWriter {
     for (const changes of this.#writing) this.#announce([...changes]);
     const changes = this.#take();
     if (changes.length > 0) {
-      const writing = this.#disk?.write(changes.map(entryOf), false);
+      const writing = this.#disk?.write(savedOf(changes), false);
       writing?.catch(() => undefined);
       this.#announce(changes);
     }
@@ -127,7 +129,7 @@ export class DeviceWriter {
     const writing = new Map(changes);
     this.#writing.add(writing);
     try {
-      await disk.write(changes.map(entryOf), isStrict);
+      await disk.write(savedOf(changes), isStrict);
     } catch {
       await this.#commitNeeded(disk, changes, isStrict);
     } finally {
@@ -161,6 +163,10 @@ export class DeviceWriter {
   #announce(changes: readonly [string, Change][]): void {
     this.announce(changes.filter(([, { isAnnounced }]) => isAnnounced).map(entryOf));
   }
+}
+
+function savedOf(changes: readonly [string, Change][]): DeviceEntry[] {
+  return changes.filter(([, { isUnsaved }]) => isUnsaved !== true).map(entryOf);
 }
 
 function entryOf([name, { value }]: [string, Change]): DeviceEntry {

@@ -12,6 +12,7 @@ import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 import { within } from "../driver/time-limit.ts";
 import { isCommon } from "../store/buckets/versions.ts";
+import { CacheReader, LOADING_MS } from "./cache-reader.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { type DeviceFile, DeviceFiles } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
@@ -19,10 +20,8 @@ import type { Base } from "./draft.ts";
 import type { HoldsHost } from "./holds.ts";
 import { type Row, fileRowsPrefix, rowsPrefix } from "./outbox-row.ts";
 import { Outbox } from "./outbox.ts";
-import { RecordCache, cachedName } from "./record-cache.ts";
+import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
 
-/** If the disk takes longer than this, the store opens without the device's data and loads the data when it arrives. */
-const LOADING_MS: Millis = 3_000;
 /** How long a newly opened node waits for its first link before it serves requests from the device. */
 const FIRST_LINK_MS: Millis = 2_000;
 /** How long after opening, or after its links change, a node waits for data that the device does not have. */
@@ -55,6 +54,7 @@ export class Device {
   readonly #deferredOutgoing = new Map<string, unknown>();
   readonly #deferredIncoming = new Map<string, unknown>();
   #disk: DeviceDisk | undefined;
+  #reader: CacheReader | undefined;
   /** Undefined until a node of this browser has met the cluster. */
   #strictBuckets: readonly string[] | undefined;
   #openedAt: Millis = 0;
@@ -63,7 +63,11 @@ export class Device {
     this.contact = contact;
     this.#clock = clock;
     this.#writer = new DeviceWriter(clock, () => this.cache.clear(true));
-    this.cache = new RecordCache(this.#writer, () => clock.wall());
+    this.cache = new RecordCache(
+      this.#writer,
+      () => clock.wall(),
+      (key) => contact.replicates(key),
+    );
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
     this.files = new DeviceFiles(
       () => clock.wall(),
@@ -115,19 +119,32 @@ export class Device {
     });
     // Other tabs may have delivered outbox entries while this page was away.
     const gone = this.outbox.deletions();
-    const loading = disk.read("").then((entries) => this.#load([...new Map([...gone, ...entries])], false));
+    const reader = (this.#reader = new CacheReader(this.cache, disk, this.#clock, (keys) => this.#notify(keys)));
+    const loading = disk.read("", CACHED).then((entries) => {
+      this.#load([...new Map([...gone, ...entries])], false);
+      reader.start();
+      // Delivering an entry compares it with the cached record.
+      const unsent = [...this.outbox.keys()].filter((key) => this.outbox.rowsOf(key).some((row) => !row.isStored));
+      return Promise.all(unsent.flatMap((key) => reader.read(key, true) ?? []));
+    });
     await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => undefined);
   }
 
   /** A departed node deletes its copies, including the cache. The outbox is kept for this browser's next store. */
   close(hasDeparted: boolean): void {
     if (hasDeparted) this.cache.clear();
+    this.#reader?.close();
     this.outbox.close();
     this.#writer.close();
     this.#catchUp();
     this.files.open(undefined);
     this.#disk?.close();
     this.#disk = undefined;
+  }
+
+  /** Reads these cached records into memory. Returns undefined if there is nothing to wait for. Never rejects. */
+  loading(prefix: string, isOneKey: boolean): Promise<void> | undefined {
+    return this.#reader?.read(prefix, isOneKey);
   }
 
   /** Resolves when the disk has stored or rejected the changes so far. */
@@ -166,7 +183,9 @@ export class Device {
     const isNewer = since !== undefined && this.cache.isConfirmedSince(key, since);
     const replaces = since !== undefined && !isNewer && this.contact.trustsAbsence;
     const known = replaces ? received : sync(received, this.cache.get(key));
-    if (this.#disk !== undefined) this.cache.set(key, known, { isConfirmed: replaces });
+    // An incomplete reply must not overwrite a record that it could not be merged with.
+    const isKept = replaces || !this.cache.unread.has(key);
+    if (this.#disk !== undefined && isKept) this.cache.set(key, known, { isConfirmed: replaces });
     const set = this.outbox.over(key, known);
     const confirmed = isNewer ? known : received;
     return { set, isLocal: !equal(set, confirmed), stored: known, isCached: !equal(known, confirmed) };
@@ -222,6 +241,7 @@ export class Device {
   }
 
   knows(key: Key): boolean {
+    if (this.cache.unread.has(key)) return true;
     return this.outbox.over(key, this.cache.get(key), this.rowsToRead(key)) !== EMPTY;
   }
 

@@ -46,6 +46,8 @@ export class Drafts {
     this.#calls.set(key, calls);
     this.#plan(draft, calls);
     calls.push(draft);
+    // The draft must not wait for the disk, so it is planned without a record that is unread, and again with it.
+    void this.#device.loading(key, true)?.then(() => this.planAgain(key));
     return draft;
   }
 

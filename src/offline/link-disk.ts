@@ -53,12 +53,12 @@ export function linkDisk(disk: DeviceDisk, terms: string | undefined, mayRead: (
   return {
     open: (listener) =>
       disk.open({ changed: (entries) => listener.changed(visible(entries)), forgotten: () => listener.forgotten() }),
-    async read(prefix) {
+    async read(prefix, lazyPrefix) {
       if (prefix.startsWith(UNLISTED))
         return (await disk.read(placed(prefix))).map(([name, value]) => [name.slice((UNLISTED + own).length), value]);
       // The older names are read first, so that an entry that another tab moves in between is not missed.
-      const prefixes = [...(prefix === "" ? [CACHED, ROW, MET] : [prefix]), own + prefix];
-      return visible((await Promise.all(prefixes.map((each) => disk.read(each)))).flat());
+      const older = (prefix === "" ? [CACHED, ROW, MET] : [prefix]).map((each) => disk.read(each));
+      return visible((await Promise.all([...older, disk.read(own + prefix, lazyPrefix && own + lazyPrefix)])).flat());
     },
     write: (entries, isStrict) => disk.write(stored(entries, entries), isStrict),
     // A tab of 0.3.0 keeps counting an entry that has only moved.

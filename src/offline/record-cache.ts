@@ -3,25 +3,29 @@
  * receives a record from it, so it never counts toward a quorum and cannot resurrect a deleted value in the cluster.
  *
  * Limits: CACHE_RECORDS_MAX records and CACHE_BYTES_MAX bytes, with least-recently-used eviction. Each tab enforces the
- * limits for the records that it knows, and for all records when it opens.
+ * limits for the records that it knows, and for all records once it has read them (`cache-reader.ts`).
  */
 
 import { MalformedMessageError } from "../base/errors.ts";
 import { isFileChunk } from "../core/replica/key-cache.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, equal, sync } from "../core/replica/dvvset.ts";
-import type { DeviceEntry } from "../driver/device-disk.ts";
+import { type DeviceEntry, UNREAD } from "../driver/device-disk.ts";
 import { decodeRecord, encodeRecord } from "../wire/record.ts";
 import type { DeviceWriter } from "./device-writer.ts";
 
 export const CACHE_RECORDS_MAX = 10_000;
 export const CACHE_BYTES_MAX = 16 * 2 ** 20;
-const CACHED = "cache/";
+/** Beyond this many records, those that the tab's own replica has are cached only in memory. */
+const DUPLICATES_MAX = 1_000;
+export const CACHED = "cache/";
 /** An unchanged record that is in use is rewritten at this interval, so that its recency survives a reload. */
 const USED_AGAIN_MS: Millis = 86_400_000;
 
 /** The name of a record on the device's disk. The terminator keeps a prefix read from matching longer keys. */
 export const cachedName = (key: Key): string => `${CACHED}${key}\0`;
+
+const keyOf = (name: string): Key => name.slice(CACHED.length, -1) as Key;
 
 interface Cached {
   readonly set: DvvSet;
@@ -29,6 +33,7 @@ interface Cached {
   readonly usedAt: Millis;
   /** The value of `RecordCache.tick` when nodes last confirmed the record. 0 if unconfirmed since the store opened. */
   readonly tick: number;
+  readonly isOnDisk: boolean;
 }
 
 interface Saved {
@@ -39,13 +44,17 @@ interface Saved {
 export class RecordCache {
   /** Counts confirmations, so that a reader can tell which records are newer than its request. */
   tick = 0;
+  /** The keys whose records are on the disk, but not in memory yet. `get` knows nothing about them. */
+  readonly unread = new Set<Key>();
   readonly #writer: DeviceWriter;
   readonly #wall: () => Millis;
+  readonly #isReplicated: (key: Key) => boolean;
   /** Ordered from least to most recently used. */
   readonly #records = new Map<Key, Cached>();
   #bytes = 0;
 
-  constructor(writer: DeviceWriter, wall: () => Millis) {
+  constructor(writer: DeviceWriter, wall: () => Millis, isReplicated: (key: Key) => boolean) {
+    this.#isReplicated = isReplicated;
     this.#writer = writer;
     this.#wall = wall;
   }
@@ -68,28 +77,52 @@ export class RecordCache {
     // A few photos would evict everything else, so chunks have their own cache (`device-files.ts`).
     if (set.siblings.length === 0 || isFileChunk(key)) return this.#remove(key);
     const wall = this.#wall();
-    const isSaved = before !== undefined && isIdentical(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
+    const isSaved = before?.isOnDisk === true && isIdentical(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
     const usedAt = isSaved ? before.usedAt : wall;
-    if (!isSaved || isAnnounced) {
+    // A row in IndexedDB costs more than the rest of a write. For the next visit, leaving it out is like an eviction.
+    const isOnDisk =
+      this.unread.delete(key) ||
+      before?.isOnDisk === true ||
+      this.#records.size + this.unread.size < DUPLICATES_MAX ||
+      !this.#isReplicated(key);
+    if ((isOnDisk && !isSaved) || isAnnounced) {
       const value = (): Saved => ({ record: encodeRecord({ set, minted: undefined }), usedAt });
-      this.#writer.set(cachedName(key), { value, isAnnounced, isOptional: true });
+      this.#writer.set(cachedName(key), { value, isAnnounced, isOptional: true, isUnsaved: !isOnDisk });
     }
-    this.#keep(key, set, usedAt, isConfirmed ? ++this.tick : (before?.tick ?? 0));
+    this.#keep(key, set, { usedAt, tick: isConfirmed ? ++this.tick : (before?.tick ?? 0), isOnDisk });
+  }
+
+  /** Takes the result of reading the unread records whose names begin with `prefix`. Returns their keys. */
+  loadUnread(prefix: string, entries: readonly DeviceEntry[]): Key[] {
+    const wanted = new Set([...this.unread].filter((key) => cachedName(key).startsWith(prefix)));
+    for (const key of wanted) this.unread.delete(key);
+    // The records that no caller has asked for are less recently used than all others.
+    const recent = prefix === CACHED ? [...this.#records] : [];
+    for (const [key] of recent) this.#records.delete(key);
+    const keys = this.load(entries.filter(([name]) => wanted.has(keyOf(name))));
+    for (const [key, cached] of recent) this.#records.set(key, cached);
+    this.#evict();
+    return keys;
   }
 
   /** Merges records from the disk or from another tab. Returns the keys that have changed. */
   load(entries: readonly DeviceEntry[], isConfirmed = false): Key[] {
-    const saved = entries.filter(([name, value]) => name.startsWith(CACHED) && value !== undefined);
+    const saved = entries.filter(([name, value]) => {
+      if (!name.startsWith(CACHED) || value === undefined) return false;
+      if (value === UNREAD && !this.#records.has(keyOf(name))) this.unread.add(keyOf(name));
+      return value !== UNREAD;
+    });
     const changed: Key[] = [];
     for (const [name, { record, usedAt }] of (saved as [string, Saved][]).sort((a, b) => a[1].usedAt - b[1].usedAt)) {
-      const key = name.slice(CACHED.length, -1) as Key;
+      const key = keyOf(name);
+      this.unread.delete(key);
       const before = this.#records.get(key);
       // This tab is about to delete the record.
       if (before === undefined && this.#writer.isPending(name)) continue;
       try {
         const set = sync(this.get(key), decodeRecord(record).set);
         if (!equal(set, this.get(key))) changed.push(key);
-        this.#keep(key, set, usedAt, isConfirmed ? ++this.tick : (before?.tick ?? 0));
+        this.#keep(key, set, { usedAt, tick: isConfirmed ? ++this.tick : (before?.tick ?? 0), isOnDisk: true });
       } catch (error) {
         if (!(error instanceof MalformedMessageError)) throw error;
         this.#writer.set(name, {});
@@ -100,27 +133,32 @@ export class RecordCache {
 
   /** Deletes all records from the disk. With `isKeptInMemory`, this page continues to show them. */
   clear(isKeptInMemory = false): void {
+    for (const key of [...this.unread]) this.#remove(key);
     for (const key of [...this.#records.keys()])
       if (isKeptInMemory) this.#writer.set(cachedName(key), {});
       else this.#remove(key);
   }
 
-  #keep(key: Key, set: DvvSet, usedAt: Millis, tick: number): void {
+  #keep(key: Key, set: DvvSet, { usedAt, tick, isOnDisk }: Omit<Cached, "set" | "bytes">): void {
     const bytes = set.siblings.reduce(
       (sum, { value }) => sum + (value?.length ?? 0),
       key.length + 32 * set.clock.length,
     );
     this.#bytes += bytes - (this.#records.get(key)?.bytes ?? 0);
     this.#records.delete(key);
-    this.#records.set(key, { set, bytes, usedAt, tick });
+    this.#records.set(key, { set, bytes, usedAt, tick, isOnDisk });
+    this.#evict();
+  }
+
+  #evict(): void {
     while (this.#records.size > CACHE_RECORDS_MAX || this.#bytes > CACHE_BYTES_MAX)
       this.#remove(this.#records.keys().next().value!);
   }
 
   #remove(key: Key): void {
     const cached = this.#records.get(key);
-    if (cached === undefined) return;
-    this.#bytes -= cached.bytes;
+    if (cached === undefined && !this.unread.delete(key)) return;
+    this.#bytes -= cached?.bytes ?? 0;
     this.#records.delete(key);
     this.#writer.set(cachedName(key), {});
   }

@@ -40,6 +40,7 @@ export class LiveSource<Value> implements Live<Value> {
   #ended = false;
   /** Brings the value up to date; see `refresh`. */
   #due: (() => void) | undefined;
+  #isQueued = false;
   #isRefreshing = false;
   #hasPendingChange = false;
   #personal: { readonly over: AbortSignal; readonly empty: Value } | undefined;
@@ -92,15 +93,18 @@ export class LiveSource<Value> implements Live<Value> {
 
   /**
    * Marks the value as stale. `show` must recompute it and call `set`; it runs once per batch of changes, or as soon as
-   * the value is read. Reading never calls listeners, because frameworks read during rendering.
+   * the value is read. Reading never calls listeners, because frameworks read during rendering. With `isDeferred`,
+   * listeners are not called until the next refresh without it.
    */
-  refresh(show: () => void): void {
-    if (this.#due === undefined)
-      queueMicrotask(() => {
-        this.#catchUp();
-        this.#notify();
-      });
+  refresh(show: () => void, isDeferred = false): void {
     this.#due = show;
+    if (isDeferred || this.#isQueued) return;
+    this.#isQueued = true;
+    queueMicrotask(() => {
+      this.#isQueued = false;
+      this.#catchUp();
+      this.#notify();
+    });
   }
 
   #permitted(value: Value): Value {

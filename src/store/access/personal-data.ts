@@ -198,8 +198,8 @@ export class PersonalData {
         : entries.filter(([name, value]) => value === undefined || (name.startsWith(ROW) && !this.#leaving!.discards));
     return {
       open: (listener) => void (this.#listener = listener),
-      read: async (prefix) => {
-        const entries = await disk.read(prefix);
+      read: async (...prefixes) => {
+        const entries = await disk.read(...prefixes);
         this.#wasStored ||= entries.some(([name]) => name === MET);
         return this.#leaving === undefined ? entries : [];
       },

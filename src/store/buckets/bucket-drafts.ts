@@ -3,6 +3,7 @@
 import type { Context, GetResult } from "../../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import { EMPTY } from "../../core/replica/dvvset.ts";
 import { within } from "../../driver/time-limit.ts";
 import type { Base, Draft, Planner } from "../../offline/draft.ts";
 import { encodeContext } from "../../wire/context.ts";
@@ -90,6 +91,16 @@ export class BucketDrafts {
     const record = draft?.key === address ? followed.recordOf(address) : undefined;
     if (record?.isLive !== true || device.rowsToRead(address).some(({ isStored }) => !isStored)) return undefined;
     return this.found(address, device.baseOf(address, record.set));
+  }
+
+  /** Like `followed`, for a key that is probably new. Undefined if only a read can find all of its versions. */
+  presumed(address: Key, { draft, w }: WriteOptions): Found | undefined {
+    const host = this.#host;
+    const { device } = host;
+    if (draft?.key !== address || device.knows(address)) return undefined;
+    if (!device.contact.isEveryCopyComplete(address, w ?? this.#defaults?.w)) return undefined;
+    if (host.guest()?.followRefusal({ prefix: address, isOneKey: true }) !== undefined) return undefined;
+    return this.found(address, { set: EMPTY, standing: "unknown" });
   }
 
   /** The keys with a value that the device knows under these prefixes, going by the writes whose calls have ended. */

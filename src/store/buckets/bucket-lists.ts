@@ -18,6 +18,7 @@ import { within } from "../../driver/time-limit.ts";
 import { expiring } from "../expiry.ts";
 import { LiveSource, isSignedOut, reportAside, warnAside } from "../live.ts";
 import type { BucketHost } from "./bucket-host.ts";
+import { BurstPacer } from "./burst-pacer.ts";
 import type { Shown } from "./followed-keys.ts";
 import { limitReporter } from "./followed-prefixes.ts";
 import { formsOf, keyWithin } from "./key-forms.ts";
@@ -167,11 +168,18 @@ export class BucketLists<Value> {
       };
       const keys = this.#keysOf(options, (addresses) => {
         for (const address of addresses) changed?.add(address);
-        source.refresh(show);
+        const isUrgent = keys.state !== state || this.#host.closed.aborted || this.#host.followed.isEdited(addresses);
+        state = keys.state;
+        source.refresh(show, pacer.defers(addresses.length) && !isUrgent);
       });
+      let { state } = keys;
+      const pacer = new BurstPacer(this.#host, () => source.refresh(show));
       const reportLimit = limitReporter(keys);
       show();
-      return keys.watched.stop;
+      return () => {
+        pacer.stop();
+        keys.watched.stop();
+      };
     });
     // Reading `current` brings `unreadable` up to date.
     const get = () => source.current && (isSignedOut(this.#host.closed) ? [] : unreadable);

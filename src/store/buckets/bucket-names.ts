@@ -87,6 +87,7 @@ class BucketSearch {
     const guest = this.#host.guest();
     await (guest === undefined ? this.#scan("") : this.#probe(guest));
     const { cache, outbox } = this.#device;
+    if (!this.isComplete) await this.#device.loading("", false);
     for (const key of this.isComplete ? outbox.keys() : this.#device.keys("")) {
       const known = sync(this.#confirmed.get(key) ?? EMPTY, this.isComplete ? EMPTY : cache.get(key));
       if (guest?.refusal("read", key) === undefined) this.#add(key, known);

@@ -14,6 +14,9 @@ import type { BucketSteps, Write } from "./read-modify-write.ts";
 import type { ReadOptions, Turn, WriteOptions } from "./request-host.ts";
 import type { ChosenOptions } from "../call-options.ts";
 
+/** A bulk call reads the key of a larger value first, because a rejected write has to be sent again. */
+const PRESUMED_BYTES_MAX = 4_096;
+
 /** The options and single-key operations that `bucket.ts` provides. */
 export interface PutSteps<Value>
   extends
@@ -33,12 +36,15 @@ export function bucketPuts<Value>(steps: PutSteps<Value>) {
   const { host, versions, drafts, quorums, overwrites, deletesAll } = steps;
   const { sealed, timed, halved, look, lookBeforeWrite, isKnown, addressOf, write, writeAlone, showing } = steps;
   const { seal } = versions;
+  /** Whether the last key that the store wrote without having seen it was new, as the keys of an import are. */
+  let wasNew = true;
 
   /** The context for a write whose caller passed none. */
   const seenContext = async (address: Key, asked: ReadOptions): Promise<Context> => {
     const seen = host.seen.of(address);
     // Seen versions are shared by all buckets of the store, so a sealed bucket must check them with its own key.
     const got = seen?.unplaced.length === 0 && !seal ? undefined : await lookBeforeWrite(address, asked);
+    if (got !== undefined && seen === undefined) wasNew = got.clock.length === 0;
     if (got !== undefined && seen === undefined) host.seen.add(address, got.clock);
     else if (got !== undefined) host.seen.place(address, got.siblings);
     return drafts.contextOf(address, host.seen.of(address)?.clock ?? []);
@@ -105,19 +111,22 @@ export function bucketPuts<Value>(steps: PutSteps<Value>) {
     return { ...asked, draft: drafts.begin(forms, asked, (address) => putPlanner(address, plain, asked)) };
   };
 
-  /** Writes a followed key without reading it, if the write would otherwise need a read. */
-  const writeFollowed = async (address: Key, value: Uint8Array | null, own: Write) => {
+  /** Writes a followed key, or a new key of a bulk call, without the read that the write would otherwise need. */
+  const writeFollowed = async (address: Key, value: Uint8Array | null, own: Write, isBulk: boolean) => {
     const seen = host.seen.of(address);
     const isDelete = value === null && deletesAll;
     const needsRead = isDelete || (overwrites === "seen" && seen === undefined);
     const mayRace = own.isCallersId === true || host.device.contact.lastWinsPolicy(address, { ...quorums, ...own });
-    const found = needsRead && !mayRace && own.finds === undefined ? drafts.followed(address, own.draft) : undefined;
+    if (!needsRead || mayRace || own.finds !== undefined) return undefined;
+    const isPresumed = isBulk && wasNew && value !== null && value.length <= PRESUMED_BYTES_MAX;
+    const found = drafts.followed(address, own.draft) ?? (isPresumed ? drafts.presumed(address, own) : undefined);
     if (found === undefined) return undefined;
     if (seal) versions.unsealed(address, found.siblings);
     const context = drafts.contextOf(address, joinClocks(found.clock, seen?.clock ?? []));
     const blind = isDelete && { ...blindDelete(found.standing, own.draft?.at), isChecked: true };
     const result = await writeAlone(address, value, { ...own, context, ...blind });
     if (result !== undefined || isDelete) return result;
+    wasNew = false;
     return write(address, value, { ...own, context: (await lookBeforeWrite(address, own))?.context ?? context });
   };
 
@@ -126,7 +135,7 @@ export function bucketPuts<Value>(steps: PutSteps<Value>) {
       // A guest may have lost its right, and with it its draft, while the call waited for its turn.
       host.guest()?.assertAllowed("write", address);
       if (own.context !== undefined) return write(address, value, own);
-      const result = own.draft && (await writeFollowed(address, value, own));
+      const result = own.draft && (await writeFollowed(address, value, own, turn !== undefined));
       if (result !== undefined) return result;
       // Under last-write-wins the coordinator would also replace values that this key has not been checked against.
       if (seal && host.device.contact.lastWinsPolicy(address, { ...quorums, ...own })) {

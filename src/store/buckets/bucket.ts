@@ -88,6 +88,9 @@ export function makeBucket<Value>(
     });
   };
 
+  const startEdit = <Result>(all: KeyForms, asked: Timed, call: (allowed: KeyForms) => Promise<Result>) =>
+    host.followed.editing(all, () => start("write", all, asked, call));
+
   /** An explicit `timeoutMs` is counted from the start of the call. */
   const optionsOf = (call: RequestCall, given: unknown): RequestOptions & Timed => {
     // `keys.map(bucket.get)` passes the index as the second argument. Treat it as no options.
@@ -247,7 +250,7 @@ export function makeBucket<Value>(
     });
 
   const startPut = (all: KeyForms, bytes: Uint8Array | null, given: WriteOptions) =>
-    start("write", all, given, (forms) => {
+    startEdit(all, given, (forms) => {
       const asked = begin(forms, bytes, given);
       return drafts.during(asked.draft, () => put(forms, bytes, asked));
     });
@@ -306,7 +309,7 @@ export function makeBucket<Value>(
     async create(key, value, given) {
       const all = formsOf(name, key, keys);
       const [bytes, asked] = [encode(all.fresh, value), optionsOf("create", given)];
-      return start("write", all, asked, (forms) => {
+      return startEdit(all, asked, (forms) => {
         const call = new Creation(steps, (address) => sealed(address, bytes), asked);
         const draft = drafts.begin(forms, asked, (address) => call.plannerOf(address));
         const work = async () => call.run(await addressOf(forms, asked), draft);
@@ -316,7 +319,7 @@ export function makeBucket<Value>(
     async update(key, change, given) {
       const [all, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
       parseArgument("The `change` argument of update", change, FUNCTION, "Nothing was sent.");
-      return start("write", all, asked, (forms) => {
+      return startEdit(all, asked, (forms) => {
         const call = new Update(steps, change, asked);
         const draft = drafts.begin(forms, asked, (address) => call.plannerOf(address));
         const work = async () => call.run(await addressOf(forms, asked), draft);

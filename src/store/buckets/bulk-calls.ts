@@ -1,6 +1,6 @@
 /**
- * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, at most REQUESTS_MAX at a time per call. They
- * are not atomic. All writes of a call are on the device before its first request starts. After a failure no further
+ * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, a limited number at a time per call. They are
+ * not atomic. All writes of a call are on the device before its first request starts. After a failure no further
  * request starts, and the error gives the outcome for every key.
  */
 
@@ -22,6 +22,11 @@ import type { Change } from "./read-modify-write.ts";
 import type { Timed, Turn, WriteOptions } from "./request-host.ts";
 
 const REQUESTS_MAX = 32;
+/** Small writes share frames and transactions, so more of them run at once. A guest's would only exceed its rate. */
+const WRITES_MAX = 128;
+/** Large values run fewer at a time, because the page's other writes queue behind them. */
+const WRITTEN_BYTES_MAX = 1_048_576;
+const WRITES_MIN = 2;
 const OVERLOADED_PAUSE_MS = 250;
 const NOTHING = "Nothing was sent.";
 /** The codes of errors that are raised before a write is stored anywhere, and that have no `mayTakeEffect`. */
@@ -40,7 +45,7 @@ interface Write<Value> {
   readonly change?: Change<Value>;
 }
 
-type Begun = BegunWrite & Pick<Write<never>, "key" | "forms"> & { readonly turn: Turn };
+type Begun = BegunWrite & Pick<Write<never>, "key" | "forms" | "bytes"> & { readonly turn: Turn };
 
 /** A write whose draft is saved. */
 export interface BegunWrite {
@@ -108,6 +113,7 @@ export function bulkCalls<Value>(
     items: Iterable<Item>,
     { signal, ...asked }: Asked,
     request: (item: Item, asked: Asked) => Promise<unknown>,
+    countMax = REQUESTS_MAX,
   ) => {
     const errors: unknown[] = [];
     const queue = [...items].reverse();
@@ -128,7 +134,7 @@ export function bulkCalls<Value>(
       }
     };
     // Each worker has its own signal, because Node warns of a leak when one signal has more than ten listeners.
-    const workers = Array.from({ length: REQUESTS_MAX }, () => new AbortController());
+    const workers = Array.from({ length: Math.min(countMax, queue.length) }, () => new AbortController());
     const abort = (): void => workers.forEach((worker) => worker.abort(signal!.reason));
     signal?.addEventListener("abort", abort);
     await Promise.all(workers.map((worker) => work(worker.signal).catch((error: unknown) => errors.push(error))));
@@ -150,7 +156,7 @@ export function bulkCalls<Value>(
           const write = change
             ? steps.beginUpdate(forms, change, asked)
             : steps.beginPut(forms, bytes, { ...asked, context });
-          begun.push({ ...write, key, forms, turn: host.reserveTurn(forms.fresh) });
+          begun.push({ ...write, key, forms, bytes, turn: host.reserveTurn(forms.fresh) });
         }
         const reads = begun.filter(({ read }) => read !== undefined);
         const errors = await inParallel(reads, asked, async ({ forms, read, turn }, own) =>
@@ -169,7 +175,7 @@ export function bulkCalls<Value>(
   const sendAll = async (begun: readonly Begun[], asked: Asked): Promise<Map<Key, BucketPutResult>> => {
     const results = new Map<Key, BucketPutResult>();
     const uncertain = new Set<Key>();
-    const errors = await inParallel(begun, asked, async ({ forms, write, turn }, own) => {
+    const send = async ({ forms, write, turn }: Begun, own: Asked): Promise<void> => {
       try {
         results.set(forms.fresh, await write(own, turn));
         turn.release();
@@ -178,7 +184,10 @@ export function bulkCalls<Value>(
         if (mayTakeEffect) uncertain.add(forms.fresh);
         throw error;
       }
-    });
+    };
+    const averageBytes = begun.reduce((sum, { bytes }) => sum + (bytes?.length ?? 0), 0) / begun.length;
+    const fitting = Math.max(WRITES_MIN, Math.floor(WRITTEN_BYTES_MAX / averageBytes) || 0);
+    const errors = await inParallel(begun, asked, send, Math.min(host.guest() ? REQUESTS_MAX : WRITES_MAX, fitting));
     if (errors.length === 0) return results;
     const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };
     // A store that has closed cannot withdraw its drafts, so the next visit sends them.

@@ -240,6 +240,9 @@ export class FollowedKeys {
     const { signal } = (this.#run = new AbortController());
     this.#awaitMore();
     const { device } = this.#host;
+    const loading = device.loading(this.prefix, this.isOneKey);
+    if (loading !== undefined) await loading;
+    if (signal.aborted) return;
     this.showAgain(this.isOneKey ? [this.prefix as Key] : device.keys(this.prefix));
     this.#arm("cut-off", device.patienceMs(this.shown.size > 0), () => {
       if (device.isUsable && device.contact.isCutOff) this.#merge([], "offline");

@@ -40,6 +40,8 @@ export class FollowedPrefixes {
   readonly #all = new Map<string, FollowedKeys>();
   /** The windows that cover more than one key. A whole prefix (mapped to true) can also serve any key under it. */
   readonly #lists = new Map<FollowedKeys, boolean>();
+  /** The keys of the writes in flight that are not part of a bulk call, with their number. */
+  readonly #edits = new Map<Key, number>();
 
   constructor(host: FollowHost) {
     this.#host = host;
@@ -136,6 +138,24 @@ export class FollowedPrefixes {
     const reportLimit = limitReporter(watched);
     let before = snapshot();
     return { shown, state, refusal: () => watched.refusal, stop: watched.stop };
+  }
+
+  /** Runs a write that a person may be waiting to see. Live lists show it at once, even during a burst. */
+  async editing<Result>({ all }: KeyForms, write: () => Promise<Result>): Promise<Result> {
+    const count = (step: number): void => {
+      for (const key of all)
+        if (this.#edits.set(key, (this.#edits.get(key) ?? 0) + step).get(key) === 0) this.#edits.delete(key);
+    };
+    count(1);
+    try {
+      return await write();
+    } finally {
+      count(-1);
+    }
+  }
+
+  isEdited(keys: readonly Key[]): boolean {
+    return this.#edits.size > 0 && keys.some((key) => this.#edits.has(key));
   }
 
   /** See `FollowedKeys.writes`. Returns undefined if no window contains the key. */
