@@ -13,17 +13,10 @@ async function cpuMsOf(page: Page, work: () => Promise<unknown>): Promise<number
   const session = await page.context().browser()!.newBrowserCDPSession();
   const processes = async () => (await session.send("SystemInfo.getProcessInfo")).processInfo;
   const before = new Map((await processes()).map(({ id, cpuTime }) => [id, cpuTime]));
-  const cdp = await page.context().newCDPSession(page);
-  await cdp.send("Profiler.enable");
-  await cdp.send("Profiler.setSamplingInterval", { interval: 3000 });
-  await cdp.send("Profiler.start");
   await work();
   await until(page, (length) => probe.count === length && globalThis.opened?.list.state !== "loading", RECORDS);
   await pause(SETTLE_MS);
-  console.error((await processes()).map(({ id, type, cpuTime }) => `${type} ${(cpuTime - (before.get(id) ?? 0)).toFixed(2)}`).join(", "));
-  const total = await processes();
-  (await import("node:fs")).appendFileSync("/tmp/lists-prof.jsonl", JSON.stringify((await cdp.send("Profiler.stop")).profile) + "\n");
-  return total.reduce((ms, { id, cpuTime }) => ms + 1_000 * (cpuTime - (before.get(id) ?? 0)), 0);
+  return (await processes()).reduce((ms, { id, cpuTime }) => ms + 1_000 * (cpuTime - (before.get(id) ?? 0)), 0);
 }
 
 export async function importAndReopen(rig: Rig, library: "list" | "pouchdb") {

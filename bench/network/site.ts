@@ -45,7 +45,7 @@ export async function buildSite(
       logLevel: "error",
       define: name === "pouchdb" ? { global: "globalThis" } : {},
       resolve: { alias: { "tabring/files": moduleOf("src/files"), tabring: moduleOf("src/index") } },
-      build: { minify: false, outDir: join(folder, "public", name) },
+      build: { outDir: join(folder, "public", name) },
     });
   }
   const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out cert.pem`;
