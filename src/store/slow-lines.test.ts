@@ -7,13 +7,13 @@ import { blobOf, printOf } from "../files/testing/file-world.ts";
 import { MemoryCluster, nodeId } from "../memory-cluster.ts";
 import { TabringProvider } from "../yjs.ts";
 
-const KINDS = ["light client", "guest"] as const;
+const KINDS = ["light client", "guest", "member"] as const;
 const MB = 1_000_000;
 const ROLE = { read: ["/"], write: ["/"], limits: { bytesPerSecond: 2 ** 26, valueBytes: 2 ** 20 } };
 const textOf = (bytes: number) => "x".repeat(bytes);
 
 /** Three nodes hold every key. The phone is one of them, or their client. */
-async function world(kind: (typeof KINDS)[number] | "member", kbps: number, latencyMs = 100) {
+async function world(kind: (typeof KINDS)[number], kbps: number, latencyMs = 100) {
   const cluster = await MemoryCluster.of(kind === "member" ? 2 : 3);
   onTestFinished(async () => void (await cluster.clock.during(Promise.all(cluster.stores.map((one) => one.close())))));
   const { clock } = cluster;
@@ -60,7 +60,8 @@ describe.each(KINDS)("a %s", (kind) => {
     const [got] = await timed(phone.get("notes/big", { r: 3 }));
     await clock.pass(10_000);
     expect(got.values[0]).toHaveLength(MB);
-    expect(line.down.bytes / MB).toBeLessThan(copies === 1 ? 1.2 : 2.3);
+    // A member is still receiving its own copy, so both other replicas reply with the value too.
+    expect(line.down.bytes / MB).toBeLessThan(copies === 1 ? 1.2 : 3.2);
   });
 
   test("uploads a file in the line's time, while a small write is seen elsewhere within 2 s", async () => {
