@@ -9,10 +9,10 @@ import { build } from "vite";
 export const HOST = "198.18.0.1";
 
 const PAGES = {
-  list: "pages/list.ts",
-  files: "pages/files.ts",
-  "y-webrtc": "../compare/pages/y-webrtc-list.js",
-  pouchdb: "../compare/pages/pouchdb-list.js",
+  list: ["pages/list.ts"],
+  files: ["pages/list.ts", "pages/files.ts"],
+  "y-webrtc": ["../compare/pages/y-webrtc-list.js"],
+  pouchdb: ["../compare/pages/pouchdb-list.js"],
 };
 export type PageName = keyof typeof PAGES;
 
@@ -34,10 +34,10 @@ export async function buildSite(
   if (!fromSources) execFileSync("npm", ["run", "--silent", "prepare"], { cwd: checkout, stdio: ["ignore", 2, 2] });
   for (const name of pages) {
     const root = join(folder, "sources", name);
-    const script = relative(root, join(import.meta.dirname, PAGES[name]));
+    const paths = PAGES[name].map((script) => relative(root, join(import.meta.dirname, script)));
+    const scripts = paths.map((path) => `<script type="module" src="${path}"></script>`);
     mkdirSync(root, { recursive: true });
-    const html = `<!doctype html><link rel="icon" href="data:,"><script type="module" src="${script}"></script>`;
-    writeFileSync(join(root, "index.html"), html);
+    writeFileSync(join(root, "index.html"), `<!doctype html><link rel="icon" href="data:,">${scripts.join("")}`);
     await build({
       root,
       base: "./",

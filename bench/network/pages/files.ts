@@ -1,7 +1,6 @@
-/** The page of `list.ts`, which can also upload a file. */
+/** A second script for the page of `list.ts`, which lets it upload a file. */
 
 import { files } from "tabring/files";
-import "./list.ts";
 
 declare global {
   /** Defined in the files page of the network benchmark. Resolves when a file of random bytes has its quorum. */
