@@ -4,8 +4,8 @@
  *
  * Dialer states: opening (offers a relayed link, which moves to a data channel once it is up), dialing (opens a WebRTC
  * connection, and a second if the first fails), relaying (links through the room after all). The dialer skips or leaves
- * the first state if no server lists the peer, the relay does not answer, or the peer's build cannot move a link. States
- * of the other node: asking (sends a `want` every 2 s), answering.
+ * the first state if no server lists the peer, the relay does not answer, or the peer's build cannot move a link.
+ * States of the other node: asking (sends a `want` every 2 s), answering.
  *
  * An attempt ends when a link is up, when the peer refuses, or after 12 s. The timeout restarts when the first offer is
  * created and whenever an offer is received, because a hidden tab can take seconds to create an offer.

@@ -27,7 +27,7 @@ async function aboutToMove(): Promise<{ world: World; a: Tab; b: Tab; open: () =
   return { world, a, b, open };
 }
 
-test("messages keep their order when the data channel overtakes the relay, and the link outlives the server", async () => {
+test("messages stay in order when the channel overtakes the relay, and the link outlives the server", async () => {
   const { world, a, b, open } = await aboutToMove();
   const both = (text: string): Promise<void> => {
     world.say(a, b, text);
