@@ -29,7 +29,8 @@ export async function slimSimplePeer(): Promise<string> {
 
 /** For builds and tests that start from the source. */
 export function withSlimSimplePeer(): Plugin {
-  const id = "\0simple-peer";
+  // Without the folder, the chunk's name would begin with an underscore, and GitHub Pages would not serve it.
+  const id = "\0slim/simple-peer";
   return {
     name: "slim-simple-peer",
     enforce: "pre",
