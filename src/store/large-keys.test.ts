@@ -93,10 +93,12 @@ test("a key that is too large for 0.3.0 is named, blocks no other key there, and
   for (const store of [old, light]) expect(await cluster.run(bucketOf(store).list())).toHaveLength(101);
   const exported = async (): Promise<number> => {
     let bytes = 0;
-    for await (const chunk of old.export()) bytes += chunk.length;
+    // 0.3.0 reads an incomplete partition again every second until this timeout, at 27 MB each time.
+    for await (const chunk of old.export({ partTimeoutMs: 500 })) bytes += chunk.length;
     return bytes;
   };
-  expect(await cluster.run(exported())).toBeGreaterThan(8 * MIB);
+  // It could not tell that it has only a part of the key, so its export must fail.
+  await expect(cluster.run(exported())).rejects.toMatchObject({ name: "IncompleteGatheringError" });
   expect((await cluster.run(cluster.at(2).get("big/key"))).siblings).toHaveLength(18);
 
   // A delete removes the siblings that its read has shown.
