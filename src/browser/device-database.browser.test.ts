@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { BLOB } from "../driver/device-disk.ts";
+import { BLOB, type DeviceEntry, READ_ANYWAY_MAX, UNREAD } from "../driver/device-disk.ts";
 import { DeviceDatabase, forgetDevice } from "./device-database.ts";
 
 test("a Blob is kept beside the database, and goes with its name or with the device", async () => {
@@ -22,4 +22,17 @@ test("a Blob is kept beside the database, and goes with its name or with the dev
   disk.close();
   await forgetDevice(cluster);
   expect(await hasCache()).toBe(false);
+});
+
+test("a read leaves out the values under its lazy prefix only if there are many", async () => {
+  const cluster = crypto.randomUUID();
+  const disk = new DeviceDatabase(cluster);
+  const many = Array.from({ length: READ_ANYWAY_MAX }, (_, i): DeviceEntry => [`b/${1_000 + i}`, i]);
+  await disk.write([["a", "first"], ...many, ["c", "last"]], false);
+  expect(await disk.read("", "b/")).toEqual(await disk.read(""));
+  await disk.write([["b/more", 0]], false);
+  const unread = [...many, ["b/more"]].map(([name]) => [name, UNREAD]);
+  expect(await disk.read("", "b/")).toEqual([["a", "first"], ...unread, ["c", "last"]]);
+  disk.close();
+  await forgetDevice(cluster);
 });

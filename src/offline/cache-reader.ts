@@ -13,6 +13,8 @@ import { CACHED, type RecordCache, cachedName } from "./record-cache.ts";
 /** If the disk takes longer than this, the store goes on without its data, and loads the data when it arrives. */
 export const LOADING_MS: Millis = 3_000;
 const REST_AFTER_MS: Millis = 5_000;
+/** Sooner once the cache has grown, or a series of short visits would never evict anything. */
+const REST_AFTER_GROWTH_MS: Millis = 500;
 /** After this many reads, one read of all remaining records is cheaper than going on. */
 const READS_MAX = 32;
 
@@ -25,6 +27,7 @@ export class CacheReader {
   readonly #reads = new Map<string, Promise<void>>();
   #count = 0;
   #cancelRest: (() => void) | undefined;
+  #hasGrown = false;
   #isClosed = false;
 
   constructor(
@@ -41,8 +44,19 @@ export class CacheReader {
 
   /** Called once the cache has its keys. */
   start(): void {
+    this.#readRestAfter(this.#hasGrown ? REST_AFTER_GROWTH_MS : REST_AFTER_MS);
+  }
+
+  /** Called when a record may have been added to the disk. */
+  onGrowth(): void {
+    if (!this.#hasGrown) this.#readRestAfter(REST_AFTER_GROWTH_MS);
+    this.#hasGrown = true;
+  }
+
+  #readRestAfter(ms: Millis): void {
     if (this.#isClosed || this.#cache.unread.size === 0) return;
-    this.#cancelRest = this.#clock.after(REST_AFTER_MS, () => void this.read("", false));
+    this.#cancelRest?.();
+    this.#cancelRest = this.#clock.after(ms, () => void this.read("", false));
   }
 
   close(): void {

@@ -63,11 +63,11 @@ export class Device {
     this.contact = contact;
     this.#clock = clock;
     this.#writer = new DeviceWriter(clock, () => this.cache.clear(true));
-    this.cache = new RecordCache(
-      this.#writer,
-      () => clock.wall(),
-      (key) => contact.replicates(key),
-    );
+    this.cache = new RecordCache(this.#writer, {
+      wall: () => clock.wall(),
+      isReplicated: (key) => contact.replicates(key),
+      grown: () => this.#reader?.onGrowth(),
+    });
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
     this.files = new DeviceFiles(
       () => clock.wall(),

@@ -2,8 +2,10 @@
 
 import { afterEach, expect, test, vi } from "vitest";
 import type { Store } from "../api.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
 import { MemoryDevice, READ_ANYWAY_MAX } from "../driver/device-disk.ts";
 import { INTERNALS } from "../store/internals.ts";
+import { CACHE_RECORDS_MAX } from "./record-cache.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -37,6 +39,17 @@ test("a store reads a large cache by key and by prefix, and the rest later", asy
   expect(inMemory(tab)).toHaveLength(KEYS);
   // The records that were used are evicted last.
   expect(inMemory(tab).slice(-9)).toContain("notes/7");
+});
+
+test("a store that adds to a large cache reads the rest at once, so that its limits hold in a short visit", async () => {
+  const { cluster, tab } = await reopenedOffline();
+  const { cache } = tab.store[INTERNALS][1];
+  await cluster.during(tab.store[INTERNALS][1].loading("notes/7", true)!);
+  const set = cache.get("notes/7" as Key);
+  for (let i = 0; i < CACHE_RECORDS_MAX - 10; i++) cache.set(`other/${i}` as Key, set);
+  await cluster.pass(1_000);
+  expect(onDisk(tab)).toHaveLength(CACHE_RECORDS_MAX);
+  expect(onDisk(tab)).toEqual(expect.arrayContaining(["cache/notes/7\0", "cache/other/0\0"]));
 });
 
 test("offline writes of keys whose records are still unread build on those records", async () => {

@@ -41,22 +41,28 @@ interface Saved {
   readonly usedAt: Millis;
 }
 
+interface CacheHost {
+  wall(): Millis;
+  /** Whether the tab's own replica has the key. */
+  isReplicated(key: Key): boolean;
+  /** A record is being saved. */
+  grown(): void;
+}
+
 export class RecordCache {
   /** Counts confirmations, so that a reader can tell which records are newer than its request. */
   tick = 0;
   /** The keys whose records are on the disk, but not in memory yet. `get` knows nothing about them. */
   readonly unread = new Set<Key>();
   readonly #writer: DeviceWriter;
-  readonly #wall: () => Millis;
-  readonly #isReplicated: (key: Key) => boolean;
+  readonly #host: CacheHost;
   /** Ordered from least to most recently used. */
   readonly #records = new Map<Key, Cached>();
   #bytes = 0;
 
-  constructor(writer: DeviceWriter, wall: () => Millis, isReplicated: (key: Key) => boolean) {
-    this.#isReplicated = isReplicated;
+  constructor(writer: DeviceWriter, host: CacheHost) {
     this.#writer = writer;
-    this.#wall = wall;
+    this.#host = host;
   }
 
   keys(): Iterable<Key> {
@@ -76,7 +82,7 @@ export class RecordCache {
     const before = this.#records.get(key);
     // A few photos would evict everything else, so chunks have their own cache (`device-files.ts`).
     if (set.siblings.length === 0 || isFileChunk(key)) return this.#remove(key);
-    const wall = this.#wall();
+    const wall = this.#host.wall();
     const isSaved = before?.isOnDisk === true && isIdentical(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
     const usedAt = isSaved ? before.usedAt : wall;
     // A row in IndexedDB costs more than the rest of a write. For the next visit, leaving it out is like an eviction.
@@ -84,7 +90,8 @@ export class RecordCache {
       this.unread.delete(key) ||
       before?.isOnDisk === true ||
       this.#records.size + this.unread.size < DUPLICATES_MAX ||
-      !this.#isReplicated(key);
+      !this.#host.isReplicated(key);
+    if (isOnDisk && !isSaved) this.#host.grown();
     if ((isOnDisk && !isSaved) || isAnnounced) {
       const value = (): Saved => ({ record: encodeRecord({ set, minted: undefined }), usedAt });
       this.#writer.set(cachedName(key), { value, isAnnounced, isOptional: true, isUnsaved: !isOnDisk });

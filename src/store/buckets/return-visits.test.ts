@@ -135,3 +135,14 @@ test("a list that takes minutes at 100 kbit is downloaded once, and is complete"
   expect([(await listing).length, (await listing).complete]).toEqual([3, true]);
   expect(bytes()).toBeLessThan(1_360_000);
 });
+
+test("many long lists on a slow line take turns, and all of them complete", async () => {
+  const { cluster, member, ada } = await guestRoom(READER);
+  await notes(member).putMany(entries(20).map(([key], i) => [`${i % 5}/${key}`, "x".repeat(66_000)]));
+  cluster.throttle(1, { kbps: 100 });
+  const bytes = meter();
+  const listings = [0, 1, 2, 3, 4].map((i) => notes(ada).list({ prefix: `${i}/` }));
+  await cluster.pass(130_000);
+  expect((await Promise.all(listings)).map(({ length, complete }) => complete && length)).toEqual([4, 4, 4, 4, 4]);
+  expect(bytes()).toBeLessThan(1.02 * 20 * 66_000);
+});
