@@ -97,3 +97,16 @@ test.each([
   expect(archive.length).toBeGreaterThan(8 * CHUNK);
   expect(line.down.bytes).toBeLessThan(1.2 * archive.length);
 });
+
+test("a light client restores and rewinds large values over a slow line, and sends each once", async () => {
+  const cluster = await clusterOf(2, "slow", {}, { history: { parts: { keepMs: 3_600_000 } } });
+  const [laptop, phone] = [cluster.stores[0]!, await cluster.open(3, true)];
+  const empty = cluster.clock.wall();
+  await cluster.clock.pass(2_000);
+  const bytes = await fill(cluster, laptop, 3);
+  const archive = await cluster.clock.during(archiveOf(laptop));
+  const line = throttle(cluster, 3, 200);
+  await cluster.clock.during(phone.rewind("parts", empty));
+  expect(await cluster.clock.during(phone.restore(archive))).toMatchObject({ written: 3 });
+  expect(line.up.bytes).toBeLessThan(1.2 * bytes);
+});

@@ -15,6 +15,7 @@
 
 import { assert } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import { eliderOf } from "./elided-entries.ts";
 import { type Entry, type Page, entryWeight } from "./entry.ts";
 import type { MessageOf } from "./group-message.ts";
@@ -392,21 +393,22 @@ export class Leader {
     // The lease counts from the first attempt, because a reply may belong to that attempt.
     const inFlight = (follower.inFlight ??= { round, attempts: 0, retryAt: 0 });
     inFlight.retryAt = round.at + Math.min(RETRY_MS_MAX, RETRY_MS * ++inFlight.attempts);
+    const isSlow = linksOf(replica.host).progressAt(node, []) > -Infinity;
     const index = follower.nextIndex - 1;
     const term = log.termAt(index);
     if (term === undefined) follower.transfer ??= { snapshot: log.snapshot(), page: 0 };
     if (follower.transfer !== undefined) {
       const { snapshot, page: number } = follower.transfer;
       const { pages, ...whole } = snapshot;
-      const isSlow = this.movedAt([node]) > -Infinity && replica.host.readsElided?.(node) === true;
-      const elide = isSlow ? (follower.transfer.elide ??= eliderOf(pages)) : undefined;
+      const mayElide = isSlow && replica.host.readsElided?.(node) === true;
+      const elide = mayElide ? (follower.transfer.elide ??= eliderOf(pages)) : undefined;
       const page = { page: elide?.(pages[number]!) ?? pages[number]!, number, count: pages.length };
       follower.sentCommitIndex = -1;
-      inFlight.retryAt += transferMs(page.page.entries);
+      inFlight.retryAt += transferMs([page.page, ...page.page.entries], isSlow);
       return replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, history: log.history });
     }
     const entries = log.entriesFrom(follower.nextIndex, BATCH_WEIGHT, this.#lastToSend);
-    inFlight.retryAt += transferMs(entries);
+    inFlight.retryAt += transferMs(entries, isSlow);
     const committed = log.commitIndex;
     const clock = this.clockOf(this.votesOfLease() ?? []);
     follower.sentCommitIndex = Math.min(committed, index + entries.length);
@@ -416,8 +418,8 @@ export class Leader {
   }
 }
 
-function transferMs(entries: readonly Entry[]): Millis {
+function transferMs(entries: readonly Pick<Entry, "rows">[], isSlow: boolean): Millis {
   const weight = entries.reduce((sum, entry) => sum + entryWeight(entry), 0);
-  const reportMs = weight > HEAVY_WEIGHT ? RETRY_MS_MAX : 0;
+  const reportMs = weight > (isSlow ? BULK_ABOVE_BYTES : HEAVY_WEIGHT) ? RETRY_MS_MAX : 0;
   return Math.max(reportMs, Math.ceil((weight - PROMPT_WEIGHT_MAX) / WEIGHT_PER_MS));
 }

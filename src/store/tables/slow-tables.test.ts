@@ -1,6 +1,9 @@
 /** Tables over a slow line, in virtual time. */
 
 import { expect, test } from "vitest";
+import type { NodeId } from "../../core/protocol/identifiers.ts";
+import { Gateway } from "../../dynamodb/gateway.ts";
+import { COUNTERS } from "../../dynamodb/testing/requests.ts";
 import { nodeId } from "../../memory-cluster.ts";
 import { archiveOf } from "../backup/testing/archives.ts";
 import { TableCluster, stockOf } from "./testing/table-cluster.ts";
@@ -54,4 +57,44 @@ test("tables are exported and restored over a line on which a page outlasts ever
   await cluster.run(phone.restore(archive));
   expect(line.up.bytes - before).toBeLessThan(1.2 * 3 * TITLE.length);
   expect((await cluster.run(cluster.stock(1).scan())).items).toHaveLength(3);
+});
+
+test("a guest reads a large item over a slow line once", async () => {
+  const cluster = await filled(1, 1);
+  await cluster.run(cluster.at(1).setRole("reader", { tables: { read: ["stock"] } }));
+  const guest = await cluster.guest(9, await cluster.run(cluster.at(1).grant({ role: "reader", expiresMs: 600_000 })));
+  const line = cluster.hub.throttle(guest.status.node as NodeId, { kbps: 100 }, cluster.clock);
+  expect((await cluster.run(stockOf(guest).get({ isbn: "0" }))).item?.title).toBe(TITLE);
+  expect(line.down.bytes).toBeLessThan(1.2 * TITLE.length);
+});
+
+test("a DynamoDB request outlasts the gateway's default timeout while it is on the line", async () => {
+  const cluster = await TableCluster.bare(1);
+  const gateway = new Gateway(await cluster.open(2, true));
+  const call = (action: string, input: object) =>
+    gateway.answer({ headers: { "x-amz-target": `DynamoDB_20120810.${action}` }, body: JSON.stringify(input) });
+  await cluster.run(call("CreateTable", COUNTERS));
+  const line = throttle(cluster, 2, 100);
+  const put = call("PutItem", { TableName: "counters", Item: { id: { S: "a" }, title: { S: TITLE } } });
+  expect((await cluster.run(put)).statusCode).toBe(200);
+  expect(line.up.bytes).toBeLessThan(1.2 * TITLE.length);
+});
+
+test("a split outlasts its time limit on slow lines, but a routed call keeps its timeout", async () => {
+  const cluster = await TableCluster.bare(3);
+  const define = (max: number) =>
+    cluster.run(cluster.at(1).setTable("stock", { partition: "isbn", partitions: { splitAtBytes: 100_000, max } }));
+  await define(1);
+  for (let i = 0; i < 8; i++) await cluster.run(cluster.stock(1).put({ isbn: `${i}`, title: TITLE }));
+  await cluster.clock.pass(5_000);
+  const lines = [1, 2, 3].map((n) => throttle(cluster, n, 250));
+  await define(2);
+  await cluster.clock.pass(90_000);
+  expect(cluster.at(1).status.tables!.partitions).toHaveLength(2);
+  // Half of the items move, to two other voters.
+  expect(lines.reduce((sum, { down }) => sum + down.bytes, 0)).toBeLessThan(1.1 * 2 * 4 * TITLE.length);
+  const startedAt = cluster.clock.time;
+  const error = await cluster.failure(cluster.stock(2).put({ isbn: "0", title: TITLE }, { timeoutMs: 2_000 }));
+  expect(error).toMatchObject({ mayTakeEffect: true });
+  expect(cluster.clock.time - startedAt).toBeLessThan(2_500);
 });
