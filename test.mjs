@@ -124,6 +124,7 @@ const BACKGROUND_STEPS = [
   ["quick", "sim", "simulator, 40 fixed seeds with guests", () => seeds(1, 40, "--guests")],
   ["quick", "sim", "simulator, a seed with restores and splits", () => seeds(1, 1, "--workload=restores,splits")],
   ["quick", "sim", "simulator, 24 fixed seeds of an application", () => seeds(1, 24, "--workload=application")],
+  ["quick", "sim", "simulator, 16 fixed seeds on slow lines", () => seeds(1, 16, "--workload=lines")],
   ["quick", "check", "types of the Svelte components", checkComponentTypes],
   ["quick", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
   ["quick", "check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],
@@ -131,6 +132,18 @@ const BACKGROUND_STEPS = [
   ["rest", "sim", "simulator, 16 more seeds with splits", () => seeds(25, 16, "--splits")],
   ["rest", "sim", "simulator, 2 fixed seeds with restores", () => seeds(1, 2, "--workload=restores")],
   ["rest", "sim", "simulator, 60 more seeds of an application", () => seeds(25, 60, "--workload=application")],
+  [
+    "rest",
+    "sim",
+    "simulator, 6 seeds of an application on slow lines",
+    () => seeds(1, 6, "--workload=application,lines"),
+  ],
+  [
+    "rest",
+    "sim",
+    "simulator, 4 seeds of three workloads on slow lines",
+    () => seeds(1, 4, "--workload=buckets,tables,guests,lines"),
+  ],
   // The long checks use the first 500 seeds of the day.
   ["rest", "sim", `simulator, 4 fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED + 501, 4)],
 ];

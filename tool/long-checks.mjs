@@ -30,6 +30,7 @@ import {
 const FRESH_SEEDS = 500;
 const GUEST_SEEDS = 2_000;
 const APPLICATION_SEEDS = 1_000;
+const LINE_SEEDS = 500;
 const SPLIT_SEEDS = 500;
 const MIXED_SEEDS = 300;
 /** The limit for steps that may take hours on two cores. It exists only to end a step that hangs. */
@@ -102,6 +103,17 @@ const STEPS = [
     `simulator, ${APPLICATION_SEEDS} fresh seeds of an application`,
     () => seeds(DAILY_SEED, APPLICATION_SEEDS, "--workload=application"),
   ],
+  [
+    "lines",
+    `simulator, ${LINE_SEEDS} fresh seeds on slow lines`,
+    () => seeds(DAILY_SEED, LINE_SEEDS, "--workload=lines"),
+  ],
+  ["lines", "simulator, an application on slow lines", () => seeds(DAILY_SEED, 200, "--workload=application,lines")],
+  [
+    "lines",
+    "simulator, buckets, tables and guests on slow lines",
+    () => seeds(DAILY_SEED, 100, "--workload=buckets,tables,guests,lines"),
+  ],
   ["splits", `simulator, ${SPLIT_SEEDS} fresh seeds with splits`, () => seeds(DAILY_SEED, SPLIT_SEEDS, "--splits")],
   ["mixed", `simulator, ${MIXED_SEEDS} fresh mixed seeds`, () => seeds(DAILY_SEED, MIXED_SEEDS, "--workload", "mixed")],
   ["fuzz", "ten minutes of fuzzing the parsers", () => fuzz(600, DAILY_SEED)],
@@ -153,6 +165,8 @@ const TIMED_STEPS = [
   ["splits", "simulator, splits", timedSeeds("splits"), 2, 10],
   ["guests", "simulator, guests", timedSeeds("guests"), 1, 10],
   ["application", "simulator, an application", timedSeeds("application"), 1, 10],
+  ["lines", "simulator, slow lines", timedSeeds("lines"), 1, 10],
+  ["lines", "simulator, an application on slow lines", timedSeeds("application,lines"), 1, 10],
   ["tables", "simulator, restores and splits", timedSeeds("restores,splits"), 1, 10],
   ["worlds", "explored worlds", timedWorlds, 2, 10],
   ["world-mutants", "world mutants", timedMutants("src/sim/exhaustive/run-explored-mutants.ts", MUTANT_ROWS), 1, 10],

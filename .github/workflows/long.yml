@@ -21,6 +21,7 @@ jobs:
           - { part: tables, minutes: 330 }
           - { part: guests, minutes: 60 }
           - { part: application, minutes: 60 }
+          - { part: lines, minutes: 90 }
           - { part: splits, minutes: 60 }
           - { part: mixed, minutes: 330 }
           - { part: fuzz, minutes: 30 }
