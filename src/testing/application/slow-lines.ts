@@ -56,7 +56,9 @@ const isMember = ({ plan }: Browser): boolean => plan.type === "member";
 async function write(world: World, browsers: readonly Browser[], writer: Browser, key: Large): Promise<void> {
   const { history, clock, prng } = world;
   const app = writer.apps[0]!;
-  const copies = isMember(writer) ? world.servers.length : 1 + browsers.filter(isMember).length;
+  const stored = isMember(writer) ? world.servers.length : 1 + browsers.filter(isMember).length;
+  // A provider follows its document, and a follower is sent its own writes too.
+  const copies = stored + (key.kind === "yjs" ? 1 : 0);
   expectTraffic(world, browsers, `${app.visit.name} writes ${key.bytes} bytes to ${key.address}`, copies * key.bytes);
   void app.write(key, key.kind === "yjs" ? "update" : "put");
   await clock.pass(prng.pick([100, 1_500, 5_000])!);
