@@ -30,6 +30,7 @@ import {
   choice,
   exactly,
   type Field,
+  fromForm,
   hex,
   list,
   message,
@@ -109,9 +110,15 @@ export const leafReply = message<LeafReply>("leaf-reply", {
   next: when(isListed, optional("whether there is a next page", address), undefined),
 });
 
+const knownValues = struct<NonNullable<FetchRequest["known"]>>({
+  salt: hex("a salt", 16),
+  hashes: list("hashes", LISTED_RECORDS_MAX, 16, hex("a hash", 16)),
+});
+
 export const fetchRequest = message<FetchRequest>("fetch-request", {
   request,
   keys: list("keys", LISTED_RECORDS_MAX, 2, key),
+  known: fromForm(5, optional("whether values are known", knownValues), undefined),
 });
 
 export const fetchReply = message<FetchReply>("fetch-reply", {

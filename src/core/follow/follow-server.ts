@@ -222,10 +222,12 @@ export class FollowServer {
     const partition = this.#env.ring?.partitionOf(key) ?? 0;
     // Hints are not in the log, so a follower could not fetch their values later. Always send the value.
     const isHint = this.#hints.targetsOf(key).size > 0;
+    // Until a follower has chosen its senders, all holders send values. A node that is still copying is not one of them.
+    const isHolder = this.#node.answersFor(partition);
     const wantsValue = new Map<NodeId, boolean>();
     for (const { node, prefix, values } of leases)
       if (!this.#env.reads(node, "follow-version")) this.#node.tell(node, { kind: "follow-news", prefix, key, set });
-      else wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? true));
+      else wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? isHolder));
     for (const [node, isWanted] of wantsValue)
       if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", prefix: "", key, set });
       else this.#node.tell(node, { kind: "follow-version", key, clock: set.clock });

@@ -317,6 +317,8 @@ export interface FetchRequest {
   readonly kind: "fetch-request";
   readonly request: RequestId;
   readonly keys: readonly Key[];
+  /** From protocol 5 on: the `contentHash` of the requester's record of each key. The reply omits equal records. */
+  readonly known?: { readonly salt: string; readonly hashes: readonly string[] } | undefined;
 }
 export interface FetchReply {
   readonly kind: "fetch-reply";

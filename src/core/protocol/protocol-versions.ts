@@ -21,7 +21,7 @@
  *       puts and failed table requests say whether a server's disk is full, or it is at its data limit; tagged cursors,
  *       receipts of transactions and hashes of versioned items; links have a bulk lane and acknowledge bytes;
  *       `still-working`; pages of lists leave out known ranges, and write partitions as runs; routed messages use the
- *       formats of this version; elided items in snapshots
+ *       formats of this version; elided items in snapshots; fetches that omit equal values
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
@@ -77,7 +77,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "tree-reply": [1],
   "leaf-request": [1],
   "leaf-reply": [1],
-  "fetch-request": [1],
+  "fetch-request": [1, 5],
   "fetch-reply": [1],
   "sizes-request": [1],
   "sizes-reply": [1, 2],

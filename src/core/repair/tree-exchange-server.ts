@@ -20,6 +20,7 @@ import { FANOUT, LEAVES_PER_PARTITION, partitionOfLeaf } from "./merkle-forest.t
 import type { Digest, MerkleForest, Observation } from "./merkle-forest.ts";
 import type { FetchReply, FetchRequest, LeafRequest, TreeRequest } from "../protocol/message.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
+import { contentHash } from "../replica/forks.ts";
 import type { Replica } from "../replica/replica.ts";
 import { recordBytes } from "../replica/record-size.ts";
 
@@ -191,9 +192,11 @@ export class TreeExchangeServer {
     const records: { key: Key; set: FetchReply["records"][number]["set"] }[] = [];
     let bytes = 0;
     let answered = 0;
+    const { known } = asked;
     for (const key of keys) {
       const set = found.get(key);
-      if (set !== undefined) {
+      const isKnown = set && known && known.hashes[asked.keys.indexOf(key)] === contentHash(set, known.salt);
+      if (set !== undefined && isKnown !== true) {
         const size = 64 + recordBytes(set);
         if (records.length > 0 && bytes + size > this.#env.config.transferPageBytesMax) break;
         bytes += size;

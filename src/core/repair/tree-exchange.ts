@@ -79,6 +79,12 @@ interface Listing {
   request: RequestId | undefined;
 }
 
+/** The `contentHash` of this node's records. */
+interface KnownValues {
+  readonly salt: string;
+  readonly hashes: ReadonlyMap<Key, string>;
+}
+
 interface Exchange {
   readonly session: number;
   readonly peer: NodeId;
@@ -93,6 +99,8 @@ interface Exchange {
   readonly listings: Map<Leaf, Listing>;
   /** Keys whose records must be fetched. */
   readonly wanted: Key[];
+  /** If set, the peer omits the wanted records that equal this node's. */
+  known?: KnownValues | undefined;
   /** The digests that the peer listed for the wanted keys. */
   readonly listed: Map<Key, Digest>;
   /** Records that other exchanges have fetched since this one last had nothing listed. */
@@ -170,10 +178,11 @@ export class TreeExchange {
   }
 
   /** Like `start`, but skips the tree comparison and exchanges these keys, whose records may differ. */
-  startWith(peer: NodeId, keys: readonly Key[], purpose: Purpose): boolean {
+  startWith(peer: NodeId, keys: readonly Key[], purpose: Purpose, known?: KnownValues): boolean {
     const exchange = this.#begin(peer, [], "both", purpose);
     if (exchange === undefined) return false;
     exchange.wanted.push(...keys);
+    exchange.known = known;
     exchange.differing = keys.length;
     this.#advance(exchange);
     this.#arm();
@@ -290,10 +299,12 @@ export class TreeExchange {
     if (exchange === undefined) return this.#onLateRecords(from, records);
     if (fetch?.request !== request) return;
     exchange.fetch = undefined;
-    const asked = fetch.keys.slice(0, answered);
+    const covered = fetch.keys.slice(0, answered);
     const found = new Map(records.map(({ key, set }) => [key, set]));
-    exchange.wanted.push(...fetch.keys.slice(asked.length));
-    if (asked.length === 0 || asked.some((key) => !found.has(key))) {
+    exchange.wanted.push(...fetch.keys.slice(covered.length));
+    // An omitted record may also be missing at the peer, which then compares it with this node's once it has it.
+    const asked = exchange.known === undefined ? covered : covered.filter((key) => found.has(key));
+    if (covered.length === 0 || asked.some((key) => !found.has(key))) {
       // A record that the peer listed is now missing or unreadable. A later exchange will handle it.
       this.#end(exchange, "failed");
       return;
@@ -513,7 +524,9 @@ export class TreeExchange {
     const request = this.#env.nextRequest();
     const keys = exchange.wanted.splice(0, KEYS_PER_FETCH);
     exchange.fetch = { request, keys };
-    return this.#send(exchange, request, { kind: "fetch-request", request, keys });
+    const own = exchange.known;
+    const known = own && { known: { salt: own.salt, hashes: keys.map((key) => own.hashes.get(key)!) } };
+    return this.#send(exchange, request, { kind: "fetch-request", request, keys, ...known });
   }
 
   /** Merges the wanted records that another exchange has fetched, as if the peer had sent them. */

@@ -33,6 +33,17 @@ const nameOf = ({ actor, counter }: Dot): string => `${actor}${counter}`;
 /** Whether another replica can have other values than this record although the digests are equal. */
 export const mayBeForked = ({ siblings }: DvvSet): boolean => siblings.some(isByGuest);
 
+/**
+ * Equal only for records with the same versions and values. A guest can construct two values with one MD5 hash, but not
+ * for a salt that is chosen after it has written them.
+ */
+export function contentHash({ clock, siblings }: DvvSet, salt: string): string {
+  const parts = siblings.map(({ dots, operation, at, value }) =>
+    hashOf(`${salt} ${dots.map(nameOf).join()} ${operation} ${at} ${value === null}`, value),
+  );
+  return hashOf(`${salt} ${clock.map(nameOf).join()} ${parts.join()}`, null);
+}
+
 /** Merges the records of two replicas like `sync`, and settles their forks. */
 export function mergeCopies(a: DvvSet, b: DvvSet): DvvSet {
   if (a === b || !mayBeForked(a)) return sync(a, b);

@@ -124,6 +124,13 @@ export const limitMutants = mutantsIn<Mutant>({
       find: "this.#compared.get(`${node} ${leaf}`) !== sum",
       replace: "(this.#compared.get(`${node} ${leaf}`) ?? sum) !== sum",
     },
+    "audit-downloads-equal-values": {
+      trap: "A member on a phone downloads all data of guests again at each visit.",
+      bug: "The audit does not say which values it has.",
+      ...by("guest-value-is-audited-by-hash"),
+      find: ", { salt, hashes })",
+      replace: ")",
+    },
   },
   "core/access/rights.ts": {
     "role-matches-one-spelling": {

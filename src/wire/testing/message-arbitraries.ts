@@ -486,7 +486,11 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     }),
     record({ request: uint, ...refused }),
   ),
-  "fetch-request": record({ request: uint, keys: fc.array(key, { maxLength: 4 }) }),
+  "fetch-request": record({
+    request: uint,
+    keys: fc.array(key, { maxLength: 4 }),
+    known: maybe(record({ salt: hex(16), hashes: fc.array(hex(16), { maxLength: 4 }) })),
+  }),
   "fetch-reply": record({
     request: uint,
     records: fc.array(record({ key, set: dvvSet }), { maxLength: 4 }),
