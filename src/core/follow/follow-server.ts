@@ -44,6 +44,11 @@ import { recordBytes } from "../replica/record-size.ts";
 const PAGES_MAX = 256;
 const LEASES_FACTOR = 16;
 const KEYS_PER_PAGE_MAX = 256;
+/**
+ * A follower fetches an announced version unless its value arrives at once, which a larger one does not on a slow line.
+ * If its sender fails, the next renewal finds such a record.
+ */
+const ANNOUNCED_BYTES_MAX = 16_384;
 const READ_FACTOR = 8;
 /** How many records are read in the first batch, before their size is known. */
 const FIRST_READS = 8;
@@ -230,7 +235,8 @@ export class FollowServer {
       else wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? isHolder));
     for (const [node, isWanted] of wantsValue)
       if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", prefix: "", key, set });
-      else this.#node.tell(node, { kind: "follow-version", key, clock: set.clock });
+      else if (recordBytes(set) <= ANNOUNCED_BYTES_MAX)
+        this.#node.tell(node, { kind: "follow-version", key, clock: set.clock });
   }
 
   #changesSince(

@@ -17,6 +17,7 @@
  */
 
 import { isGuestId } from "../access/person.ts";
+import { isInTransit } from "../load/peer-progress.ts";
 import { presentMembers } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
@@ -591,6 +592,12 @@ export class Follower {
     for (const following of this.#followings.values()) {
       const source = following.sources.get(from);
       if (source === undefined) continue;
+      if (source.asked === request && staleIds.has(following.id) && !stale.includes(following.id))
+        if (source.serves !== undefined && !source.isStale && this.#isReceiving(following)) {
+          // The missing value is probably on its way from another member. The next renewal lists it again.
+          source.asked = undefined;
+          continue;
+        }
       source.isStale ||= staleIds.has(following.id);
       if (source.asked === request) {
         source.asked = undefined;
@@ -604,6 +611,10 @@ export class Follower {
       if (source.isStale && source.asked === undefined) this.#requestPage(following, from, source);
       this.#notifyCaller(following);
     }
+  }
+
+  #isReceiving({ sources }: Following): boolean {
+    return !this.#isLight && [...sources.keys()].some((node) => isInTransit(this.#env, node, -Infinity));
   }
 
   #onVersion(from: NodeId, version: FollowVersion): void {

@@ -2,9 +2,9 @@
  * Checks that slow lines carry little more than they must, and that no link is given up while it is only slow.
  *
  * What had to move follows from the clients' calls alone. A large value moves once to each of its N holders, once to
- * each member that starts later, and once to each follower of its key. A get moves it from R holders, and once more to
- * a light client; an export moves it from every holder. The nodes may send MULTIPLE times that. Each fault allows one
- * more copy for each holder, and each link end that goes down allows one more copy.
+ * each member that starts later. A get or a follower reads it from R holders, and it moves once more if that is a light
+ * client; an export moves it from every holder. The nodes may send MULTIPLE times that. Each fault allows one more copy
+ * for each holder, as does a join around the time of the put. Each link end that goes down allows one more copy.
  *
  * Tables have one account, because their messages do not show which item they carry. All other bytes must fit into
  * IDLE_BYTES_PER_SECOND for each link end, plus CALL_BYTES for each call.
@@ -26,6 +26,8 @@ const MEETING_MS: Millis = 10_000;
 const CALL_BYTES = 8_192;
 /** By then, the nodes have noticed that a fault is over. */
 const AFTER_FAULTS_MS: Millis = 30_000;
+/** For this long after a start, the ring may still change. */
+const JOIN_MS: Millis = 10_000;
 const FLOWS_TOLD = 8;
 
 /** Counts bytes by sender, receiver and kind of message. */
@@ -52,6 +54,7 @@ interface LargeValue {
   readonly account: Account;
   /** The members that had started before the put. */
   readonly startsBefore: number;
+  readonly at: Millis;
 }
 
 export class TrafficChecker {
@@ -68,6 +71,7 @@ export class TrafficChecker {
   /** Message loss and failing disks make nodes resend by right, and nobody can say how often. */
   readonly #isLossy: boolean;
   #starts = 0;
+  #startedAt: Millis = 0;
   #calls = 0;
   #endsLost = 0;
   #healedAt: Millis = Infinity;
@@ -110,18 +114,23 @@ export class TrafficChecker {
     const simulator = this.#simulator;
     const { n, r, partitions } = this.#plan.cluster.parameters;
     if (event.kind.startsWith("client-")) this.#calls++;
-    if (event.kind === "started" && !simulator.isLight(node)) this.#starts++;
-    else if (event.kind === "peer-lost") this.#endsLost++;
+    if (event.kind === "started" && !simulator.isLight(node)) {
+      this.#starts++;
+      this.#startedAt = simulator.now;
+    } else if (event.kind === "peer-lost") this.#endsLost++;
     else if (event.kind === "client-get") {
       const copies = (event.r ?? r) + (simulator.isLight(node) ? 1 : 0);
       if (event.key.startsWith("large/")) this.#readers.push({ copies, wants: (key) => key === event.key });
     } else if (event.kind === "client-follow")
-      this.#readers.push({ copies: 1, wants: (key) => key.startsWith(event.prefix) });
+      this.#readers.push({
+        copies: r + (simulator.isLight(node) ? 1 : 0),
+        wants: (key) => key.startsWith(event.prefix),
+      });
     else if (event.kind === "client-gather") {
       const wants = (key: Key): boolean => partitionOf(positionOf(key), partitions) === event.wanted.partition;
       this.#readers.push({ copies: n, wants });
     } else if (event.kind === "client-put" && (event.write.value?.length ?? 0) >= LARGE_BYTES_MIN) {
-      const value = { key: event.key, account: new Account(), startsBefore: this.#starts };
+      const value = { key: event.key, account: new Account(), startsBefore: this.#starts, at: simulator.now };
       if (event.key.startsWith("large/")) this.#values.set(event.write.value!.length, value);
     }
     for (const effect of effects) {
@@ -143,10 +152,12 @@ export class TrafficChecker {
     return this.#plan.faults.actions.filter(({ at }) => at <= this.#simulator.now).length;
   }
 
-  #copiesOf({ key, startsBefore }: LargeValue): number {
+  #copiesOf({ key, startsBefore, at }: LargeValue): number {
     const holders = Math.min(this.#plan.cluster.parameters.n, this.#simulator.nodes.length);
     const read = this.#readers.reduce((sum, { copies, wants }) => sum + (wants(key) ? copies : 0), 0);
-    return MULTIPLE * (holders + this.#starts - startsBefore + read) + holders * this.#faults + this.#endsLost;
+    // A node that has just given up the partition keeps the put as a hint for each owner.
+    const faults = this.#faults + (this.#startedAt > at - JOIN_MS && this.#simulator.nodes.length > holders ? 1 : 0);
+    return MULTIPLE * (holders + this.#starts - startsBefore + read) + holders * faults + this.#endsLost;
   }
 
   /** An item moves to the leader and from there to every other member. A read moves it once. */
