@@ -1,7 +1,6 @@
 /** Tables over a slow line, in virtual time. */
 
 import { expect, test } from "vitest";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { Gateway } from "../../dynamodb/gateway.ts";
 import { COUNTERS } from "../../dynamodb/testing/requests.ts";
 import { nodeId } from "../../memory-cluster.ts";
@@ -63,7 +62,7 @@ test("a guest reads a large item over a slow line once", async () => {
   const cluster = await filled(1, 1);
   await cluster.run(cluster.at(1).setRole("reader", { tables: { read: ["stock"] } }));
   const guest = await cluster.guest(9, await cluster.run(cluster.at(1).grant({ role: "reader", expiresMs: 600_000 })));
-  const line = cluster.hub.throttle(guest.status.node as NodeId, { kbps: 100 }, cluster.clock);
+  const line = cluster.hub.throttle(guest.status.node, { kbps: 100 }, cluster.clock);
   expect((await cluster.run(stockOf(guest).get({ isbn: "0" }))).item?.title).toBe(TITLE);
   expect(line.down.bytes).toBeLessThan(1.2 * TITLE.length);
 });
