@@ -37,7 +37,7 @@ interface Lease {
   unread?: number;
 }
 
-type Relay = Pick<FollowRelay, "onMessage" | "release" | "usageOf">;
+type Relay = Pick<FollowRelay, "onMessage" | "release" | "usageOf" | "endOf">;
 
 export class GuestFollows {
   readonly #env: Environment;
@@ -126,7 +126,8 @@ export class GuestFollows {
 
   onTick(): void {
     for (const [node, leases] of this.#leases)
-      for (const [id, { endsAt }] of leases) if (hasEnded(this.#env, node, endsAt)) this.onEnd(node, id);
+      for (const [id, { asked, endsAt }] of leases)
+        if (hasEnded(this.#env, node, Math.max(endsAt, this.#relay.endOf(node, asked)))) this.onEnd(node, id);
     for (const [person, until] of this.#barred) if (until <= this.#env.now) this.#barred.delete(person);
     while ((this.#abandoned[0]?.endsAt ?? Infinity) <= this.#env.now) {
       const { payer, usage, unread } = this.#abandoned.shift()!;

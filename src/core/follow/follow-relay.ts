@@ -122,7 +122,11 @@ export class FollowRelay {
     if (relayed === undefined) return false;
     const { wanted } = relayed;
     if (state.progressAt !== relayed.state.progressAt && state.waits)
-      for (const { to } of relayed.waiting) this.#env.keepWaiting(to);
+      for (const { to, asked } of relayed.waiting) {
+        // A client renews nothing while it waits, and a window that lost its last lease would be gathered again.
+        if (relayed.leases.has(leaseName(to, asked))) this.#lease(relayed, to, asked);
+        this.#env.keepWaiting(to);
+      }
     if (state.until !== relayed.state.until || records.some(({ key }) => !relayed.records.has(key)))
       relayed.sorted = undefined;
     if (state.until !== relayed.state.until)
@@ -143,6 +147,11 @@ export class FollowRelay {
   /** The current size of a window. All leases on the window get the same object. */
   usageOf(asked: FollowedWindow): { readonly bytes: number } | undefined {
     return this.#relayed.get(nameOf(windowOf(asked)));
+  }
+
+  /** When the client's lease ends. The relay extends it while the client waits for a slow holder. */
+  endOf(node: NodeId, asked: FollowedWindow): Millis {
+    return this.#relayed.get(nameOf(windowOf(asked)))?.leases.get(leaseName(node, asked))?.endsAt ?? -Infinity;
   }
 
   /** Ends a guest's lease early, and drops its waiting requests. */

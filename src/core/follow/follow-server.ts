@@ -17,6 +17,7 @@ import {
   type Epoch,
   KEY_BYTES_MAX,
   type Key,
+  type Millis,
   type NodeId,
   type Partition,
   type Ticket,
@@ -30,7 +31,7 @@ import type {
   FollowVersion,
 } from "../protocol/message.ts";
 import type { LogPosition, WriteLog } from "../repair/write-log.ts";
-import type { DvvSet } from "../replica/dvvset.ts";
+import { type DvvSet, equal } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
 import { type KeyRange, keysIn } from "../ring/key-range.ts";
 import { emptyPage } from "./empty-page.ts";
@@ -92,6 +93,7 @@ export class FollowServer {
   readonly #node: FollowServerActions;
   readonly #pages = new Map<Ticket, Page>();
   #rangePages = 0;
+  #lastLarge: { readonly key: Key; readonly set: DvvSet; readonly at: Millis } | undefined;
   readonly #leases: Leases;
 
   constructor(
@@ -224,6 +226,8 @@ export class FollowServer {
   onStored(key: Key, set: DvvSet): void {
     const leases = this.#leases.on(key, this.#env.now);
     if (leases.length === 0) return;
+    const isLarge = recordBytes(set) > ANNOUNCED_BYTES_MAX;
+    if (isLarge && this.#isRepeat(key, set)) return;
     const partition = this.#env.ring?.partitionOf(key) ?? 0;
     // Hints are not in the log, so a follower could not fetch their values later. Always send the value.
     const isHint = this.#hints.targetsOf(key).size > 0;
@@ -235,8 +239,14 @@ export class FollowServer {
       else wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? isHolder));
     for (const [node, isWanted] of wantsValue)
       if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", prefix: "", key, set });
-      else if (recordBytes(set) <= ANNOUNCED_BYTES_MAX)
-        this.#node.tell(node, { kind: "follow-version", key, clock: set.clock });
+      else if (!isLarge) this.#node.tell(node, { kind: "follow-version", key, clock: set.clock });
+  }
+
+  /** A former owner stores one put as a hint for each owner, all at once. */
+  #isRepeat(key: Key, set: DvvSet): boolean {
+    const last = this.#lastLarge;
+    this.#lastLarge = { key, set, at: this.#env.now };
+    return last?.key === key && last.at === this.#env.now && equal(last.set, set);
   }
 
   #changesSince(

@@ -160,11 +160,11 @@ export class TrafficChecker {
     return MULTIPLE * (holders + this.#starts - startsBefore + read) + holders * faults + this.#endsLost;
   }
 
-  /** An item moves to the leader and from there to every other member. A read moves it once. */
+  /** An item moves to the leader and from there to every other member, and returns as the result. A read moves it once. */
   get #tablesAllowed(): number {
     const { written, read } = this.#tableBytes;
     const members = this.#simulator.nodes.length;
-    return MULTIPLE * (written * members + read) + (written + read) * (members * this.#faults + this.#endsLost);
+    return MULTIPLE * (written * (members + 1) + read) + (written + read) * (members * this.#faults + this.#endsLost);
   }
 
   #onSent(from: NodeId, to: NodeId, message: Message, bytes: number): void {

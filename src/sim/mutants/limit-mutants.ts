@@ -132,6 +132,15 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: ")",
     },
   },
+  "core/follow/follow-relay.ts": {
+    "relay-drops-a-waiting-client": {
+      trap: "A list that takes longer than a lease to gather is downloaded for ever, and never shown.",
+      bug: "The lease of a client that waits for its first page expires.",
+      ...by("followed-through-a-relay-that-waits"),
+      find: "if (relayed.leases.has(leaseName(to, asked))) this.#lease(relayed, to, asked);",
+      replace: "void asked;",
+    },
+  },
   "core/access/rights.ts": {
     "role-matches-one-spelling": {
       trap: "Two spellings of a name are one key, but have different rights.",

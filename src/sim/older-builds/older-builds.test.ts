@@ -478,6 +478,9 @@ describe("version 4 is frozen", () => {
   test.each(kinds)("a %s for a peer of version 4 has the bytes that release 0.3.0 writes and reads", (kind) => {
     fc.assert(
       fc.property<[Message]>(messageOfKind[kind], (message) => {
+        // A page that leaves out known ranges becomes a "restart" for an older peer, on purpose.
+        const inner = message.kind === "routed" ? message.message : message;
+        fc.pre(inner.kind !== "follow-page" || inner.same === undefined);
         const bytes = fourth.encodeMessage(message, 7, 4);
         expect(toHex(encodeMessage(message, 7, 4))).toBe(toHex(bytes));
         expect(toHex(encodeMessage(decodeMessage(bytes).message, 7, 4))).toBe(toHex(bytes));
