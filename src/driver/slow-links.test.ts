@@ -104,8 +104,10 @@ describe("a transfer fills the line, and loses no link", () => {
     const world = new World({});
     const peer = world.peers[0]!;
     const speed = (world.line.speed = { kbps: 200, latencyMs: 1_000 });
+    world.device.send(peer, 1);
+    world.run(3_000);
     world.device.send(peer, 500_000, "background");
-    expect(world.until(() => peer.got.length === 1)).toBeLessThan(1.2 * lineMs(500_000, speed));
+    expect(world.until(() => peer.got.length === 2)).toBeLessThan(1.2 * lineMs(500_000, speed));
   });
 
   test("or recovers, if the delay grows in the middle of it", () => {
@@ -167,6 +169,16 @@ test("small messages overtake an upload, on its link and on another, unless they
     }
   world.until(() => peers[0]!.got.length === 6);
   expect(peers[0]!.got).toEqual([100, 101, 102, 103, 1_000_000, 7]);
+});
+
+test("a link does not mistake the queue of another for a long path", () => {
+  const world = new World(CRAWLING, 2);
+  for (const peer of world.peers) peer.send(world.device, 500_000, "background");
+  for (let size = 1; size <= 5; size++) {
+    world.run(8_000);
+    world.peers[0]!.send(world.device, size);
+    expect(world.until(() => world.device.got.includes(size))).toBeLessThan(1_200);
+  }
 });
 
 test("no lane starves another", () => {

@@ -45,11 +45,12 @@ export class SendWindow {
   readonly #asks: Ask[] = [];
   #usedAt = Number.NEGATIVE_INFINITY;
   #lowestRttMs: Millis;
-  /** The lowest round trip since the last pause. */
+  /** The lowest round trip since the last pause, and between the two last pauses. */
   #afterPauseRttMs: Millis = 0;
+  #beforePauseRttMs: Millis = 0;
   #recentRttMs: Millis = 0;
-  /** When the round trip rose well above the target, and the window at that time. */
-  #late: { readonly at: Millis; readonly bytes: number } | undefined;
+  /** When the round trip rose well above the target, and a window that would be a quarter of the one then. */
+  #late: { readonly at: Millis; readonly shrunk: number } | undefined;
   /** A round trip that a smaller window did not shorten. Forgotten after a pause. */
   #imposedRttMs: Millis = 0;
 
@@ -134,21 +135,25 @@ export class SendWindow {
     const rttMs = now - at;
     this.#lowestRttMs = Math.min(this.#lowestRttMs, rttMs);
     this.#recentRttMs += (rttMs - this.#recentRttMs) / 2;
+    if (isAfterPause) this.#beforePauseRttMs = this.#afterPauseRttMs;
     this.#afterPauseRttMs = isAfterPause ? rttMs : Math.min(this.#afterPauseRttMs, rttMs);
     if (isAfterPause) [this.#imposedRttMs, this.#late] = [0, undefined];
     // The time of a lone small frame says nothing about the line's rate.
     if (inFlight < Math.min(BULK_ABOVE_BYTES, this.frameBytes) / 2) return;
     this.#usedAt = now;
+    // The path may have become longer. A long delay that was seen only once is more likely another link's queue.
+    const pathMs = Math.min(this.#afterPauseRttMs, Math.max(TARGET_MS, this.#beforePauseRttMs));
     const targetMs = Math.max(
       TARGET_MS,
       this.#lowestRttMs + Math.min(this.#lowestRttMs, TARGET_MS),
-      // The path may have become longer. This adds less, because the delay may also be another link's queue.
-      this.#afterPauseRttMs + Math.min(this.#afterPauseRttMs, TARGET_MS) / 2,
+      pathMs + Math.min(pathMs, TARGET_MS) / 2,
       1.1 * this.#imposedRttMs,
     );
-    this.#late = rttMs > 1.25 * targetMs ? (this.#late ?? { at: now, bytes: this.#bytes }) : undefined;
-    // The delay comes from a worse path or another program's queue. Yielding to it would starve the link.
-    if (this.#late !== undefined && now - this.#late.at > IMPOSED_AFTER_MS && this.#bytes <= this.#late.bytes / 4)
+    const shrunk = Math.max(2 * PACKET_BYTES, this.#bytes / 4);
+    this.#late = rttMs > 1.25 * targetMs ? (this.#late ?? { at: now, shrunk }) : undefined;
+    // Only a frame that was sent well after the window shrank shows that shrinking does not help.
+    // The delay then comes from a worse path or another program. Yielding to it would starve the link.
+    if (this.#late !== undefined && at - this.#late.at > IMPOSED_AFTER_MS && this.#bytes <= this.#late.shrunk)
       this.#imposedRttMs = Math.min(rttMs, this.#recentRttMs);
     const fitting = inFlight * Math.min(GROWTH_MAX, targetMs / rttMs) + PACKET_BYTES;
     if (rttMs <= targetMs) this.#bytes = Math.min(WINDOW_BYTES_MAX, Math.max(this.#bytes, fitting));
