@@ -41,7 +41,7 @@ test("a store reads a large cache by key and by prefix, and the rest later", asy
   expect(inMemory(tab).slice(-9)).toContain("notes/7");
 });
 
-test("a store that adds to a large cache reads the rest at once, so that its limits hold in a short visit", async () => {
+test("a store that adds to its cache soon reads the rest, so that its limits hold in a short visit", async () => {
   const { cluster, tab } = await reopenedOffline();
   const { cache } = tab.store[INTERNALS][1];
   await cluster.during(tab.store[INTERNALS][1].loading("notes/7", true)!);

@@ -84,7 +84,7 @@ const outcome = choice<FollowPage["outcome"]>("the outcome of a page", ["page", 
 export const followPage = message<FollowPage>("follow-page", {
   request,
   outcome: {
-    read: outcome.read,
+    read: (decoder) => outcome.read(decoder),
     // A route through an older member loses `same`, and the follower would take the missing records for absent.
     write: (encoder, given, form, { same }) => outcome.write(encoder, form < 5 && same ? "restart" : given),
   },

@@ -12,8 +12,8 @@
  * A listing leaves out the records that the follower already has (`known-ranges.ts`), so a member lists its own replica
  * before it asks the others.
  *
- * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values; per member,
- * LATER_PAGES_MAX requests for the later pages of lists, which are known to be large.
+ * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values;
+ * per member, LATER_PAGES_MAX requests for the later pages of lists, which are known to be large.
  */
 
 import { isGuestId } from "../access/person.ts";
