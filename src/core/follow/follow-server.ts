@@ -231,7 +231,7 @@ export class FollowServer {
     const partition = this.#env.ring?.partitionOf(key) ?? 0;
     // Hints are not in the log, so a follower could not fetch their values later. Always send the value.
     const isHint = this.#hints.targetsOf(key).size > 0;
-    // Until a follower has chosen its senders, all holders send values. A node that is still copying is not one of them.
+    // Until a follower has chosen its senders, all holders send values. A node that is still copying is no holder.
     const isHolder = this.#node.answersFor(partition);
     const wantsValue = new Map<NodeId, boolean>();
     for (const { node, prefix, values } of leases)

@@ -52,7 +52,7 @@ test("the members send one record per bucket, however many keys the buckets have
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementation(function (this: MemoryTransport, to, bytes, lane) {
     const { message } = decodeMessage(bytes.slice());
-    if (message.kind === "follow-page") records += message.records.length;
+    if (message.kind === "follow-page") records += message.records.length + (message.same?.length ?? 0);
     send.value!.call(this, to, bytes, lane);
   });
   expect(await during(namesOf(first))).toEqual(["a", "b", "c"]);
