@@ -8,7 +8,7 @@ import type { Lane } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, NodeId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
-import { PROTOCOL_VERSION, reads, versionBetween } from "../protocol/protocol-versions.ts";
+import { FORMS, PROTOCOL_VERSION, reads, versionBetween } from "../protocol/protocol-versions.ts";
 import { fitted } from "../replica/oversized.ts";
 import { ofOneStart } from "./epochs.ts";
 import type { FailureDetector } from "./failure-detector.ts";
@@ -43,12 +43,11 @@ export class PeerSender {
     if (epoch === undefined || (routes === undefined && !this.#detector.reachable(to))) return false;
     if (asked !== undefined && asked !== epoch && !this.#wasRouted(to, asked, epoch)) return false;
     const version = this.versionWith(to);
-    if (!reads(version, whole.kind)) {
+    if (!reads(version, whole.kind) || (whole.kind === "routed" && !reads(version, whole.message.kind))) {
       this.#env.note({ what: "not-read", by: to, message: whole.kind });
       return false;
     }
-    // A routed message must also fit through the members on its way.
-    const message = fitted(this.#env, whole, routes === undefined ? version : Math.min(version, this.#env.protocol));
+    const message = fitted(this.#env, whole, version);
     if (message === undefined || !this.#events.mayReceive(to, message)) return false;
     const effect = { kind: "send", to, epoch, lane, message } as const;
     if (routes === undefined) this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
@@ -78,6 +77,10 @@ export class PeerSender {
 
   /** The protocol version that this node uses with the peer. */
   versionWith(peer: NodeId): number {
-    return versionBetween(this.#env.config.protocolMax, this.#detector.readsOf(peer), this.#env.ring?.view, peer);
+    const { config, ring } = this.#env;
+    const version = versionBetween(config.protocolMax, this.#detector.readsOf(peer), ring?.view, peer);
+    if (this.#routes?.routes(peer) !== true) return version;
+    // Each member on the way decodes a routed message and encodes it again, and would drop what it does not know.
+    return Math.min(version, Math.max(FORMS.routed[0], this.#env.protocol));
   }
 }

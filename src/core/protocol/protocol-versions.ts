@@ -19,7 +19,7 @@
  *       guests, roles and revocations (`access/`)
  *   5   messages with one large record may exceed 16 MiB; roles match every Unicode spelling of a name; refused
  *       puts and failed table requests say whether a server's disk is full, or it is at its data limit; tagged cursors,
- *       receipts of transactions and hashes of versioned items; links have a bulk lane and acknowledge bytes;
+ *       receipts of transactions and bumps of item versions; links have a bulk lane and acknowledge bytes;
  *       `still-working`; pages of lists leave out known ranges, and write partitions as runs; routed messages use the
  *       formats of this version; elided items in snapshots; fetches that omit equal values
  *

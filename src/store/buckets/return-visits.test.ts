@@ -146,3 +146,21 @@ test("many long lists on a slow line take turns, and all of them complete", asyn
   expect((await Promise.all(listings)).map(({ length, complete }) => complete && length)).toEqual([4, 4, 4, 4, 4]);
   expect(bytes()).toBeLessThan(1.02 * 20 * 66_000);
 });
+
+test("a sealed list is not downloaded again, and shows a value that changed without changing its size", async () => {
+  const cluster = await OfflineCluster.withServers(1);
+  const seal = "a".repeat(43);
+  const sealed = (store: Store) => store.bucket<string>("notes", { seal });
+  const [server, tab] = [cluster.tabs[0]!, await cluster.light()];
+  await cluster.during(sealed(server.store).putMany(entries(300)));
+  const bytes = meter();
+  await cluster.during(sealed(tab.store).list());
+  await cluster.pass(500);
+  const first = bytes();
+  await cluster.during(tab.store.close());
+  await cluster.during(sealed(server.store).put(keyOf(7), "new".padEnd(100)));
+  await cluster.reload(tab);
+  const values = (await cluster.during(sealed(tab.store).list())).map(({ value }) => value);
+  expect(values).toEqual(entries(300).map(([, value], i) => (i === 7 ? "new".padEnd(100) : value)));
+  expect(bytes() / first).toBeLessThan(0.1);
+});
