@@ -6,7 +6,7 @@ import { type BrowserContext, type Page, chromium } from "@playwright/test";
 import { chromiumLaunch } from "../../e2e/support/browser.ts";
 import type { Line } from "./line.ts";
 
-/** The time limit of a whole case. */
+/** The time limit of a case, from the latest start of a browser. */
 export const WAIT_MS_MAX = 150_000;
 
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
@@ -15,10 +15,12 @@ export class Device {
   readonly line: Line;
   readonly #folder: string;
   readonly #trustedKey: string;
+  readonly #onLaunch: () => void;
   #context: BrowserContext | undefined;
 
   /** Chromium accepts certificates with the key whose hash is `trustedKey`. Ignoring errors would disable its cache. */
-  constructor(line: Line, folder: string, trustedKey: string) {
+  constructor(line: Line, folder: string, trustedKey: string, onLaunch: () => void) {
+    this.#onLaunch = onLaunch;
     this.line = line;
     this.#folder = folder;
     this.#trustedKey = trustedKey;
@@ -35,6 +37,7 @@ export class Device {
       executablePath: script,
       args: [...args, "--no-proxy-server", `--ignore-certificate-errors-spki-list=${this.#trustedKey}`],
     });
+    this.#onLaunch();
     this.#context.setDefaultTimeout(WAIT_MS_MAX);
     this.#context.on("weberror", (event) => console.error(`In a page: ${String(event.error())}`));
     return this.#context.pages()[0]!;

@@ -14,5 +14,6 @@ const finish = (outcome: Outcome): void => void process.send!(outcome, () => pro
 
 process.on("disconnect", () => process.exit(1));
 // This deadline comes before that of any single wait, so a case that never ends is a result and not an error.
-setTimeout(() => finish("unfinished"), WAIT_MS_MAX);
-finish(await CASES.find((each) => each.name === name)!.measure(new Rig(JSON.parse(options) as RigOptions)));
+const deadline = setTimeout(() => finish("unfinished"), WAIT_MS_MAX);
+const rig = new Rig(JSON.parse(options) as RigOptions, () => deadline.refresh());
+finish(await CASES.find((each) => each.name === name)!.measure(rig));

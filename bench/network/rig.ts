@@ -34,9 +34,11 @@ export const entriesOf = (length: number): [string, string][] =>
 
 export class Rig {
   readonly #options: RigOptions;
+  readonly #onLaunch: () => void;
   readonly #certificate: { readonly cert: string; readonly key: string };
 
-  constructor(options: RigOptions) {
+  constructor(options: RigOptions, onLaunch: () => void) {
+    this.#onLaunch = onLaunch;
     this.#options = options;
     const read = (name: string): string => readFileSync(join(options.folder, name), "utf8");
     this.#certificate = { cert: read("cert.pem"), key: read("key.pem") };
@@ -50,6 +52,7 @@ export class Rig {
       await openLine(LINES[line]),
       this.#newFolder(),
       createHash("sha256").update(key).digest("base64"),
+      this.#onLaunch,
     );
   }
 
