@@ -21,7 +21,7 @@ const USAGE = `npm run bench:network -- [options]
   --checkout PATH  measures another checkout, whose packages are installed
   --rounds N       how often short cases run; 3 by default
   --stun           gives Tabring a STUN server, so that tabs link directly
-  --sources        builds the pages from the sources, without building the package first
+  --sources        skips building the package; not for the cases that time the loading of a page
   --write          updates docs/performance.md; not with --stun or --sources
 Cases: ${CASES.map(({ name }) => name).join(", ")}`;
 const NAMESPACES = ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -53,6 +53,9 @@ const unknown = starts.find((start) => !CASES.some(({ name }) => name.startsWith
 if (unknown !== undefined) refuse(`No case starts with "${unknown}".`);
 if (!Number.isInteger(rounds) || rounds < 1) refuse("--rounds must be a whole number, at least 1.");
 if (given.write && (given.stun || given.sources)) refuse("The manual shows the package with its default options.");
+const cases = CASES.filter(({ name }) => starts.some((start) => name.startsWith(start)));
+if (given.sources && cases.some(({ name }) => /^(visits|homes|first-list)/.test(name)))
+  refuse("With --sources a page is split into dozens of files, which distorts visits, homes and first-list.");
 if (!existsSync(join(checkout, "signaling/store-server.ts"))) refuse(`${checkout} is not a checkout of Tabring.`);
 if (process.platform !== "linux" || process.getuid?.() !== 0)
   refuse("This benchmark creates network namespaces, so it needs Linux and root.");
@@ -116,7 +119,6 @@ function conditionsOf(cases: readonly Case[]): string {
 }
 
 try {
-  const cases = CASES.filter(({ name }) => starts.some((start) => name.startsWith(start)));
   if (cases.some(({ library }) => library !== undefined)) installLibraries();
   const conditions = conditionsOf(cases);
   const pages = new Set(cases.map(({ page }) => page));

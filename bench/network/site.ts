@@ -23,7 +23,7 @@ export interface Site {
   readonly server: string;
 }
 
-/** With `fromSources`, the checkout's package is not built, which is quicker but may change the size of the pages. */
+/** With `fromSources`, the checkout's package is not built, which is quicker but splits the pages into more files. */
 export async function buildSite(
   folder: string,
   checkout: string,
