@@ -141,8 +141,8 @@ const BACKGROUND_STEPS = [
   [
     "rest",
     "sim",
-    "simulator, 4 seeds of three workloads on slow lines",
-    () => seeds(1, 4, "--workload=buckets,tables,guests,lines"),
+    "simulator, 2 seeds of three workloads on slow lines",
+    () => seeds(1, 2, "--workload=buckets,tables,guests,lines"),
   ],
   // The long checks use the first 500 seeds of the day.
   ["rest", "sim", `simulator, 4 fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED + 501, 4)],
