@@ -19,7 +19,7 @@ const isRouted = (packet: Buffer): boolean => packet[0]! >> 4 === 4 && packet[16
 
 function carry(direction: Direction, from: number, to: number): void {
   const buffer = Buffer.alloc(2_048);
-  /** Bounded by the line's queue. One timer serves it, because Node does not keep timers of equal deadlines in order. */
+  /** Bounded by the queue. One timer serves it, because Node does not keep timers of equal deadlines in order. */
   const flying: { readonly at: number; readonly packet: Buffer; arrive(): void }[] = [];
   const deliver = (): void => {
     while (flying.length > 0 && flying[0]!.at <= now()) {
