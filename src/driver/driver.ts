@@ -11,7 +11,7 @@ import { unreachable } from "../base/assert.ts";
 import type { AccessChange, AccessChangeResult, GuestStanding } from "../core/access/guest-protocol.ts";
 import type { ListClient } from "../core/access/list-client.ts";
 import { isGuestId } from "../core/access/person.ts";
-import { BACKLOG_MS_MAX } from "../core/load/peer-progress.ts";
+import { BACKLOG_MS_MAX } from "../core/load/silence.ts";
 import type { MemberAccess } from "../core/member-access.ts";
 import type { BucketProperties } from "../core/membership/buckets.ts";
 import type { Answer, AnswerOf } from "../core/protocol/answer.ts";

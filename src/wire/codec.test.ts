@@ -423,6 +423,13 @@ describe("forms", () => {
       );
   });
 
+  test('a replica says "large" only in form 5', () => {
+    const reply = { kind: "replica-get-reply", request: 1, ring: 2, owner: true, counted: [], set: undefined } as const;
+    const large = { ...reply, outcome: "large" } as const;
+    expect(decodeMessage(encodeMessage(large, 7, 5)).message).toEqual(large);
+    expect(() => encodeMessage(large, 7, 4)).toThrow();
+  });
+
   test("a request read in form 1 is not forwarded again", () => {
     fc.assert(
       fc.property(messageOfKind["coordinate-get"], (original) => {

@@ -75,9 +75,10 @@ const owner = boolean("whether it is an owner");
 const counted = nodeIds("nodes that count");
 const counts = boolean("whether it counts");
 const has = uint("the digest that the asker has", 0, HASH52_END - 1);
-const FOUND: readonly ReplicaGetReply["outcome"][] = ["found", "missing", "failed", "moved", "same"];
-const found = choice("the outcome of a get", FOUND);
-const foundBefore = choice("the outcome of a get", FOUND.slice(0, 4));
+const FOUND: readonly ReplicaGetReply["outcome"][] = ["found", "missing", "failed", "moved", "same", "large"];
+const foundOf = (count: number) => choice("the outcome of a get", FOUND.slice(0, count));
+const [foundIn1, foundIn3, foundIn5] = [foundOf(4), foundOf(5), foundOf(6)];
+const foundIn = (form: number) => (form < 3 ? foundIn1 : form < 5 ? foundIn3 : foundIn5);
 
 // Every get and put sends these four messages, so they are hand-written, which is faster than `message`.
 
@@ -177,14 +178,14 @@ export const replicaGetReply: Field<ReplicaGetReply> = {
     assert((reply.outcome === "found") === (reply.set !== undefined), "a set goes with what was found");
     request.write(encoder, reply.request);
     ring.write(encoder, reply.ring);
-    (form < 3 ? foundBefore : found).write(encoder, reply.outcome);
+    foundIn(form).write(encoder, reply.outcome);
     owner.write(encoder, reply.owner);
     counted.write(encoder, reply.counted, form, whole);
     if (reply.set !== undefined) dvvSet.write(encoder, reply.set);
   },
   read(decoder, form, whole) {
     const [id, digest] = [request.read(decoder), ring.read(decoder)];
-    const outcome = (form < 3 ? foundBefore : found).read(decoder);
+    const outcome = foundIn(form).read(decoder);
     return {
       kind: "replica-get-reply",
       request: id,

@@ -17,7 +17,7 @@
  */
 
 import { isGuestId } from "../access/person.ts";
-import { isInTransit } from "../load/peer-progress.ts";
+import { isInTransit } from "../load/silence.ts";
 import { presentMembers } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";

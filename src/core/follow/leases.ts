@@ -1,6 +1,6 @@
 /** Tracks which nodes receive updates for which keys. A lease expires LEASE_MS after its last renewal. */
 
-import type { Environment } from "../protocol/environment.ts";
+import type { LinkTimes } from "../load/silence.ts";
 import type { Key, Millis, NodeId, Partition } from "../protocol/identifiers.ts";
 import type { FollowedWindow } from "../protocol/message.ts";
 import { type KeyWindow, LEASE_MS } from "./followed.ts";
@@ -30,7 +30,7 @@ export function leaseName(node: NodeId, { prefix, isOneKey, window }: FollowedWi
 }
 
 /** A client cannot renew its lease at a relay while it waits for a page, which may take minutes on a slow line. */
-export function hasEnded(env: Environment, client: NodeId, endsAt: Millis): boolean {
+export function hasEnded(env: LinkTimes, client: NodeId, endsAt: Millis): boolean {
   return endsAt <= env.now && env.progressAt(client, "foreground", "bulk") + LEASE_MS <= env.now;
 }
 

@@ -11,9 +11,8 @@ import type { FailureDetector } from "../membership/failure-detector.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { type LinkProgress, PROGRESS_EVERY_MS, type Traffic } from "../protocol/link-progress.ts";
+import { BACKLOG_MS_MAX } from "./silence.ts";
 
-/** The largest message, 16 MiB, takes 22 minutes at 100 kbit. No wait is extended for longer than this. */
-export const BACKLOG_MS_MAX: Millis = 30 * 60_000;
 /** Longer than any timeout that asks for progress. */
 const FORGOTTEN_MS: Millis = 120_000;
 const LANES: readonly Traffic[] = ["foreground", "bulk", "background"];
@@ -94,22 +93,6 @@ export class PeerProgress {
     }
     if (isMember && lanes.some((lane) => lane !== "background")) this.#requestsMoved(isOwnLink);
   }
-}
-
-/** Whether requests to the peer, or its replies, have made progress at or after `since`. */
-export function hasMoved(env: Environment, node: NodeId, since: Millis): boolean {
-  return env.progressAt(node, "foreground", "bulk") >= since;
-}
-
-/** How long a request that has made progress may be silent before another node is asked. Packet loss causes pauses. */
-export function pauseMsMax({ config }: Environment): Millis {
-  return config.requestTimeoutMs / 2;
-}
-
-/** Whether a request that was sent at `sentAt`, or its reply, may still be on its way over a slow link. */
-export function isInTransit(env: Environment, node: NodeId, sentAt: Millis): boolean {
-  const at = env.progressAt(node, "foreground", "bulk");
-  return at >= sentAt && env.now - at < pauseMsMax(env);
 }
 
 function never(): Times {

@@ -17,7 +17,7 @@
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
-import { hasMoved } from "./peer-progress.ts";
+import { hasMoved } from "./silence.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 
 export const OUTCOMES = 8;

@@ -12,7 +12,7 @@
  * Limit: one entry per busy link.
  */
 
-import type { Environment } from "../protocol/environment.ts";
+import type { Config } from "../protocol/config.ts";
 import type { Millis, NodeId, RingDigest } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
 
@@ -39,15 +39,23 @@ const UPKEEP: ReadonlySet<Message["kind"]> = new Set([
   "tree-reply",
 ] as const);
 
+/** The part of a node's environment that the pace reads. It has no effects of its own. */
+interface Surroundings {
+  readonly now: Millis;
+  readonly config: Pick<Config, "quietAfterMs">;
+  readonly ring: { readonly digest: RingDigest } | undefined;
+  readonly isRouting?: boolean;
+}
+
 export class IdlePace {
-  readonly #env: Environment;
+  readonly #env: Surroundings;
   /** When each busy link last carried something other than upkeep. */
   readonly #busy = new Map<NodeId, Millis>();
   #stirredAt: Millis = -Infinity;
   #beatAt: Millis = -Infinity;
   #ring: RingDigest | undefined;
 
-  constructor(env: Environment) {
+  constructor(env: Surroundings) {
     this.#env = env;
   }
 

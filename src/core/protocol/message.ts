@@ -168,7 +168,10 @@ export interface ReplicaGet {
   readonly key: Key;
   /** True if the coordinator treats the receiver as a quorum member. */
   readonly counts: boolean;
-  /** The digest of the coordinator's record of the key, merged with its hints, if it has that in memory. */
+  /**
+   * The digest of the coordinator's record of the key, merged with its hints, if it has that in memory. If it is still
+   * reading its copy, this is `UNREAD_DIGEST`, and a large record is held back.
+   */
   readonly has?: number | undefined;
 }
 export interface ReplicaGetReply {
@@ -178,9 +181,9 @@ export interface ReplicaGetReply {
   /**
    * "failed": the disk read failed. "moved": the coordinator treats the sender as a quorum member, but the sender is
    * not serving reads of the key, or not yet. Neither means "missing". "same": found, with the digest that the
-   * coordinator sent.
+   * coordinator sent. "large": found, but held back until the coordinator has read its own copy and asks again.
    */
-  readonly outcome: "found" | "same" | "missing" | "failed" | "moved";
+  readonly outcome: "found" | "same" | "large" | "missing" | "failed" | "moved";
   /** As in {@link ReplicaPutReply}, for pr. The sender must also serve reads of the key already. */
   readonly owner: boolean;
   readonly set: DvvSet | undefined;

@@ -21,7 +21,8 @@
  *       puts and failed table requests say whether a server's disk is full, or it is at its data limit; tagged cursors,
  *       receipts of transactions and bumps of item versions; links have a bulk lane and acknowledge bytes;
  *       `still-working`; pages of lists leave out known ranges, and write partitions as runs; routed messages use the
- *       formats of this version; elided items in snapshots; fetches that omit equal values
+ *       formats of this version; elided items in snapshots; fetches that omit equal values; a replica
+ *       replies "large" to a coordinator that is still reading its own copy
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
@@ -62,7 +63,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "replica-put": [1, 2, 3],
   "replica-put-reply": [1, 2, 5],
   "replica-get": [1, 3],
-  "replica-get-reply": [1, 3],
+  "replica-get-reply": [1, 3, 5],
   "coordinate-get": [1, 2],
   "coordinate-put": [1, 2, 3],
   "coordinate-reply": [1, 2, 3, 4, 5],

@@ -11,6 +11,8 @@
 import { type DvvSet, EMPTY } from "./dvvset.ts";
 import type { Durability, Epoch, Key, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
+import { LARGE_BYTES, UNREAD_DIGEST } from "../load/silence.ts";
+import { recordBytes } from "./record-size.ts";
 import { hasDeparted, memberOf } from "../membership/membership.ts";
 import type { Message, ReplicaGet, ReplicaGetReply, ReplicaPut, ReplicaPutReply, NoRoom } from "../protocol/message.ts";
 import type { Completion, Origin, Environment } from "../protocol/environment.ts";
@@ -107,7 +109,11 @@ export class ReplicaServer {
       if (origin.hints !== undefined && origin.hints.left < 0) return;
       if (origin.hints !== undefined) origin.hints.left = -1;
       this.#replyPut(origin, "refused", "relaxed", key, completion.noRoom);
-    } else if (completion.kind === "read") this.#replyGet(origin, completion.outcome, completion.set, key);
+    } else if (completion.kind === "read") {
+      // The coordinator probably has this record too. It asks again once it has read its own copy.
+      const isWithheld = origin.has === UNREAD_DIGEST && recordBytes(completion.set) > LARGE_BYTES;
+      this.#replyGet(origin, isWithheld ? "large" : completion.outcome, completion.set, key);
+    }
   }
 
   /**

@@ -12,7 +12,7 @@
 import { type ForwardedRequest, HOPS_MAX, type ForwardingPlan } from "./forwarded-request.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { Backlog } from "../load/backlog.ts";
-import { BACKLOG_MS_MAX } from "../load/peer-progress.ts";
+import { BACKLOG_MS_MAX } from "../load/silence.ts";
 import { RequestQueue } from "../load/request-queue.ts";
 import { OperationDots } from "../replica/operation-dots.ts";
 import { recordBytes } from "../replica/record-size.ts";

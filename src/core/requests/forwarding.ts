@@ -19,7 +19,7 @@ import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { BusyNodes } from "../load/busy-nodes.ts";
 import { BACKLOG_MIN } from "../load/backlog.ts";
-import { hasMoved, isInTransit, pauseMsMax } from "../load/peer-progress.ts";
+import { hasMoved, isInTransit, pauseMsMax } from "../load/silence.ts";
 import { memberOf } from "../membership/membership.ts";
 import type { ClientResult } from "../protocol/message.ts";
 import { putQuorum, unansweredReport } from "./request-quorum.ts";

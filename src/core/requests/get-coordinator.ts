@@ -13,7 +13,7 @@ import { assert } from "../../base/assert.ts";
 import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
 import { mayBeForked, mergeCopies } from "../replica/forks.ts";
 import type { ClientRequests } from "./client-requests.ts";
-import { hasMoved, isInTransit, pauseMsMax } from "../load/peer-progress.ts";
+import { LARGE_BYTES, UNREAD_DIGEST, hasMoved, isInTransit, pauseMsMax } from "../load/silence.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
@@ -40,7 +40,9 @@ interface Get {
   timer: Timer | undefined;
   /** This node's version when the get started. A "same" reply refers to it, even if the key has changed since. */
   had: KnownVersion | undefined;
-  /** "same" replies that are held back until this node has read the version that they refer to from its disk. */
+  /** This node is reading a copy whose version it does not know, so the others hold back a large record. */
+  isUnread: boolean;
+  /** "same" and "large" replies that are held back until this node has read its version from its disk. */
   readonly held: [from: NodeId, reply: ReplicaGetReply][];
   readonly r: number;
   readonly n: number;
@@ -127,13 +129,15 @@ export class GetCoordinator {
     const { self, now } = this.#env;
     const { slowReplyMs } = this.#env.config;
     const { n, replicas: r } = quorum;
+    const known = this.#replica.peek(key);
     const get: Get = {
       request,
       key,
       startedAt: now,
       deadline: now + timeoutMs,
       timer: undefined,
-      had: comparable(this.#replica.peek(key)),
+      had: comparable(known),
+      isUnread: known === undefined && list.counted.includes(self),
       held: [],
       r,
       n,
@@ -183,11 +187,15 @@ export class GetCoordinator {
     this.#release(get, completion.set);
   }
 
-  /** Processes the held "same" replies. If the disk returned a different version, their senders are asked again. */
+  /** Processes the held replies. If the disk returned a different version, their senders are asked again. */
   #release(get: Get, set: DvvSet): void {
-    if (get.had === undefined || get.had.set !== undefined) return;
-    const { digest } = get.had;
-    get.had = recordDigest(get.key, set) === digest ? comparable({ set, digest }) : undefined;
+    if (get.isUnread) {
+      get.isUnread = false;
+      if (recordBytes(set) > LARGE_BYTES) get.had = comparable({ set, digest: recordDigest(get.key, set) });
+    } else if (get.had !== undefined && get.had.set === undefined) {
+      const { digest } = get.had;
+      get.had = recordDigest(get.key, set) === digest ? comparable({ set, digest }) : undefined;
+    } else return;
     for (const [from, reply] of get.held.splice(0)) this.onReply(from, reply);
   }
 
@@ -196,7 +204,8 @@ export class GetCoordinator {
     const get = this.#bySent.get(request);
     const sent = get?.sent.get(request);
     if (get === undefined || sent?.node !== from) return;
-    if (outcome === "same" && get.had !== undefined && get.had.set === undefined && get.ownReads > 0) {
+    const isEvicted = get.had !== undefined && get.had.set === undefined;
+    if (get.ownReads > 0 && (outcome === "same" ? isEvicted : outcome === "large" && get.isUnread)) {
       if (!get.held.some(([, each]) => each.request === request)) get.held.push([from, reply]);
       return;
     }
@@ -205,13 +214,21 @@ export class GetCoordinator {
     this.#bySent.delete(request);
     // The replica may name quorum members that this node does not know.
     if (!get.answered) this.#extend(get, counted);
-    if (outcome !== "same") this.#take(get, from, outcome, owner, set ?? EMPTY);
+    if (outcome === "large") {
+      // Only one such reply is expected from each node, so a faulty one cannot keep the get asking.
+      const isAsked = sent.has === UNREAD_DIGEST && !get.isUnread && this.#askOnceMore(get, from);
+      if (!isAsked) this.#take(get, from, "failed", owner, EMPTY);
+    } else if (outcome !== "same") this.#take(get, from, outcome, owner, set ?? EMPTY);
     else if (get.had?.set !== undefined) this.#take(get, from, "found", owner, get.had.set);
     else if (sent.has === undefined || !this.#askForValue(get, from)) this.#take(get, from, "failed", owner, EMPTY);
   }
 
   #askForValue(get: Get, node: NodeId): boolean {
     get.had = undefined;
+    return this.#askOnceMore(get, node);
+  }
+
+  #askOnceMore(get: Get, node: NodeId): boolean {
     get.asked.delete(node);
     return this.#askQuietly(get, node);
   }
@@ -350,7 +367,7 @@ export class GetCoordinator {
     const request = this.#env.nextRequest();
     const ttlMs = Math.max(1, get.deadline - now);
     const counts = get.counted.has(node);
-    const has = get.had?.digest;
+    const has = get.isUnread && this.#env.reads(node, "still-working") ? UNREAD_DIGEST : get.had?.digest;
     const message = { kind: "replica-get", request, ring: ring.digest, ttlMs, key: get.key, counts, has } as const;
     if (!this.#env.send(node, message, "foreground")) return false;
     get.asked.add(node);

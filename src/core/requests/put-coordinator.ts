@@ -15,7 +15,7 @@ import { crc32 } from "../../base/crc32.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
 import { BusyNodes, isOverload, isQueue } from "../load/busy-nodes.ts";
-import { BACKLOG_MS_MAX, hasMoved, isInTransit } from "../load/peer-progress.ts";
+import { BACKLOG_MS_MAX, hasMoved, isInTransit } from "../load/silence.ts";
 import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import type { Hedging } from "./hedging.ts";

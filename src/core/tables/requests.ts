@@ -10,7 +10,7 @@
  */
 
 import { isGuestId } from "../access/person.ts";
-import { BACKLOG_MS_MAX } from "../load/peer-progress.ts";
+import { BACKLOG_MS_MAX } from "../load/silence.ts";
 import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import { Admission, DRAW_POLL_MS } from "./capacity/admission.ts";

@@ -8,7 +8,7 @@ import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
 import { type View, hasDeparted, isKeeper, memberOf } from "../membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../protocol/effect.ts";
-import { BACKLOG_MS_MAX } from "../load/peer-progress.ts";
+import { BACKLOG_MS_MAX } from "../load/silence.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Happening } from "../protocol/event.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";

@@ -29,6 +29,15 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: "else if (this.#isInTransit(put, owner)) againAt = now + config.slowReplyMs;",
     },
   },
+  "core/requests/get-coordinator.ts": {
+    "holder-downloads-its-own-copy": {
+      trap: "After a reload, a member downloads every large value that it reads, although its disk has it.",
+      bug: "A coordinator that is still reading its copy does not ask the others to hold back a large record.",
+      ...by("slow-line-holder-reads-its-own-copy"),
+      find: "isUnread: known === undefined && list.counted.includes(self),",
+      replace: "isUnread: false,",
+    },
+  },
   "core/node-parts.ts": {
     "get-ignores-progress": {
       trap: "A member on a slow line can never read a large value.",
