@@ -2,8 +2,8 @@
  * The WebSocket client for the signaling server. It joins the cluster's room, reports the room's members, and carries
  * signals and relay envelopes.
  *
- * States: connecting (up to 5 s for each step), joined, waiting to retry (250 ms, doubling up to 10 s, plus up to 25% jitter),
- * suspended (no socket until `restart`, to simulate a server outage), closed.
+ * States: connecting (up to 5 s for each step), joined, waiting to retry (250 ms, doubling up to 10 s, plus up to
+ * 25% jitter), suspended (no socket until `restart`, to simulate a server outage), closed.
  *
  * A socket that died while the device slept still looks open, and a page cannot see the server's pings. So after 30 s
  * without a message the client sends a signal to itself, which every server version echoes, and replaces the socket if

@@ -41,7 +41,7 @@ export interface Signaling {
   bufferedBytesTo?(node: NodeId): number;
   /** Additionally connects to the server at `address`, whose own node is `node`. */
   learn?(node: NodeId, address: string): void;
-  /** Drops all connections and reconnects immediately. With `serverOf`: only the one to it, and only if it is silent. */
+  /** Drops all connections and reconnects at once. With `serverOf`, only the one to that server, if it is silent. */
   restart(serverOf?: NodeId): void;
   /** Checks the connections and reopens missing ones immediately. The device may have slept or changed networks. */
   wake?(): void;

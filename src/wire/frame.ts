@@ -327,7 +327,7 @@ export class LaneSender {
     return this.#first < this.#queue.length && this.#grantedBytes - this.#sentBytes >= FRAME_BYTES_MAX;
   }
 
-  /** The next frame, of at most `frameBytesMax`. It ends when `dequeued` reaches `until`. Call it when {@link ready}. */
+  /** The next frame, of at most `frameBytesMax`. It ends when `dequeued` reaches `until`. Requires {@link ready}. */
   frame(notes: Notes, frameBytesMax: number, until = Infinity): Uint8Array {
     const headerBytes = 1 + notesBytes(notes) + uintBytes(this.#sequence);
     const records: { readonly tag: number; readonly total: number; readonly bytes: Uint8Array }[] = [];

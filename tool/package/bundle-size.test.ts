@@ -275,7 +275,7 @@ test("with reapAfterMs, the built code loads its reaper and drops a tombstone", 
   await cluster.close();
 });
 
-test("without the lazy chunks a member that has its code works, and calls that need one reject with NotReadyError", async () => {
+test("without the lazy chunks a loaded member works, and calls that need one reject with NotReadyError", async () => {
   const cluster = await builtCluster("offline").of(1);
   const [{ clock }, store] = [cluster, cluster.stores[0]!];
   const notes = store.bucket<string>("notes");

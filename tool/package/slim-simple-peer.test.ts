@@ -2,7 +2,7 @@ import type { EventEmitter } from "node:events";
 import { expect, test } from "vitest";
 import { slimSimplePeer } from "./slim-simple-peer.ts";
 
-test("the slim simple-peer has its licence, and reports a channel's DOMException with a code, then closes", async () => {
+test("the slim simple-peer has its licence, and closes after reporting a DOMException with a code", async () => {
   const code = await slimSimplePeer();
   expect(code).toMatch(/Copyright \(c\) Feross[^]*Permission is hereby granted/);
   const url = `data:text/javascript,${encodeURIComponent(`${code}\n//# sourceURL=simple-peer`)}`;

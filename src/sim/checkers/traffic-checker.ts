@@ -160,7 +160,7 @@ export class TrafficChecker {
     return MULTIPLE * (holders + this.#starts - startsBefore + read) + holders * faults + this.#endsLost;
   }
 
-  /** An item moves to the leader and from there to every other member, and returns as the result. A read moves it once. */
+  /** An item moves to the leader and on to every other member, and returns as the result. A read moves it once. */
   get #tablesAllowed(): number {
     const { written, read } = this.#tableBytes;
     const members = this.#simulator.nodes.length;

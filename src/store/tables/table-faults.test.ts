@@ -182,7 +182,10 @@ test("a node with a corrupt table row emits a `doubtful` warning, and the other 
   await cluster.run(cluster.stock(1).put(A));
   await cluster.at(3).close();
   cluster.disks.get(3)!.stores.meta.get(cluster.rowsOf(3).at(-1)!)!.fill(7, 4, 6);
-  const warnings = eventsOf(await cluster.start(3), "warning");
+  // A memory disk is read at once, so the warning can come before the store has opened.
+  const starting = cluster.start(3);
+  const warnings = eventsOf(cluster.at(3), "warning");
+  await starting;
   await cluster.clock.pass(5_000);
   expect(warnings).toMatchObject([{ kind: "doubtful" }]);
   expect((await cluster.run(cluster.stock(3).get(A, PATIENT))).item).toEqual(A);
