@@ -6,10 +6,12 @@ import { ModelledTabs } from "../testing/modelled-tabs.ts";
 const IDLE_S = 20;
 
 test.each([
-  { size: 3, noticedMs: 4_500 },
-  { size: 12, noticedMs: 8_500 },
+  { size: 3, noticedMs: 4_500, parts: { quietAfterMs: Infinity } },
+  { size: 12, noticedMs: 8_500, parts: { quietAfterMs: Infinity } },
+  { size: 3, noticedMs: 25_000, parts: {} },
+  { size: 12, noticedMs: 33_000, parts: {} },
 ])("$size idle tabs send few frames, and all notice within $noticedMs ms that one has vanished", async (ring) => {
-  const tabs = new ModelledTabs(ring.size, { partitions: 16 });
+  const tabs = new ModelledTabs(ring.size, { partitions: 16 }, ring.parts);
   const stores = await Promise.all(Array.from({ length: ring.size }, (_, n) => tabs.open(n)));
   await tabs.pass(15_000);
   tabs.rtc.frames = 0;

@@ -18,7 +18,8 @@ test("both entry points export the released names", async () => {
   expect(Object.keys(published).sort()).toEqual(["MemoryCluster", "nodeId"]);
   expect(Object.keys(testing)).toEqual(["testCluster"]);
   await using cluster = await testing.testCluster(1);
-  expect(Object.keys(cluster).sort()).toEqual(["add", "close", "cut", "heal", "pass", "restart", "stores"]);
+  const released = ["add", "close", "cut", "heal", "pass", "restart", "stores"];
+  expect(Object.keys(cluster).sort()).toEqual([...released, "throttle"]);
 });
 
 test("since 0.1.0, nodes have fixed ids and zones, keep their disks, and stay cut until the hub heals", async () => {

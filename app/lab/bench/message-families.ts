@@ -88,7 +88,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   light: "gossip",
   liveness: "gossip",
   unlink: "gossip",
-  "still-working": "gossip",
+  still: "request",
   routed: "request",
   view: "gossip",
   statistics: "gossip",

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { type Person, guestId } from "../access/person.ts";
+import { guestId } from "../access/person.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
 import { StubEnvironment, nodeNamed } from "../testing/stub-environment.ts";
 import { PeerProgress } from "./peer-progress.ts";
 import { BACKLOG_MS_MAX } from "./silence.ts";
 
 const [SELF, MEMBER, UNLINKED] = [nodeNamed(1), nodeNamed(2), nodeNamed(3)];
-const GUEST = guestId("a".repeat(20) as Person, "0001");
+const GUEST = guestId("a".repeat(20), "0001");
 const BULK = { sending: [], receiving: ["bulk"] } as const;
 
 function setUp(isRouting = false) {

@@ -7,7 +7,7 @@ test("the first page of a large export has a cursor, even after V8 has optimized
     import { ExportSnapshots } from ${JSON.stringify(new URL("export-snapshots.ts", import.meta.url).href)};
     const rowsOf = (count, length) => {
       const rows = Array.from({ length: count }, (_, i) => ["t" + i, "x".repeat(length), 1, 0]);
-      return { all: () => rows };
+      return { all: () => rows, between: () => [] };
     };
     const [snapshots, small, large, report] = [new ExportSnapshots(), rowsOf(5, 10), rowsOf(17, 30000), {}];
     const read = (id, rows) => snapshots.read({ id, from: 0 }, rows, report, 0);
