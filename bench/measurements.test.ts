@@ -85,7 +85,7 @@ test("the published pages and the chart show the saved results", () => {
   expect(page).toBe(filled(page, all));
   expect(readFileSync(FILES.chart, "utf8")).toBe(chartOf(all));
   expect(readFileSync(FILES.results, "utf8")).toBe(resultsPage(all));
-  expect(() => filled(page.replace("<!-- end -->", ""), all)).toThrow(/lacks <!-- Libraries/);
+  expect(() => filled(page.replace(/(<!-- Libraries[^]*?)<!-- end -->/, "$1"), all)).toThrow(/lacks <!-- Libraries/);
 });
 
 test("four tabs beside 70 closed members reach each other, and send less than twice as much as alone", async () => {

@@ -46,7 +46,8 @@ export interface RoutedRow extends Omit<SimulatedRow, "kind"> {
 }
 
 async function opened(members: number, open: number): Promise<[ModelledTabs, TabringStore[]]> {
-  const tabs = new ModelledTabs(members, {}, { dormantAfterMs: Infinity });
+  // A ring that routes is never quiet, so the small ring that it is compared with keeps the same pace.
+  const tabs = new ModelledTabs(members, {}, { dormantAfterMs: Infinity, quietAfterMs: Infinity });
   const stores = await Promise.all(range(0, open).map((n) => tabs.open(n)));
   await tabs.pass(START_MS);
   return [tabs, stores];

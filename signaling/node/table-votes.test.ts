@@ -42,8 +42,10 @@ async function restoreAfterSale(): Promise<void> {
   await cp(join(root, "first"), join(root, "backup"), { recursive: true });
   const first = await start("first");
   const second = await start("second", { invite: first.invite });
-  const { version } = await sell(first, "ada");
-  await expect.poll(() => second.store.inspector.view?.tables?.lastIndex, SOON).toBeGreaterThanOrEqual(version);
+  await sell(first, "ada");
+  const lastIndexAt = ({ store }: TabringServer) => store.inspector.view?.tables?.lastIndex;
+  const sold = lastIndexAt(first)!;
+  await expect.poll(() => lastIndexAt(second), SOON).toBeGreaterThanOrEqual(sold);
   await second.close();
   await first.close();
   await rm(join(root, "first"), { recursive: true });
