@@ -222,10 +222,7 @@ export class NodeParts {
         if (!this.followRelay.onFollowed(request, what))
           env.emit({ kind: "answer", request, what: { kind: "followed", what } });
       },
-      askSelf: (request) =>
-        request.kind === "follow-end"
-          ? this.followServer.onEnd(env.self, request.id)
-          : this.followServer.onMessage(env.self, request),
+      askSelf: (request) => this.followServer.onOwn(request),
     });
     this.followRelay = new FollowRelay(env, this.follower, followers);
     this.replicaServer = new ReplicaServer(env, this.replica, this.membership, {

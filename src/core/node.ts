@@ -518,6 +518,7 @@ export class MemberNode {
       this.#parts.sizes.onScanned(ticket, entries, done) ||
       this.#onScrubbed(ticket, entries, done) ||
       this.#parts.release.onScanned(ticket, entries, done);
+    if (this.#phase === "starting" && this.#parts.handoff.started) this.#parts.followServer.onHintsListed();
     if (known) this.#maybeReady();
   }
 

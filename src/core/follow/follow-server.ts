@@ -23,6 +23,7 @@ import {
   type Ticket,
 } from "../protocol/identifiers.ts";
 import type {
+  FollowEnd,
   FollowNews,
   FollowPage,
   FollowRenew,
@@ -66,6 +67,8 @@ export interface FollowServerActions extends FollowReplies {
   answersFor(partition: Partition): boolean;
 }
 
+type OwnRequest = FollowRequest | FollowRenew | FollowEnd;
+
 interface Page {
   readonly to: NodeId;
   readonly epoch: Epoch;
@@ -95,6 +98,8 @@ export class FollowServer {
   #rangePages = 0;
   #lastLarge: { readonly key: Key; readonly set: DvvSet; readonly at: Millis } | undefined;
   readonly #leases: Leases;
+  /** Undefined once the node has listed its hints. */
+  #early: OwnRequest[] | undefined = [];
 
   constructor(
     env: Environment,
@@ -116,7 +121,25 @@ export class FollowServer {
   }
 
   get memory(): unknown {
-    return { pages: this.#pages, leases: this.#leases.memory };
+    return { pages: this.#pages, leases: this.#leases.memory, early: this.#early };
+  }
+
+  /**
+   * Takes a request of this node's own follower. Unlike a peer's, it can come before the node has listed its hints. A
+   * key that was loaded then would be cached without them, and its next hint would overwrite the stored one.
+   */
+  onOwn(request: OwnRequest): void {
+    if (this.#early !== undefined) {
+      // The follower repeats a request that is dropped here.
+      if (this.#early.push(request) > this.#env.config.followedMax) this.#early.shift();
+    } else if (request.kind === "follow-end") this.onEnd(this.#env.self, request.id);
+    else this.onMessage(this.#env.self, request);
+  }
+
+  onHintsListed(): void {
+    const early = this.#early ?? [];
+    this.#early = undefined;
+    for (const request of early) this.onOwn(request);
   }
 
   onEnd(from: NodeId, id: number): void {

@@ -1646,6 +1646,14 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/follow/follow-server.ts": {
+    "followed-before-hints": {
+      trap: "A hint is never delivered, or is overwritten.",
+      bug: "A node's own follower loads keys before the node has listed its hints.",
+      caughtBy: ["scenario"],
+      scenario: "followed-before-the-hints-are-listed",
+      find: "#early: OwnRequest[] | undefined = [];",
+      replace: "#early: OwnRequest[] | undefined;",
+    },
     "followed-past-the-end-of-the-log": {
       trap: "A live list lacks a change for ever.",
       bug: "A follower that was away too long for the log gets what the log still has.",

@@ -81,6 +81,8 @@ export class GroupChecker {
   readonly bumps = new Bumps();
   /** When each replica was last seen with a failing disk. */
   readonly #failingAt = new Map<NodeId, Millis>();
+  /** The terms that a sole voter has won on a failing disk, since its last start. */
+  #unstored: { readonly node: NodeId; readonly era: string; readonly term: number }[] = [];
   readonly #branches = new BranchChecker();
   /** The eras in which a disk was rolled back and lost rows. */
   readonly #restored = new Set<string>();
@@ -138,6 +140,7 @@ export class GroupChecker {
     // The node's memory already reflects the whole batch, so check only after the batch's last event.
     if (this.#batched-- > 0) return void this.#effects.push(...own);
     const effects = this.#effects.length === 0 ? own : [...this.#effects.splice(0), ...own];
+    if (event.kind === "started") this.#forgetUnstored(node);
     const replica = simulator.tablesOf(node)?.group?.replica;
     if (replica !== undefined) {
       this.#noteClock(node);
@@ -194,6 +197,22 @@ export class GroupChecker {
     const difference = differenceOf(this.#others.hideIn(log.rows.all()), state);
     if (difference !== undefined)
       throw new InvariantViolation("same-log", `after entry ${log.commitIndex}, ${this.#name(node)} has ${difference}`);
+  }
+
+  /** A term that never reached its leader's disk may be used again, provided that no other node has heard of it. */
+  #forgetUnstored(started: NodeId): void {
+    for (const { node, era, term } of this.#unstored) {
+      const stored = this.ballots.flushed(node);
+      if (node !== started || stored.isVoid || stored.era !== era || stored.term >= term) continue;
+      const hasEntry = (other: NodeId): boolean => {
+        const ballot = this.ballots.inMemory(other);
+        return other !== node && ballot.era === era && ballot.last.term >= term;
+      };
+      if (this.#simulator.nodes.some(hasEntry)) continue;
+      this.#leaders.delete(`${era} ${term}`);
+      this.tree.forgetTerm(era, term);
+    }
+    this.#unstored = this.#unstored.filter(({ node }) => node !== started);
   }
 
   #readLog(node: NodeId, replica: Replica): void {
@@ -271,6 +290,7 @@ export class GroupChecker {
         `${this.#name(other)} and ${this.#name(node)} are both leaders of term ${term}`,
       );
     this.#leaders.set(`${era} ${term}`, node);
+    if (replica.disk.isFailing) this.#unstored.push({ node, era, term });
     const committed = this.tree.committed.get(era)!;
     const seen = this.#seen.get(node);
     if (this.unfinishedDropsAt(node).length > 0) this.#count("table leader changed during a drop");

@@ -82,6 +82,10 @@ export class LogTree {
     return made;
   }
 
+  forgetTerm(era: string, term: number): void {
+    for (const place of this.#logged.keys()) if (place.startsWith(`${era} ${term} `)) this.#logged.delete(place);
+  }
+
   /** Records that a node considers this entry committed. Returns the entries that no node had committed before. */
   commit(era: string, entry: Logged, name: string): Logged[] {
     const last = this.committed.get(era)!;
