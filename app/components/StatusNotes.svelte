@@ -11,6 +11,19 @@
     "same-browser": "The tabs find each other through the browser",
     none: "No server",
   };
+
+  /** Every link begins on the relay, so the note would otherwise flash whenever a tab joins. */
+  const RELAYED_MS = 3_000;
+  const isRelayed = $derived(status.relayedPeers > 0);
+  let staysRelayed = $state(false);
+  $effect(() => {
+    if (!isRelayed) return;
+    const timer = setTimeout(() => (staysRelayed = true), RELAYED_MS);
+    return () => {
+      clearTimeout(timer);
+      staysRelayed = false;
+    };
+  });
 </script>
 
 {#if status.role === "light"}
@@ -29,7 +42,7 @@
   <span data-testid="status-seed" data-seed={status.seed}>
     {SEED_WORDS[status.seed]}
   </span>
-  {#if status.relayedPeers > 0}<span data-testid="status-relayed">
+  {#if isRelayed && staysRelayed}<span data-testid="status-relayed">
       No direct link to {count(status.relayedPeers, "tab")}: the {status.seed === "same-browser" ? "browser" : "server"} passes
       messages on
     </span>{/if}
