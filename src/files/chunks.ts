@@ -1,6 +1,5 @@
 /** Hashes, writes, reads and removes single chunks. */
 
-import { inRealTime } from "../driver/on-demand.ts";
 import { sha256 } from "@noble/hashes/sha2.js";
 import type { Bucket, Context } from "../api.ts";
 import { bytesEqual, toHex } from "../base/bytes.ts";
@@ -33,7 +32,7 @@ export async function hashOf(bytes: Bytes): Promise<Uint8Array> {
   const subtle = (globalThis.crypto as Partial<Crypto> | undefined)?.subtle;
   return subtle === undefined || bytes.length <= SYNC_BYTES_MAX
     ? sha256(bytes)
-    : new Uint8Array(await inRealTime(subtle.digest("SHA-256", bytes)));
+    : new Uint8Array(await subtle.digest("SHA-256", bytes));
 }
 
 export async function digestOf(hashes: Bytes): Promise<string> {

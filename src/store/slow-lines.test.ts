@@ -1,6 +1,7 @@
 /** Gets, puts, the outbox and files on a slow line, in virtual time. */
 
-import { describe, expect, onTestFinished, test } from "vitest";
+import { createHash } from "node:crypto";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
 import { files } from "../files.ts";
 import { blobOf, printOf } from "../files/testing/file-world.ts";
@@ -11,6 +12,14 @@ const KINDS = ["light client", "guest", "member"] as const;
 const MB = 1_000_000;
 const ROLE = { read: ["/"], write: ["/"], limits: { bytesPerSecond: 2 ** 26, valueBytes: 2 ** 20 } };
 const textOf = (bytes: number) => "x".repeat(bytes);
+
+// WebCrypto hashes on another thread, and virtual time would run on meanwhile.
+beforeEach(() => {
+  vi.spyOn(crypto.subtle, "digest").mockImplementation((_, bytes) => {
+    const view = ArrayBuffer.isView(bytes) ? (bytes as Uint8Array) : new Uint8Array(bytes);
+    return Promise.resolve(Uint8Array.from(createHash("sha256").update(view).digest()).buffer);
+  });
+});
 
 /** Three nodes hold every key. The phone is one of them, or their client. */
 async function world(kind: (typeof KINDS)[number], kbps: number, latencyMs = 100) {
