@@ -91,8 +91,10 @@ describe.concurrent("export and restore", () => {
 
   test("data that only tabs hold is exported, and no archive is saved once they are gone", async (context) => {
     const { expect } = context;
-    const { file, visitor, run } = await cluster(context, { capacity: 0 });
+    const { store, file, visitor, run } = await cluster(context, { capacity: 0 });
     const tab = await visitor();
+    // While the server is still handing its partitions over, an archive may have the key from both nodes.
+    await until(() => store.status.partitionsHeld === 0);
     await notes(tab.store).put("today", "tea");
     expect((await run("export", file)).output).toContain("Exported 1 record ");
     const archive = await readFile(file);
