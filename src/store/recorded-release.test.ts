@@ -7,6 +7,7 @@
 import { randomBytes } from "node:crypto";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { z } from "zod";
 import type { GuestInvite } from "../api.ts";
 import { dynamodbConfig } from "../dynamodb.ts";
 import { files } from "../files.ts";
@@ -148,6 +149,46 @@ describe.each([
       expect(await cluster.run(admin.revoke({ grant: grant.id }))).toMatchObject({ unconfirmed: [] });
       await cluster.clock.pass(1_000);
       expect(await cluster.failure(guest.bucket("answers").put(person, 0))).toMatchObject({ reason: "revoked" });
+    }
+    expect(refusals).toEqual([]);
+  });
+
+  test("both builds read and update an item that a versioned schema wrote", async () => {
+    const { cluster, members, refusals } = await mixedCluster(first, others, others);
+    await cluster.run(cluster.at(1).setTable("prices", { partition: "id" }));
+    const writer = cluster.at(first === "new" ? 1 : 2).table("prices", {
+      schema: z.object({ id: z.string(), version: z.literal(2), price: z.number(), sold: z.number() }),
+      upgrade: (old) => ({ ...(old as object), version: 2, price: (old as { price: number }).price * 100 }),
+    });
+    const item = { id: "tea", version: 2, price: 1_000, sold: 0 } as const;
+    await cluster.run(writer.put(item));
+    for (const n of members) {
+      const updated = await cluster.run(
+        cluster
+          .at(n)
+          .table("prices")
+          .update({ id: "tea" }, { add: { sold: 1 } }),
+      );
+      expect(updated.item).toEqual({ ...item, sold: n });
+    }
+    expect((await cluster.run(writer.get({ id: "tea" }))).item).toEqual({ ...item, sold: 3 });
+    expect(refusals).toEqual([]);
+  });
+
+  test("nodes of both builds list again what they have cached, and see every change", async () => {
+    const { cluster, addLight, refusals } = await mixedCluster(first, others, others);
+    const own = cluster.at(1).bucket<number>("notes");
+    const expected = new Map(IDS.map((id) => [`note ${10 + id}`, id]));
+    await cluster.run(own.putMany([...expected]));
+    const readers = [cluster.at(1), cluster.at(2), await addLight("new"), await addLight("old")];
+    for (const visit of [1, 2, 3]) {
+      for (const reader of readers) {
+        const listed = await cluster.run(reader.bucket<number>("notes").list());
+        expect(listed.map(({ key, value }) => [key, value])).toEqual([...expected]);
+      }
+      await cluster.clock.pass(60_000);
+      await cluster.run(Promise.all([own.put(`note ${10 + visit}`, -visit), own.delete(`note ${20 + visit}`)]));
+      expected.set(`note ${10 + visit}`, -visit).delete(`note ${20 + visit}`);
     }
     expect(refusals).toEqual([]);
   });
