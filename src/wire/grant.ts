@@ -10,7 +10,6 @@
  */
 
 import { equalBytes } from "@noble/ciphers/utils.js";
-import { x25519 } from "@noble/curves/ed25519.js";
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -24,6 +23,7 @@ import type { Person } from "../core/access/person.ts";
 import { ROLE_NAME } from "../core/access/role.ts";
 import { hex, list, optional, struct, text } from "./fields.ts";
 import { finishEncoding, startDecoding, startEncoding } from "./primitives.ts";
+import { x25519 } from "./x25519.ts";
 
 /** No grant has more characters than this. */
 export const GRANT_LENGTH_MAX = 1_536;

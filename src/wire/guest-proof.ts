@@ -11,7 +11,6 @@
  * Limits: a grant that names a person is a bearer token. Expiry, revocation and the role are left to the gate.
  */
 
-import { x25519 } from "@noble/curves/ed25519.js";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { AccessError } from "../base/errors.ts";
 import { personIn } from "../core/access/person.ts";
@@ -21,6 +20,7 @@ import { type GrantIssuer, memberKeys, passOf, personOfPublicKey, pinOf, readGra
 import type { Proof } from "./handshake.ts";
 import { NoiseHandshake, type NoiseOptions } from "./noise.ts";
 import { FrameOpener, FrameSealer } from "./seal.ts";
+import { x25519 } from "./x25519.ts";
 
 type Exchange = Pick<NoiseOptions, "prologue" | "ephemeralKey">;
 

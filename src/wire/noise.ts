@@ -9,7 +9,6 @@
  * primitives. `guest-proof.test.ts` runs it against Noise-C. An instance must be discarded after an error.
  */
 
-import { x25519 } from "@noble/curves/ed25519.js";
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { concatBytes } from "@noble/hashes/utils.js";
@@ -17,6 +16,7 @@ import { assert } from "../base/assert.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { FrameReader, malformedFrame } from "./frame.ts";
 import { FrameOpener, FrameSealer, SEAL_BYTES } from "./seal.ts";
+import { x25519 } from "./x25519.ts";
 
 /** The name has exactly 32 bytes, so it is the initial hash without padding. */
 const PROTOCOL_NAME = "Noise_XX_25519_ChaChaPoly_SHA256";
