@@ -5,10 +5,14 @@
  */
 
 import type { Stats } from "node:fs";
+import { stat } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { extname } from "node:path";
 import { constants } from "node:zlib";
 import compression from "compression";
 import send from "send";
+import { isLoopback } from "../../src/wire/signaling-news.ts";
+import { compressedCode } from "./compressed-code.ts";
 
 /** The package's types describe Express, but the middleware uses only Node's request and response. */
 type Middleware = (request: IncomingMessage, response: ServerResponse, next: () => void) => void;
@@ -20,6 +24,13 @@ const compress = compression({
   filter: (request, response) => response.statusCode === 200 && compression.filter(request, response),
 }) as Middleware;
 
+const SCRIPT = "text/javascript; charset=utf-8";
+const CODE_TYPES: Readonly<Record<string, string>> = {
+  ".js": SCRIPT,
+  ".mjs": SCRIPT,
+  ".css": "text/css; charset=utf-8",
+};
+
 /** The request cannot be satisfied, for example because its range is beyond the end of the file. */
 export interface Unmet {
   readonly status: number;
@@ -30,12 +41,13 @@ export interface Unmet {
  * Resolves when the response has ended or the client has disconnected. If the request cannot be satisfied, resolves
  * with the status and leaves the response to the caller. Rejects if the file cannot be read.
  */
-export function sendFile(
+export async function sendFile(
   path: string,
   headers: Readonly<Record<string, string>>,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<Unmet | undefined> {
+  if (await sendCompressedCode(path, headers, request, response)) return undefined;
   return new Promise((resolve, reject) => {
     if (response.destroyed) return resolve(undefined);
     response.once("close", () => resolve(undefined));
@@ -55,6 +67,34 @@ export function sendFile(
     });
     compress(request, response, () => file.pipe(response));
   });
+}
+
+/** Answers a plain request for a script or style from memory. Returns false if it has sent nothing. */
+async function sendCompressedCode(
+  path: string,
+  headers: Readonly<Record<string, string>>,
+  { method, headers: asked }: IncomingMessage,
+  response: ServerResponse,
+): Promise<boolean> {
+  const type = CODE_TYPES[extname(path)];
+  const isPlain = method === "GET" && !Object.keys(asked).some((name) => /^(range$|if-)/.test(name));
+  const acceptsBrotli = /(^|,)\s*br\s*(,|$)/.test(asked["accept-encoding"] ?? "");
+  // A page on this computer gains nothing from fewer bytes.
+  if (type === undefined || !isPlain || !acceptsBrotli || isLoopback(`http://${asked.host}`)) return false;
+  const stats = await stat(path).catch(() => undefined);
+  const body = stats && compressedCode(path, entityTag(stats), stats.size);
+  if (stats === undefined || body === undefined) return false;
+  response.writeHead(200, {
+    ...headers,
+    "Content-Type": type,
+    "Content-Encoding": "br",
+    "Content-Length": body.length,
+    "Last-Modified": stats.mtime.toUTCString(),
+    ETag: entityTag(stats),
+    Vary: "Accept-Encoding",
+  });
+  response.end(body);
+  return true;
 }
 
 /**

@@ -57,6 +57,25 @@ test("text is compressed in an encoding that the client accepts, and images are 
   expect((await get("/photo.jpg", { "Accept-Encoding": "gzip" })).body.toString()).toBe(SCRIPT);
 });
 
+test("later visitors from other computers get a script in fewer bytes, until the file changes", async () => {
+  const code = fs.readFileSync(new URL("../server.ts", import.meta.url), "utf8");
+  const { folder, get } = await site({ "app.js": code });
+  const asked = { Host: "shop.example", "Accept-Encoding": "gzip, br" };
+  const first = await get("/app.js", asked);
+  const size = async () => (await get("/app.js", asked)).body.length;
+  await expect.poll(size, { timeout: 10_000 }).toBeLessThan(first.body.length);
+  const { headers, body } = await get("/app.js", asked);
+  expect(brotliDecompressSync(body).toString()).toBe(code);
+  for (const name of ["content-type", "content-encoding", "cache-control", "etag", "vary", "x-content-type-options"])
+    expect(headers[name], name).toBe(first.headers[name]);
+  expect((await get("/app.js", { ...asked, "If-None-Match": headers.etag })).status).toBe(304);
+  expect((await get("/app.js", { ...asked, Range: "bytes=0-5" })).body.toString()).toBe(code.slice(0, 6));
+  const withoutBrotli = await get("/app.js", { ...asked, "Accept-Encoding": "br;q=0, gzip" });
+  expect(withoutBrotli.headers["content-encoding"]).toBe("gzip");
+  await writeFile(join(folder, "app.js"), code.toUpperCase());
+  expect(brotliDecompressSync((await get("/app.js", asked)).body).toString()).toBe(code.toUpperCase());
+});
+
 test("an unchanged file gets 304, and a new one of the same size and modification time does not", async () => {
   const { folder, get } = await site();
   const page = join(folder, "index.html");
