@@ -10,6 +10,8 @@ export type Outcome = Figures | "unfinished" | "failed";
 /** The outcomes of one version of Tabring by the name of their case, and how they were measured. */
 export interface Run {
   readonly conditions: string;
+  /** The versions of the other libraries by their names. */
+  readonly libraries?: Readonly<Record<string, string>>;
   readonly outcomes: Readonly<Record<string, Outcome>>;
 }
 
@@ -30,14 +32,26 @@ export function tableOf(runs: Readonly<Record<string, Run>>): string {
     .map((title) => [title, ...versions.map((of) => cellOf(title, of, false)), cellOf(title, versions[0]!, true)])
     .filter(([, ...cells]) => cells.some((cell) => cell !== ""));
   const head = ["", ...versions.map((version) => `Tabring ${version}`), "other library"];
-  const conditions = versions.map((version) => `- ${version}: ${runs[version]!.conditions}`);
+  const conditions = versions.map((version) => {
+    const { conditions, libraries = {} } = runs[version]!;
+    return [`- ${version}: ${conditions}`, ...Object.entries(libraries).map((library) => library.join(" "))].join(", ");
+  });
   return [row(head), row(head.map(() => "---")), ...lines.map(row), "", ...conditions].join("\n");
 }
 
-/** Cases and versions that were not measured again keep their published results. */
+/** Cases that were not measured again keep their results, and their libraries keep their versions. */
+export function merged(earlier: Run | undefined, run: Run): Run {
+  return {
+    conditions: run.conditions,
+    libraries: { ...earlier?.libraries, ...run.libraries },
+    outcomes: { ...earlier?.outcomes, ...run.outcomes },
+  };
+}
+
+/** Other versions of Tabring keep their published results. */
 export function publish(version: string, run: Run): void {
   const runs = existsSync(RESULTS) ? (JSON.parse(readFileSync(RESULTS, "utf8")) as Record<string, Run>) : {};
-  runs[version] = { ...run, outcomes: { ...runs[version]?.outcomes, ...run.outcomes } };
+  runs[version] = merged(runs[version], run);
   writeFileSync(FILES.manual, withSection(readFileSync(FILES.manual, "utf8"), "Network", tableOf(runs)));
   writeFileSync(RESULTS, `${JSON.stringify(runs, undefined, 2)}\n`);
 }

@@ -106,24 +106,24 @@ async function measureAll(cases: readonly Case[], options: RigOptions): Promise<
   return Object.fromEntries([...samples].map(([name, all]) => [name, summaryOf(all)]));
 }
 
-function conditionsOf(cases: readonly Case[]): string {
+function conditionsOf(): string {
   const { executablePath = chromium.executablePath() } = chromiumLaunch();
   const browser = /[\d.]+/.exec(execFileSync(executablePath, ["--version"], { encoding: "utf8", stdio: "pipe" }))?.[0];
   const congestion = readFileSync("/proc/sys/net/ipv4/tcp_congestion_control", "utf8").trim();
-  const libraries = [...new Set(cases.flatMap(({ library }) => library ?? []))];
   return (
     `${new Date().toISOString().slice(0, 10)}, ${availableParallelism()} cores of ${cpus()[0]?.model}, ` +
-    `load average ${loadavg()[0]!.toFixed(1)} before the run, TCP with ${congestion};\n  ` +
-    [`Chromium ${browser}`, ...libraries.map((name) => `${name} ${versionOf({ npm: PACKAGES[name] })}`)].join(", ")
+    `load average ${loadavg()[0]!.toFixed(1)} before the run, TCP with ${congestion};\n  Chromium ${browser}`
   );
 }
 
 try {
-  if (cases.some(({ library }) => library !== undefined)) installLibraries();
-  const conditions = conditionsOf(cases);
+  const others = cases.flatMap(({ library }) => library ?? []);
+  if (others.length > 0) installLibraries();
+  const libraries = Object.fromEntries(others.map((name) => [name, versionOf({ npm: PACKAGES[name] })]));
+  const conditions = conditionsOf();
   const pages = new Set(cases.map(({ page }) => page));
   const site = await buildSite(await scope.folder("network"), checkout, pages, given.sources === true);
-  const run = { conditions, outcomes: await measureAll(cases, { ...site, hasStun: given.stun === true }) };
+  const run = { conditions, libraries, outcomes: await measureAll(cases, { ...site, hasStun: given.stun === true }) };
   const { version } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as { version: string };
   console.log(tableOf({ [version]: run }));
   if (given.write) publish(version, run);
