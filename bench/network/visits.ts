@@ -1,6 +1,7 @@
 /** Measures what a visitor meets: the first screen, a return, and an idle page. A laptop at home has the data. */
 
 import { setTimeout as pause } from "node:timers/promises";
+import type { Page } from "@playwright/test";
 import { type Device, joinedAt, shownAt, until, visit } from "./device.ts";
 import { type LineName, type Rig, type Role, entriesOf } from "./rig.ts";
 
@@ -20,7 +21,16 @@ async function openCluster(rig: Rig, visitor: Visitor, length: number, capacity:
   if (other === undefined) await (capacity === 1 ? joinedAt(laptop) : laptop.evaluate(() => opened.store.ready()));
   const entries = [...entriesOf(length - 1), ["mark-0", "hello"] as [string, string]];
   await laptop.evaluate(async (entries) => void (await (await probe.notes).putMany(entries)), entries);
+  if (visitor === "guest") await visitOnce(laptop, await linkOf("guest"));
   return { laptop, linkOf, link: other ?? (await linkOf(visitor as Role)) };
+}
+
+/** The server compresses a script best after its first request. The laptop has requested all but those of guests. */
+async function visitOnce(laptop: Page, link: string): Promise<void> {
+  const page = await laptop.context().newPage();
+  await visit(page, link);
+  await shownAt(page, "mark-0");
+  await page.close();
 }
 
 export async function twoHomes(rig: Rig) {
