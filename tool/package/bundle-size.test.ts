@@ -105,6 +105,7 @@ test("each role loads only its own code, within its limit, and no archives or ta
   const ofMembers = /\/(node|node-parts|node-disk|identity|indexeddb-storage|journal|simple-peer-slim)\.[jt]s$/;
   expect(new Set(sourcesOf(member).flatMap((id) => ofMembers.exec(id)?.[1] ?? [])).size).toBe(7);
   expect(sourcesOf(guest).filter((id) => ofMembers.test(id))).toEqual([]);
+  expect(modulesOf(guest).filter((id) => /@noble\/curves\/(ed25519|abstract\/edwards)/.test(id))).toEqual([]);
   const later =
     /\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;
