@@ -4,8 +4,9 @@ import { describe, expect, test } from "vitest";
 import type { GuestPass, GuestStanding } from "./access/guest-protocol.ts";
 import { guestId, operationPrefix } from "./access/person.ts";
 import type { Role } from "./access/role.ts";
+import { KnownRecords, RANGES_MAX } from "./follow/known-ranges.ts";
 import type { Actor, Key, NodeId, OperationId } from "./protocol/identifiers.ts";
-import type { ClientResult, ClientWrite, Message } from "./protocol/message.ts";
+import type { ClientResult, ClientWrite, KnownRanges, Message } from "./protocol/message.ts";
 import type { Clock } from "./replica/dvvset.ts";
 import { type Bench, cluster, text, values } from "./testing/node-bench.ts";
 
@@ -65,9 +66,9 @@ class RawGuest {
     return result.failure.code === "denied" ? result.failure.why : result.failure.code;
   }
 
-  follow(prefix: string, isOneKey = true, id = ++serial, limit?: number) {
+  follow(prefix: string, isOneKey = true, id = ++serial, limit?: number, known?: KnownRanges) {
     const window = { id, after: undefined, reverse: false, limit, until: undefined };
-    this.send({ kind: "follow-request", request: id, prefix, isOneKey, window, after: "", since: undefined });
+    this.send({ kind: "follow-request", request: id, prefix, isOneKey, window, after: "", since: undefined, known });
     return this.received("follow-page").at(-1);
   }
 }
@@ -148,6 +149,21 @@ describe("what a guest's requests cost", () => {
     guest.send({ kind: "follow-end", id: 1 });
     bench.run(3_000);
     expect(guest.follow("p/1")?.outcome).toBe("refused");
+  });
+
+  test("the ranges that a return visit compares cost their records, although none is sent", () => {
+    const { bench, a, guest } = classroom({ read: ["p/"], limits: { requestsPerSecond: 1 } });
+    bench.put(a, "p/large", "x".repeat(200_000));
+    for (let i = 0; i < 256; i++) bench.put(a, `p/k/${i}`, "");
+    // The person may read 256 KiB at once. These two lists leave less than the 64 KiB that 64 ranges cost.
+    guest.follow("p/large");
+    const { records } = guest.follow("p/k/", false, 1)!;
+    const known = new KnownRecords({ prefix: "p/k/", isOneKey: false }, records, RANGES_MAX).rangesAfter("");
+    expect(guest.follow("p/k/", false, 1, undefined, known)).toMatchObject({ records: [], same: { length: 64 } });
+    guest.follow("p/k/0");
+    expect(guest.received("follow-page")).toHaveLength(3);
+    bench.run(1_500);
+    expect(guest.received("follow-page")).toHaveLength(4);
   });
 
   test("a list costs its keys, even if their values are empty", () => {
@@ -258,6 +274,24 @@ describe("limits", () => {
     expect(new RawGuest(bench, b, { person: "b".repeat(20) }).put("k/6")).toBe("put");
     bench.run(1_000);
     expect(guest.put("k/7")).toBe("put");
+  });
+
+  test.each([
+    { limits: {}, followers: 9, puts: 200 },
+    { limits: { requestsPerSecond: 50 }, followers: 0, puts: 20 },
+    { limits: {}, followers: 30, puts: 50 },
+    { limits: {}, followers: 120, puts: 20 },
+  ])("with $limits and $followers followers, 20 requests allow $puts puts", ({ limits, followers, puts }) => {
+    const { bench, ids } = cluster(1);
+    bench.changeAccess(ids[0]!, { kind: "set-role", name: "pupil", role: { write: ["/"], limits } });
+    const [guest, ...others] = [..."abcd"].map((digit) => new RawGuest(bench, ids[0]!, { person: digit.repeat(20) }));
+    for (let i = 0; i < followers; i++) others[i % 2]!.follow("k/", false);
+    for (let i = 0; i < 10; i++) others[2]!.follow("other/", false);
+    // The burst is 200 requests, and a request for a list always counts in full.
+    for (let i = 0; i < 180; i++) guest!.follow("own/", false, 1);
+    let count = 0;
+    while (count <= 300 && guest!.put(`k/${count}`) === "put") count++;
+    expect(Math.abs(count - puts)).toBeLessThanOrEqual(1);
   });
 
   test("an oversized value is denied, and too many bytes are throttled", () => {

@@ -10,6 +10,7 @@
  */
 
 import { AccessError, OverloadedError } from "../base/errors.ts";
+import { PACED_MAX } from "../store/buckets/guest-support.ts";
 import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
@@ -154,12 +155,16 @@ export class OutboxDelivery {
 
   async #deliverKeys(keys: readonly Key[], reachable: number): Promise<void> {
     const inFlight = new Set<Promise<void>>();
+    const pacer = this.#host.guest()?.pacer;
+    const countMax = pacer ? PACED_MAX : KEY_CONCURRENCY;
     let bytes = 0;
     for (const key of keys) {
-      while (inFlight.size >= KEY_CONCURRENCY || bytes >= IN_FLIGHT_BYTES_MAX) await Promise.race(inFlight);
-      if (this.#host.closed.aborted) break;
+      while (inFlight.size >= countMax || bytes >= IN_FLIGHT_BYTES_MAX) await Promise.race(inFlight);
       const size = this.#device.outbox.rowsOf(key).reduce((most, row) => Math.max(most, bytesOf(row)), 0);
+      const leave = pacer && (await pacer.enter(size, () => this.#host.closed.aborted));
+      if (this.#host.closed.aborted) break;
       const delivery: Promise<void> = this.#deliverKey(key, reachable).then(() => {
+        leave?.();
         inFlight.delete(delivery);
         bytes -= size;
       });

@@ -10,7 +10,7 @@ import { RANGE_KEYS_MAX } from "../follow/known-ranges.ts";
 import { refusalOf } from "../load/refusals.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 import type { Environment } from "../protocol/environment.ts";
-import type { Epoch, Millis, NodeId } from "../protocol/identifiers.ts";
+import type { Epoch, Key, Millis, NodeId } from "../protocol/identifiers.ts";
 import type {
   ChannelMessage,
   FollowNews,
@@ -25,7 +25,7 @@ import { recordBytes } from "../replica/record-size.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { GuestFollows } from "./guest-follows.ts";
 import type { GuestPass } from "./guest-protocol.ts";
-import { type Budget, GuestRates, type GuestWork } from "./guest-rates.ts";
+import { type Budget, GuestRates, type Price } from "./guest-rates.ts";
 import type { GuestRequests } from "./guest-requests.ts";
 import type { Guest, GuestSessions } from "./guest-sessions.ts";
 
@@ -33,12 +33,14 @@ import type { Guest, GuestSessions } from "./guest-sessions.ts";
 const HELD_MS: Millis = 2_000;
 /** What a record takes in a message besides its key and values. */
 const RECORD_OVERHEAD_BYTES = 64;
+/** Sending a change to this many followers costs a member about as much as the put itself. */
+const FOLLOWERS_PER_PUT = 10;
 
 export interface GateParts {
   readonly detector: Pick<FailureDetector, "passes">;
   readonly sessions: Pick<GuestSessions, "admitted" | "sendStanding">;
   readonly requests: Pick<GuestRequests, "onRequest">;
-  readonly follows: Pick<GuestFollows, "onRequest" | "onPage" | "onRenew" | "onEnd">;
+  readonly follows: Pick<GuestFollows, "onRequest" | "onPage" | "onRenew" | "onEnd" | "followersOf">;
   tables(): Tables | undefined;
   /** Handles the message like one from a light client. */
   pass(from: NodeId, message: ViewRequest | Probe | ChannelMessage): void;
@@ -77,9 +79,9 @@ export class Gate {
       if (message.kind === "ping" || message.kind === "pong") detector.passes(from, epoch, message);
       return;
     }
-    const [work, bytes] = costOf(message);
-    const isWithinRates = this.#rates.admits(guest.pass, guest.rights.limits, work, bytes, this.#env.now);
-    if (!isWithinRates && work === "upkeep") return;
+    const price = priceOf(message, guest.rights.keyRequestCost);
+    const isWithinRates = this.#rates.admits(guest.pass, guest.rights.limits, price, this.#env.now);
+    if (!isWithinRates && price[0] === "upkeep") return;
     if (!detector.passes(from, epoch, message)) return;
     if (isWithinRates) this.#decide(guest, message);
     else this.#throttle(from, message);
@@ -149,6 +151,7 @@ export class Gate {
         return parts.pass(node, message);
       case "coordinate-get":
       case "coordinate-put":
+        if (message.kind === "coordinate-put") this.#chargeFollowers(guest, message.key);
         return parts.requests.onRequest(guest, message, this.#budgetOf(guest));
       case "follow-request":
         return this.#onFollow(guest, message, this.#env.now + HELD_MS);
@@ -220,6 +223,13 @@ export class Gate {
     return this.#rates.budgetOf(pass, rights.limits, this.#env);
   }
 
+  /** A put that counts as part of a request counts again for each group of followers, up to a whole request. */
+  #chargeFollowers({ pass, rights: { limits, keyRequestCost } }: Guest, key: Key): void {
+    if (keyRequestCost === 1) return;
+    const groups = Math.floor(this.#parts.follows.followersOf(key) / FOLLOWERS_PER_PUT);
+    this.#rates.surcharge(pass, limits, Math.min(groups * keyRequestCost, 1 - keyRequestCost), this.#env.now);
+  }
+
   /** A long list is slowed down rather than refused, so that it still completes. */
   #onFollow(guest: Guest, asked: FollowRequest, until: Millis): void {
     const budget = this.#budgetOf(guest);
@@ -252,18 +262,19 @@ function bytesOf({ key, set }: Pick<FollowNews, "key" | "set">): number {
   return RECORD_OVERHEAD_BYTES + key.length + recordBytes(set);
 }
 
-function costOf(message: Message): readonly [GuestWork, bytes: number] {
+function priceOf(message: Message, keyRequestCost: number): Price {
   switch (message.kind) {
     case "coordinate-put":
-      return ["requests", message.write.value?.length ?? 0];
+      return ["requests", keyRequestCost, message.write.value?.length ?? 0];
     case "table-message":
-      return ["requests", utf8Length(message.text)];
+      return ["requests", 1, utf8Length(message.text)];
     case "coordinate-get":
+      return ["requests", keyRequestCost, 0];
     case "follow-request":
-      return ["requests", 0];
+      return ["requests", 1, 0];
     case "channel-message":
-      return ["messages", utf8Length(message.text)];
+      return ["messages", 1, utf8Length(message.text)];
     default:
-      return ["upkeep", 0];
+      return ["upkeep", 1, 0];
   }
 }

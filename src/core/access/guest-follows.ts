@@ -8,10 +8,10 @@
 
 import { emptyPage } from "../follow/empty-page.ts";
 import type { FollowRelay } from "../follow/follow-relay.ts";
-import { LEASE_MS, nameOf } from "../follow/followed.ts";
+import { LEASE_MS, contains, nameOf } from "../follow/followed.ts";
 import { hasEnded, windowOf } from "../follow/leases.ts";
 import type { Environment } from "../protocol/environment.ts";
-import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { FollowPage, FollowRenew, FollowRequest, FollowedWindow } from "../protocol/message.ts";
 import { heldBytes } from "../replica/record-size.ts";
 import type { Budget } from "./guest-rates.ts";
@@ -85,6 +85,15 @@ export class GuestFollows {
     lease.request = asked.request;
     this.#relay.onMessage(node, asked);
     lease.usage = this.#relay.usageOf(asked);
+  }
+
+  /** The number of guests' leases that cover the key. */
+  followersOf(key: Key): number {
+    let count = 0;
+    for (const leases of this.#leases.values())
+      for (const { asked } of leases.values())
+        if (key.startsWith(asked.prefix) && contains(windowOf(asked), key)) count++;
+    return count;
   }
 
   /** The page is being sent to the guest. Returns whether the guest still has the lease that it belongs to. */

@@ -24,7 +24,10 @@ const READ_BYTES_PER_REQUEST = 65_536;
 const BUCKETS_MAX = 32_768;
 
 /** Each kind is counted separately, so that moving a cursor never delays a write. */
-export type GuestWork = "requests" | "messages" | "upkeep";
+type GuestWork = "requests" | "messages" | "upkeep";
+
+/** What a message counts as when it arrives: a number of messages of its kind, and its bytes of content. */
+export type Price = readonly [GuestWork, count: number, bytes: number];
 
 /** The bytes that a request has made the cluster read and store. */
 export interface Cost {
@@ -50,19 +53,24 @@ export class GuestRates {
     return [...this.#buckets].map(([name, bucket]) => [name, bucket.memory]);
   }
 
-  /** Charges one message with `bytes` of content. Returns false if that exceeds a rate. */
-  admits({ person, grant }: GuestPass, limits: RoleLimits, work: GuestWork, bytes: number, now: Millis): boolean {
-    const perSecond = work === "upkeep" ? UPKEEP_PER_SECOND : limits.requestsPerSecond;
+  /** Charges one message. Returns false if that exceeds a rate. */
+  admits({ person, grant }: GuestPass, limits: RoleLimits, [work, count, bytes]: Price, now: Millis): boolean {
     const { bytesPerSecond, valueBytes } = limits;
     const bytesBurst = Math.max(BURST_SECONDS * bytesPerSecond, valueBytes);
     // An oversized value must reach the check that refuses it by name. Otherwise its sender would retry it forever.
     const cost = bytes > valueBytes ? 0 : bytes;
     const charge = (who: string, factor: number): boolean =>
-      this.#bucket(`${who} ${work}`, factor * perSecond, factor * BURST_SECONDS * perSecond, now).tryTake(1, now) &&
+      this.#counter(who, factor, work, limits, now).tryTake(count, now) &&
       (cost === 0 ||
         this.#bucket(`${who} bytes`, factor * bytesPerSecond, factor * bytesBurst, now).tryTake(cost, now));
     // The person is charged first, so that its excess does not use up what the grant's other guests need.
     return charge(`person ${person}`, 1) && charge(`grant ${grant}`, GRANT_FACTOR);
+  }
+
+  /** Charges a request that has been admitted as `count` more requests. */
+  surcharge({ person, grant }: GuestPass, limits: RoleLimits, count: number, now: Millis): void {
+    this.#counter(`person ${person}`, 1, "requests", limits, now).take(count, now);
+    this.#counter(`grant ${grant}`, GRANT_FACTOR, "requests", limits, now).take(count, now);
   }
 
   budgetOf({ person, grant }: GuestPass, limits: RoleLimits, clock: { readonly now: Millis }): Budget {
@@ -88,6 +96,11 @@ export class GuestRates {
         return isPaid;
       },
     };
+  }
+
+  #counter(who: string, factor: number, work: GuestWork, limits: RoleLimits, now: Millis): TokenBucket {
+    const perSecond = factor * (work === "upkeep" ? UPKEEP_PER_SECOND : limits.requestsPerSecond);
+    return this.#bucket(`${who} ${work}`, perSecond, BURST_SECONDS * perSecond, now);
   }
 
   #bucket(owner: string, perSecond: number, burst: number, now: Millis): TokenBucket {

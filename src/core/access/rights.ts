@@ -6,7 +6,7 @@
 import { composed } from "../../base/spellings.ts";
 import { filesOfChunk, filesOfPrefix, filesOfUpload } from "./file-parts.ts";
 import type { Person } from "./person.ts";
-import { type Role, type RoleLimits, limitsOf } from "./role.ts";
+import { type Role, type RoleLimits, keyRequestCostOf, limitsOf } from "./role.ts";
 
 /**
  * Something that a guest may be allowed to do. The target of "read" and "write" is a key, of "list" a key prefix, of
@@ -42,12 +42,14 @@ const PRESENCE = "$presence/";
 export class Rights {
   readonly terms: GuestTerms;
   readonly limits: RoleLimits;
+  readonly keyRequestCost: number;
   readonly #patterns: Readonly<Record<AccessAction, readonly string[]>>;
 
   constructor(terms: GuestTerms) {
     const { read = [], write = [], channels, tables, documents, presence = [] } = terms.definition;
     this.terms = terms;
     this.limits = limitsOf(terms.definition);
+    this.keyRequestCost = keyRequestCostOf(terms.definition);
     this.#patterns = {
       read: [...read, ...write],
       write,

@@ -42,7 +42,8 @@ export interface RoleLimits {
   readonly valueBytes: number;
   /**
    * The average rate of requests and, counted separately, of channel messages. The default is 50. A person may also
-   * read 64 KiB a second for each, and get as much again as changes of its live values and lists.
+   * read 64 KiB a second for each, and get as much again as changes of its live values and lists. If this limit
+   * is omitted, a get or put of one key counts as a tenth of a request, so that guests can import records.
    */
   readonly requestsPerSecond: number;
   /** The average rate of bytes sent and, counted separately, of bytes that writes store. The default is 256 KiB. */
@@ -68,6 +69,11 @@ const LIMITS_MAX: Readonly<Record<keyof RoleLimits, number>> = {
 export function limitsOf({ limits = {} }: Role): RoleLimits {
   const { valueBytes = 65_536, requestsPerSecond = 50, bytesPerSecond = 262_144, follows = 64, links = 8 } = limits;
   return { valueBytes, requestsPerSecond, bytesPerSecond, follows, links };
+}
+
+/** The part of a request that a get or put of one key counts as. A rate that the role states counts each in full. */
+export function keyRequestCostOf({ limits }: Role): number {
+  return limits?.requestsPerSecond === undefined ? 0.1 : 1;
 }
 
 /** Rejects patterns that would silently match something other than what their author meant. */

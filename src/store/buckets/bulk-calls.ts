@@ -1,7 +1,7 @@
 /**
  * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, a limited number at a time per call. They are
  * not atomic. All writes of a call are on the device before its first request starts. After a failure no further
- * request starts, and the error gives the outcome for every key.
+ * request starts, and the error gives the outcome for every key. A guest's calls also wait for `guest-pacer.ts`.
  */
 
 import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
@@ -16,13 +16,14 @@ import { REQUEST, type RequestOptions } from "../call-options.ts";
 import type { BucketDrafts } from "./bucket-drafts.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { BucketLists } from "./bucket-lists.ts";
+import { PACED_MAX } from "./guest-support.ts";
 import { endOf, pause } from "./kept-requests.ts";
 import { type KeyForms, keyWithin } from "./key-forms.ts";
 import type { Change } from "./read-modify-write.ts";
 import type { Timed, Turn, WriteOptions } from "./request-host.ts";
 
 const REQUESTS_MAX = 32;
-/** Small writes share frames and transactions, so more of them run at once. A guest's would only exceed its rate. */
+/** Small writes share frames and transactions, so more of them run at once. */
 const WRITES_MAX = 128;
 /** Large values run fewer at a time, because the page's other writes queue behind them. */
 const WRITTEN_BYTES_MAX = 1_048_576;
@@ -114,22 +115,35 @@ export function bulkCalls<Value>(
     { signal, ...asked }: Asked,
     request: (item: Item, asked: Asked) => Promise<unknown>,
     countMax = REQUESTS_MAX,
+    bytesOf: (item: Item) => number = () => 0,
   ) => {
     const errors: unknown[] = [];
     const queue = [...items].reverse();
+    const pacer = host.guest()?.pacer;
+    const isOver = () =>
+      errors.length > 0 || signal?.aborted === true || host.closed.aborted || (asked.endsAt?.leftMs ?? 1) <= 0;
+    let entered: Promise<(() => void) | undefined> = Promise.resolve(undefined);
     const work = async (own: AbortSignal): Promise<void> => {
       while (queue.length > 0 && errors.length === 0) {
-        const [item, endsAt] = [queue.pop()!, endOf(host, asked)];
-        for (;;) {
-          signal?.throwIfAborted();
-          if (endsAt.leftMs <= 0) throw new TimedOutError("earlier keys");
-          try {
-            await request(item, { ...asked, signal: own });
-            break;
-          } catch (error) {
-            if (!(error instanceof OverloadedError) || OVERLOADED_PAUSE_MS >= endsAt.leftMs) throw error;
-            await pause(host, OVERLOADED_PAUSE_MS, own);
-          }
+        const item = queue.pop()!;
+        const leave = pacer && (await (entered = entered.then(() => pacer.enter(bytesOf(item), isOver))));
+        try {
+          if (errors.length === 0) await attempt(item, own);
+        } finally {
+          leave?.();
+        }
+      }
+    };
+    const attempt = async (item: Item, own: AbortSignal): Promise<unknown> => {
+      const endsAt = endOf(host, asked);
+      for (;;) {
+        signal?.throwIfAborted();
+        if (endsAt.leftMs <= 0) throw new TimedOutError("earlier keys");
+        try {
+          return await request(item, { ...asked, signal: own });
+        } catch (error) {
+          if (!(error instanceof OverloadedError) || OVERLOADED_PAUSE_MS >= endsAt.leftMs) throw error;
+          await pause(host, OVERLOADED_PAUSE_MS, own);
         }
       }
     };
@@ -187,7 +201,8 @@ export function bulkCalls<Value>(
     };
     const averageBytes = begun.reduce((sum, { bytes }) => sum + (bytes?.length ?? 0), 0) / begun.length;
     const fitting = Math.max(WRITES_MIN, Math.floor(WRITTEN_BYTES_MAX / averageBytes) || 0);
-    const errors = await inParallel(begun, asked, send, Math.min(host.guest() ? REQUESTS_MAX : WRITES_MAX, fitting));
+    const countMax = Math.min(host.guest() ? PACED_MAX : WRITES_MAX, fitting);
+    const errors = await inParallel(begun, asked, send, countMax, ({ bytes }) => bytes?.length ?? 0);
     if (errors.length === 0) return results;
     const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };
     // A store that has closed cannot withdraw its drafts, so the next visit sends them.

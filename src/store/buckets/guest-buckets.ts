@@ -13,6 +13,7 @@ import type { GuestHost } from "../access/guest-host.ts";
 import type { LiveSource } from "../live.ts";
 import type { StoreHost } from "../parts.ts";
 import { guestOperationIds } from "./guest-operation-ids.ts";
+import { GuestPacer } from "./guest-pacer.ts";
 import type { CountedWindow, GuestSupport } from "./guest-support.ts";
 import { isAbsence } from "./kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
@@ -23,6 +24,7 @@ import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from ".
 export class GuestBuckets implements GuestSupport {
   readonly ids: OperationIds;
   readonly outbox: GuestOutbox;
+  readonly pacer: GuestPacer;
   readonly rejected = new RejectedDots();
   readonly #store: StoreHost;
   readonly #guest: GuestHost;
@@ -35,6 +37,7 @@ export class GuestBuckets implements GuestSupport {
     this.#requests = requests;
     this.#device = device;
     this.ids = guestOperationIds(this.#guest);
+    this.pacer = new GuestPacer(requests, () => (device.contact.isCutOff ? undefined : this.#guest.rights));
     this.outbox = new GuestOutbox(store, requests, device);
     showRefusedWrites(store, device, this.outbox, refused.emptyOnSignOut(requests.closed, []));
   }
@@ -50,9 +53,13 @@ export class GuestBuckets implements GuestSupport {
     return { all, fresh: all.includes(forms.fresh) ? forms.fresh : all[0]! };
   }
 
-  readonly get: RequestHost["get"] = (key, options) => this.#requests.get(key, options).catch(this.#explain);
+  readonly get: RequestHost["get"] = (key, options) => {
+    this.pacer.onRequest();
+    return this.#requests.get(key, options).catch(this.#explain);
+  };
 
   read(key: Key, options: ReadOptions): Promise<Got> {
+    this.pacer.onRequest();
     return this.#requests.read(key, options).catch(this.#explain);
   }
 
@@ -68,6 +75,7 @@ export class GuestBuckets implements GuestSupport {
     const refusal = this.#guest.ended ?? (row && this.outbox.writerRefusalOf(row));
     if (refusal !== undefined) throw refusal;
     const write = given.actor === undefined ? this.#withDot(key, given) : given;
+    this.pacer.onRequest(key.length + (write.value?.length ?? 0));
     try {
       return await this.#requests.send(key, write, options);
     } catch (error) {
@@ -111,6 +119,7 @@ export class GuestBuckets implements GuestSupport {
 
   /** Members disconnect a guest that they refuse, so its requests fail as if the members were unreachable. */
   readonly #explain = (error: unknown): never => {
+    if (error instanceof OverloadedError) this.pacer.onOverloaded();
     throw (isAbsence(error) ? this.#lockout : undefined) ?? error;
   };
 }

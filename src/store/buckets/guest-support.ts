@@ -6,7 +6,19 @@ import type { Origin, Row } from "../../offline/outbox-row.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { RejectedDots } from "./rejected-dots.ts";
 
+/** The most records of bulk calls and of the outbox that a guest has in flight. */
+export const PACED_MAX = 256;
+
+export interface Pacer {
+  /**
+   * Waits until a record with a value of this size may start, or until `isOver`. The result must be called when the
+   * record has ended. A caller waits for one record at a time, so that callers take turns.
+   */
+  enter(bytes: number, isOver: () => boolean): Promise<() => void>;
+}
+
 export interface GuestSupport {
+  readonly pacer: Pacer;
   readonly outbox: GuestDelivery;
   readonly rejected: RejectedDots;
   assertAllowed(action: "read" | "write", key: Key): void;
