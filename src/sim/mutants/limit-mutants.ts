@@ -5,6 +5,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 const by = (scenario: string) => ({ caughtBy: ["scenario"], scenario }) as const;
 const LARGE_KEY = by("key-too-large-for-an-old-tab");
 const COSTS = by("guest-pays-for-its-costs");
+const IMPORTS = by("guest-imports");
 const FORKS = by("guest-forks-in-silence");
 const NAMES = by("guest-names-keys-otherwise");
 const FEED = by("feed-outlives-the-log");
@@ -79,6 +80,15 @@ export const limitMutants = mutantsIn<Mutant>({
       bug: "Pushed changes are not charged.",
       ...COSTS,
       find: 'if (isPaid) take("pushed", bytes);',
+    },
+  },
+  "core/access/role.ts": {
+    "stated-rate-is-discounted": {
+      trap: "A guest makes ten times the requests that its role states.",
+      bug: "A put counts as a tenth of a request under every role.",
+      ...IMPORTS,
+      find: "=== undefined ? 0.1 : 1",
+      replace: "=== undefined ? 0.1 : 0.1",
     },
   },
   "core/access/guest-follows.ts": {

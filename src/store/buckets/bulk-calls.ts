@@ -17,7 +17,7 @@ import type { BucketDrafts } from "./bucket-drafts.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { BucketLists } from "./bucket-lists.ts";
 import { PACED_MAX } from "./guest-support.ts";
-import { endOf, pause } from "./kept-requests.ts";
+import { OVERLOADED_PAUSE_MS, endOf, pause, retryPauseMs } from "./kept-requests.ts";
 import { type KeyForms, keyWithin } from "./key-forms.ts";
 import type { Change } from "./read-modify-write.ts";
 import type { Timed, Turn, WriteOptions } from "./request-host.ts";
@@ -28,7 +28,6 @@ const WRITES_MAX = 128;
 /** Large values run fewer at a time, because the page's other writes queue behind them. */
 const WRITTEN_BYTES_MAX = 1_048_576;
 const WRITES_MIN = 2;
-const OVERLOADED_PAUSE_MS = 250;
 const NOTHING = "Nothing was sent.";
 /** The codes of errors that are raised before a write is stored anywhere, and that have no `mayTakeEffect`. */
 const UNWRITTEN = /^(access|invalid-.*|overloaded|seal|too-many-siblings|value-too-large)$/;
@@ -120,6 +119,7 @@ export function bulkCalls<Value>(
     const errors: unknown[] = [];
     const queue = [...items].reverse();
     const pacer = host.guest()?.pacer;
+    const retry = pacer && { retryMs: () => pacer.retryMs() };
     const isOver = () =>
       errors.length > 0 || signal?.aborted === true || host.closed.aborted || (asked.endsAt?.leftMs ?? 1) <= 0;
     let entered: Promise<(() => void) | undefined> = Promise.resolve(undefined);
@@ -140,10 +140,10 @@ export function bulkCalls<Value>(
         signal?.throwIfAborted();
         if (endsAt.leftMs <= 0) throw new TimedOutError("earlier keys");
         try {
-          return await request(item, { ...asked, signal: own });
+          return await request(item, { ...asked, ...retry, signal: own });
         } catch (error) {
           if (!(error instanceof OverloadedError) || OVERLOADED_PAUSE_MS >= endsAt.leftMs) throw error;
-          await pause(host, OVERLOADED_PAUSE_MS, own);
+          await pause(host, retryPauseMs({ ...retry }, endsAt), own);
         }
       }
     };

@@ -62,7 +62,14 @@ export class GuestPacer implements Pacer {
 
   enter(bytes: number, isOver: () => boolean): Promise<() => void> {
     if (isOver()) return Promise.resolve(() => undefined);
-    return (this.#queue = this.#queue.then(() => this.#admit(bytes, isOver)));
+    const entered = this.#queue.then(() => this.#admit(bytes, isOver));
+    this.#queue = entered;
+    return entered;
+  }
+
+  retryMs(): Millis {
+    const perSecond = this.#rights()?.limits.requestsPerSecond ?? Infinity;
+    return Math.ceil(1_000 * Math.min(BURST_SECONDS, this.#running / perSecond));
   }
 
   async #admit(bytes: number, isOver: () => boolean): Promise<() => void> {

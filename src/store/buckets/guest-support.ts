@@ -15,6 +15,8 @@ export interface Pacer {
    * record has ended. A caller waits for one record at a time, so that callers take turns.
    */
   enter(bytes: number, isOver: () => boolean): Promise<() => void>;
+  /** After this time, the role's rate allows a retry of every record in flight. */
+  retryMs(): Millis;
 }
 
 export interface GuestSupport {

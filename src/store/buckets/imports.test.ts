@@ -51,7 +51,6 @@ async function importer(line: { latencyMs?: number; kbps?: number }, limits = {}
       now += 50;
       await cluster.pass(50);
     }
-    console.log(JSON.stringify([line, limits, members, ms, editsMs, refusals.mock.calls.length]));
     return { ms, editMs: Math.max(...editsMs) };
   };
   return { ...room, refusals, timed };
@@ -92,12 +91,14 @@ test("an import does not fill the queue of a slow line", async () => {
 });
 
 test("an import slows down for a member that counts each record in full, as 0.3.0 does", async () => {
-  const admits = GuestRates.prototype.admits;
+  const admits = Reflect.get(GuestRates.prototype, "admits");
   vi.spyOn(GuestRates.prototype, "admits").mockImplementation(function (this: GuestRates, pass, limits, price, now) {
     return admits.call(this, pass, limits, [price[0], 1, price[2]], now);
   });
   const { ada, refusals, timed } = await importer({ latencyMs: 300 });
-  expect((await timed(notes(ada).putMany(entries(600)))).ms).toBeLessThan(12_000);
+  const { ms, editMs } = await timed(notes(ada).putMany(entries(600)), (key) => notes(ada).put(key, "edit"));
+  expect(ms).toBeLessThan(14_000);
+  expect(editMs).toBeLessThan(1_500);
   expect(refusals.mock.calls.length).toBeLessThan(600);
 });
 

@@ -11,7 +11,7 @@ import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { PROGRESS_EVERY_MS } from "../../core/protocol/link-progress.ts";
 import type { ClientWrite } from "../../core/protocol/message.ts";
 import { type Clocks, Deadline, wholeMs } from "../../driver/time-limit.ts";
-import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "./request-host.ts";
+import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions, Timed } from "./request-host.ts";
 
 export type { RequestHost };
 
@@ -20,7 +20,7 @@ const QUORUM_MS: Millis = 2_000;
 /** The default timeout of a call. A new node needs several seconds to join its cluster. */
 export const REQUEST_MS: Millis = 15_000;
 const NOT_READY_PAUSE_MS: Millis = 50;
-const OVERLOADED_PAUSE_MS: Millis = 250;
+export const OVERLOADED_PAUSE_MS: Millis = 250;
 
 /** `reached` is false if fewer nodes replied than the quorum requires. */
 export type Kept<Result> = Result & { readonly reached: boolean; readonly local?: true };
@@ -47,6 +47,11 @@ export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: Abo
     const cancel = host.after(ms, end);
     signal?.addEventListener("abort", end);
   });
+}
+
+/** The pause before the next attempt of a request that met an overload. */
+export function retryPauseMs({ retryMs }: Timed, { leftMs }: Deadline): Millis {
+  return Math.max(OVERLOADED_PAUSE_MS, Math.min(retryMs?.() ?? 0, leftMs / 2));
 }
 
 type Host = Pick<RequestHost, "now" | "after" | "silence" | "closed">;
@@ -110,7 +115,8 @@ async function kept<Result>(
       else if (error instanceof NotReadyError && !host.closed.aborted && NOT_READY_PAUSE_MS < readyBy.leftMs)
         await pause(host, NOT_READY_PAUSE_MS);
       else if (!(error instanceof OverloadedError)) throw error;
-      else if (!host.closed.aborted && OVERLOADED_PAUSE_MS < deadline.leftMs) await pause(host, OVERLOADED_PAUSE_MS);
+      else if (!host.closed.aborted && OVERLOADED_PAUSE_MS < deadline.leftMs)
+        await pause(host, retryPauseMs(options, deadline), options.retryMs && options.signal);
       // An OverloadedError promises that nothing was started, which is untrue after a first attempt.
       else throw missed ?? error;
     }

@@ -23,6 +23,8 @@ export interface WriteTerms {
 export interface Timed {
   /** The call's deadline. It takes the place of `timeoutMs`. */
   readonly endsAt?: Deadline | undefined;
+  /** How long to wait after an overload, for a call whose many retries would crowd out the page's other requests. */
+  readonly retryMs?: (() => Millis) | undefined;
 }
 
 /** A place in a key's queue of calls; see `BucketHost.reserveTurn`. */
