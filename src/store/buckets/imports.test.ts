@@ -85,7 +85,7 @@ test("an import of larger values leaves bytes for an edit", async () => {
 });
 
 test("an import does not fill the queue of a slow line", async () => {
-  const { ada, timed } = await importer({ kbps: 200, latencyMs: 100 });
+  const { ada, timed } = await importer({ kbps: 100, latencyMs: 100 });
   const { editMs } = await timed(notes(ada).putMany(entries(500)), (key) => notes(ada).put(key, "edit"));
   expect(editMs).toBeLessThan(1_500);
 });
