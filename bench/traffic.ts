@@ -4,7 +4,8 @@
  * baseline counts its own messages.
  */
 
-import { FRAME_KIND, FrameReader, LANES, readNotes } from "../src/wire/frame.ts";
+import { LANES } from "../src/core/protocol/link-progress.ts";
+import { FRAME_KIND, FrameReader, readNotes } from "../src/wire/frame.ts";
 
 export interface Traffic {
   readonly writeTransactions: number;

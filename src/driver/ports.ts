@@ -167,8 +167,8 @@ export interface Transport {
   disconnect(peer: NodeId): void;
   /**
    * Queues one message of at most `LARGE_MESSAGE_BYTES_MAX`, to be sent at the end of the turn. Drops it silently
-   * if there is no link. Messages of one lane keep their order, except that a foreground message may overtake one
-   * above `BULK_ABOVE_BYTES`, and those that wait behind it, unless they have the same `stream`.
+   * if there is no link. Messages of one lane keep their order, except that a foreground message may overtake a larger
+   * one above `BULK_ABOVE_BYTES`, and those that wait behind it, unless they have the same `stream`.
    */
   send(peer: NodeId, bytes: Uint8Array, lane: Lane, stream?: string): void;
   /** Reports the gate's decision about a linked guest. Until it is admitted, its link carries only node messages. */

@@ -184,13 +184,15 @@ test("a link does not mistake the queue of another for a long path", () => {
 test("no lane starves another", () => {
   const world = new World(SLOW);
   const peer = world.peers[0]!;
+  for (let i = 0; i < 5; i++) world.device.send(peer, 140_000);
   for (let i = 0; i < 100; i++) world.device.send(peer, 10_000);
   for (let i = 0; i < 100; i++) world.device.send(peer, 10_001, "background");
   for (let i = 0; i < 2_000; i++) world.device.send(peer, 1_000);
-  world.run(8_000);
-  const share = (size: number) => (peer.got.filter((each) => each === size).length * size) / 1_000_000;
-  expect(share(1_000)).toBeGreaterThan(0.6);
-  for (const size of [10_000, 10_001]) expect(share(size)).toBeGreaterThan(0.1);
+  world.run(16_000);
+  const share = (size: number) => (peer.got.filter((each) => each === size).length * size) / 2_000_000;
+  expect(share(1_000)).toBeGreaterThan(0.4);
+  expect(share(10_000)).toBeGreaterThan(0.25);
+  for (const size of [140_000, 10_001]) expect(share(size)).toBeGreaterThan(0.06);
 });
 
 test("both ends report progress while a backlog moves, and only then", () => {

@@ -90,6 +90,19 @@ describe.each(KINDS)("a %s", (kind) => {
     expect(line.up.bytes / (copies * blob.size)).toBeLessThan(1.15);
     expect([...states].filter((state) => state !== "online")).toEqual([]);
   });
+
+  test("writes 20 kB beside an upload of 5 MB, which is seen elsewhere within 2 s", async () => {
+    const { clock, home, phone } = await world(kind, 1_000);
+    const stop = new AbortController();
+    const uploading = files(phone, "photos").put("big", blobOf(5 * MB, 1), { signal: stop.signal });
+    await clock.pass(6_000);
+    const writing = phone.bucket<string>("notes").put("medium", textOf(20_000));
+    await clock.pass(2_000);
+    const seen = await clock.during(home.bucket<string>("notes").get("medium"));
+    stop.abort();
+    await clock.during(Promise.allSettled([uploading, writing]));
+    expect(seen.value?.length).toBe(20_000);
+  });
 });
 
 test.each(["light client", "guest"] as const)("a %s downloads a file in the line's time and bytes", async (kind) => {

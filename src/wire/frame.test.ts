@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Lane } from "../core/protocol/effect.ts";
+import { LANES } from "../core/protocol/link-progress.ts";
 import { MalformedMessageError, OversizedError } from "../base/errors.ts";
 import {
   controlFrame,
@@ -9,7 +10,6 @@ import {
   FRAME_KIND,
   FrameReader,
   goodbyeFrame,
-  LANES,
   LaneReceiver,
   LaneSender,
   NO_NOTES,

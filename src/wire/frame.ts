@@ -1,14 +1,14 @@
 /**
- * Frames multiplex messages over one ordered channel, in three lanes. Small messages from one turn are packed into one
+ * Frames multiplex messages over one ordered channel, in four lanes. Small messages from one turn are packed into one
  * frame, and a message larger than a frame is fragmented and reassembled by the receiver. All numbers are canonical
  * variable-length integers.
  *
- *     data frame     kind (foreground, bulk, background) | notes | sequence number in its lane | at least one record
+ *     data frame     kind (its lane) | notes | sequence number in its lane | at least one record
  *     record         length * 4 + 0: a whole message | length * 4 + 1, total: the first part | length * 4 + 2: the next
  *     control frame  kind | notes
  *     notes          one byte of flags | granted totals | total received | one byte: the lanes with more queued
  *
- * The bulk lane and the last two notes exist since protocol 5.
+ * The medium and bulk lanes and the last two notes exist since protocol 5.
  *
  * Flow control is credit-based: the receiver grants each lane a total number of bytes, and the sender starts a frame
  * only if its credit covers a frame of maximum size. So at most one window of data waits for a tab that is not reading.
@@ -20,28 +20,27 @@ import { MalformedMessageError, OversizedError } from "../base/errors.ts";
 import { LARGE_MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { Slab } from "../base/slab.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
-import type { Traffic } from "../core/protocol/link-progress.ts";
-
-/** The order defines the wire encoding, and which of two lanes goes first when it is the turn of both. */
-export const LANES: readonly Traffic[] = ["foreground", "bulk", "background"];
+import { LANES, type LinkLane } from "../core/protocol/link-progress.ts";
 
 /** Every node accepts frames of this size. Background frames are no larger, so they never delay a request long. */
 export const FRAME_BYTES_MIN = 16_384;
 export const FRAME_BYTES_MAX = 65_536;
 /** How many bytes may be in flight. The receiver grants more once a quarter of the window is used. */
-export const WINDOW_BYTES: Readonly<Record<Traffic, number>> = {
+export const WINDOW_BYTES: Readonly<Record<LinkLane, number>> = {
   foreground: 1_048_576,
+  medium: 1_048_576,
   bulk: 1_048_576,
   background: 262_144,
 };
 /** The background lane's window since protocol 5. It fills a line of 10 Mbit with a round trip of 300 ms. */
 export const WIDE_BACKGROUND_BYTES = 655_360;
 /**
- * How many bytes may be queued for sending. An empty queue accepts any single message. The foreground and bulk lanes
+ * How many bytes may be queued for sending. An empty queue accepts any single message. All lanes but the background
  * share one allowance.
  */
-export const QUEUE_BYTES_MAX: Readonly<Record<Traffic, number>> = {
+export const QUEUE_BYTES_MAX: Readonly<Record<LinkLane, number>> = {
   foreground: 32 * 1_048_576,
+  medium: 32 * 1_048_576,
   bulk: 32 * 1_048_576,
   // A joining node requests eight pages at once, and each may hold a value of 1 MiB.
   background: 16 * 1_048_576,
@@ -65,6 +64,7 @@ export const FRAME_KIND = {
   control: 6,
   goodbye: 7,
   bulk: 8,
+  medium: 9,
 } as const;
 
 const RECORD_WHOLE = 0;
@@ -78,6 +78,7 @@ const NOTE_BACKGROUND = 8;
 const NOTE_BULK = 16;
 const NOTE_RECEIVED = 32;
 const NOTE_QUEUED = 64;
+const NOTE_MEDIUM = 128;
 
 /** The error for bytes that are not a valid frame. */
 export function malformedFrame(what: string): MalformedMessageError {
@@ -166,10 +167,11 @@ export interface Notes {
   readonly foreground: number | undefined;
   readonly background: number | undefined;
   readonly bulk?: number | undefined;
+  readonly medium?: number | undefined;
   /** The total number of data-frame bytes that have arrived, in all lanes. */
   readonly received?: number | undefined;
   /** The lanes in which more is queued behind this frame. Never empty. */
-  readonly queued?: readonly Traffic[] | undefined;
+  readonly queued?: readonly LinkLane[] | undefined;
 }
 
 export const NO_NOTES: Notes = { ping: false, pong: false, foreground: undefined, background: undefined };
@@ -180,6 +182,7 @@ function notesBytes(notes: Notes): number {
     (notes.foreground === undefined ? 0 : uintBytes(notes.foreground)) +
     (notes.background === undefined ? 0 : uintBytes(notes.background)) +
     (notes.bulk === undefined ? 0 : uintBytes(notes.bulk)) +
+    (notes.medium === undefined ? 0 : uintBytes(notes.medium)) +
     (notes.received === undefined ? 0 : uintBytes(notes.received)) +
     (notes.queued === undefined ? 0 : 1)
   );
@@ -192,11 +195,13 @@ function writeNotes(bytes: Uint8Array, at: number, notes: Notes): number {
     (notes.foreground === undefined ? 0 : NOTE_FOREGROUND) |
     (notes.background === undefined ? 0 : NOTE_BACKGROUND) |
     (notes.bulk === undefined ? 0 : NOTE_BULK) |
+    (notes.medium === undefined ? 0 : NOTE_MEDIUM) |
     (notes.received === undefined ? 0 : NOTE_RECEIVED) |
     (notes.queued === undefined ? 0 : NOTE_QUEUED);
   if (notes.foreground !== undefined) at = writeUint(bytes, at, notes.foreground);
   if (notes.background !== undefined) at = writeUint(bytes, at, notes.background);
   if (notes.bulk !== undefined) at = writeUint(bytes, at, notes.bulk);
+  if (notes.medium !== undefined) at = writeUint(bytes, at, notes.medium);
   if (notes.received !== undefined) at = writeUint(bytes, at, notes.received);
   if (notes.queued !== undefined)
     bytes[at++] = notes.queued.reduce((bits, lane) => bits | (1 << LANES.indexOf(lane)), 0);
@@ -206,19 +211,19 @@ function writeNotes(bytes: Uint8Array, at: number, notes: Notes): number {
 export function readNotes(reader: FrameReader): Notes {
   const flags = reader.byte();
   if (flags === 0) return NO_NOTES;
-  if (flags >= 128) throw malformedFrame("a flag is unknown");
   return {
     ping: (flags & NOTE_PING) !== 0,
     pong: (flags & NOTE_PONG) !== 0,
     foreground: flags & NOTE_FOREGROUND ? reader.uint() : undefined,
     background: flags & NOTE_BACKGROUND ? reader.uint() : undefined,
     bulk: flags & NOTE_BULK ? reader.uint() : undefined,
+    medium: flags & NOTE_MEDIUM ? reader.uint() : undefined,
     received: flags & NOTE_RECEIVED ? reader.uint() : undefined,
     queued: flags & NOTE_QUEUED ? lanesOf(reader.byte()) : undefined,
   };
 }
 
-function lanesOf(bits: number): Traffic[] {
+function lanesOf(bits: number): LinkLane[] {
   if (bits === 0 || bits >= 1 << LANES.length) throw malformedFrame("a lane is unknown");
   return LANES.filter((_, index) => bits & (1 << index));
 }
@@ -248,7 +253,7 @@ export function readGoodbye(reader: FrameReader): string {
 
 /** The sending side of one lane: a queue, a sequence number and the credit. */
 export class LaneSender {
-  readonly #lane: Traffic;
+  readonly #lane: LinkLane;
   readonly #slab = new Slab();
   #queue: Uint8Array[] = [];
   /** Index of the first message in the queue. Those before it were sent. */
@@ -268,7 +273,7 @@ export class LaneSender {
   /** The allowance for large messages. Without it, one large key would close the link for all other keys. */
   largeBytesMax = LARGE_MESSAGE_BYTES_MAX;
 
-  constructor(lane: Traffic) {
+  constructor(lane: LinkLane) {
     this.#lane = lane;
     this.#grantedBytes = this.#windowBytes = WINDOW_BYTES[lane];
   }
@@ -286,14 +291,12 @@ export class LaneSender {
     this.#grantedBytes = this.#windowBytes = windowBytes;
   }
 
-  /** Copies the message. False if it is too large, or the allowance, which `sharer` also uses, is exhausted. */
-  enqueue(message: Uint8Array, sharer?: LaneSender): boolean {
+  /** Copies the message. False if it is too large, or the allowance, which the `sharers` use together, is exhausted. */
+  enqueue(message: Uint8Array, sharers: readonly LaneSender[] = [this]): boolean {
     if (message.length > LARGE_MESSAGE_BYTES_MAX) return false;
     const bytes = message.length + QUEUE_ENTRY_BYTES;
     const isLarge = message.length > LARGE_ABOVE_BYTES;
-    const queued = isLarge
-      ? this.#largeBytes
-      : this.#ordinaryBytes + (sharer === undefined ? 0 : sharer.#ordinaryBytes);
+    const queued = isLarge ? this.#largeBytes : sharers.reduce((sum, each) => sum + each.#ordinaryBytes, 0);
     if (queued > 0 && queued + bytes > (isLarge ? this.largeBytesMax : QUEUE_BYTES_MAX[this.#lane])) return false;
     if (isLarge) this.#largeBytes += bytes;
     if (this.#queuedBytes === 0) this.#slab.reuse();
@@ -394,7 +397,7 @@ interface PartialMessage {
 
 /** The receiving side of one lane. It checks the sequence and the credit, and reassembles fragmented messages. */
 export class LaneReceiver {
-  readonly #lane: Traffic;
+  readonly #lane: LinkLane;
   #sequence = 0;
   #takenBytes = 0;
   #windowBytes: number;
@@ -403,7 +406,7 @@ export class LaneReceiver {
   #progressAt: Millis = 0;
   messageBytesMax = LARGE_MESSAGE_BYTES_MAX;
 
-  constructor(lane: Traffic) {
+  constructor(lane: LinkLane) {
     this.#lane = lane;
     this.#grantedBytes = this.#windowBytes = WINDOW_BYTES[lane];
   }

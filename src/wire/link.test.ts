@@ -360,6 +360,41 @@ describe("messages", () => {
     expect(a.link.heldBytes).toBeLessThanOrEqual(QUEUE_BYTES_MAX.foreground);
   });
 
+  test("a medium message overtakes a large one that is partly sent, unless they share a stream", () => {
+    const { a, b } = upPair();
+    a.link.send(new Uint8Array(500_000), "foreground", "x");
+    a.poll();
+    a.link.send(new Uint8Array(20_000), "foreground", "x");
+    a.link.send(new Uint8Array(50_000), "foreground", "y");
+    a.link.send(new Uint8Array(10), "foreground", "y");
+    settle(a, b);
+    expect(b.messages.map(({ length }) => length)).toEqual([50_000, 10, 500_000, 20_000]);
+  });
+
+  test("medium messages do not starve a large one", () => {
+    const { a, b } = upPair();
+    a.link.send(new Uint8Array(200_000), "foreground");
+    for (let i = 0; i < 100; i++) a.link.send(new Uint8Array(20_000), "foreground");
+    settle(a, b);
+    expect(b.messages.findIndex(({ length }) => length === 200_000)).toBeLessThan(60);
+  });
+
+  test("messages of any sizes keep the order of their stream", () => {
+    const message = fc.tuple(fc.constantFrom(10, 5_000, 100_000, 140_000), fc.nat(2), fc.boolean());
+    fc.assert(
+      fc.property(fc.array(message, { maxLength: 12 }), (messages) => {
+        const { a, b } = upPair();
+        for (const [i, [bytes, stream, isPolled]] of messages.entries()) {
+          a.link.send(new Uint8Array(bytes).fill(i), "foreground", `${stream}`);
+          if (isPolled) a.poll();
+        }
+        settle(a, b);
+        const byStream = (x: number, y: number): number => messages[x]![1] - messages[y]![1];
+        expect(b.messages.map(([i]) => i!).sort(byStream)).toEqual([...messages.keys()].sort(byStream));
+      }),
+    );
+  });
+
   test("a large message does not overtake earlier small ones", () => {
     const { a, b } = upPair();
     for (let i = 0; i < 100; i++) a.link.send(new Uint8Array(1_000), "foreground");
@@ -476,7 +511,7 @@ describe("bad frames", () => {
           fc.oneof(
             fc.uint8Array({ maxLength: 120 }),
             fc
-              .tuple(fc.integer({ min: 1, max: 8 }), fc.nat(127), fc.nat(2), fc.uint8Array({ maxLength: 60 }))
+              .tuple(fc.integer({ min: 1, max: 9 }), fc.nat(255), fc.nat(2), fc.uint8Array({ maxLength: 60 }))
               .map(([kind, flags, sequence, rest]) => new Uint8Array([kind, flags, sequence, ...rest])),
           ),
           { maxLength: 8 },

@@ -18,9 +18,12 @@ import { LATE_AFTER_MS } from "../base/limits.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import {
   BULK_ABOVE_BYTES,
+  LANES,
+  type LinkLane,
   type LinkProgress,
+  MEDIUM_BYTES_MAX,
   PROGRESS_EVERY_MS,
-  type Traffic,
+  trafficIn,
 } from "../core/protocol/link-progress.ts";
 import { PROTOCOL, type ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import {
@@ -32,7 +35,6 @@ import {
   GUEST_MESSAGE_BYTES_MAX,
   QUEUE_BYTES_MAX,
   LaneReceiver,
-  LANES,
   malformedFrame,
   type Notes,
   oversized,
@@ -49,12 +51,12 @@ export { LATE_AFTER_MS };
 
 /** No frame is sent while the channel buffers this many bytes. 16 MiB of unsent data would kill a data channel. */
 export const HIGH_WATER_BYTES = 1_048_576;
-/** Background frames wait while the channel buffers this many bytes, unless the bulk lane would fill it instead. */
+/** Background frames wait while the channel buffers this many bytes, unless other large ones would fill it instead. */
 export const BACKGROUND_WATER_BYTES = 65_536;
 /** The host sets the channel's `bufferedAmountLowThreshold` to this, and then calls {@link Link.poll} again. */
 export const LOW_WATER_BYTES = 32_768;
 
-/** The version that added the bulk lane and acknowledgements. */
+/** The version that added the medium and bulk lanes, and acknowledgements. */
 const BULK_SINCE_PROTOCOL = 5;
 /** Foreground frames may exceed the send window by this much, so that a request need not wait for room in it. */
 const FOREGROUND_EXTRA_BYTES = 2 * BULK_ABOVE_BYTES;
@@ -135,17 +137,18 @@ export class Link {
   readonly #lanes = new OutgoingLanes();
   readonly #receivers = {
     foreground: new LaneReceiver("foreground"),
+    medium: new LaneReceiver("medium"),
     bulk: new LaneReceiver("bulk"),
     background: new LaneReceiver("background"),
   };
   /** Replaced when the handshake is done. */
   #window = new SendWindow(false, 0);
   /** The window's total after each lane's last frame. */
-  readonly #sentUpTo = { foreground: 0, bulk: 0, background: 0 };
+  readonly #sentUpTo = { foreground: 0, medium: 0, bulk: 0, background: 0 };
   /** The bytes of all data frames that have arrived, and how many of them the peer was told of. */
   #receivedBytes = 0;
   #toldBytes = 0;
-  #queuedAtPeer: readonly Traffic[] | undefined;
+  #queuedAtPeer: readonly LinkLane[] | undefined;
   /** When the current backlog began or was last reported. */
   #backlogAt: Millis | undefined;
   #pingDue = false;
@@ -231,8 +234,8 @@ export class Link {
     if (this.#state !== "up") return frames;
 
     let buffered = frames.reduce((sum, frame) => sum + frame.length, bufferedBytes);
-    const mayGo = (lane: Traffic): boolean => {
-      const yields = lane === "background" && !this.#lanes.isReady("bulk");
+    const mayGo = (lane: LinkLane): boolean => {
+      const yields = lane === "background" && !this.#lanes.isReady("medium") && !this.#lanes.isReady("bulk");
       if (buffered < (yields ? BACKGROUND_WATER_BYTES : HIGH_WATER_BYTES)) return true;
       this.#heldBack = true;
       return false;
@@ -344,14 +347,15 @@ export class Link {
       for (const ends of [this.#lanes.senders, this.#receivers]) ends.background.widen(WIDE_BACKGROUND_BYTES);
     if (!isGuest) return;
     for (const lane of LANES) {
-      // A guest's large messages move to the bulk lane, so that it cannot make this side hold one more of them.
-      const isSmall = hasBulk && lane === "foreground";
-      this.#receivers[lane].messageBytesMax = isSmall ? BULK_ABOVE_BYTES : GUEST_MESSAGE_BYTES_MAX;
+      this.#receivers[lane].messageBytesMax = GUEST_MESSAGE_BYTES_MAX;
       this.#lanes.senders[lane].largeBytesMax = QUEUE_BYTES_MAX[lane];
     }
+    // A guest's large messages move to the bulk lane, so that it cannot make this side hold more of them.
+    if (hasBulk) this.#receivers.foreground.messageBytesMax = BULK_ABOVE_BYTES;
+    this.#receivers.medium.messageBytesMax = MEDIUM_BYTES_MAX;
   }
 
-  #dataFrame(lane: Traffic): Uint8Array {
+  #dataFrame(lane: LinkLane): Uint8Array {
     const bytesMax = this.#plainBytesMax(lane);
     const queued = this.#lanes.queuedAfter(lane, bytesMax);
     const isQuiet = this.#pingSentAt === undefined && this.#now - this.#heardAt >= QUIET_MS;
@@ -375,9 +379,10 @@ export class Link {
     switch (kind) {
       case FRAME_KIND.foreground:
         return this.#onData("foreground", reader, frame.length);
+      case FRAME_KIND.medium:
       case FRAME_KIND.bulk:
-        if (!this.#lanes.hasBulk) throw malformedFrame("this protocol version has no bulk lane");
-        return this.#onData("bulk", reader, frame.length);
+        if (!this.#lanes.hasBulk) throw malformedFrame("this protocol version has no medium or bulk lane");
+        return this.#onData(kind === FRAME_KIND.bulk ? "bulk" : "medium", reader, frame.length);
       case FRAME_KIND.background:
         if (received.length > FRAME_BYTES_MIN) throw oversized(`a background frame of ${received.length} bytes`);
         return this.#onData("background", reader, frame.length);
@@ -394,7 +399,7 @@ export class Link {
     }
   }
 
-  #onData(lane: Traffic, reader: FrameReader, frameBytes: number): LinkEvent[] {
+  #onData(lane: LinkLane, reader: FrameReader, frameBytes: number): LinkEvent[] {
     this.#onNotes(readNotes(reader));
     this.#receivedBytes += frameBytes;
     // The lanes share the channel, so a message in another lane may have had to wait for this frame.
@@ -422,17 +427,18 @@ export class Link {
     this.#backlogAt ??= this.#now;
     if (!hasMoved || this.#now - this.#backlogAt < PROGRESS_EVERY_MS) return [];
     this.#backlogAt = this.#now;
-    const sending = LANES.filter((lane) => this.#isSending(lane));
-    return [{ kind: "progress", progress: { sending, receiving: LANES.filter((lane) => this.#isReceiving(lane)) } }];
+    const sending = trafficIn(LANES.filter((lane) => this.#isSending(lane)));
+    const receiving = trafficIn(LANES.filter((lane) => this.#isReceiving(lane)));
+    return [{ kind: "progress", progress: { sending, receiving } }];
   }
 
   /** Small messages are not acknowledged promptly, so they count only while an answer is awaited. */
-  #isSending(lane: Traffic): boolean {
+  #isSending(lane: LinkLane): boolean {
     const { isAsking, acknowledged } = this.#window;
     return this.#lanes.senders[lane].heldBytes > 0 || (isAsking && this.#sentUpTo[lane] > acknowledged);
   }
 
-  #isReceiving(lane: Traffic): boolean {
+  #isReceiving(lane: LinkLane): boolean {
     return this.#receivers[lane].waitsSince !== undefined || this.#queuedAtPeer?.includes(lane) === true;
   }
 
@@ -441,7 +447,7 @@ export class Link {
   }
 
   /** The notes that are due. Each is returned once. */
-  #takeNotes(queued: readonly Traffic[]): Notes {
+  #takeNotes(queued: readonly LinkLane[]): Notes {
     const { hasBulk } = this.#lanes;
     const tells = hasBulk && this.#receivedBytes - this.#toldBytes >= (this.#pongDue ? 1 : ACKNOWLEDGE_BYTES);
     const notes: Notes = {
@@ -450,6 +456,7 @@ export class Link {
       foreground: this.#receivers.foreground.grantDue,
       background: this.#receivers.background.grantDue,
       bulk: this.#receivers.bulk.grantDue,
+      medium: this.#receivers.medium.grantDue,
       received: tells ? this.#receivedBytes : undefined,
       queued: hasBulk && queued.length > 0 ? queued : undefined,
     };
@@ -460,7 +467,7 @@ export class Link {
     return notes;
   }
 
-  #plainBytesMax(lane: Traffic): number {
+  #plainBytesMax(lane: LinkLane): number {
     const channelBytesMax = lane === "background" ? FRAME_BYTES_MIN : this.#frameBytesMax;
     return Math.min(this.#window.frameBytes, channelBytesMax - (this.#sealer === undefined ? 0 : SEAL_BYTES));
   }

@@ -54,11 +54,20 @@ test("a node's links share its uplink, and one that a slower downlink limits lea
 test("a small message overtakes a large one unless they share a stream, and background shares the line with it", () => {
   const { queue, log, send } = world();
   send("ab", "background", 1_000, "background");
-  send("ab", "large", 10_000, "foreground", "x");
+  send("ab", "large", 200_000, "foreground", "x");
   send("ab", "behind", 1_000, "foreground", "x");
   send("ab", "small", 1_500);
   queue.runUntil(5_000);
-  expect(log).toEqual(["small 20", "background 35", "large 125", "behind 135"]);
+  expect(log).toEqual(["small 20", "background 35", "large 2025", "behind 2035"]);
+});
+
+test("a medium message overtakes a large one that is leaving, which keeps a fifth of the line", () => {
+  const { queue, log, send } = world();
+  send("ab", "large", 200_000);
+  queue.runUntil(100);
+  send("ab", "medium", 20_000);
+  queue.runUntil(5_000);
+  expect(log).toEqual(["medium 350", "large 2200"]);
 });
 
 test("a new rate applies to a message that is leaving", () => {

@@ -11,10 +11,14 @@ import { assert } from "../../base/assert.ts";
 import type { Lane } from "../../core/protocol/effect.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import {
-  BULK_ABOVE_BYTES,
+  LANES,
+  LANE_SHARES,
+  type LinkLane,
   type LinkProgress,
   PROGRESS_EVERY_MS,
   type Traffic,
+  laneFor,
+  trafficIn,
 } from "../../core/protocol/link-progress.ts";
 
 /** The headers of a frame, of the encryption and of the packet. */
@@ -23,9 +27,6 @@ export const OVERHEAD_BYTES = 64;
 const WINDOW_BYTES = 4_096;
 /** Far more than a real link queues. Only a node that resends without end gets here. */
 const QUEUE_BYTES_MAX = 2 ** 32;
-/** While other lanes are busy. Bulk and background share the rest equally. */
-const FOREGROUND_SHARE = 0.75;
-const LANES: readonly Traffic[] = ["foreground", "bulk", "background"];
 
 /** In bytes per millisecond. */
 export interface Rate {
@@ -67,7 +68,7 @@ export interface PipeOptions<Line> {
 
 export class Pipe<Line> {
   readonly options: PipeOptions<Line>;
-  readonly lanes: Record<Traffic, Queued[]> = { foreground: [], bulk: [], background: [] };
+  readonly lanes: Record<LinkLane, Queued[]> = { foreground: [], medium: [], bulk: [], background: [] };
   queuedBytes = 0;
   bytesPerMs = 0;
   isClear = true;
@@ -80,16 +81,15 @@ export class Pipe<Line> {
 
   /** The lanes that are moving, each with its share of the pipe's rate. */
   get shares(): (readonly [lane: Queued[], share: number])[] {
-    const { foreground, bulk, background } = this.lanes;
-    const [first] = foreground;
-    // A large message never overtakes an earlier small one.
-    const isBulkHeld = first !== undefined && first.order < (bulk[0]?.order ?? 0);
-    const others = (isBulkHeld ? [background] : [bulk, background]).filter(
-      ([head]) => head !== undefined && (this.isClear || head.cargo.bytes <= WINDOW_BYTES),
-    );
-    const own = first === undefined ? 0 : others.length > 0 ? FOREGROUND_SHARE : 1;
-    const rest = others.map((lane) => [lane, (1 - own) / others.length] as const);
-    return first === undefined ? rest : [[foreground, own], ...rest];
+    const moving = LANES.filter((lane, i) => {
+      const [head] = this.lanes[lane];
+      if (head === undefined || (!this.isClear && head.cargo.bytes > WINDOW_BYTES)) return false;
+      // A larger message never overtakes an earlier smaller one.
+      const isEarlier = (faster: LinkLane): boolean => (this.lanes[faster][0]?.order ?? Infinity) < head.order;
+      return lane === "background" || !LANES.slice(0, i).some(isEarlier);
+    });
+    const total = moving.reduce((sum, lane) => sum + LANE_SHARES[lane], 0);
+    return moving.map((lane) => [this.lanes[lane], LANE_SHARES[lane] / total]);
   }
 
   /** How many bytes the pipe moves until the next message has left. */
@@ -98,7 +98,7 @@ export class Pipe<Line> {
   }
 
   get busyLanes(): Traffic[] {
-    return LANES.filter((lane) => this.lanes[lane].length > 0);
+    return trafficIn(LANES.filter((lane) => this.lanes[lane].length > 0));
   }
 }
 
@@ -138,9 +138,10 @@ export class Lines<Line> {
     if (isUnlimited && pipe.queuedBytes === 0) return cargo.done(true);
     this.#change(() => {
       const { bytes, lane, stream } = cargo;
-      const isBehind = stream !== undefined && pipe.lanes.bulk.some((queued) => queued.cargo.stream === stream);
-      const traffic = lane === "foreground" && (bytes > BULK_ABOVE_BYTES || isBehind) ? "bulk" : lane;
-      pipe.lanes[traffic].push({ cargo, since: this.#now(), order: ++this.#sent, bytesLeft: bytes + OVERHEAD_BYTES });
+      const holdsStream = (each: LinkLane): boolean =>
+        stream !== undefined && pipe.lanes[each].some((queued) => queued.cargo.stream === stream);
+      const taken = lane === "foreground" ? laneFor(bytes, holdsStream) : lane;
+      pipe.lanes[taken].push({ cargo, since: this.#now(), order: ++this.#sent, bytesLeft: bytes + OVERHEAD_BYTES });
       pipe.queuedBytes += bytes + OVERHEAD_BYTES;
       assert(pipe.queuedBytes <= QUEUE_BYTES_MAX, `more than ${QUEUE_BYTES_MAX} bytes wait for one link`);
       this.#busy.add(pipe);
