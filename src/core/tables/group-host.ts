@@ -27,6 +27,10 @@ export interface GroupMember {
 /** The first state of a partition's group. */
 export interface GroupSeed {
   readonly era: string;
+  /** The group's first and only voter. */
+  readonly founder: NodeId;
+  /** The voters of the parent, which have this seed too; see `partitions/split-seeds.ts`. */
+  readonly holders: readonly NodeId[];
   readonly base: LogPosition;
   readonly pages: readonly Page[];
   readonly history: History;
@@ -39,7 +43,9 @@ export interface PartitionsHost {
   route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void;
   /** Creates a group on this node. The returned function tells whether the group has its own voters yet. */
   found(group: number, seed: GroupSeed): () => boolean;
-  /** When a slow link last moved data from this node, as the leader of the group, to one of its followers. */
+  /** The first state of a group whose parent this node replicates, while that split lasts. */
+  seedOf(group: number): GroupSeed | undefined;
+  /** When a snapshot or a slow link last moved data from this node, as the group's leader, to one of its followers. */
   replicatedAt?(group: number): Millis;
   isRetired(group: number): boolean;
   /** Changes with this node's copy of the catalog. */

@@ -179,6 +179,8 @@ export class Group {
     const { self, incarnation } = this.#host;
     if (this.#host.incarnationOf(self) > incarnation) this.#divergence.ignoreRollback();
     this.replica.found(seed);
+    // A single voter needs no copy, and is replaced without holding up the split.
+    if (seed.holders.length > 1) this.replica.firstVoters = { at: this.replica.log.config.index, nodes: seed.holders };
     this.#election.becomeCandidate();
     this.#scheduleStatus();
   }
@@ -213,13 +215,20 @@ export class Group {
 
   /** A slow link to a member has moved data. */
   onProgress(): void {
-    this.#requests.onProgress(this.#leadership?.leader.movedAt(votersOf(this.replica.log.config)) ?? -Infinity);
+    const replicatedAt = this.#leadership?.leader.movedAt(votersOf(this.replica.log.config)) ?? -Infinity;
+    this.#requests.onProgress(Math.max(replicatedAt, this.copiedAt));
+  }
+
+  /** See `Splitter.copiedAt`. */
+  get copiedAt(): Millis {
+    return this.#leadership?.service.copiedAt ?? -Infinity;
   }
 
   /** See `PartitionsHost.replicatedAt`. */
   get replicatedAt(): Millis {
     const leader = this.#leadership?.leader;
-    return leader?.movedAt(leader.followers) ?? -Infinity;
+    // Small pages cause no reports of progress, but each takes a round trip.
+    return leader === undefined ? -Infinity : Math.max(leader.movedAt(leader.followers), leader.pageTakenAt);
   }
 
   onAbandoned(request: RequestId): void {

@@ -84,6 +84,8 @@ export function isOnlyVoter({ log, host }: Replica): boolean {
 
 export class Leader {
   readonly term: number;
+  /** When a follower last acknowledged a page of a snapshot. */
+  pageTakenAt: Millis = -Infinity;
   readonly #replica: Replica;
   readonly #followers = new Map<NodeId, Progress>();
   readonly #noOpIndex: number;
@@ -219,6 +221,14 @@ export class Leader {
     return at;
   }
 
+  /** Whether every follower that takes entries has been sent this commit index. */
+  hasAnnounced(index: number): boolean {
+    return [...this.#followers].every(([node, { matchIndex, sentCommitIndex }]) => {
+      const isAbsent = matchIndex === undefined || !this.#replica.host.reachable(node) || this.isUnresponsive(node);
+      return isAbsent || sentCommitIndex >= index;
+    });
+  }
+
   hasCaughtUp(node: NodeId): boolean {
     return this.has(node, Math.max(this.#noOpIndex, this.#replica.log.commitIndex - LAG_MAX));
   }
@@ -285,6 +295,7 @@ export class Leader {
     if (state === "empty") {
       follower.matchIndex = undefined;
       follower.transfer ??= { snapshot: log.snapshot(), page: 0 };
+      if (upTo > follower.transfer.page) this.pageTakenAt = host.now;
       follower.transfer.page = Math.min(upTo, follower.transfer.snapshot.pages.length - 1);
       return;
     }

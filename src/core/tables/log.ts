@@ -74,6 +74,8 @@ export class Log {
   committedConfig = NO_CONFIG;
   /** Lets a server's archive see each committed entry before it is compacted. */
   onApplied: ((index: number, entry: Entry) => void) | undefined;
+  /** Called when the whole state is that of this entry, so that a snapshot can be taken at it. */
+  onCommitted: ((entry: Entry) => void) | undefined;
   /** A lagging follower needs the entries from this index on. They are kept unless they outweigh the rows. */
   neededFrom = Infinity;
   readonly #disk: TableDisk;
@@ -344,6 +346,7 @@ export class Log {
       this.#count(this.commitIndex, entry);
       if (entry.seats !== undefined && this.commitIndex > this.committedConfig.index)
         this.committedConfig = { ...entry.seats, index: this.commitIndex };
+      this.onCommitted?.(entry);
     }
   }
 

@@ -55,6 +55,11 @@ export class PendingEntries {
     return index;
   }
 
+  /** Whether the followers have been told that this entry is committed. */
+  isAnnounced(index: number): boolean {
+    return this.#leader.hasAnnounced(index);
+  }
+
   /** Removes the committed entries. They are returned because a large commit may already have compacted them. */
   takeCommitted(): Map<number, Entry> {
     const done = new Map<number, Entry>();

@@ -122,11 +122,13 @@ export class Reconfiguration {
 
   #reconfigure(): void {
     const leader = this.#leader;
-    const { host, log } = this.#replica;
+    const { host, log, firstVoters } = this.#replica;
     const members = host.members();
     const eligible = this.#eligible();
     const preferred = preferredFor(partitionIn(log.rows), eligible);
     const incumbents = [...preferred.map(({ node }) => node), host.self, ...votersOf(log.config), ...leader.followers];
+    // Writes wait until a split's new group has voters, so it begins with those that need no copy.
+    if (firstVoters?.at === log.config.index) incumbents.unshift(...firstVoters.nodes);
     const rule = this.#isForServersOnly ? "servers" : this.#rule;
     const { voters, learners } =
       eligible.length > 0 ? selectVoters(eligible, incumbents, rule) : { voters: log.config.now, learners: [] };

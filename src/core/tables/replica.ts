@@ -66,6 +66,8 @@ export class Replica {
   catalog: number | undefined;
   /** The leader's expiry clock minus this node's wall clock. */
   clockOffsetMs: Millis = 0;
+  /** At a split's founder, the nodes that should follow it as voters while the configuration has the index `at`. */
+  firstVoters: { readonly at: number; readonly nodes: readonly NodeId[] } | undefined;
   /** The newest committed configuration that peers have reported. Never used for elections or commits. */
   #reportedConfig = NO_CONFIG;
   /** The last term whose leader has announced its configuration and `tableVotes`, and that setting. */
@@ -314,12 +316,28 @@ export class Replica {
   }
 
   /** Begins the group of a partition, with this node as its only voter. */
-  found({ era, base, pages, history }: GroupSeed): void {
-    const index = pages.reduce((last, { entries }) => last + entries.length, base.index);
-    this.#setEra(era, undefined);
-    this.log.install({ base, seats: { now: [{ node: this.host.self, votes: 1 }], index }, pages }, history);
+  found(seed: GroupSeed): void {
+    this.#setEra(seed.era, undefined);
+    this.#install(seed);
     this.enterTerm(this.log.last.term);
     this.ackedAt = -Infinity;
+  }
+
+  #install({ founder, base, pages, history }: GroupSeed): void {
+    const index = pages.reduce((last, { entries }) => last + entries.length, base.index);
+    this.log.install({ base, seats: { now: [{ node: founder, votes: 1 }], index }, pages }, history);
+  }
+
+  /**
+   * Installs this node's own copy of the group's first state, as if the leader had sent it. Every log of the group's
+   * first era begins with that state. A node that has been dismissed must not go back to it.
+   */
+  #installsOwnSeed(): boolean {
+    if (this.log.hasRows || this.log.commitIndex > 0) return false;
+    const seed = this.host.partitions?.seedOf(this.group);
+    if (seed?.era !== this.era) return false;
+    this.#install(seed);
+    return true;
   }
 
   #setEra(era: string, origin: History | undefined): void {
@@ -402,7 +420,7 @@ export class Replica {
     const { before, entries } = message;
     if (!this.#accepts(from, message)) return;
     this.clockOffsetMs = message.clock - this.host.wall;
-    if (!log.hasRows) return this.#reply(from, message, "empty", 0);
+    if (!log.hasRows && !this.#installsOwnSeed()) return this.#reply(from, message, "empty", 0);
     if (before.index > log.commitIndex && log.termAt(before.index) !== before.term)
       return this.#reply(from, message, "differs", log.commitIndex);
     for (const [i, entry] of entries.entries()) {
@@ -420,6 +438,7 @@ export class Replica {
     const { log } = this;
     const { at } = message;
     if (!this.#accepts(from, message)) return;
+    if (this.#installsOwnSeed()) return this.#reply(from, message, "has", log.commitIndex);
     // The log already has this position. Installing would drop later entries, which may have been acknowledged.
     if (log.hasRows && (at.index <= log.commitIndex || log.termAt(at.index) === at.term))
       return this.#reply(from, message, "has", at.index);

@@ -122,6 +122,11 @@ export class Service {
     return Math.min(at, this.#gate?.wakeAt ?? Infinity);
   }
 
+  /** See `Splitter.copiedAt`. */
+  get copiedAt(): Millis {
+    return this.#gate?.copiedAt ?? -Infinity;
+  }
+
   take(request: RequestId, ask: ServedAsk, ttlMs: Millis): void {
     const watchUntil = this.#replica.host.now + WATCH_SHARE * ttlMs;
     const digest = digestOfAsk(ask);

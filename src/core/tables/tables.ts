@@ -160,6 +160,10 @@ export class Tables {
 
   settle(): void {
     const { now, timers } = this.#env;
+    // A split's copy travels in the background, but requests wait for it.
+    if (this.#hasMoved || this.#isTouched)
+      for (const { copiedAt } of this.groups.values())
+        if (copiedAt === now) [this.#links.movedAt, this.#hasMoved] = [now, true];
     if (this.#hasMoved) this.#touch().each((group) => group.onProgress());
     this.#hasMoved = false;
     const queue = this.#guests?.queue;

@@ -70,6 +70,31 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "Math.max(deadline, host.now + SILENCE_MS)",
     },
   },
+  "core/tables/replica.ts": {
+    "split-seed-at-the-founder-only": {
+      trap: "A split holds back writes while half of the partition crosses a slow line.",
+      bug: "Followers install no seed of their own.",
+      ...by("table-slow-split"),
+      find: "const seed = this.host.partitions?.seedOf(this.group);",
+      replace: "const seed = undefined as GroupSeed | undefined;",
+    },
+  },
+  "core/load/peer-progress.ts": {
+    "slow-peer-given-up": {
+      trap: "An upload on a slow line takes the device offline.",
+      bug: "Pings wait behind large messages, and progress is no sign of life.",
+      caughtBy: ["only-slow"],
+      combination: { workloads: "lines", seed: 1 },
+      find: "this.#detector.heard(node);",
+      also: [
+        {
+          file: "core/protocol/link-progress.ts",
+          find: 'bytes > MEDIUM_BYTES_MAX || holdsStream("bulk")',
+          replace: "true",
+        },
+      ],
+    },
+  },
   "core/tables/partitions/open-transactions.ts": {
     "slow-transaction-aborted": {
       trap: "A transaction with large items never commits over a slow line.",

@@ -128,14 +128,6 @@ export const splitMutants = mutantsIn<Mutant>({
         "yield { at: host.now + DRAIN_MS, until: () => this.#open.intents === 0 };\n" +
         "    if (this.#open.intents > 0) return false;\n",
     },
-    "child-forgets-operations": {
-      trap: "A retry after a split is applied twice.",
-      bug: "The new group inherits no operation ids.",
-      caughtBy: ["scenario"],
-      scenario: "split-passes-on-operation-ids",
-      find: "      ...page,\n",
-      replace: "      ...page,\n      outcomes: [],\n      digests: [],\n",
-    },
     "parent-keeps-moved-items": {
       trap: "Scans and exports have an item twice.",
       bug: "The moved side is not deleted.",
@@ -143,6 +135,16 @@ export const splitMutants = mutantsIn<Mutant>({
       scenario: "split-moves-half-of-the-items",
       find: "const moved = descriptor === undefined ?",
       replace: "const moved = descriptor !== null ?",
+    },
+  },
+  "core/tables/partitions/split-seeds.ts": {
+    "child-forgets-operations": {
+      trap: "A retry after a split is applied twice.",
+      bug: "The new group inherits no operation ids.",
+      caughtBy: ["scenario"],
+      scenario: "split-passes-on-operation-ids",
+      find: "    ...page,\n",
+      replace: "    ...page,\n    outcomes: [],\n    digests: [],\n",
     },
   },
   "core/tables/partitions/catalog.ts": {

@@ -1,6 +1,7 @@
 /** Tables over a slow line, in virtual time. */
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { SplitSeeds } from "../../core/tables/partitions/split-seeds.ts";
 import { Gateway } from "../../dynamodb/gateway.ts";
 import { COUNTERS } from "../../dynamodb/testing/requests.ts";
 import { nodeId } from "../../memory-cluster.ts";
@@ -96,4 +97,44 @@ test("a split outlasts its time limit on slow lines, but a routed call keeps its
   const error = await cluster.failure(cluster.stock(2).put({ isbn: "0", title: TITLE }, { timeoutMs: 2_000 }));
   expect(error).toMatchObject({ mayTakeEffect: true });
   expect(cluster.clock.time - startedAt).toBeLessThan(2_500);
+});
+
+/** A partition with items of 100 kB begins to split at 1 Mbit. Returns how long each of a series of writes took meanwhile. */
+async function writesDuringSplit(cluster: TableCluster, size: number, items = 50): Promise<number[]> {
+  const define = (max: number) =>
+    cluster.run(cluster.at(1).setTable("stock", { partition: "isbn", partitions: { splitAtBytes: 100_000, max } }));
+  await define(1);
+  for (let i = 0; i < items; i++)
+    await cluster.run(cluster.stock(1).put({ isbn: `${i}`, title: TITLE.slice(100_000) }));
+  await cluster.clock.pass(5_000);
+  for (let n = 1; n <= size; n++) throttle(cluster, n, 1_000);
+  await define(2);
+  const tookMs: number[] = [];
+  for (let i = 0; i < 4; i++) {
+    const startedAt = cluster.clock.time;
+    const stocks = Array.from({ length: size }, (_, n) => cluster.stock(n + 1));
+    await cluster.run(Promise.all(stocks.map((stock, n) => stock.put({ isbn: `new ${i} ${n}`, title: "" }))));
+    tookMs.push(cluster.clock.time - startedAt);
+  }
+  await cluster.clock.pass(3_000);
+  expect(cluster.at(1).status.tables!.partitions).toHaveLength(2);
+  return tookMs;
+}
+
+test.each([3, 7])("a split of 5 MB among %i tabs at 1 Mbit delays writes by a few round trips", async (size) => {
+  const tookMs = await writesDuringSplit(await TableCluster.bare(size), size);
+  expect(Math.max(...tookMs)).toBeLessThan(6_000);
+});
+
+test("writes wait for a split whose voters have no seed, as those of 0.3.0, and then succeed", async () => {
+  // Only the founder gets its seed, because it is the first to ask for one.
+  const original = Reflect.get(SplitSeeds.prototype, "of");
+  const spy = vi.spyOn(SplitSeeds.prototype, "of").mockImplementation(function (this: SplitSeeds, group) {
+    const seed = original.call(this, group);
+    if (seed !== undefined) spy.mockReturnValue(undefined);
+    return seed;
+  });
+  onTestFinished(() => spy.mockRestore());
+  const tookMs = await writesDuringSplit(await TableCluster.bare(3), 3, 20);
+  expect(Math.max(...tookMs)).toBeGreaterThan(15_000);
 });

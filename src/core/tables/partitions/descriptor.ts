@@ -1,7 +1,7 @@
 /** The descriptor: the row in which the group of a partition records what it serves. */
 
 import { MEMBERS_MAX, type NodeId } from "../../protocol/identifiers.ts";
-import { list, node, object } from "../../protocol/shapes.ts";
+import { type Shape, list, node, object } from "../../protocol/shapes.ts";
 import { END, hashIn, tablePrefix } from "../address.ts";
 import type { Row } from "../entry.ts";
 import { anyText, count, era, flag, partition } from "../group-message.ts";
@@ -28,21 +28,20 @@ export interface Descriptor {
   readonly era: string;
 }
 
-export const DESCRIPTOR = new JsonRow<Descriptor>(
-  "partition",
-  object({
-    table: anyText,
-    from: anyText,
-    to: anyText,
-    slot: count,
-    tabs: list(MEMBERS_MAX, node),
-    children: list(GROUPS_MAX, partition),
-    version: count,
-    count,
-    isSealed: flag,
-    era,
-  }),
-);
+export const descriptorShape: Shape<Descriptor> = object({
+  table: anyText,
+  from: anyText,
+  to: anyText,
+  slot: count,
+  tabs: list(MEMBERS_MAX, node),
+  children: list(GROUPS_MAX, partition),
+  version: count,
+  count,
+  isSealed: flag,
+  era,
+});
+
+export const DESCRIPTOR = new JsonRow("partition", descriptorShape);
 
 /** Undefined in group 0. */
 export const partitionIn = (rows: Rows): Descriptor | undefined => DESCRIPTOR.in(rows);

@@ -108,6 +108,11 @@ export class Gate {
     return this.#splitter === undefined ? this.#admitToMain(ask) : this.#admitToPartition(ask, this.#splitter);
   }
 
+  /** See `Splitter.copiedAt`. */
+  get copiedAt(): Millis {
+    return this.#splitter?.copiedAt ?? -Infinity;
+  }
+
   get locks(): ReadonlySet<string> {
     return this.#open.locks;
   }

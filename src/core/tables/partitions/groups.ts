@@ -16,6 +16,7 @@ import { needsRouter } from "./needs-router.ts";
 import { GROUPS_MAX } from "./partition-request.ts";
 import { Router } from "./router.ts";
 import type { Routes } from "./routes.ts";
+import { SplitSeeds } from "./split-seeds.ts";
 import { ELSEWHERE, type Task, failed } from "./tasks.ts";
 
 const KNOWN_MAX = 32 * GROUPS_MAX;
@@ -26,6 +27,7 @@ export class Groups {
   readonly all = new Map<number, Group>();
   readonly #node: GroupHost;
   readonly #partitions: PartitionsHost;
+  readonly #seeds = new SplitSeeds();
   /** Created at the first sign of a partitioned table. */
   #router: Router | undefined;
   /** The keys on disk of each group but the main one. */
@@ -53,6 +55,7 @@ export class Groups {
       },
       route: (...given) => this.#routerNow().route(...given),
       found: (number, seed) => this.#found(number, seed),
+      seedOf: (number) => this.#seeds.of(number),
       replicatedAt: (number) => this.all.get(number)?.replicatedAt ?? -Infinity,
       isRetired: (number) => this.#isRetired(number),
       get routesDigest() {
@@ -172,6 +175,7 @@ export class Groups {
       const number = group.replica.group;
       if (!this.#isRetired(number)) return;
       group.onRetired();
+      this.#seeds.forget(number);
       this.#router!.tasks.start(this.#erase([...this.#keys.get(number)!]));
       for (const map of [this.all, this.#keys, this.#wakeAt]) map.delete(number);
     });
@@ -203,6 +207,8 @@ export class Groups {
 
   #add(number: number, saved?: SavedTables): Group {
     const group = new Group(this.#hostOf(number, saved), saved);
+    const { log } = group.replica;
+    if (number > 0) log.onCommitted = (entry) => this.#seeds.onCommitted(number, log, entry);
     this.all.set(number, group);
     // The catalog says whether the group is still in use.
     if (number > 0 && this.routes?.all.some((each) => each.group === number) !== true) this.#routerNow().refresh();

@@ -2,16 +2,14 @@
  * The background work of a partition's leader: it splits the partition when that is due, and otherwise keeps it in
  * agreement with the catalog. One task does both, so they never overlap.
  *
- *   reserve a group -> hold writes to the upper side -> found the group from a copy of that side -> log the split ->
- *   delete the side here -> report the split to the catalog
+ *   reserve a group -> hold writes to the upper side -> log the plan -> found the group from a copy of that side ->
+ *   log the split -> delete the side here -> report the split to the catalog
  *
  * Only the entry that logs the split changes anything, so a leader that stops before it leaves nothing to undo.
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { tablePrefix } from "../address.ts";
-import { type Page, type Row, batchesOf, rowWeight } from "../entry.ts";
-import type { GroupSeed } from "../group-host.ts";
+import { batchesOf, rowWeight } from "../entry.ts";
 import { settingsOf } from "../item.ts";
 import type { PendingEntries } from "../pending-entries.ts";
 import type { Replica } from "../replica.ts";
@@ -19,21 +17,23 @@ import { PAGE_WEIGHT } from "../rows.ts";
 import type { TableSettings } from "../table-request.ts";
 import { CatalogSync } from "./catalog-sync.ts";
 import { hasRoom, listed } from "./catalog.ts";
-import { DESCRIPTOR, type Descriptor, covers, itemsFrom, partitionIn } from "./descriptor.ts";
+import { DESCRIPTOR, type Descriptor, itemsFrom, partitionIn } from "./descriptor.ts";
 import { found, newGroupNumber } from "./founding.ts";
 import type { OpenTransactions } from "./open-transactions.ts";
 import { SPLIT_DEFAULTS } from "./partition-request.ts";
 import { tabsFor } from "./placement.ts";
 import type { Routes } from "./routes.ts";
 import { LoadSampler, pointBySize } from "./split-point.ts";
+import { planRow } from "./split-seeds.ts";
 import { committed } from "./table-lifecycle.ts";
 import type { Task } from "./tasks.ts";
-import { isBookkeeping } from "./transaction-rows.ts";
 
 const SYNC_PAUSE_MS = 50;
 const SYNC_RETRY_MS = 1_000;
 /** How long a split waits for the locks in its partition to be released. */
 const DRAIN_MS = 1_000;
+/** How long a split waits for the followers to learn of its plan. One that is later is sent a page in vain. */
+const ANNOUNCE_MS = 500;
 const SPLIT_RETRY_MS = 5_000;
 /** A partition that cannot be divided by size is examined again when it has grown by this factor. */
 const GROWTH = 1.1;
@@ -47,6 +47,8 @@ export class Splitter {
   readonly #pending: PendingEntries;
   readonly #open: OpenTransactions;
   readonly #sync: CatalogSync;
+  /** The new group, while writes wait for it. */
+  #child: number | undefined;
   /** The catalog at the last synchronization. */
   #agreed: Routes | undefined;
   /** A cache, because every step needs the thresholds. */
@@ -66,6 +68,12 @@ export class Splitter {
   /** Whether the committed rows may still include items that have moved to another group. */
   get isTrimming(): boolean {
     return this.#replica.log.commitIndex < this.#trimmedUpTo;
+  }
+
+  /** When the copy for which writes are waiting last made progress. */
+  get copiedAt(): Millis {
+    if (this.#child === undefined) return -Infinity;
+    return this.#replica.host.partitions!.replicatedAt?.(this.#child) ?? -Infinity;
   }
 
   *run(): Task {
@@ -118,9 +126,9 @@ export class Splitter {
     const slot =
       routes && listed(routes.catalog, descriptor.table)?.reserved.find((each) => each.group === group)?.slot;
     const isPossible = slot !== undefined && !descriptor.isSealed && descriptor.from < point && point < descriptor.to;
-    if (isPossible) this.frozenFrom = point;
+    if (isPossible) [this.frozenFrom, this.#child] = [point, group];
     const isDone = isPossible && (yield* this.#move(descriptor, point, group, slot));
-    this.frozenFrom = undefined;
+    this.frozenFrom = this.#child = undefined;
     this.#examinedBytes = 0;
     this.sampler.reset();
     // A split that fails slowly must not keep the partition's writes waiting for most of the time.
@@ -133,31 +141,18 @@ export class Splitter {
     // Intents stay in the group whose number their coordinator knows, so none may be open.
     yield { at: host.now + DRAIN_MS, until: () => this.#open.intents === 0 };
     if (this.#open.intents > 0) return false;
-    yield* committed(replica);
-    const child = { group, from, parent: replica.group, bornAt: log.commitIndex, slot };
     const count = parent.count + 1;
-    const seed = this.#seedOf({ ...parent, from, slot, tabs: tabsFor(slot, host), children: [], count });
-    if (!(yield* found(replica, group, seed))) return false;
+    const upper = { ...parent, from, slot, tabs: tabsFor(slot, host), children: [], count };
+    const plan = { group, era: replica.era, founder: host.self, child: upper };
+    const bornAt = this.#pending.append({ rows: [planRow(plan)] });
+    yield* committed(replica);
+    yield { at: host.now + ANNOUNCE_MS, until: () => this.#pending.isAnnounced(bornAt) };
+    if (!(yield* found(replica, group, host.partitions!.seedOf(group)!))) return false;
+    const child = { group, from, parent: replica.group, bornAt, slot };
     const rest = { ...parent, to: from, children: [...parent.children, child], count };
     this.#pending.append({ rows: [DESCRIPTOR.row(rest, log.last.index + 1)] });
     yield* this.#trim();
     return true;
-  }
-
-  /** The child continues this log and inherits its operation ids, so versions, cursors and retries stay valid. */
-  #seedOf(child: Descriptor): GroupSeed {
-    const { log, era } = this.#replica;
-    const { base, pages } = log.snapshot();
-    const isMoved = ([address]: Row): boolean => covers(child, address);
-    const isKept = (row: Row): boolean =>
-      row[0].startsWith(tablePrefix(child.table)) ? isMoved(row) : !isBookkeeping(row);
-    const own = DESCRIPTOR.row(child, log.commitIndex);
-    const copied = pages.map((page): Page => ({
-      ...page,
-      rows: page.rows.filter(isKept).map((row) => (row[0] === own[0] ? own : row)),
-      entries: page.entries.map((entry) => (entry.rows.some(isMoved) ? entry : { ...entry, rows: [] })),
-    }));
-    return { era, base, pages: copied, history: log.history };
   }
 
   /** Deletes the items beyond the range, and waits until that and any change of the descriptor is committed. */

@@ -66,7 +66,8 @@ function* foundFirstGroup(replica: Replica, pending: PendingEntries, table: stri
     STAMPS.row(firstStamps(log.rows.get(settingsAddress(table))![2]), bornAt),
   ];
   const pages = [{ rows, outcomes: [], entries: [] }];
-  if (!(yield* found(replica, group, { era, base: { index: bornAt, term: 0 }, pages, history: NO_HISTORY }))) return;
+  const seed = { era, founder: host.self, holders: [], base: { index: bornAt, term: 0 }, pages, history: NO_HISTORY };
+  if (!(yield* found(replica, group, seed))) return;
   store(withReport(catalogIn(pending.view), { ...report, children: [{ group, from: "", parent: 0, bornAt, slot }] }));
 }
 
