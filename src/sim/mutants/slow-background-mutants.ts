@@ -84,7 +84,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       trap: "An upload on a slow line takes the device offline.",
       bug: "Pings wait behind large messages, and progress is no sign of life.",
       caughtBy: ["only-slow"],
-      combination: { workloads: "lines", seed: 1 },
+      combination: { workloads: "lines", seed: 2 },
       find: "this.#detector.heard(node);",
       also: [
         {
