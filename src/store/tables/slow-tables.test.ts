@@ -99,7 +99,7 @@ test("a split outlasts its time limit on slow lines, but a routed call keeps its
   expect(cluster.clock.time - startedAt).toBeLessThan(2_500);
 });
 
-/** A partition with items of 100 kB begins to split at 1 Mbit. Returns how long each of a series of writes took meanwhile. */
+/** A partition with items of 100 kB splits at 1 Mbit. Returns how long each round of writes took meanwhile. */
 async function writesDuringSplit(cluster: TableCluster, size: number, items = 50): Promise<number[]> {
   const define = (max: number) =>
     cluster.run(cluster.at(1).setTable("stock", { partition: "isbn", partitions: { splitAtBytes: 100_000, max } }));
