@@ -15,14 +15,6 @@ test.use({
 
 test("at 1 Mbit, a join and a large put move their bytes once, and a small write overtakes", async ({ tabring }) => {
   const laptop = await tabring.device("laptop");
-  const arrived = await (
-    await laptop.store()
-  ).evaluateHandle((store) => {
-    const keys = new Set<string>();
-    const list = store.bucket("drafts").live();
-    list.subscribe((entries) => entries.forEach(({ key }) => keys.add(key)));
-    return keys;
-  });
   await files(tabring.server.store, "photos").put("photo", new Blob([randomBytes(FILE_BYTES)]));
   await tabring.converged();
 
@@ -41,6 +33,14 @@ test("at 1 Mbit, a join and a large put move their bytes once, and a small write
   const links = () => phone.evaluate((store) => store.nodes().flatMap(({ link }) => link ?? []));
   await expect.poll(async () => (await links()).sort()).toEqual(["webrtc", "websocket"]);
 
+  const arrived = await (
+    await laptop.store()
+  ).evaluateHandle((store) => {
+    const keys = new Set<string>();
+    const list = store.bucket("drafts").live();
+    list.subscribe((entries) => entries.forEach(({ key }) => keys.add(key)));
+    return keys;
+  });
   const text = randomBytes(VALUE_BYTES * 0.75).toString("base64");
   await phone.evaluate((store, text) => void store.bucket("drafts").put("large", text), text);
   await expect.poll(() => phone.traffic.sent - joined.sent, { intervals: [20] }).toBeGreaterThan(VALUE_BYTES / 20);

@@ -137,7 +137,10 @@ export class LightClient {
         isReady: () => this.#refresh.ring !== undefined,
         mayCoordinate: () => false,
         coordinate: coordinatesNothing,
-        forward: (request, what, plan, timeoutMs) => this.#forwarding.start(request, what, plan, timeoutMs),
+        forward: (request, what, plan, timeoutMs) => {
+          if (what.kind === "put") this.#follower.onPut(what.key, what.write);
+          this.#forwarding.start(request, what, plan, timeoutMs);
+        },
         drop: (request) => this.#forwarding.drop(request),
         answerPeer: coordinatesNothing,
         keepWaiting: coordinatesNothing,

@@ -216,7 +216,11 @@ export class NodeParts {
       },
     };
     const answersFor = (partition: Partition) => this.eligibility.answersFor(partition);
-    this.followServer = new FollowServer(env, this.writeLog, this.replica, this.hints, { answersFor, ...followers });
+    this.followServer = new FollowServer(env, this.writeLog, this.replica, this.hints, {
+      answersFor,
+      isSending: (key, to, begunBy) => this.puts.isSending(key, to, begunBy),
+      ...followers,
+    });
     this.follower = new Follower(env, {
       followed: (request, what) => {
         if (!this.followRelay.onFollowed(request, what))

@@ -683,6 +683,7 @@ export class MemberNode {
       if (message.purpose === "hint") this.#parts.exchange.onHint(from);
       this.#parts.replicaServer.onPut(from, message);
     },
+    "hint-offer": (message, from) => this.#parts.replicaServer.onOffer(from, message),
     "replica-put-reply": (message, from) => {
       const { request, outcome } = message;
       const merged = outcome === "stored" || outcome === "early" ? "stored" : "refused";
@@ -712,7 +713,10 @@ export class MemberNode {
     "follow-page": (message, from) => this.#parts.follower.onMessage(from, message),
     "follow-renewed": (message, from) => this.#parts.follower.onMessage(from, message),
     "follow-news": (message, from) => this.#parts.follower.onMessage(from, message),
-    "follow-version": (message, from) => this.#parts.follower.onMessage(from, message),
+    "follow-version": (message, from) =>
+      this.#parts.detector.isLight(from)
+        ? this.#parts.followRelay.onWriting(from, message)
+        : this.#parts.follower.onMessage(from, message),
     "follow-end": ({ id }, from) => this.#parts.followServer.onEnd(from, id),
     "access-message": (message, from) => this.access?.lists.onMessage(from, message),
     "channel-message": (message) => this.#parts.channels.onMessage(message),

@@ -170,6 +170,7 @@ const messages: Formats<Message, "kind", string | undefined> = {
     const hint = message.hintFor === undefined ? "" : ` hint for ${names.node(message.hintFor)}`;
     return `${message.purpose} ${message.key} ${formatSet(message.set, names)}${hint}`;
   },
+  "hint-offer": ({ key }) => key,
   "replica-put-reply": ({ outcome }) => outcome,
   "replica-get": ({ key }) => key,
   "replica-get-reply": ({ outcome, set }, names) =>

@@ -69,8 +69,8 @@ describe.each(KINDS)("a %s", (kind) => {
     const [got] = await timed(phone.get("notes/big", { r: 3 }));
     await clock.pass(10_000);
     expect(got.values[0]).toHaveLength(MB);
-    // A member is still receiving its own copy, so both other replicas reply with the value too.
-    expect(line.down.bytes / MB).toBeLessThan(copies === 1 ? 1.2 : 3.2);
+    // A member is still receiving its own copy, and one other replica replies with the value too.
+    expect(line.down.bytes / MB).toBeLessThan(copies === 1 ? 1.2 : 2.3);
   });
 
   test("uploads a file in the line's time, while a small write is seen elsewhere within 2 s", async () => {
@@ -113,6 +113,35 @@ test.each(["light client", "guest"] as const)("a %s downloads a file in the line
   expect(await printOf(got)).toEqual(await printOf(blob));
   expect(tookMs).toBeLessThan(1.3 * lineMs(blob.size));
   expect(line.down.bytes / blob.size).toBeLessThan(1.15);
+});
+
+describe.each(["light client", "guest"] as const)("a %s", (kind) => {
+  test("does not download the large value that it writes to a live list", async () => {
+    const { clock, phone, line } = await world(kind, 1_000);
+    const notes = phone.bucket<string>("notes");
+    const list = notes.live();
+    onTestFinished(list.subscribe(() => undefined));
+    await clock.pass(3_000);
+    await clock.during(notes.put("big", textOf(MB / 2)));
+    await clock.pass(30_000);
+    expect(list.current.map(({ value }) => value.length)).toEqual([MB / 2]);
+    expect(line.down.bytes / (MB / 2)).toBeLessThan(0.2);
+  });
+
+  test("sends a large put once if it misses its quorum", async () => {
+    const { cluster, clock, phone, line } = await world(kind, 1_000);
+    for (const node of [phone.status.node, nodeId(1)]) for (const n of [2, 3]) cluster.hub.cut(node, nodeId(n));
+    await clock.pass(8_000);
+    const result = await clock.during(phone.bucket<string>("notes").put("big", textOf(MB / 2)));
+    expect(result).toMatchObject({ reached: false });
+    await clock.pass(5_000);
+    cluster.hub.heal();
+    await clock.pass(40_000);
+    expect(phone.unspread.current).toBe(0);
+    expect(line.up.bytes / (MB / 2)).toBeLessThan(1.2);
+    // This light client has no cache, so it reads the key to confirm its write.
+    expect(line.down.bytes / (MB / 2)).toBeLessThan(kind === "guest" ? 0.2 : 1.2);
+  });
 });
 
 test("a caller's timeoutMs ends a put that is making progress", async () => {

@@ -74,6 +74,7 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
 
   "replica-put": { id: 8, body: requests.replicaPut },
   "replica-put-reply": { id: 9, body: requests.replicaPutReply },
+  "hint-offer": { id: 115, body: requests.hintOffer },
   "replica-get": { id: 10, body: requests.replicaGet },
   "replica-get-reply": { id: 11, body: requests.replicaGetReply },
   "coordinate-get": { id: 12, body: requests.coordinateGet },

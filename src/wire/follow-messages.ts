@@ -14,7 +14,19 @@ import type {
   KnownRanges,
   WindowBounds,
 } from "../core/protocol/message.ts";
-import { type Field, boolean, choice, fromForm, list, message, optional, struct, text, uint } from "./fields.ts";
+import {
+  type Field,
+  boolean,
+  choice,
+  fromForm,
+  list,
+  message,
+  optional,
+  struct,
+  text,
+  uint,
+  uint32,
+} from "./fields.ts";
 import { malformed } from "./primitives.ts";
 import { logId, position } from "./repair-messages.ts";
 import { PAGE_RECORDS_MAX } from "./transfer-messages.ts";
@@ -99,7 +111,14 @@ export const followPage = message<FollowPage>("follow-page", {
   same: fromForm(5, optional("whether ranges match", list("ranges", RANGES_MAX, 1, uint("a range"))), undefined),
 });
 
-export const followNews = message<FollowNews>("follow-news", { prefix, key, set: dvvSet });
+const omitted = struct<NonNullable<FollowNews["omitted"]>>({ at: uint("a sibling"), checksum: uint32("a checksum") });
+
+export const followNews = message<FollowNews>("follow-news", {
+  prefix,
+  key,
+  set: dvvSet,
+  omitted: fromForm(5, optional("whether a value is omitted", omitted), undefined),
+});
 
 export const followVersion = message<FollowVersion>("follow-version", { key, clock });
 

@@ -15,6 +15,7 @@ import type {
   CoordinateGet,
   CoordinatePut,
   CoordinateReply,
+  HintOffer,
   PutPurpose,
   ReplicaGet,
   ReplicaGetReply,
@@ -31,12 +32,14 @@ import {
   choice,
   type Field,
   fromForm,
+  hex,
   list,
   message,
   millis,
   optional,
   struct,
   uint,
+  uint32,
   variant,
   when,
 } from "./fields.ts";
@@ -220,6 +223,15 @@ export const coordinateGet = message<CoordinateGet>("coordinate-get", {
   pr: optional("whether there is a pr", ownersQuorum),
 });
 
+export const hintOffer = message<HintOffer>("hint-offer", {
+  request,
+  ring,
+  ttlMs,
+  key,
+  salt: hex("a salt", 16),
+  hash: hex("a hash", 16),
+});
+
 export const coordinatePut = message<CoordinatePut>("coordinate-put", {
   request,
   ring,
@@ -237,6 +249,7 @@ export const coordinatePut = message<CoordinatePut>("coordinate-put", {
     policy: optional("whether there is a policy", choice("a conflict policy", ["siblings", "last-write-wins"])),
     actor: fromForm(3, optional("whether there is an actor", actor), undefined),
     siblingsMax: fromForm(3, optional("whether siblings are limited", uint("a limit of siblings", 0, 1)), undefined),
+    omittedChecksum: fromForm(5, optional("whether the value is omitted", uint32("a checksum")), undefined),
   }),
 });
 

@@ -70,6 +70,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   coordinate: "request",
   replica: "read",
   follow: "read",
+  hint: "hint",
   tree: "tree",
   leaf: "tree",
   fetch: "tree",

@@ -15,6 +15,7 @@ import type {
   ChannelMessage,
   FollowNews,
   FollowRequest,
+  FollowVersion,
   Message,
   Ping,
   Pong,
@@ -43,7 +44,7 @@ export interface GateParts {
   readonly follows: Pick<GuestFollows, "onRequest" | "onPage" | "onRenew" | "onEnd" | "followersOf">;
   tables(): Tables | undefined;
   /** Handles the message like one from a light client. */
-  pass(from: NodeId, message: ViewRequest | Probe | ChannelMessage): void;
+  pass(from: NodeId, message: ViewRequest | Probe | FollowVersion | ChannelMessage): void;
 }
 
 export class Gate {
@@ -145,6 +146,9 @@ export class Gate {
         return;
       case "probe":
         return parts.pass(node, message);
+      case "follow-version":
+        // This only changes what the guest itself is sent.
+        return parts.pass(node, message);
       case "view-request":
         // Guests ask regularly, so this also replaces a standing that was lost.
         parts.sessions.sendStanding(node);
@@ -175,6 +179,7 @@ export class Gate {
       case "gossip-entry":
       case "replica-put":
       case "replica-put-reply":
+      case "hint-offer":
       case "replica-get":
       case "replica-get-reply":
       case "coordinate-reply":
@@ -206,7 +211,6 @@ export class Gate {
       case "follow-page":
       case "follow-news":
       case "follow-renewed":
-      case "follow-version":
       case "view-reply":
       case "liveness":
       case "routed":

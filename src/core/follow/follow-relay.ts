@@ -12,9 +12,18 @@
 import { assert } from "../../base/assert.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { FollowPage, FollowRenew, FollowRenewed, FollowRequest, FollowedWindow } from "../protocol/message.ts";
+import type {
+  FollowPage,
+  FollowRenew,
+  FollowRenewed,
+  FollowRequest,
+  FollowVersion,
+  FollowedWindow,
+} from "../protocol/message.ts";
+import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import { recordDigest } from "../repair/merkle-forest.ts";
-import type { DvvSet } from "../replica/dvvset.ts";
+import { type DvvSet, equal } from "../replica/dvvset.ts";
+import { ExpectedEchoes } from "./echoes.ts";
 import { emptyPage } from "./empty-page.ts";
 import type { FollowReplies } from "./follow-server.ts";
 import { partitionsOf } from "./follow-sources.ts";
@@ -22,7 +31,7 @@ import { type Followed, LEASE_MS, RENEWED_MAX, type WantedKeys, isBeyond, nameOf
 import type { Follower } from "./follower.ts";
 import { PageRecords } from "./known-ranges.ts";
 import { hasEnded, leaseName, windowOf } from "./leases.ts";
-import { heldBytes } from "../replica/record-size.ts";
+import { heldBytes, recordBytes } from "../replica/record-size.ts";
 
 const RELAYED_FACTOR = 4;
 const WAITING_MAX = 256;
@@ -57,6 +66,9 @@ export class FollowRelay {
   readonly #node: FollowReplies;
   readonly #relayed = new Map<string, Relayed>();
   readonly #byRequest = new Map<RequestId, Relayed>();
+  readonly #echoes = new ExpectedEchoes();
+  /** The clients that the latest large change was sent to. */
+  #lastLarge: { readonly key: Key; readonly set: DvvSet; readonly at: Millis; readonly told: Set<NodeId> } | undefined;
   #leases = 0;
   /** Counts changes across all windows, so that a single position can answer a renewal of many leases. */
   #position = 0;
@@ -72,7 +84,13 @@ export class FollowRelay {
   }
 
   get memory(): unknown {
-    return this.#relayed;
+    return this.#echoes.clients.size === 0 ? this.#relayed : [this.#relayed, this.#echoes.clients];
+  }
+
+  /** The client is writing this version. */
+  onWriting(from: NodeId, version: FollowVersion): void {
+    // Without a window, no timer would forget the client.
+    if (this.#relayed.size > 0) this.#echoes.add(from, version);
   }
 
   onMessage(from: NodeId, message: FollowRequest | FollowRenew): void {
@@ -137,11 +155,24 @@ export class FollowRelay {
       dropRecord(relayed, key);
       relayed.bytes += heldBytes(set);
       relayed.records.set(key, { set, position: (relayed.position = ++this.#position) });
-      for (const node of clients) this.#node.tell(node, { kind: "follow-news", prefix: wanted.prefix, key, set });
+      const news = { kind: "follow-news", prefix: wanted.prefix, key, set } as const;
+      for (const node of clients)
+        if (!this.#isRepeat(node, key, set)) this.#node.tell(node, this.#echoes.omit(node, news));
     }
     this.#answer(relayed);
     this.#follower.more(request);
     return true;
+  }
+
+  /** A change reaches all windows that contain its key at once, and since protocol 4 so does one message. */
+  #isRepeat(node: NodeId, key: Key, set: DvvSet): boolean {
+    if (recordBytes(set) <= BULK_ABOVE_BYTES || !this.#env.reads(node, "follow-renewed")) return false;
+    const { now } = this.#env;
+    const last = this.#lastLarge;
+    const told = last?.key === key && last.at === now && equal(last.set, set) ? last.told : new Set<NodeId>();
+    const wasTold = told.has(node);
+    this.#lastLarge = { key, set, at: now, told: told.add(node) };
+    return wasTold;
   }
 
   /** The current size of a window. All leases on the window get the same object. */
@@ -173,6 +204,8 @@ export class FollowRelay {
       this.#byRequest.delete(request);
       this.#follower.onAbandoned(request, wasForGuest);
     }
+    for (const node of this.#echoes.clients.keys())
+      if (this.#relayed.size === 0 || !this.#env.reachable(node)) this.#echoes.clients.delete(node);
     assert(this.#relayed.size > 0 || this.#leases === 0, "the relay counts leases but has no windows");
   }
 

@@ -38,6 +38,7 @@ function member({ fails = false, isDamaged = false, logged = 1_000, bytes = 40_0
     },
     hints,
     {
+      isSending: () => false,
       answersFor: () => true,
       reply: (_, reply) => (reply.kind === "follow-page" ? pages.push(reply) : renewals.push(reply)),
       tell: () => undefined,

@@ -36,7 +36,7 @@ import { type DvvSet, equal } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
 import { type KeyRange, keysIn } from "../ring/key-range.ts";
 import { emptyPage } from "./empty-page.ts";
-import { partitionsOf } from "./follow-sources.ts";
+import { partitionsOf, valueSender } from "./follow-sources.ts";
 import { type KeyWindow, RENEWED_MAX, contains } from "./followed.ts";
 import { PageRecords } from "./known-ranges.ts";
 import { Leases, windowOf } from "./leases.ts";
@@ -65,6 +65,8 @@ export interface FollowReplies {
 
 export interface FollowServerActions extends FollowReplies {
   answersFor(partition: Partition): boolean;
+  /** Whether a put of the key that this node began by `begunBy` is still on its way to the node's replica. */
+  isSending(key: Key, to: NodeId, begunBy: Millis): boolean;
 }
 
 type OwnRequest = FollowRequest | FollowRenew | FollowEnd;
@@ -256,13 +258,21 @@ export class FollowServer {
     const isHint = this.#hints.targetsOf(key).size > 0;
     // Until a follower has chosen its senders, all holders send values. A node that is still copying is no holder.
     const isHolder = this.#node.answersFor(partition);
+    // A large value is sent only by the holder that the follower will probably choose. If none does, it is fetched.
+    const sendsFirst = (node: NodeId) => isHolder && (!isLarge || this.#isLikelySender(key, node));
     const wantsValue = new Map<NodeId, boolean>();
     for (const { node, prefix, values } of leases)
       if (!this.#env.reads(node, "follow-version")) this.#node.tell(node, { kind: "follow-news", prefix, key, set });
-      else wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? isHolder));
+      else
+        wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? sendsFirst(node)));
     for (const [node, isWanted] of wantsValue)
       if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", prefix: "", key, set });
       else if (!isLarge) this.#node.tell(node, { kind: "follow-version", key, clock: set.clock });
+  }
+
+  #isLikelySender(key: Key, follower: NodeId): boolean {
+    const counted = this.#env.listOf(key)?.counted ?? [];
+    return valueSender(counted, follower, (node) => this.#env.reachable(node)) === this.#env.self;
   }
 
   /** A former owner stores one put as a hint for each owner, all at once. */
@@ -309,11 +319,24 @@ export class FollowServer {
     for (const { key } of keys) this.#replica.read(key, { kind: "follow", ticket, key });
   }
 
+  /**
+   * Whether a first page would queue a large record behind its own put. The follower asks again, and by then knows the
+   * record. Puts that began after the lease do not count, or a steady writer would never send the page.
+   */
+  #repeatsPut(to: NodeId, asked: FollowRequest, { records }: PageRecords): boolean {
+    if (asked.since !== undefined || asked.after !== "" || !this.#env.reads(to, "still-working")) return false;
+    const begunAt = this.#leases.begunAt(to, asked);
+    return records.some(
+      ({ key, set }) => recordBytes(set) > ANNOUNCED_BYTES_MAX && this.#node.isSending(key, to, begunAt),
+    );
+  }
+
   #end(ticket: Ticket, { to, epoch, asked, content, upTo, next }: Page, outcome: FollowPage["outcome"]): void {
     const { ring } = this.#env;
     const wasOpen = this.#pages.delete(ticket);
     assert(wasOpen, "a follow page ended twice");
     if (!asked.isOneKey) this.#rangePages--;
+    if (outcome === "page" && this.#repeatsPut(to, asked, content)) outcome = "refused";
     const page = { ...emptyPage(asked, outcome), log: this.#log.id };
     if (outcome !== "page" || ring === undefined) return this.#node.reply(to, page, epoch);
     // A protocol 3 follower checks all partitions, even when it follows a single key.

@@ -24,12 +24,21 @@ export function membersFor(ring: Ring, wanted: WantedKeys, canAsk: (node: NodeId
   return [...counted, ...joining, ...(absent === 0 ? [] : fallbacks.filter(canAsk).slice(0, absent))];
 }
 
-/** Assigns each partition to a member that sends its values. A follower that holds the partition is its own sender. */
+/** The holder that sends a partition's values. A follower that holds the partition is its own sender. */
+export function valueSender(
+  holders: readonly NodeId[],
+  follower: NodeId,
+  canAsk: (node: NodeId) => boolean,
+): NodeId | undefined {
+  return holders.includes(follower) ? follower : holders.find(canAsk);
+}
+
+/** The partitions of each sender. */
 export function valueSenders(ring: Ring, self: NodeId, canAsk: (node: NodeId) => boolean): Map<NodeId, Partition[]> {
   const senders = new Map<NodeId, Partition[]>();
   for (let partition = 0; partition < ring.view.claims.length; partition++) {
     const { counted } = ring.preferenceList(partition);
-    const sender = counted.includes(self) ? self : counted.find(canAsk);
+    const sender = valueSender(counted, self, canAsk);
     if (sender !== undefined) (senders.get(sender) ?? senders.set(sender, []).get(sender)!).push(partition);
   }
   return senders;

@@ -22,6 +22,7 @@ import { presentMembers } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import type {
+  ClientWrite,
   FollowEnd,
   FollowNews,
   FollowPage,
@@ -33,6 +34,7 @@ import type {
 import { recordDigest } from "../repair/merkle-forest.ts";
 import type { LogPosition } from "../repair/write-log.ts";
 import { EMPTY, descends } from "../replica/dvvset.ts";
+import { WrittenValues } from "./echoes.ts";
 import { lackingHolders, membersFor, partitionsOf, valueSenders } from "./follow-sources.ts";
 import { type Followed, type KeyedRecord, RENEWED_MAX, type WantedKeys, isBeyond } from "./followed.ts";
 import { KnownRecords, MEMBER_RANGES_MAX, RANGES_MAX } from "./known-ranges.ts";
@@ -132,6 +134,7 @@ export class Follower {
   readonly #pending = new Map<RequestId, Following>();
   /** Announced versions whose values have not arrived, oldest first. */
   #versions: (FollowVersion & { readonly from: NodeId; readonly dueAt: Millis })[] = [];
+  readonly #written = new WrittenValues();
   #senders = new Map<NodeId, readonly Partition[]>();
   #areSendersKnown = false;
   #callers = 0;
@@ -149,7 +152,8 @@ export class Follower {
   }
 
   get memory(): unknown {
-    return this.#followings.size === 0 ? this.#followings : [this.#followings, this.#versions, this.#tickAt];
+    if (this.#followings.size === 0) return this.#followings;
+    return [this.#followings, this.#versions, this.#tickAt, this.#written.values];
   }
 
   start(request: RequestId, wanted: WantedKeys, cached?: readonly KeyedRecord[]): void {
@@ -188,6 +192,7 @@ export class Follower {
     for (const [node, source] of following.sources) this.#leave(following, node, source, wasForGuest);
     if (this.#followings.size > 0) return;
     this.#versions = [];
+    this.#written.values.clear();
     this.#env.timers.clear("follow");
   }
 
@@ -196,14 +201,29 @@ export class Follower {
     else if (message.kind === "follow-page") this.#onPage(from, message);
     else if (message.kind === "follow-renewed") this.#onRenewed(from, message);
     else if (message.kind === "follow-version") this.#onVersion(from, message);
-    else
-      for (const following of this.#index.containing(message.key)) {
-        following.merge(message.key, message.set);
-        following.changedAt = this.#env.now;
-        // Trimming sorts the window, which is too expensive to do for every change, so allow twice the limit.
-        following.trim(2);
-        this.#notifyCaller(following);
-      }
+    else this.#onNews(from, message);
+  }
+
+  #onNews(from: NodeId, news: FollowNews): void {
+    const { key } = news;
+    const set = this.#written.restore(news);
+    if (set === undefined) return this.#fetch({ kind: "follow-version", key, clock: news.set.clock, from });
+    for (const following of this.#index.containing(key)) {
+      following.merge(key, set);
+      following.changedAt = this.#env.now;
+      // Trimming sorts the window, which is too expensive to do for every change, so allow twice the limit.
+      following.trim(2);
+      this.#notifyCaller(following);
+    }
+  }
+
+  /** Light clients only: a put is about to be sent. See `echoes.ts`. */
+  onPut(key: Key, write: ClientWrite): void {
+    if (this.#followings.size === 0 || write.siblingsMax === 0) return;
+    const relays = new Set(this.#index.containing(key).flatMap(({ sources }) => [...sources.keys()]));
+    const version = relays.size === 0 ? undefined : this.#written.add(key, write);
+    if (version === undefined) return;
+    for (const node of relays) if (this.#env.reads(node, "still-working")) this.#env.send(node, version, "foreground");
   }
 
   onPeerUp(peer: NodeId): void {

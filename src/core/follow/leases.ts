@@ -8,6 +8,7 @@ import { WindowIndex } from "./window-index.ts";
 
 export interface Lease extends KeyWindow {
   readonly node: NodeId;
+  readonly begunAt: Millis;
   readonly endsAt: Millis;
   /** The partitions whose values the follower wants from this node. Undefined means all. */
   readonly values: ReadonlySet<Partition> | undefined;
@@ -55,10 +56,20 @@ export class Leases {
     const before = this.#leases.get(name);
     if (before !== undefined) this.#end(name, before);
     else if (this.#leases.size >= this.#sizeMax) return false;
-    const lease = { ...windowOf(asked), node, endsAt: now + LEASE_MS, values: values ?? before?.values };
+    const lease = {
+      ...windowOf(asked),
+      node,
+      begunAt: before?.begunAt ?? now,
+      endsAt: now + LEASE_MS,
+      values: values ?? before?.values,
+    };
     this.#leases.set(name, lease);
     this.#index.add(lease);
     return true;
+  }
+
+  begunAt(node: NodeId, asked: FollowedWindow): Millis {
+    return this.#leases.get(leaseName(node, asked))?.begunAt ?? -Infinity;
   }
 
   release(node: NodeId, id: number): void {

@@ -4,6 +4,7 @@
  *
  *   kept        on the disk (`replica.ts` stores it, `hint-index.ts` lists it)
  *   reading     the target is reachable again, and the hint is being read
+ *   offering    only a large hint: the target is asked whether it has the record already (`hint-offer`)
  *   delivering  a `replica-put` is in flight, as background work
  *   passing on  only if the target no longer owns the key: each current owner that did not acknowledge gets a hint
  *   dropped     acknowledged as durable, and unchanged since it was sent
@@ -17,8 +18,10 @@ import type { DvvSet } from "../replica/dvvset.ts";
 import type { HintIndex } from "./hint-index.ts";
 import { parseHintAddress } from "../ring/address.ts";
 import type { Key, Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
+import type { HintOffer, ReplicaPut } from "../protocol/message.ts";
 import { memberOf } from "../membership/membership.ts";
 import { LARGE_BYTES, PUSHED_BYTES_MAX, silentMs } from "../load/silence.ts";
+import { contentHash } from "../replica/forks.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { Tally } from "../requests/quorum.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
@@ -35,6 +38,8 @@ interface Delivery {
   /** True if the record went to the key's owners, because the target is no longer one of them. */
   isRerouted: boolean;
   readonly sent: Map<RequestId, NodeId>;
+  /** The requests in `sent` that are offers. */
+  readonly offers: Set<RequestId>;
   /** The number of outstanding operations on the local replica. */
   waiting: number;
   /** True once hints for other owners are being stored. */
@@ -193,13 +198,14 @@ export class HintedHandoff {
   onReply(from: NodeId, request: RequestId, outcome: "stored" | "refused"): void {
     const delivery = this.#bySent.get(request);
     if (delivery?.sent.get(request) !== from) return;
-    if (outcome === "refused") {
+    const needsRecord = delivery.offers.delete(request) && outcome === "refused";
+    if (outcome === "refused" && !(needsRecord && this.#send(delivery, from, "record"))) {
       this.#refused(delivery, request, from);
       return;
     }
     delivery.sent.delete(request);
     this.#bySent.delete(request);
-    this.#answered(delivery, from);
+    if (!needsRecord) this.#answered(delivery, from);
   }
 
   /**
@@ -245,6 +251,7 @@ export class HintedHandoff {
         recipients: [],
         isRerouted: false,
         sent: new Map(),
+        offers: new Set(),
         waiting: 1,
         passing: false,
         over: false,
@@ -255,12 +262,11 @@ export class HintedHandoff {
   }
 
   #deliver(delivery: Delivery, set: DvvSet): void {
-    const { ring, config, now } = this.#env;
     const { key, target } = delivery;
     if (this.#bytesInFlight(target) >= PUSHED_BYTES_MAX) return this.#end(delivery);
     if (recordBytes(set) > PUSHED_BYTES_MAX / 4) this.#large.add(target);
     else this.#large.delete(target);
-    delivery.startedAt = now;
+    delivery.startedAt = this.#env.now;
     const { nodes, needed, entrusted } = this.#recipients(key, target);
     delivery.set = set;
     delivery.recipients = nodes;
@@ -273,18 +279,32 @@ export class HintedHandoff {
         this.#replica.merge(key, set, "hint", { kind: "handoff", target, key });
         continue;
       }
-      if (ring === undefined) continue;
-      const request = this.#env.nextRequest();
-      const ttlMs = config.transferTimeoutMs;
-      const put = { kind: "replica-put", request, ring: ring.digest, ttlMs, purpose: "hint", key, set } as const;
-      const hintFor = entrusted ? target : undefined;
-      if (!this.#env.send(node, { ...put, hintFor, durability: "strict" }, "background")) continue;
+      const isOffered = recordBytes(set) > LARGE_BYTES && this.#env.reads(node, "hint-offer");
+      if (!this.#send(delivery, node, entrusted ? "hint" : isOffered ? "offer" : "record")) continue;
       if (entrusted) this.#env.note({ what: "hint-entrusted", key, target, to: node });
       delivery.tally.ask(node);
-      delivery.sent.set(request, node);
-      this.#bySent.set(request, delivery);
     }
     this.#evaluate(delivery);
+  }
+
+  #send(delivery: Delivery, node: NodeId, as: "offer" | "record" | "hint"): boolean {
+    const { ring, config, now } = this.#env;
+    const { key, target, set } = delivery;
+    if (ring === undefined || set === undefined) return false;
+    const request = this.#env.nextRequest();
+    const head = { request, ring: ring.digest, ttlMs: config.transferTimeoutMs, key };
+    const salt = as === "offer" ? this.#env.random.hex(16) : undefined;
+    const hintFor = as === "hint" ? target : undefined;
+    const message: HintOffer | ReplicaPut =
+      salt === undefined
+        ? { kind: "replica-put", ...head, purpose: "hint", set, hintFor, durability: "strict" }
+        : { kind: "hint-offer", ...head, salt, hash: contentHash(set, salt) };
+    if (!this.#env.send(node, message, "background")) return false;
+    if (as === "offer") delivery.offers.add(request);
+    delivery.startedAt = now;
+    delivery.sent.set(request, node);
+    this.#bySent.set(request, delivery);
+    return true;
   }
 
   #answered(delivery: Delivery, node: NodeId): void {

@@ -38,6 +38,7 @@ export function limitedWork(message: Message): LimitedWork | undefined {
       return "requests";
     case "replica-put":
       return message.purpose === "write" ? undefined : "background";
+    case "hint-offer":
     case "transfer-request":
     case "archive-request":
     case "follow-request":

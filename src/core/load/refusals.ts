@@ -19,6 +19,7 @@ export function refusalOf(message: Message, ring: RingDigest): Refusal | undefin
     case "coordinate-get":
     case "coordinate-put":
       return { lane: "foreground", message: overloaded(message.request, ring) };
+    case "hint-offer":
     case "replica-put": {
       const { request } = message;
       const refused = { outcome: "refused", owner: false, durability: "relaxed", counted: [] } as const;

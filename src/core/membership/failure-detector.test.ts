@@ -228,7 +228,7 @@ describe("epochs", () => {
     f.up(peer);
     const before = f.epochSentTo(peer);
     f.events.length = 0;
-    f.detector.renewEpochs();
+    f.detector.renewEpochs([]);
     const renewed = f.epochSentTo(peer);
     expect(renewed).toBeGreaterThan(before);
     expect(f.detector.accepts(peer, before)).toBe(true);
@@ -242,7 +242,7 @@ describe("epochs", () => {
   test("renewed epochs belong to the same run, but epochs after a restart do not", () => {
     f.up(peer);
     const before = f.epochSentTo(peer);
-    f.detector.renewEpochs();
+    f.detector.renewEpochs([]);
     f.detector.onLost(peer);
     f.up(peer, 78);
     const later = f.epochSentTo(peer);
@@ -255,11 +255,11 @@ describe("epochs", () => {
   });
 
   test("a renewal completes immediately without links, and when the last pending link is lost", () => {
-    f.detector.renewEpochs();
+    f.detector.renewEpochs([]);
     expect(f.events).toEqual(["renewed"]);
     f.up(peer);
     f.events.length = 0;
-    f.detector.renewEpochs();
+    f.detector.renewEpochs([]);
     expect(f.events).toEqual([]);
     f.detector.onLost(peer);
     expect(f.events).toContain("renewed");

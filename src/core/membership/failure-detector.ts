@@ -19,7 +19,8 @@
 import { isGuestId } from "../access/person.ts";
 import { EPOCHS_PER_INCARNATION } from "./epochs.ts";
 import { BEAT_MS, IdlePace } from "./idle-pace.ts";
-import type { Epoch, Millis, NodeId } from "../protocol/identifiers.ts";
+import { Renewals } from "./renewals.ts";
+import type { Epoch, Key, Millis, NodeId } from "../protocol/identifiers.ts";
 import { memberOf } from "./membership.ts";
 import type { Message, Ping, Pong, Probe, ProbeReply } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -68,6 +69,8 @@ interface Peer {
   ourEpoch: Epoch;
   /** Messages that are addressed to an earlier epoch are dropped. */
   oldestEpoch: Epoch;
+  /** Since this epoch, only renewals have changed `ourEpoch`. Undefined until the first of them. */
+  renewedFrom: Epoch | undefined;
   heardAt: Millis;
   wasHeard: boolean;
   /** When the oldest ping was sent that no message from the peer has followed. */
@@ -100,6 +103,7 @@ export class FailureDetector {
   readonly #env: Environment;
   readonly #node: DetectorActions;
   readonly #peers = new Map<NodeId, Peer>();
+  readonly #renewals = new Renewals();
   #lastEpoch: Epoch;
   #sequence = 0;
   #health = 0;
@@ -174,6 +178,7 @@ export class FailureDetector {
       this.#sequence,
       this.#health,
       this.#renewing,
+      this.#renewals.memory,
       this.#tickDueAt,
       this.pace.memory,
     ];
@@ -188,7 +193,7 @@ export class FailureDetector {
     peer.light = false;
     peer.tooManySince = undefined;
     peer.theirEpoch = 0;
-    peer.ourEpoch = peer.oldestEpoch = this.#nextEpoch();
+    this.#endEpochs(peer);
     trust(peer);
     this.#ping(peer);
   }
@@ -223,7 +228,8 @@ export class FailureDetector {
   passes(from: NodeId, epoch: Epoch, message: Message): message is Exclude<Message, Ping | Pong> {
     if (message.kind === "ping") this.onPing(from, epoch, message);
     else if (message.kind === "pong") this.onPong(from, epoch, message);
-    else if (!this.accepts(from, epoch)) this.#env.note({ what: "late-dropped", from, message: message.kind });
+    else if (!this.accepts(from, epoch) && !this.#isSpared(from, epoch, message))
+      this.#env.note({ what: "late-dropped", from, message: message.kind });
     else {
       this.pace.onMessage(from, message);
       this.heard(from);
@@ -242,6 +248,11 @@ export class FailureDetector {
     if (peer?.linked !== true || epoch < peer.oldestEpoch || epoch > peer.ourEpoch) return false;
     this.#used(peer, epoch);
     return true;
+  }
+
+  #isSpared(from: NodeId, epoch: Epoch, message: Message): boolean {
+    const { renewedFrom = Infinity, ourEpoch = 0 } = this.#peers.get(from) ?? {};
+    return epoch >= renewedFrom && epoch < ourEpoch && this.#renewals.spare(epoch, message);
   }
 
   /** Every accepted message is a sign of life. */
@@ -329,21 +340,23 @@ export class FailureDetector {
       }
       trust(peer);
       peer.jumps = jumps;
-      peer.ourEpoch = peer.oldestEpoch = this.#nextEpoch();
+      this.#endEpochs(peer);
       this.#ping(peer);
     }
   }
 
   /**
    * Announces a new epoch to every linked peer. An earlier epoch ends when the peer uses the new one, so messages that
-   * arrive in order are not lost. `renewed` is called once all peers have switched, after which no older message can be
-   * accepted; see `reaping.ts`.
+   * arrive in order are not lost. `renewed` is called once all peers have switched, after which no older message about
+   * these keys can be accepted; see `reaping.ts`.
    */
-  renewEpochs(): void {
+  renewEpochs(keys: readonly Key[]): void {
+    this.#renewals.add(this.#lastEpoch, keys);
     this.#renewing = true;
     this.#env.note({ what: "epochs-renewed" });
     for (const peer of this.#peers.values()) {
       if (!peer.linked) continue;
+      peer.renewedFrom ??= peer.ourEpoch;
       peer.ourEpoch = this.#nextEpoch();
       // A guest could block the renewal by never switching, so its earlier epoch ends now. It retries what is dropped.
       if (isGuestId(peer.node)) peer.oldestEpoch = peer.ourEpoch;
@@ -456,7 +469,7 @@ export class FailureDetector {
     peer.linked = false;
     peer.state = "down";
     peer.theirEpoch = 0;
-    peer.ourEpoch = peer.oldestEpoch = this.#nextEpoch();
+    this.#endEpochs(peer);
     trust(peer);
     this.#evaluateRenewal();
     if (before === "down") return;
@@ -513,6 +526,11 @@ export class FailureDetector {
     if (epoch > peer.theirEpoch) peer.theirEpoch = epoch;
   }
 
+  #endEpochs(peer: Peer): void {
+    peer.ourEpoch = peer.oldestEpoch = this.#nextEpoch();
+    peer.renewedFrom = undefined;
+  }
+
   #nextEpoch(): Epoch {
     return ++this.#lastEpoch;
   }
@@ -530,6 +548,7 @@ export class FailureDetector {
         theirEpoch: 0,
         ourEpoch: 0,
         oldestEpoch: 0,
+        renewedFrom: undefined,
         heardAt: this.#env.now,
         wasHeard: false,
         overdueSince: undefined,

@@ -33,6 +33,8 @@ export type Origin =
       readonly hints: { left: number } | undefined;
       /** For a read: the digest of the record that the peer already has. */
       readonly has?: number | undefined;
+      /** For a `hint-offer`: what the record is compared with. */
+      readonly offer?: { readonly salt: string; readonly hash: string };
     }
   | { readonly kind: "handoff"; readonly target: NodeId; readonly key: Key }
   | { readonly kind: "transfer"; readonly request: RequestId }

@@ -137,6 +137,20 @@ export interface ReplicaPut {
   /** The minimum durability for a client's write. Other records are stored strictly, as senders may drop theirs. */
   readonly durability: AskedDurability;
 }
+/**
+ * Sent before a large hint. It counts as the hint's `replica-put` if the receiver has exactly this record already, and
+ * is refused otherwise.
+ */
+export interface HintOffer {
+  readonly kind: "hint-offer";
+  readonly request: RequestId;
+  readonly ring: RingDigest;
+  readonly ttlMs: Millis;
+  readonly key: Key;
+  readonly salt: string;
+  /** The record's `contentHash`. */
+  readonly hash: string;
+}
 /** Why a server cannot store a write. The order defines the wire encoding. */
 export const NO_ROOM = ["disk-full", "data-limit"] as const;
 export type NoRoom = (typeof NO_ROOM)[number];
@@ -170,7 +184,7 @@ export interface ReplicaGet {
   readonly counts: boolean;
   /**
    * The digest of the coordinator's record of the key, merged with its hints, if it has that in memory. If it is still
-   * reading its copy, this is `UNREAD_DIGEST`, and a large record is held back.
+   * reading its copy or has none, this is `UNREAD_DIGEST`. Since protocol 5, a large record that differs is held back.
    */
   readonly has?: number | undefined;
 }
@@ -181,7 +195,7 @@ export interface ReplicaGetReply {
   /**
    * "failed": the disk read failed. "moved": the coordinator treats the sender as a quorum member, but the sender is
    * not serving reads of the key, or not yet. Neither means "missing". "same": found, with the digest that the
-   * coordinator sent. "large": found, but held back until the coordinator has read its own copy and asks again.
+   * coordinator sent. "large": found, but held back until the coordinator asks again without a digest.
    */
   readonly outcome: "found" | "same" | "large" | "missing" | "failed" | "moved";
   /** As in {@link ReplicaPutReply}, for pr. The sender must also serve reads of the key already. */
@@ -546,7 +560,10 @@ export interface FollowEnd {
   readonly kind: "follow-end";
   readonly id: number;
 }
-/** Announces a changed record whose value another holder sends. Not answered. */
+/**
+ * Announces a changed record whose value another holder sends. Since protocol 5, a light client also sends it to its
+ * relay, with the dot of a value that it is writing. Not answered.
+ */
 export interface FollowVersion {
   readonly kind: "follow-version";
   readonly key: Key;
@@ -559,6 +576,8 @@ export interface FollowNews {
   readonly prefix: string;
   readonly key: Key;
   readonly set: DvvSet;
+  /** Since protocol 5: the sibling at this index is sent as a tombstone, because the follower has its value. */
+  readonly omitted?: { readonly at: number; readonly checksum: number } | undefined;
 }
 
 /** What a caller sends on a channel. */
@@ -605,6 +624,7 @@ export type Message =
   | ViewReply
   | ReplicaPut
   | ReplicaPutReply
+  | HintOffer
   | ReplicaGet
   | ReplicaGetReply
   | CoordinateGet
@@ -710,6 +730,11 @@ export interface ClientWrite {
    * builds ignore this field.
    */
   readonly siblingsMax?: number | undefined;
+  /**
+   * Since protocol 5, with `siblingsMax` 0: the value has been sent before and is left empty. This is its CRC-32, so
+   * that another write with the same operation id is not taken for this one.
+   */
+  readonly omittedChecksum?: number | undefined;
   /** Wall-clock time at the client's node. */
   readonly at: Millis;
   /** How many durable acknowledgements to wait for; undefined for the default of the bucket or the cluster. */

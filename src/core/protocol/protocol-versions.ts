@@ -22,7 +22,8 @@
  *       receipts of transactions and bumps of item versions; links have a bulk lane and acknowledge bytes;
  *       `still-working`; pages of lists leave out known ranges, and write partitions as runs; routed messages use the
  *       formats of this version; elided items in snapshots; fetches that omit equal values; a replica
- *       replies "large" to a coordinator that is still reading its own copy
+ *       replies "large" instead of a large record that the coordinator may get elsewhere; a relay omits the value that
+ *       its client has written; a repeated put omits its value; `hint-offer`
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
@@ -62,10 +63,11 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "gossip-entry": [4],
   "replica-put": [1, 2, 3],
   "replica-put-reply": [1, 2, 5],
+  "hint-offer": [5],
   "replica-get": [1, 3],
   "replica-get-reply": [1, 3, 5],
   "coordinate-get": [1, 2],
-  "coordinate-put": [1, 2, 3],
+  "coordinate-put": [1, 2, 3, 5],
   "coordinate-reply": [1, 2, 3, 4, 5],
   "still-working": [5],
   "transfer-request": [1],
@@ -95,7 +97,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "archive-page": [2],
   "follow-request": [3, 4, 5],
   "follow-page": [3, 4, 5],
-  "follow-news": [3],
+  "follow-news": [3, 5],
   "follow-renew": [4, 5],
   "follow-renewed": [4, 5],
   "follow-version": [4],

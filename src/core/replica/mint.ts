@@ -12,7 +12,7 @@
 import { SIBLINGS_MAX, SIBLING_BYTES_MAX } from "../../base/limits.ts";
 import { isGuestId } from "../access/person.ts";
 import { isSameValue } from "./deadline.ts";
-import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks, update } from "./dvvset.ts";
+import { type Clock, type Dot, type DvvSet, type Sibling, counterOf, covers, joinClocks, update } from "./dvvset.ts";
 import type { StoredRecord } from "../protocol/effect.ts";
 import type { Actor, Millis } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
@@ -41,7 +41,9 @@ export function reusesOperation(all: DvvSet, { operation, value, siblingsMax }: 
  * the node that accepted the put from the client chose it (`operation-dots.ts`).
  */
 export function earlierMint(all: DvvSet, write: ClientWrite): { readonly dot: Dot | undefined } | undefined {
-  const { actor, context } = write;
+  const { actor, context, operation, siblingsMax, omittedChecksum } = write;
+  const isOther = (sibling: Sibling) => sibling.operation === operation && sibling.checksum !== omittedChecksum;
+  if (siblingsMax === 0 && omittedChecksum !== undefined && all.siblings.some(isOther)) return undefined;
   const chosen = actor === undefined ? undefined : { actor, counter: counterOf(context, actor) + 1 };
   const repeated = chosen !== undefined && covers(all.clock, chosen);
   if (repeated || all.siblings.some((sibling) => sibling.operation === write.operation))

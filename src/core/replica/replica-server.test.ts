@@ -32,6 +32,7 @@ function setUp(reapAfterMs = Number.POSITIVE_INFINITY) {
     merge: (_key, _set, _purpose, origin) => told.merged.push(origin),
     keepHint: (_key, target, _set, origin) => told.hints.push({ target, origin }),
     read: (_key, origin) => told.read.push(origin),
+    readRecord: () => undefined,
     isIdle: () => !told.hasHints,
   };
   const membership = {

@@ -11,10 +11,19 @@
 import { type DvvSet, EMPTY } from "./dvvset.ts";
 import type { Durability, Epoch, Key, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
-import { LARGE_BYTES, UNREAD_DIGEST } from "../load/silence.ts";
+import { LARGE_BYTES } from "../load/silence.ts";
 import { recordBytes } from "./record-size.ts";
 import { hasDeparted, memberOf } from "../membership/membership.ts";
-import type { Message, ReplicaGet, ReplicaGetReply, ReplicaPut, ReplicaPutReply, NoRoom } from "../protocol/message.ts";
+import { contentHash } from "./forks.ts";
+import type {
+  HintOffer,
+  Message,
+  ReplicaGet,
+  ReplicaGetReply,
+  ReplicaPut,
+  ReplicaPutReply,
+  NoRoom,
+} from "../protocol/message.ts";
 import type { Completion, Origin, Environment } from "../protocol/environment.ts";
 import type { Replica } from "./replica.ts";
 
@@ -27,13 +36,13 @@ export interface ReplicaServerActions {
 
 export class ReplicaServer {
   readonly #env: Environment;
-  readonly #replica: Pick<Replica, "merge" | "keepHint" | "read" | "isIdle">;
+  readonly #replica: Pick<Replica, "merge" | "keepHint" | "read" | "readRecord" | "isIdle">;
   readonly #membership: Pick<LocalMembership, "unopened" | "remembers">;
   readonly #node: ReplicaServerActions;
 
   constructor(
     env: Environment,
-    replica: Pick<Replica, "merge" | "keepHint" | "read" | "isIdle">,
+    replica: Pick<Replica, "merge" | "keepHint" | "read" | "readRecord" | "isIdle">,
     membership: Pick<LocalMembership, "unopened" | "remembers">,
     actions: ReplicaServerActions,
   ) {
@@ -80,6 +89,14 @@ export class ReplicaServer {
       for (const node of list.joining) if (node !== from && node !== self) this.#pass(node, message);
   }
 
+  onOffer(from: NodeId, message: HintOffer): void {
+    const { key, salt, hash } = message;
+    const origin = this.#originOf(from, message);
+    if (this.#env.mayStore(key) && !this.#isBeyondProof(from))
+      this.#replica.readRecord(key, { ...origin, offer: { salt, hash } });
+    else this.#replyPut(origin, "refused", "relaxed", key);
+  }
+
   onGet(from: NodeId, message: ReplicaGet): void {
     const { key, counts } = message;
     const origin = this.#originOf(from, message, message.has);
@@ -109,9 +126,16 @@ export class ReplicaServer {
       if (origin.hints !== undefined && origin.hints.left < 0) return;
       if (origin.hints !== undefined) origin.hints.left = -1;
       this.#replyPut(origin, "refused", "relaxed", key, completion.noRoom);
+    } else if (completion.kind === "read" && origin.offer !== undefined) {
+      const isSame =
+        completion.outcome === "found" && contentHash(completion.set, origin.offer.salt) === origin.offer.hash;
+      // The record may not be durable yet, so it takes the way of the hint.
+      if (isSame) this.#replica.merge(key, completion.set, "hint", origin);
+      else this.#replyPut(origin, "refused", "relaxed", key);
     } else if (completion.kind === "read") {
-      // The coordinator probably has this record too. It asks again once it has read its own copy.
-      const isWithheld = origin.has === UNREAD_DIGEST && recordBytes(completion.set) > LARGE_BYTES;
+      // The coordinator may get this record from its own disk or from another replica. If not, it asks again.
+      const isLarge = completion.outcome === "found" && recordBytes(completion.set) > LARGE_BYTES;
+      const isWithheld = isLarge && origin.has !== undefined && this.#env.reads(origin.from, "still-working");
       this.#replyGet(origin, isWithheld ? "large" : completion.outcome, completion.set, key);
     }
   }
@@ -131,7 +155,7 @@ export class ReplicaServer {
     return config.reapAfterMs < Number.POSITIVE_INFINITY && member !== undefined && hasDeparted(member);
   }
 
-  #originOf(from: NodeId, { request, ring, ttlMs }: ReplicaPut | ReplicaGet, has?: number): PeerOrigin {
+  #originOf(from: NodeId, { request, ring, ttlMs }: ReplicaPut | ReplicaGet | HintOffer, has?: number): PeerOrigin {
     const epoch = this.#env.epochOf(from);
     return { kind: "peer", from, epoch, request, until: this.#env.now + ttlMs, ring, hints: undefined, has };
   }

@@ -6,27 +6,31 @@
  *   retried    The coordinator disconnected, did not reply or rejected the request, so the next one is asked.
  *   relayed    No quorum member is reachable, so another member is asked, which may be able to reach one.
  *   waiting    Light clients only: no member accepts the request, so all are tried again later.
+ *   completed  A large put that was sent before goes without its value, which follows if the coordinator lacks it.
  *   answered   The first answer is used.
  *
  * Limits: `requestsMax` requests, each with a timeout that progress on a slow link renews.
  */
 
 import { assert } from "../../base/assert.ts";
+import { crc32 } from "../../base/crc32.ts";
 import { isGuestId } from "../access/person.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type ForwardedRequest, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
-import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { Key, Millis, NodeId, OperationId, RequestId } from "../protocol/identifiers.ts";
 import { BusyNodes } from "../load/busy-nodes.ts";
 import { BACKLOG_MIN } from "../load/backlog.ts";
 import { hasMoved, isInTransit, pauseMsMax } from "../load/silence.ts";
 import { memberOf } from "../membership/membership.ts";
-import type { ClientResult } from "../protocol/message.ts";
+import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
+import type { ClientResult, ClientWrite } from "../protocol/message.ts";
 import { putQuorum, unansweredReport } from "./request-quorum.ts";
 import type { Environment } from "../protocol/environment.ts";
 
 /** How long a light client waits before it asks all members again. */
 const ASK_AGAIN_MS = 250;
+const LARGE_PUTS_REMEMBERED = 256;
 
 export interface ForwardingActions {
   /**
@@ -41,7 +45,7 @@ interface Forwarded {
   readonly what: ForwardedRequest;
   deadline: Millis;
   readonly tried: Set<NodeId>;
-  readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis }>;
+  readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis; readonly isBare: boolean }>;
   /** The time at which the next coordinator is tried, regardless of the hedging budget. */
   slowAt: Millis;
   hedged: boolean;
@@ -51,6 +55,8 @@ interface Forwarded {
   /** Light clients only: the last refusal. */
   refusal: ClientResult | undefined;
 }
+
+const isLarge = ({ value }: ClientWrite): boolean => (value?.length ?? 0) > BULK_ABOVE_BYTES;
 
 type Clients = Pick<ClientRequests, "onAnswer" | "onProgress">;
 
@@ -63,6 +69,8 @@ export class Forwarding {
   readonly #isLight: boolean;
   readonly #requests = new Map<RequestId, Forwarded>();
   readonly #bySent = new Map<RequestId, Forwarded>();
+  /** The latest large puts whose values were sent, oldest first. */
+  readonly #largePuts = new Set<OperationId>();
 
   constructor(env: Environment, hedging: Hedging, clients: Clients, actions: ForwardingActions, isLight = false) {
     this.#env = env;
@@ -83,7 +91,7 @@ export class Forwarding {
   }
 
   get memory(): unknown {
-    return [this.#requests, this.#busy.memory];
+    return [this.#requests, this.#busy.memory, this.#largePuts];
   }
 
   start(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan, timeoutMs: Millis): void {
@@ -121,6 +129,11 @@ export class Forwarding {
       this.#hedging.record("coordinate-get", this.#env.now - asked.at);
     forwarded.sent.delete(sent);
     this.#bySent.delete(sent);
+    if (asked.isBare && result.outcome === "failed" && result.failure.code === "too-many-siblings") {
+      forwarded.tried.delete(from);
+      if (!this.#ask(forwarded, from, true)) this.#next(forwarded);
+      return;
+    }
     const retry =
       result.outcome === "failed" &&
       (result.failure.code === "not-ready" ||
@@ -266,7 +279,14 @@ export class Forwarding {
     this.#env.note({ what: "hedged", key, to });
   }
 
-  #ask(forwarded: Forwarded, node: NodeId): boolean {
+  /** The write without its value, if a coordinator has probably stored it already. */
+  #bare(write: ClientWrite, node: NodeId): ClientWrite | undefined {
+    const isRepeat = write.siblingsMax === 0 || this.#largePuts.has(write.operation);
+    if (!isRepeat || !isLarge(write) || !this.#env.reads(node, "still-working")) return undefined;
+    return { ...write, value: new Uint8Array(), siblingsMax: 0, omittedChecksum: crc32(write.value!) };
+  }
+
+  #ask(forwarded: Forwarded, node: NodeId, needsValue = false): boolean {
     const { ring, now, config } = this.#env;
     const { what, tried, deadline } = forwarded;
     if (ring === undefined || tried.has(node) || !this.#env.reachable(node)) return false;
@@ -279,18 +299,24 @@ export class Forwarding {
     const isByGuest = what.kind === "put" && isGuestId(what.write.actor ?? "");
     if (isByGuest && !this.#env.reads(node, "follow-request")) return false;
     const hops = isByGuest && !this.#env.reads(node, "access-message") ? HOPS_MAX : forwarded.hops;
+    // This node is handing on a put without its value. An older build might store the empty one.
+    if (what.kind === "put" && what.write.omittedChecksum !== undefined && !this.#env.reads(node, "still-working"))
+      return false;
+    const bare = what.kind === "put" && !needsValue ? this.#bare(what.write, node) : undefined;
     const request = this.#env.nextRequest();
     const addressed = { request, ring: ring.digest, ttlMs: Math.max(1, deadline - now), key: what.key, hops };
     const sent = this.#env.send(
       node,
       what.kind === "get"
         ? { kind: "coordinate-get", ...addressed, r: what.r, pr: what.pr }
-        : { kind: "coordinate-put", ...addressed, write: what.write },
+        : { kind: "coordinate-put", ...addressed, write: bare ?? what.write },
       "foreground",
     );
     if (!sent) return false;
     this.#env.note({ what: "forwarded", key: what.key, to: node });
-    forwarded.sent.set(request, { node, at: now });
+    forwarded.sent.set(request, { node, at: now, isBare: bare !== undefined });
+    if (what.kind === "put" && isLarge(what.write)) this.#largePuts.add(what.write.operation);
+    if (this.#largePuts.size > LARGE_PUTS_REMEMBERED) this.#largePuts.delete(this.#largePuts.values().next().value!);
     this.#bySent.set(request, forwarded);
     // Wait longer than a coordinator waits for a slow replica. Otherwise one slow replica would double the work.
     const slowMs = 3 * config.slowReplyMs;

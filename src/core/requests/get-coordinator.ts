@@ -14,7 +14,7 @@ import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
 import { mayBeForked, mergeCopies } from "../replica/forks.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { LARGE_BYTES, UNREAD_DIGEST, hasMoved, isInTransit, pauseMsMax } from "../load/silence.ts";
-import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
+import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
@@ -42,8 +42,12 @@ interface Get {
   had: KnownVersion | undefined;
   /** This node is reading a copy whose version it does not know, so the others hold back a large record. */
   isUnread: boolean;
+  /** This node has read its copy and found none. The record may be on its way here, so one more copy is enough. */
+  isLacking: boolean;
   /** "same" and "large" replies that are held back until this node has read its version from its disk. */
   readonly held: [from: NodeId, reply: ReplicaGetReply][];
+  /** The one node that is asked for a large record first. Other "large" replies are held back until it has replied. */
+  fetch: { readonly node: NodeId; readonly at: Millis; isOver: boolean; got?: KnownVersion | undefined } | undefined;
   readonly r: number;
   readonly n: number;
   readonly tally: Tally;
@@ -138,7 +142,9 @@ export class GetCoordinator {
       timer: undefined,
       had: comparable(known),
       isUnread: known === undefined && list.counted.includes(self),
+      isLacking: false,
       held: [],
+      fetch: undefined,
       r,
       n,
       tally: new Tally(quorumOf(r, n, list.counted.length)),
@@ -191,6 +197,7 @@ export class GetCoordinator {
   #release(get: Get, set: DvvSet): void {
     if (get.isUnread) {
       get.isUnread = false;
+      get.isLacking = set === EMPTY;
       if (recordBytes(set) > LARGE_BYTES) get.had = comparable({ set, digest: recordDigest(get.key, set) });
     } else if (get.had !== undefined && get.had.set === undefined) {
       const { digest } = get.had;
@@ -199,13 +206,41 @@ export class GetCoordinator {
     for (const [from, reply] of get.held.splice(0)) this.onReply(from, reply);
   }
 
+  /** The other nodes with a large record are now asked whether theirs is the same as `set`, or else for their own. */
+  #endFetch(get: Get, set: DvvSet | undefined): void {
+    if (get.fetch?.isOver !== false) return;
+    get.fetch.isOver = true;
+    get.fetch.got = set && comparable({ set, digest: recordDigest(get.key, set) });
+    for (const [from, reply] of get.held.splice(0)) this.onReply(from, reply);
+  }
+
+  /** Whether the large record may still be on its way. A link needs some time to report that. */
+  #isFetching(get: Get): boolean {
+    const { now, config } = this.#env;
+    if (get.fetch?.isOver !== false) return false;
+    return now < get.fetch.at + config.slowReplyMs + 2 * PROGRESS_EVERY_MS || this.#isInTransit(get, get.fetch.node);
+  }
+
+  /** Asks a node again that has held back its record. Each node is asked with a new digest at most twice. */
+  #askForLarge(get: Get, node: NodeId, asked: Digest): boolean {
+    const known = get.fetch?.got ?? get.had;
+    const isNews = known !== undefined && known.digest !== asked;
+    if (!isNews) get.fetch ??= { node, at: this.#env.now, isOver: false };
+    // Only `onSlow` gives up on that node.
+    if (!get.answered && get.timer?.name === "get-timeout")
+      this.#wake(get, "get-slow", this.#env.now + PROGRESS_EVERY_MS);
+    get.asked.delete(node);
+    return this.#askWith(get, node, isNews ? known.digest : undefined);
+  }
+
   onReply(from: NodeId, reply: ReplicaGetReply): void {
     const { request, outcome, owner, set, counted } = reply;
     const get = this.#bySent.get(request);
     const sent = get?.sent.get(request);
     if (get === undefined || sent?.node !== from) return;
     const isEvicted = get.had !== undefined && get.had.set === undefined;
-    if (get.ownReads > 0 && (outcome === "same" ? isEvicted : outcome === "large" && get.isUnread)) {
+    const awaitsDisk = get.ownReads > 0 && (outcome === "same" ? isEvicted : outcome === "large" && get.isUnread);
+    if (awaitsDisk || (outcome === "large" && get.fetch?.isOver === false && get.fetch.node !== from)) {
       if (!get.held.some(([, each]) => each.request === request)) get.held.push([from, reply]);
       return;
     }
@@ -215,26 +250,26 @@ export class GetCoordinator {
     // The replica may name quorum members that this node does not know.
     if (!get.answered) this.#extend(get, counted);
     if (outcome === "large") {
-      // Only one such reply is expected from each node, so a faulty one cannot keep the get asking.
-      const isAsked = sent.has === UNREAD_DIGEST && !get.isUnread && this.#askOnceMore(get, from);
-      if (!isAsked) this.#take(get, from, "failed", owner, EMPTY);
+      // A request without a digest must not get this reply, so a faulty node cannot keep the get asking.
+      if (sent.has !== undefined && this.#askForLarge(get, from, sent.has)) return;
+      this.#take(get, from, "failed", owner, EMPTY);
     } else if (outcome !== "same") this.#take(get, from, outcome, owner, set ?? EMPTY);
+    else if (get.fetch?.got?.set !== undefined && sent.has === get.fetch.got.digest)
+      this.#take(get, from, "found", owner, get.fetch.got.set);
     else if (get.had?.set !== undefined) this.#take(get, from, "found", owner, get.had.set);
     else if (sent.has === undefined || !this.#askForValue(get, from)) this.#take(get, from, "failed", owner, EMPTY);
+    if (get.fetch?.node === from) this.#endFetch(get, set);
   }
 
   #askForValue(get: Get, node: NodeId): boolean {
     get.had = undefined;
-    return this.#askOnceMore(get, node);
-  }
-
-  #askOnceMore(get: Get, node: NodeId): boolean {
     get.asked.delete(node);
-    return this.#askQuietly(get, node);
+    return this.#askWith(get, node, undefined);
   }
 
   onPeerDown(peer: NodeId): void {
     for (const get of [...this.#gets.values()]) {
+      if (get.fetch?.node === peer) this.#endFetch(get, undefined);
       if (get.reserve.get(peer) === false) get.reserve.delete(peer);
       if (get.tally.was(peer) !== "waiting") continue;
       // A peer that still has a route is asked again, because no fallback can replace an owner for `pr`.
@@ -316,6 +351,11 @@ export class GetCoordinator {
       this.#wake(get, "get-slow", slowAt);
       return;
     }
+    if (this.#isFetching(get)) return this.#wake(get, "get-slow", this.#env.now + PROGRESS_EVERY_MS);
+    if (get.fetch?.isOver === false && get.held.length > 0) {
+      this.#wake(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs + 2 * PROGRESS_EVERY_MS);
+      return this.#endFetch(get, undefined);
+    }
     const overdueAt = get.startedAt + this.#env.overdueMs();
     // A member that has replied "moved" is not late, so there is no point in waiting longer for it.
     if (this.#env.now < overdueAt && !get.moved) return this.#wake(get, "get-slow", overdueAt);
@@ -362,12 +402,20 @@ export class GetCoordinator {
       this.#server.readOwn(get.key, get.request);
       return true;
     }
+    const holdsBack = get.isUnread || get.isLacking;
+    return this.#askWith(
+      get,
+      node,
+      get.had?.digest ?? (holdsBack && this.#env.reads(node, "still-working") ? UNREAD_DIGEST : undefined),
+    );
+  }
+
+  #askWith(get: Get, node: NodeId, has: Digest | undefined): boolean {
     const { ring, now } = this.#env;
     if (ring === undefined) return false;
     const request = this.#env.nextRequest();
     const ttlMs = Math.max(1, get.deadline - now);
     const counts = get.counted.has(node);
-    const has = get.isUnread && this.#env.reads(node, "still-working") ? UNREAD_DIGEST : get.had?.digest;
     const message = { kind: "replica-get", request, ring: ring.digest, ttlMs, key: get.key, counts, has } as const;
     if (!this.#env.send(node, message, "foreground")) return false;
     get.asked.add(node);

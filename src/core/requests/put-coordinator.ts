@@ -120,6 +120,13 @@ export class PutCoordinator {
     return [...this.#puts.values()].some((put) => put.key === key);
   }
 
+  /** Whether a put of the key that began by `begunBy` still waits for this node's acknowledgement. */
+  isSending(key: Key, to: NodeId, begunBy: Millis): boolean {
+    return [...this.#puts.values()].some(
+      (put) => put.key === key && put.startedAt <= begunBy && [...put.sent.values()].some(({ node }) => node === to),
+    );
+  }
+
   get memory(): unknown {
     const puts = [...this.#puts.values()].map(({ neededOf: _, timer: __, ...put }) => ({
       ...put,

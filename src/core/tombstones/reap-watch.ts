@@ -150,7 +150,7 @@ export class ReapWatch {
     if (proved !== undefined) this.#node.answer(from, { kind: "reap-proof-reply", request, quiet: proved }, epoch);
     else if (!watch.renewing) {
       watch.renewing = true;
-      this.#detector.renewEpochs();
+      this.#detector.renewEpochs(watch.records.map(({ key }) => key));
     }
   }
 

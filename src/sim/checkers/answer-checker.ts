@@ -7,6 +7,7 @@
  */
 
 import { ofOneStart } from "../../core/membership/epochs.ts";
+import { isLargePut } from "../../core/membership/renewals.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Epoch, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
@@ -20,9 +21,9 @@ export class AnswerChecker {
   readonly #answered = new Set<string>();
   /**
    * For each node and peer: the latest epoch that the node announced, and the oldest epoch that is still valid. After a
-   * graceful renewal, earlier epochs stay valid until the peer uses the new one.
+   * graceful renewal, earlier epochs stay valid until the peer uses the new one. Those began at `first`.
    */
-  readonly #announced = new Map<NodeId, Map<NodeId, { asked: Epoch; oldest: Epoch }>>();
+  readonly #announced = new Map<NodeId, Map<NodeId, { asked: Epoch; oldest: Epoch; first: Epoch }>>();
   /** The requests that each node has sent and the epochs that it has announced since it started. */
   readonly #sent = new Map<NodeId, { readonly requests: Set<RequestId>; readonly epochs: Set<Epoch> }>();
   /** The epochs of the earlier starts of each node. */
@@ -93,11 +94,12 @@ export class AnswerChecker {
       throw new InvariantViolation("late-frame", `${this.#world.nameOf(node)} reuses epochs from before its restart`);
     const told = this.#announced.get(node);
     const known = told?.get(peer);
-    if (known === undefined || (epoch > known.asked && !gently)) told?.set(peer, { asked: epoch, oldest: epoch });
+    if (known === undefined || (epoch > known.asked && !gently))
+      told?.set(peer, { asked: epoch, oldest: epoch, first: epoch });
     else known.asked = Math.max(known.asked, epoch);
   }
 
-  /** A node must drop any message addressed to a retired epoch, whatever its content. */
+  /** A node must drop any message addressed to a retired epoch, except a large put that a renewal has overtaken. */
   #checkLateness(
     node: NodeId,
     { from, epoch, message }: NodeEvent & { kind: "message-received" },
@@ -108,6 +110,8 @@ export class AnswerChecker {
     if (message.kind === "ping" || message.kind === "pong") return;
     // A node that is still starting drops every message without emitting a trace event.
     if (told === undefined || epoch >= told.oldest || this.#starting.has(node)) return;
+    // If the put's key was reaped meanwhile, the record checker reports the version that comes back.
+    if (epoch >= told.first && isLargePut(message)) return;
     const dropped = effects.some(
       (effect) => effect.kind === "note" && effect.note.what === "late-dropped" && effect.note.from === from,
     );

@@ -75,7 +75,8 @@ export class CopyChecker {
           for (const { index } of message.nodes) this.#onCompared(node, index);
         else if (message.kind === "replica-put" && (message.purpose === "hint" || message.purpose === "transfer"))
           this.#onSentOn(node, message.key);
-        if (message.kind === "replica-put" && message.purpose === "hint")
+        else if (message.kind === "hint-offer") this.#onSentOn(node, message.key);
+        if (message.kind === "hint-offer" || (message.kind === "replica-put" && message.purpose === "hint"))
           this.#delivering.get(node)?.set(message.request, { key: message.key, to: effect.to });
       } else if (effect.kind === "load") {
         for (const { store, address } of effect.reads)

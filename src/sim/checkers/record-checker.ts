@@ -53,7 +53,9 @@ export class RecordChecker {
 
   #onSend(node: NodeId, { message, protocol }: Effect & { kind: "send" }): void {
     if (message.kind === "replica-put") this.check(message.key, message.set, node, "sends");
-    else if (message.kind === "follow-news") this.check(message.key, message.set, node, "sends a follower");
+    // A record with an omitted value is checked once the follower has restored and returned it.
+    else if (message.kind === "follow-news" && message.omitted === undefined)
+      this.check(message.key, message.set, node, "sends a follower");
     else if (message.kind === "transfer-page" || message.kind === "fetch-reply" || message.kind === "follow-page")
       for (const record of message.records) this.check(record.key, record.set, node, "copies");
     else if (message.kind === "archive-page")

@@ -51,6 +51,7 @@ const LIGHT_SAYS: ReadonlySet<Message["kind"]> = new Set([
   "statistics-request",
   "follow-request",
   "follow-renew",
+  "follow-version",
   "table-message",
 ]);
 const LIGHT_HEARS: ReadonlySet<Message["kind"]> = new Set([

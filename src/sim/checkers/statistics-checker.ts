@@ -73,6 +73,7 @@ function accountOf(message: Message): "requests" | "background" | "figures" | "v
   if (message.kind === "coordinate-get" || message.kind === "coordinate-put") return "requests";
   if (message.kind === "view-request") return "views";
   if (message.kind === "statistics-request" || message.kind === "sizes-request") return "figures";
+  if (message.kind === "hint-offer") return "background";
   const isBackground = BACKGROUND.has(message.kind) || (message.kind === "replica-put" && message.purpose !== "write");
   return isBackground ? "background" : undefined;
 }

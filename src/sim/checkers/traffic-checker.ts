@@ -3,8 +3,9 @@
  *
  * What had to move follows from the clients' calls alone. A large value moves once to each of its N holders, once to
  * each member that starts later. A get or a follower reads it from R holders, and it moves once more if that is a light
- * client; an export moves it from every holder. The nodes may send MULTIPLE times that. Each fault allows one more copy
- * for each holder, as does a join around the time of the put. Each link end that goes down allows one more copy.
+ * client, unless it follows its own write; an export moves it from every holder. The nodes may send MULTIPLE times
+ * that. Each fault allows one more copy for each holder, as does a join around the time of the put. Each link end that
+ * goes down allows one more copy.
  *
  * Tables have one account, because their messages do not show which item they carry. All other bytes must fit into
  * IDLE_BYTES_PER_SECOND for each link end, plus CALL_BYTES for each call.
@@ -51,6 +52,7 @@ export class Account {
 
 interface LargeValue {
   readonly key: Key;
+  readonly writer: NodeId;
   readonly account: Account;
   /** The members that had started before the put. */
   readonly startsBefore: number;
@@ -65,7 +67,7 @@ export class TrafficChecker {
   readonly #tables = new Account();
   readonly #rest = new Account();
   /** How many copies of which keys the gets, followers and exports have asked for. */
-  readonly #readers: { readonly copies: number; readonly wants: (key: Key) => boolean }[] = [];
+  readonly #readers: { readonly copies: number; readonly wants: (key: Key, writer: NodeId) => boolean }[] = [];
   readonly #tableBytes = { written: 0, read: 0 };
   readonly #isAlone: boolean;
   /** Message loss and failing disks make nodes resend by right, and nobody can say how often. */
@@ -121,16 +123,22 @@ export class TrafficChecker {
     else if (event.kind === "client-get") {
       const copies = (event.r ?? r) + (simulator.isLight(node) ? 1 : 0);
       if (event.key.startsWith("large/")) this.#readers.push({ copies, wants: (key) => key === event.key });
-    } else if (event.kind === "client-follow")
-      this.#readers.push({
-        copies: r + (simulator.isLight(node) ? 1 : 0),
-        wants: (key) => key.startsWith(event.prefix),
-      });
-    else if (event.kind === "client-gather") {
+    } else if (event.kind === "client-follow") {
+      const wants = (key: Key): boolean => key.startsWith(event.prefix);
+      this.#readers.push({ copies: r, wants });
+      if (simulator.isLight(node))
+        this.#readers.push({ copies: 1, wants: (key, writer) => wants(key) && writer !== node });
+    } else if (event.kind === "client-gather") {
       const wants = (key: Key): boolean => partitionOf(positionOf(key), partitions) === event.wanted.partition;
       this.#readers.push({ copies: n, wants });
     } else if (event.kind === "client-put" && (event.write.value?.length ?? 0) >= LARGE_BYTES_MIN) {
-      const value = { key: event.key, account: new Account(), startsBefore: this.#starts, at: simulator.now };
+      const value = {
+        key: event.key,
+        writer: node,
+        account: new Account(),
+        startsBefore: this.#starts,
+        at: simulator.now,
+      };
       if (event.key.startsWith("large/")) this.#values.set(event.write.value!.length, value);
     }
     for (const effect of effects) {
@@ -152,9 +160,9 @@ export class TrafficChecker {
     return this.#plan.faults.actions.filter(({ at }) => at <= this.#simulator.now).length;
   }
 
-  #copiesOf({ key, startsBefore, at }: LargeValue): number {
+  #copiesOf({ key, writer, startsBefore, at }: LargeValue): number {
     const holders = Math.min(this.#plan.cluster.parameters.n, this.#simulator.nodes.length);
-    const read = this.#readers.reduce((sum, { copies, wants }) => sum + (wants(key) ? copies : 0), 0);
+    const read = this.#readers.reduce((sum, { copies, wants }) => sum + (wants(key, writer) ? copies : 0), 0);
     // A node that has just given up the partition keeps the put as a hint for each owner.
     const faults = this.#faults + (this.#startedAt > at - JOIN_MS && this.#simulator.nodes.length > holders ? 1 : 0);
     return MULTIPLE * (holders + this.#starts - startsBefore + read) + holders * faults + this.#endsLost;

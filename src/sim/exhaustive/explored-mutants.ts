@@ -90,7 +90,7 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       trap: "A deleted value returns.",
       bug: "Members have no copy when asked, but at different times, and messages still on their way are ignored.",
       caughtBy: ["no-resurrection"],
-      find: "      watch.renewing = true;\n      this.#detector.renewEpochs();\n",
+      find: "      watch.renewing = true;\n      this.#detector.renewEpochs(watch.records.map(({ key }) => key));\n",
       replace: "      watch.renewing = true;\n      this.onRenewed();\n",
     },
   },

@@ -19,6 +19,7 @@ import type {
 } from "../../core/protocol/message.ts";
 import { recordDigest } from "../../core/repair/merkle-forest.ts";
 import { update } from "../../core/replica/dvvset.ts";
+import { contentHash } from "../../core/replica/forks.ts";
 import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
 import type { Body } from "../../core/tables/group-message.ts";
 import type { TableAsk } from "../../core/tables/table-request.ts";
@@ -108,6 +109,7 @@ function bodiesFrom(sources: ForgerySources): Bodies {
       hops: prng.below(4),
     },
     "coordinate-put": put,
+    "hint-offer": { request, ring, ttlMs, key, salt: self, hash: contentHash(known, self) },
     "coordinate-reply": {
       request,
       ring,

@@ -12,6 +12,87 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       ...by("slow-line-put-is-sent-once"),
       find: "timers.set(`forward-slow:${forwarded.request}`, now + pauseMsMax(this.#env));",
     },
+    "repeated-put-has-its-value": {
+      trap: "A large put that has missed its quorum crosses the line again.",
+      bug: "A repeated put is sent with its value.",
+      ...by("slow-line-repeated-put"),
+      find: "write.siblingsMax === 0 || this.#largePuts.has(write.operation);",
+      replace: "false;",
+    },
+  },
+  "core/replica/mint.ts": {
+    "omitted-value-unchecked": {
+      trap: "A large value that reuses an operation id is acknowledged, but not stored.",
+      bug: "A put without its value is matched by its operation id alone.",
+      ...by("slow-line-repeated-put"),
+      find: " && all.siblings.some(isOther)) return undefined;",
+      replace: " && false) return undefined;",
+    },
+  },
+  "core/follow/echoes.ts": {
+    "writer-gets-its-echo": {
+      trap: "A page downloads every large value that it writes to a live list.",
+      bug: "The relay omits no value.",
+      ...by("slow-line-writer-gets-no-echo"),
+      find: "if (at < 0) return news;",
+      replace: "if (at < Infinity) return news;",
+    },
+  },
+  "core/follow/follow-relay.ts": {
+    "news-for-each-window": {
+      trap: "A page with a list and a live value of one key downloads each large change twice.",
+      bug: "The relay sends a change once for each window.",
+      ...by("slow-line-writer-gets-no-echo"),
+      find: "return wasTold;",
+      replace: "return false;",
+    },
+  },
+  "core/follow/follow-server.ts": {
+    "all-holders-send-large-news": {
+      trap: "A member that has just opened a list gets a large value from every holder.",
+      bug: "All holders send values until the follower has chosen one.",
+      ...by("slow-line-new-list"),
+      find: "isHolder && (!isLarge || this.#isLikelySender(key, node));",
+      replace: "isHolder;",
+    },
+    "page-repeats-put": {
+      trap: "A member uploads a large value again if another opens a list meanwhile.",
+      bug: "A page includes a large record whose put is on its way to the follower.",
+      ...by("slow-line-list-opens-behind-put"),
+      find: 'if (outcome === "page" && this.#repeatsPut(to, asked, content)) outcome = "refused";',
+    },
+  },
+  "core/handoff/hinted-handoff.ts": {
+    "large-hint-not-offered": {
+      trap: "An owner whose acknowledgement was lost downloads the record again.",
+      bug: "A large hint is sent without asking whether its target has the record.",
+      ...by("slow-line-hint-is-offered"),
+      find: 'recordBytes(set) > LARGE_BYTES && this.#env.reads(node, "hint-offer");',
+      replace: "false;",
+    },
+  },
+  "core/replica/replica-server.ts": {
+    "any-record-matches-offer": {
+      trap: "A hint is dropped although its target has an older version.",
+      bug: "An offer is accepted without comparing the hashes.",
+      ...by("slow-line-hint-is-offered"),
+      find: " && contentHash(completion.set, origin.offer.salt) === origin.offer.hash",
+    },
+  },
+  "core/membership/renewals.ts": {
+    "renewal-drops-large-put": {
+      trap: "A guest uploads a large value again whenever a tombstone is reaped meanwhile.",
+      bug: "A renewal of the epochs drops the puts of all keys.",
+      ...by("slow-line-put-outlasts-renewal"),
+      find: " && keys.includes(message.key)",
+    },
+    "renewal-spares-reaped-key": {
+      trap: "A deleted large value comes back.",
+      bug: "A late large put is accepted although its key has been reaped.",
+      ...by("slow-line-put-outlasts-renewal"),
+      find: "epoch <= ended && ",
+      replace: "epoch < 0 && ",
+    },
   },
   "core/requests/client-requests.ts": {
     "requester-not-kept-waiting": {
@@ -36,6 +117,12 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       ...by("slow-line-holder-reads-its-own-copy"),
       find: "isUnread: known === undefined && list.counted.includes(self),",
       replace: "isUnread: false,",
+    },
+    "large-record-from-every-holder": {
+      trap: "A member that lacks a large value downloads it from every other holder.",
+      bug: "All holders that have held back a record are asked for it at once.",
+      ...by("slow-line-get-fetches-once"),
+      find: ' || (outcome === "large" && get.fetch?.isOver === false && get.fetch.node !== from)',
     },
   },
   "core/node-parts.ts": {

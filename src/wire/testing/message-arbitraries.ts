@@ -233,6 +233,7 @@ const clientWrite: fc.Arbitrary<ClientWrite> = record({
   policy: fc.constantFrom("siblings", "last-write-wins", undefined),
   actor: maybe(actor),
   siblingsMax: maybe(fc.nat(1)),
+  omittedChecksum: maybe(fc.nat()),
 });
 
 const lackOfRoom = fc.constantFrom("disk-full", "data-limit");
@@ -496,6 +497,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     records: fc.array(record({ key, set: dvvSet }), { maxLength: 4 }),
     answered: fc.nat(64),
   }),
+  "hint-offer": record({ request: uint, ring: fc.nat(), ttlMs: fc.nat(), key, salt: nodeId, hash: nodeId }),
   "sizes-request": record({ request: uint, partitions }),
   "sizes-reply": record({
     request: uint,
@@ -579,7 +581,12 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     upTo: uint,
   }),
   "follow-version": record({ key, clock }),
-  "follow-news": record({ prefix: fc.constantFrom("", "carts/", "ä/"), key, set: dvvSet }),
+  "follow-news": record({
+    prefix: fc.constantFrom("", "carts/", "ä/"),
+    key,
+    set: dvvSet,
+    omitted: maybe(record({ at: uint, checksum: fc.nat() })),
+  }),
   "channel-message": record({
     author: nodeId,
     stream: uint,
