@@ -10,7 +10,7 @@
  */
 
 import { AccessError, OverloadedError } from "../base/errors.ts";
-import { PACED_MAX } from "../store/buckets/guest-support.ts";
+import { PACED_MAX, UNPACED_MAX } from "../store/buckets/guest-support.ts";
 import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
@@ -155,7 +155,7 @@ export class OutboxDelivery {
 
   async #deliverKeys(keys: readonly Key[], reachable: number): Promise<void> {
     const inFlight = new Set<Promise<void>>();
-    const pacer = this.#host.guest()?.pacer;
+    const pacer = keys.length > UNPACED_MAX ? this.#host.guest()?.pacer : undefined;
     const countMax = pacer ? PACED_MAX : KEY_CONCURRENCY;
     let bytes = 0;
     for (const key of keys) {

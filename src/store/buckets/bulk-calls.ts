@@ -1,7 +1,7 @@
 /**
  * `getMany`, `putMany`, `deleteMany` and `clear`: single-key requests, a limited number at a time per call. They are
  * not atomic. All writes of a call are on the device before its first request starts. After a failure no further
- * request starts, and the error gives the outcome for every key. A guest's calls also wait for `guest-pacer.ts`.
+ * request starts, and the error gives the outcome for every key. A guest's long calls wait for `guest-pacer.ts`.
  */
 
 import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
@@ -16,7 +16,7 @@ import { REQUEST, type RequestOptions } from "../call-options.ts";
 import type { BucketDrafts } from "./bucket-drafts.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { BucketLists } from "./bucket-lists.ts";
-import { PACED_MAX } from "./guest-support.ts";
+import { PACED_MAX, UNPACED_MAX } from "./guest-support.ts";
 import { OVERLOADED_PAUSE_MS, endOf, pause, retryPauseMs } from "./kept-requests.ts";
 import { type KeyForms, keyWithin } from "./key-forms.ts";
 import type { Change } from "./read-modify-write.ts";
@@ -114,11 +114,11 @@ export function bulkCalls<Value>(
     { signal, ...asked }: Asked,
     request: (item: Item, asked: Asked) => Promise<unknown>,
     countMax = REQUESTS_MAX,
-    bytesOf: (item: Item) => number = () => 0,
+    bytesOf?: (item: Item) => number,
   ) => {
     const errors: unknown[] = [];
     const queue = [...items].reverse();
-    const pacer = host.guest()?.pacer;
+    const pacer = queue.length > UNPACED_MAX ? host.guest()?.pacer : undefined;
     const retry = pacer && { retryMs: () => pacer.retryMs() };
     const isOver = () =>
       errors.length > 0 || signal?.aborted === true || host.closed.aborted || (asked.endsAt?.leftMs ?? 1) <= 0;
@@ -126,7 +126,7 @@ export function bulkCalls<Value>(
     const work = async (own: AbortSignal): Promise<void> => {
       while (queue.length > 0 && errors.length === 0) {
         const item = queue.pop()!;
-        const leave = pacer && (await (entered = entered.then(() => pacer.enter(bytesOf(item), isOver))));
+        const leave = pacer && (await (entered = entered.then(() => pacer.enter(bytesOf?.(item), isOver))));
         try {
           if (errors.length === 0) await attempt(item, own);
         } finally {

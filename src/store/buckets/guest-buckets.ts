@@ -75,10 +75,12 @@ export class GuestBuckets implements GuestSupport {
     const refusal = this.#guest.ended ?? (row && this.outbox.writerRefusalOf(row));
     if (refusal !== undefined) throw refusal;
     const write = given.actor === undefined ? this.#withDot(key, given) : given;
-    this.pacer.onRequest(key.length + (write.value?.length ?? 0));
+    const bytes = key.length + (write.value?.length ?? 0);
+    this.pacer.onRequest(bytes);
     try {
       return await this.#requests.send(key, write, options);
     } catch (error) {
+      if (error instanceof OverloadedError) this.pacer.onUnstored(bytes);
       const hasLostRace = error instanceof TooManySiblingsError && write.siblingsMax === 1;
       // After an overload, a caller that has chosen the dot sends the same write again.
       if (hasLostRace || (error instanceof OverloadedError && write !== given)) this.rejected.add(key, write);

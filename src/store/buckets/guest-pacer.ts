@@ -48,7 +48,12 @@ export class GuestPacer implements Pacer {
 
   /** `bytes` is the size of a put's key and value; undefined for a get. */
   onRequest(bytes?: number): void {
-    this.#take(this.#price, bytes === undefined ? 0 : RECORD_BYTES + bytes);
+    this.#take(this.#price, bytes && RECORD_BYTES + bytes);
+  }
+
+  /** A member has stored nothing of a put for which `onRequest` was called. */
+  onUnstored(bytes: number): void {
+    this.#take(0, -RECORD_BYTES - bytes);
   }
 
   /** A member of 0.3.0 counts every request in full, and so does any member for a key with many followers. */
@@ -57,10 +62,10 @@ export class GuestPacer implements Pacer {
     this.#overloadedAt = this.#clock.now();
     this.#window = WINDOW_MIN;
     // The member's bucket is empty, so this one must not let another burst through. A refused request costs nothing.
-    this.#take(isFirst ? BURST_SECONDS * (this.#rights()?.limits.requestsPerSecond ?? 0) : -1, 0);
+    this.#take(isFirst ? BURST_SECONDS * (this.#rights()?.limits.requestsPerSecond ?? 0) : -1);
   }
 
-  enter(bytes: number, isOver: () => boolean): Promise<() => void> {
+  enter(bytes: number | undefined, isOver: () => boolean): Promise<() => void> {
     if (isOver()) return Promise.resolve(() => undefined);
     const entered = this.#queue.then(() => this.#admit(bytes, isOver));
     this.#queue = entered;
@@ -72,12 +77,12 @@ export class GuestPacer implements Pacer {
     return Math.ceil(1_000 * Math.min(BURST_SECONDS, this.#running / perSecond));
   }
 
-  async #admit(bytes: number, isOver: () => boolean): Promise<() => void> {
+  async #admit(bytes: number | undefined, isOver: () => boolean): Promise<() => void> {
     const clock = this.#clock;
     if (this.#running === 0 && clock.now() - this.#leftAt > IDLE_MS)
       [this.#window, this.#fastestMs] = [WINDOW_MIN, Infinity];
     while (!isOver()) {
-      const waitMs = this.#running >= this.#window ? POLL_MS : this.#take(0, 0);
+      const waitMs = this.#running >= this.#window ? POLL_MS : this.#take(0, bytes === undefined ? undefined : 0);
       if (waitMs === 0) break;
       await this.#changed(Math.min(POLL_MS, Math.ceil(waitMs)));
     }
@@ -91,7 +96,7 @@ export class GuestPacer implements Pacer {
       if (tookMs > this.#fastestMs + QUEUED_MS) this.#window = Math.max(WINDOW_MIN, this.#window - 0.5);
       else if (2 * this.#running > this.#window) this.#window = Math.min(PACED_MAX, this.#window + 1);
       this.#running--;
-      this.#take(-price, -bytes);
+      this.#take(-price, bytes && -bytes);
       this.#wake?.();
     };
   }
@@ -100,8 +105,8 @@ export class GuestPacer implements Pacer {
     return this.#clock.now() - this.#overloadedAt < FULL_PRICE_MS ? 1 : (this.#rights()?.keyRequestCost ?? 1);
   }
 
-  /** Returns how long it takes to pay the debts. */
-  #take(requests: number, bytes: number): Millis {
+  /** Returns how long it takes to pay the debts. Without `bytes`, the debts of writes do not count. */
+  #take(requests: number, bytes?: number): Millis {
     const [rights, now] = [this.#rights(), this.#clock.now()];
     if (rights === undefined) return 0;
     if (this.#rates?.rights !== rights) {
@@ -109,7 +114,8 @@ export class GuestPacer implements Pacer {
       const { requestsPerSecond, bytesPerSecond } = rights.limits;
       this.#rates = { rights, requests: bucket(requestsPerSecond), bytes: bucket(bytesPerSecond) };
     }
-    return Math.max(this.#rates.requests.take(requests, now), this.#rates.bytes.take(bytes, now));
+    const bytesMs = bytes === undefined ? 0 : this.#rates.bytes.take(bytes, now);
+    return Math.max(this.#rates.requests.take(requests, now), bytesMs);
   }
 
   /** Resolves after `ms`, or when a record ends. */

@@ -9,12 +9,15 @@ import type { RejectedDots } from "./rejected-dots.ts";
 /** The most records of bulk calls and of the outbox that a guest has in flight. */
 export const PACED_MAX = 256;
 
+/** Up to this many records are the user's edits rather than an import. They do not wait for the pacer. */
+export const UNPACED_MAX = 32;
+
 export interface Pacer {
   /**
-   * Waits until a record with a value of this size may start, or until `isOver`. The result must be called when the
-   * record has ended. A caller waits for one record at a time, so that callers take turns.
+   * Waits until a record with a value of this size may start, or until `isOver`. A read has no size. The result
+   * must be called when the record has ended. A caller waits for one record at a time, so that callers take turns.
    */
-  enter(bytes: number, isOver: () => boolean): Promise<() => void>;
+  enter(bytes: number | undefined, isOver: () => boolean): Promise<() => void>;
   /** After this time, the role's rate allows a retry of every record in flight. */
   retryMs(): Millis;
 }

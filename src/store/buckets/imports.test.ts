@@ -84,6 +84,12 @@ test("an import of larger values leaves bytes for an edit", async () => {
   expect((await timed(importing, (key) => notes(ada).put(key, "edit"))).editMs).toBeLessThanOrEqual(50);
 });
 
+test("a long read does not wait for the bytes that writes have used up", async () => {
+  const { ada, timed } = await importer({}, { bytesPerSecond: 1_000 });
+  await notes(ada).put("large", "x".repeat(60_000));
+  expect((await timed(notes(ada).getMany(entries(40).map(([key]) => key)))).ms).toBeLessThanOrEqual(50);
+});
+
 test("an import does not fill the queue of a slow line", async () => {
   const { ada, timed } = await importer({ kbps: 100, latencyMs: 100 });
   const { editMs } = await timed(notes(ada).putMany(entries(500)), (key) => notes(ada).put(key, "edit"));
