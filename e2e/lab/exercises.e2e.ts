@@ -63,14 +63,14 @@ test("an endless loop is stopped, and the next check works under the server's se
     await expect(await check(page, "function merge() { for (;;); }")).toContainText(/merge\(.*did not finish/);
     await expect(await check(page, "function merge() {\n null.x }")).toContainText(/TypeError.*\(line 2\)/);
     await expect(await check(page, "const merge = (carts) => carts[0]")).toContainText("is lost");
-    await expect(page.locator("iframe")).toHaveCount(0);
+    const greedy = "function merge() { for (const all = []; ; ) all.push(new Array(1e6).fill(1)); }";
+    await expect(await check(page, greedy)).toContainText("more than 64 MiB");
   } finally {
     await page.close();
     await tabring.dispose();
   }
 });
 
-// Not on `openPage`, because the browser logs each blocked request as an error.
 test("on static hosting, code reaches no storage or network, and cannot forge a verdict", async ({ page, files }) => {
   const requests: string[] = [];
   const mock = createServer((request, response) => {
@@ -86,21 +86,20 @@ test("on static hosting, code reaches no storage or network, and cannot forge a 
       `const attempts = {
         storage: () => indexedDB.open("tabring-shop"),
         page: () => parent.location.hash,
-        request() { const x = new XMLHttpRequest(); x.open("GET", "${address}/request", false); x.send(); },
+        request: () => fetch("${address}/fetch"),
         script: () => importScripts("${address}/script"),
+        socket: () => new WebSocket("${address.replace("http", "ws")}/socket"),
+        verdict: () => postMessage({ result: { outcome: "passed" } }),
       };
-      fetch("${address}/fetch").catch(() => {});
       import("${address}/module").catch(() => {});
-      new WebSocket("${address.replace("http", "ws")}/socket");
       function merge(carts) {
         const worked = Object.keys(attempts).filter((name) => { try { return attempts[name](), true; } catch {} });
-        console.log("origin", origin, "worked", worked);
-        postMessage({ outcome: "passed" });
+        console.log("worked", worked);
         return carts[0];
       }`,
     );
     await expect(verdict).toHaveAttribute("data-outcome", "failed");
-    await expect(verdict).toContainText("origin null worked []");
+    await expect(verdict).toContainText("worked []");
     await page.evaluate((url) => fetch(url).then(() => undefined), `${address}/page`);
     expect(requests).toEqual(["/page"]);
 

@@ -14,6 +14,8 @@ const OPTIONAL: Readonly<Record<string, string>> = {
   "RegExp.escape": "Yjs's library lib0 has a fallback.",
   ".createPolicy()": "Svelte calls it only where the browser has Trusted Types.",
   ".getPublicKey()": "This is a function of @noble/curves, not the Web Crypto method of the same name.",
+  ".grow()": "QuickJS grows a WebAssembly memory, not a SharedArrayBuffer.",
+  ".setStatus()": "This is a hook of Emscripten's loader, not a method of the browser.",
   ".CSSStyleSheet()": "CodeMirror and the inspector fall back to a style element.",
   ".replaceSync()": "The inspector falls back to a style element.",
   ".getComposedRanges()": "CodeMirror tests for it, and needs it only in a shadow root.",

@@ -5,6 +5,7 @@ import { listed } from "../../shared/words.ts";
 import type { Exercise } from "./exercise.ts";
 import { change, cut, healAndRead } from "./histories.ts";
 import { type Change, type HistoryRules, historyTrials } from "./history-trial.ts";
+import { judgeTrials } from "./trials.ts";
 
 const BOOKS = ["Dune", "Emma", "Ulysses", "Walden"] as const;
 const TITLES = { schema: v.array(v.string()), words: 'an array of titles, such as ["Dune"]' };
@@ -54,9 +55,9 @@ const unionRules: HistoryRules<Edit> = {
     [add(x, "Dune"), cut(y), add(x, "Emma"), add(y, "Ulysses"), ...healAndRead(z)],
     [cut(x), cut(y), add(x, "Dune"), add(y, "Emma"), add(z, "Ulysses"), ...healAndRead(x)],
   ],
-  async take({ found, seen, change, solution }) {
+  take({ found, seen, change, solution }) {
     const carts = found.map(({ value }) => value as string[]);
-    const merged = carts.length > 1 ? await solution.call("merge", [carts], TITLES) : undefined;
+    const merged = carts.length > 1 ? solution.call("merge", [carts], TITLES) : undefined;
     const failure = merged && faultIn(merged, seen);
     if (failure !== undefined || change === undefined || !isPossible(change)) return { value: merged, failure };
     return { value: [...(merged ?? carts[0] ?? []), change.what.book], did: `adds ${change.what.book}` };
@@ -70,7 +71,6 @@ export const mergeCarts: Exercise = {
     "Write `merge(carts)`, which gets these versions and returns one cart. It must contain every book that anybody " +
       "added, exactly once. In this exercise nobody removes a book.",
   ],
-  functions: ["merge"],
   starter: `function merge(carts) {
   return carts[0];
 }
@@ -79,7 +79,7 @@ export const mergeCarts: Exercise = {
   lesson:
     "This is the union with which Amazon merged carts. It never loses an addition, but it cannot tell a removed book " +
     "from one that was never added. The next exercise solves that.",
-  trials: (random) => historyTrials(unionRules, random),
+  judge: (judging) => judgeTrials(judging, ["merge"], historyTrials(unionRules, judging.random)),
 };
 
 const removalRules: HistoryRules<Edit> = {
@@ -96,17 +96,17 @@ const removalRules: HistoryRules<Edit> = {
     [add(x, "Dune"), remove(x, "Dune"), cut(y), add(x, "Dune"), add(y, "Emma"), ...healAndRead(z)],
     [cut(x), cut(y), add(x, "Dune"), add(y, "Emma"), add(z, "Ulysses"), ...healAndRead(x)],
   ],
-  async take({ found, seen, change, name, solution }) {
-    const faultOf = async (cart: unknown, changes: readonly Change<Edit>[]) =>
-      faultIn(await solution.call("books", [cart], TITLES), changes);
+  take({ found, seen, change, name, solution }) {
+    const faultOf = (cart: unknown, changes: readonly Change<Edit>[]) =>
+      faultIn(solution.call("books", [cart], TITLES), changes);
     const carts = found.map(({ value }) => value);
-    const merged = carts.length > 1 ? await solution.call("merge", [carts], CART) : undefined;
-    const failure = merged === undefined ? undefined : await faultOf(merged, seen);
+    const merged = carts.length > 1 ? solution.call("merge", [carts], CART) : undefined;
+    const failure = merged === undefined ? undefined : faultOf(merged, seen);
     if (failure !== undefined || change === undefined || !isPossible(change)) return { value: merged, failure };
-    const cart = merged ?? carts[0] ?? (await solution.call("empty", [], CART));
+    const cart = merged ?? carts[0] ?? solution.call("empty", [], CART);
     const { is, book } = change.what;
-    const value = await solution.call(is, is === "add" ? [cart, book, name] : [cart, book], CART);
-    return { value, did: `${is}s ${book}`, failure: await faultOf(value, [...seen, change]) };
+    const value = solution.call(is, is === "add" ? [cart, book, name] : [cart, book], CART);
+    return { value, did: `${is}s ${book}`, failure: faultOf(value, [...seen, change]) };
   },
 };
 
@@ -118,7 +118,6 @@ export const mergeRemovals: Exercise = {
       "not return, it can be added again, and an addition on the other side of a partition survives. `add` gets an " +
       "`id` that no other addition has.",
   ],
-  functions: ["empty", "add", "remove", "books", "merge"],
   starter: `function empty() {
   return [];
 }
@@ -143,5 +142,6 @@ function merge(carts) {
   lesson:
     "You have built an observed-remove set, a conflict-free replicated data type (CRDT). Its price is that the cart " +
     "remembers its removals.",
-  trials: (random) => historyTrials(removalRules, random),
+  judge: (judging) =>
+    judgeTrials(judging, ["empty", "add", "remove", "books", "merge"], historyTrials(removalRules, judging.random)),
 };

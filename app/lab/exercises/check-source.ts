@@ -1,11 +1,10 @@
-/** Checks a student's code in the browser's sandbox. */
+/** Checks a student's code without blocking the page. */
 
-import { type Verdict, check } from "./check.ts";
-import { EXERCISES } from "./index.ts";
-import { openSandbox } from "./sandbox/open-sandbox.ts";
+import { runJob } from "../jobs/run-job.ts";
+import type { Verdict } from "./check.ts";
 import type { ExerciseId } from "./titles.ts";
 
-/** Rejects with `SandboxError` if the sandbox does not start, which must not be held against the student. */
+/** Rejects if the check is aborted or cannot run, which must not be held against the student. */
 export function checkSource(
   id: ExerciseId,
   source: string,
@@ -13,5 +12,5 @@ export function checkSource(
   signal?: AbortSignal,
   onProgress?: (words: string) => void,
 ): Promise<Verdict> {
-  return check(EXERCISES[id], source, seed, { openSandbox, signal, onProgress });
+  return runJob("check", { id, source, seed }, { signal, onProgress });
 }

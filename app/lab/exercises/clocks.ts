@@ -5,6 +5,7 @@ import type { Exercise } from "./exercise.ts";
 import { change, cut, healAndRead } from "./histories.ts";
 import { type Change, type HistoryRules, historyTrials } from "./history-trial.ts";
 import { quote } from "./sandbox/solution.ts";
+import { judgeTrials } from "./trials.ts";
 
 const ORDERS = ["before", "after", "equal", "concurrent"] as const;
 const ORDER = { schema: v.picklist(ORDERS), words: '"before", "after", "equal" or "concurrent"' };
@@ -29,7 +30,7 @@ const rules: HistoryRules<"write"> = {
     [cut(y), write(x), write(x), write(y), ...healAndRead(z)],
     [write(x), write(y), cut(y), write(x), write(y), ...healAndRead(z)],
   ],
-  async take({ found, seen, change, name, solution }) {
+  take({ found, seen, change, name, solution }) {
     const value = change && clockOf([...seen, change]);
     const comparisons = found.flatMap((one): Comparison[] => {
       const reordered = Object.fromEntries(Object.entries(one.value as Clock).reverse());
@@ -49,7 +50,7 @@ const rules: HistoryRules<"write"> = {
     });
     const result = value === undefined ? {} : { value, did: "changes the note" };
     for (const [a, b, right, why] of comparisons) {
-      const given = await solution.call("compare", [a, b], ORDER);
+      const given = solution.call("compare", [a, b], ORDER);
       if (given === right) continue;
       const failure = `compare(${quote(a)}, ${quote(b)}) returned "${given}". It must be "${right}", since ${why}.`;
       return { ...result, failure };
@@ -65,7 +66,6 @@ export const compareClocks: Exercise = {
     'Write `compare(a, b)`. Return `"before"` if `b` includes every write in `a` and more, `"after"` in the opposite ' +
       'case, `"equal"` if they include the same writes, and `"concurrent"` otherwise.',
   ],
-  functions: ["compare"],
   starter: `function compare(a, b) {
   const total = (clock) =>
     Object.values(clock).reduce((x, y) => x + y, 0);
@@ -78,5 +78,5 @@ export const compareClocks: Exercise = {
   lesson:
     "Clocks are only partially ordered. A node can drop a version that comes before another, and must keep " +
     "concurrent versions side by side.",
-  trials: (random) => historyTrials(rules, random),
+  judge: (judging) => judgeTrials(judging, ["compare"], historyTrials(rules, judging.random)),
 };

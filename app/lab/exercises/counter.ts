@@ -4,6 +4,7 @@ import * as v from "valibot";
 import type { Exercise } from "./exercise.ts";
 import { change, cut, healAndRead } from "./histories.ts";
 import { type Change, type HistoryRules, historyTrials } from "./history-trial.ts";
+import { judgeTrials } from "./trials.ts";
 
 const NUMBER = { schema: v.number(), words: "a number" };
 const COUNTER = { schema: v.unknown(), words: "a counter" };
@@ -17,21 +18,21 @@ const rules: HistoryRules<number> = {
     [cut(x), cut(y), change(x, 1), change(y, 1), change(z, 1), ...healAndRead(x)],
     [change(x, -1), cut(y), change(x, -3), change(y, 1), ...healAndRead(z)],
   ],
-  async take({ found, seen, change, solution }) {
-    async function faultOf(counter: unknown, changes: readonly Change<number>[]): Promise<string | undefined> {
-      const given = await solution.call("value", [counter], NUMBER);
+  take({ found, seen, change, solution }) {
+    function faultOf(counter: unknown, changes: readonly Change<number>[]): string | undefined {
+      const given = solution.call("value", [counter], NUMBER);
       const right = changes.reduce((sum, { what }) => sum + what, 0);
       const terms = changes.map(({ what, node }) => `${what > 0 ? "+" : "−"}${Math.abs(what)} at ${node}`).join(", ");
       return given === right ? undefined : `The counter says ${given}, but its changes (${terms}) add up to ${right}.`;
     }
     const counters = found.map(({ value }) => value);
-    const merged = counters.length > 1 ? await solution.call("merge", [counters], COUNTER) : undefined;
-    const failure = merged === undefined ? undefined : await faultOf(merged, seen);
+    const merged = counters.length > 1 ? solution.call("merge", [counters], COUNTER) : undefined;
+    const failure = merged === undefined ? undefined : faultOf(merged, seen);
     if (failure !== undefined || change === undefined) return { value: merged, failure };
-    const counter = merged ?? counters[0] ?? (await solution.call("empty", [], COUNTER));
-    const value = await solution.call("add", [counter, change.node, change.what], COUNTER);
+    const counter = merged ?? counters[0] ?? solution.call("empty", [], COUNTER);
+    const value = solution.call("add", [counter, change.node, change.what], COUNTER);
     const did = `${change.what > 0 ? "adds" : "subtracts"} ${Math.abs(change.what)}`;
-    return { value, did, failure: await faultOf(value, [...seen, change]) };
+    return { value, did, failure: faultOf(value, [...seen, change]) };
   },
 };
 
@@ -42,7 +43,6 @@ export const counter: Exercise = {
     '`add(counter, node, amount)` returns the counter after a change at a node such as `"A"`. The amount may be ' +
       "negative. `merge` combines two or more versions, and `value` must then count every change exactly once.",
   ],
-  functions: ["empty", "add", "value", "merge"],
   starter: `function empty() {
   return 0;
 }
@@ -63,5 +63,5 @@ function merge(counters) {
   lesson:
     "This is a PN-counter. Its merge gives the same result in any order and however often a version is included, so " +
     "the nodes need no coordination.",
-  trials: (random) => historyTrials(rules, random),
+  judge: (judging) => judgeTrials(judging, ["empty", "add", "value", "merge"], historyTrials(rules, judging.random)),
 };

@@ -2,7 +2,7 @@
 
 import type { Prng } from "../../../src/base/prng.ts";
 import type { Run } from "../../../src/lab/time/timeline.ts";
-import type { Solution } from "./sandbox/solution.ts";
+import type { Globals, Solution } from "./sandbox/solution.ts";
 
 /** A run of real nodes in which the student's code goes wrong. */
 export interface Counterexample {
@@ -18,22 +18,34 @@ export interface Counterexample {
   readonly failure: string;
 }
 
-/** One history that a solution must survive. */
-export interface Trial {
-  /** Plays the history on a new cluster. Resolves with undefined if the solution behaved correctly. */
-  run(solution: Solution): Promise<Counterexample | undefined>;
-  /** Simpler variants to try after this history has failed. */
-  simpler(): readonly Trial[];
+/** What a checker has found out about code that runs. It crosses from a worker to the page, so it is plain data. */
+export interface Finding {
+  readonly outcome: "passed" | "failed";
+  readonly summary: string;
+  /** Present if the outcome is "failed". */
+  readonly counterexample?: Counterexample;
+  /** What the code passed to the console in the history that the finding is about. */
+  readonly printed: readonly string[];
+}
+
+/** What a checker works with. */
+export interface Judging {
+  /** Returns a new copy of the student's code. A copy costs milliseconds and is never freed, so restart it instead. */
+  compile(globals?: Globals): Solution;
+  readonly seed: number;
+  readonly random: Prng;
+  /** Must be called every few seconds at least. Otherwise the page assumes that the check hangs. */
+  onProgress(words: string): void;
 }
 
 export interface Exercise {
   /** The paragraphs of the task. Text between backticks is code. */
   task(seed: number): readonly string[];
-  readonly functions: readonly string[];
   readonly starter: string;
   /** Shown on request. */
   readonly hint: string;
   /** Shown once the solution passes. */
   readonly lesson: string;
-  trials(random: Prng, seed: number): readonly Trial[];
+  /** Throws `SolutionError` if the code cannot be checked. */
+  judge(judging: Judging): Finding;
 }

@@ -4,19 +4,10 @@ import { check } from "./check.ts";
 import { EXERCISES } from "./index.ts";
 import { BUDGETS, budgetOf } from "./quorum.ts";
 import { decodeReplay, encodeReplay } from "./replay-link.ts";
-import type { Sandbox } from "./sandbox/open-sandbox.ts";
-import { serveSolution } from "./sandbox/serve-solution.ts";
 import { SOLUTIONS } from "./testing/solutions.ts";
 import { EXERCISE_TITLES, type ExerciseId } from "./titles.ts";
 
-/** Runs the worker's code in this thread. The isolation and the time limit are tested in a browser. */
-function openSandbox(): Promise<Sandbox> {
-  const { port1: port, port2 } = new MessageChannel();
-  serveSolution(port2);
-  return new Promise((resolve) => (port.onmessage = () => resolve({ port, close: () => port.close() })));
-}
-
-const verdictOf = (id: ExerciseId, source: string, seed = 1) => check(EXERCISES[id], source, seed, { openSandbox });
+const verdictOf = (id: ExerciseId, source: string, seed = 1) => check(EXERCISES[id], source, seed);
 
 describe.each(Object.keys(EXERCISE_TITLES) as ExerciseId[])("%s", (id) => {
   test("a correct solution passes, and the starting code does not", async () => {
@@ -87,7 +78,7 @@ test.each([
   ["function merge(carts) {\n  return [;\n}", "Syntax error in line 2, column 11: Unexpected token."],
   ["export function merge() {}", "without import or export"],
   ["function marge() {}", "no function named merge"],
-  ["function merge(carts) {\n  return cart[0];\n}", "threw ReferenceError: cart is not defined (line 2)."],
+  ["function merge(carts) {\n  return cart[0];\n}", "threw ReferenceError: 'cart' is not defined (line 2)."],
   ["throw 'oops'; function merge() {}", "Your code threw oops."],
   ["function merge(carts) { carts.flat(); }", "returned nothing. Is a return statement missing?"],
   ["const merge = (carts) => new Set(carts.flat())", "has a Set in it"],
@@ -96,7 +87,7 @@ test.each([
   ["const merge = (carts) => (carts.push(carts), carts)", "contains itself"],
   ["const merge = (carts) => carts", "but must return an array of titles"],
   ["const merge = () => ['x'.repeat(1e6)]", "far more data"],
-  ["const merge = (carts) => merge(carts)", "threw RangeError"],
+  ["const merge = (carts) => merge(carts)", "stack overflow (line 1)"],
   [`// ${"x".repeat(20_000)}`, "over the limit of 20000"],
 ])("broken code %# gets advice instead of a counterexample", async (source, advice) => {
   const { outcome, summary } = await verdictOf("merge-carts", source);
@@ -107,12 +98,6 @@ test.each([
 test("console.log shows the output of the shrunk history only", async () => {
   const { printed } = await verdictOf("merge-carts", "function merge(c) { console.log('got', c.length); return c[0] }");
   expect(printed).toEqual(["got 2"]);
-});
-
-test("an aborted check rejects instead of giving a verdict", async () => {
-  const stop = new AbortController();
-  const options = { openSandbox, signal: stop.signal, onProgress: () => stop.abort() };
-  await expect(check(EXERCISES.counter, SOLUTIONS.counter.right(1), 1, options)).rejects.toThrow(/abort/i);
 });
 
 test("a truncated or altered replay link is refused", async () => {

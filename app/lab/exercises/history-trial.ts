@@ -10,10 +10,12 @@ import type { Prng } from "../../../src/base/prng.ts";
 import { VALUE_LENGTH_MAX } from "../../../src/lab/worlds/actions.ts";
 import { listed } from "../../shared/words.ts";
 import { nodeLabel } from "../node-label.ts";
-import type { Counterexample, Trial } from "./exercise.ts";
+import type { Counterexample } from "./exercise.ts";
 import { NODES, type Step, randomHistories, shorterHistories } from "./histories.ts";
 import { Recording, SPREAD_MS, clusterOf } from "./recording.ts";
-import { type Solution, SolutionError } from "./sandbox/solution.ts";
+import type { Solution } from "./sandbox/solution.ts";
+import { SolutionError } from "./sandbox/source.ts";
+import type { Trial } from "./trials.ts";
 
 /** The nodes need a moment to reopen their links after a heal. */
 const RECONNECT_MS = 2_000;
@@ -59,7 +61,7 @@ export interface HistoryRules<What> {
   readonly changes: readonly What[];
   /** The classic cases, which are played first. The arguments are the three nodes in a random order. */
   classics(x: string, y: string, z: string): Step<What>[][];
-  take(turn: Turn<What>): Promise<TurnResult>;
+  take(turn: Turn<What>): TurnResult;
 }
 
 export function historyTrials<What>(rules: HistoryRules<What>, random: Prng): Trial[] {
@@ -73,12 +75,12 @@ export function historyTrials<What>(rules: HistoryRules<What>, random: Prng): Tr
   );
 }
 
-async function play<What>(
+function play<What>(
   rules: HistoryRules<What>,
   steps: readonly Step<What>[],
   seed: number,
   solution: Solution,
-): Promise<Counterexample | undefined> {
+): Counterexample | undefined {
   const recording = new Recording(clusterOf(seed, [1, 1, 1], { n: 3, r: 1, w: 1 }), rules.key);
   /** By their stored text, which starts with the version's name and is therefore unique. */
   const versions = new Map<string, Version<What>>();
@@ -91,7 +93,7 @@ async function play<What>(
       const node = nodeLabel(step.node);
       const change = step.do === "change" ? { what: step.what, node, seen } : undefined;
       const name = `V${versions.size + 1}`;
-      const { value, did, failure } = await rules.take({ found, seen, change, name, solution });
+      const { value, did, failure } = rules.take({ found, seen, change, name, solution });
       const deeds = [`reads ${listed(found.map((version) => version.name)) || "nothing"}`, did];
       if (value !== undefined) {
         const text = storedText(name, value);

@@ -1,13 +1,13 @@
 /** The exercise on preference lists. The right answer is where the real nodes put a key. */
 
 import * as v from "valibot";
-import type { Prng } from "../../../src/base/prng.ts";
 import { count, listed } from "../../shared/words.ts";
 import { tokenOf } from "../../state/hash.ts";
 import { nodeLabel } from "../node-label.ts";
-import type { Counterexample, Exercise, Trial } from "./exercise.ts";
+import type { Counterexample, Exercise } from "./exercise.ts";
 import { Recording, SPREAD_MS, clusterOf } from "./recording.ts";
 import { type Solution, quote } from "./sandbox/solution.ts";
+import { type Trial, judgeTrials } from "./trials.ts";
 
 const NAMES = { schema: v.array(v.string()), words: 'an array of node names, such as ["A", "B"]' };
 
@@ -25,18 +25,13 @@ function keyIn(partition: number, partitions: number): string {
   for (let i = 1; ; i++) if (tokenOf(`carts/${i}`, partitions) === partition) return `carts/${i}`;
 }
 
-async function play(
-  capacities: readonly number[],
-  n: number,
-  seed: number,
-  solution: Solution,
-): Promise<Counterexample | undefined> {
+function play(capacities: readonly number[], n: number, seed: number, solution: Solution): Counterexample | undefined {
   const recording = new Recording(clusterOf(seed, capacities, { n, r: 1, w: 1 }), "");
   const { world } = recording.timeline;
   const ring = world.listsAt(world.nodes[0]!.id).map(({ owners }) => nodeLabel(recording.nameOf(owners[0]!)));
   for (const start of ring.keys()) {
     recording.key = keyIn(start, ring.length);
-    const given = await solution.call("preferenceList", [ring, start, n], NAMES);
+    const given = solution.call("preferenceList", [ring, start, n], NAMES);
     const right = recording.owners.map(nodeLabel);
     if (quote(given) === quote(right)) continue;
     recording.note(`${count(capacities.length, "node")} share the ring ${ring.join(" ")}, with N = ${n}.`);
@@ -66,12 +61,16 @@ export const preferenceList: Exercise = {
     "Write `preferenceList(ring, start, n)`. It returns the `n` different nodes that store the key, in the order in " +
       "which a clockwise walk from that partition meets them. If the ring has fewer nodes, it returns all of them.",
   ],
-  functions: ["preferenceList"],
   starter: `function preferenceList(ring, start, n) {
   return ring.slice(start, start + n);
 }
 `,
   hint: "A ring has no end, and a second copy on the same node protects nothing. One full lap is always enough.",
   lesson: "Every node computes this list from the same ring, so any of them can find a key without asking a directory.",
-  trials: (random: Prng) => CLUSTERS.map(([capacities, n]) => trial(capacities, n, random.uint32())),
+  judge: (judging) =>
+    judgeTrials(
+      judging,
+      ["preferenceList"],
+      CLUSTERS.map(([capacities, n]) => trial(capacities, n, judging.random.uint32())),
+    ),
 };

@@ -3,8 +3,9 @@
 import * as v from "valibot";
 import { count, listed } from "../../shared/words.ts";
 import { nodeLabel } from "../node-label.ts";
-import type { Counterexample, Exercise, Trial } from "./exercise.ts";
+import type { Counterexample, Exercise } from "./exercise.ts";
 import { NODE_NAMES, Recording, SPREAD_MS, clusterOf } from "./recording.ts";
+import { type Trial, judgeTrials } from "./trials.ts";
 
 const NODES = NODE_NAMES.slice(0, 5);
 const LATE_MS = 900;
@@ -142,7 +143,6 @@ export const chooseQuorum: Exercise = {
         `the N copies. ${allowed} of these read quorums may miss the write.`,
     ];
   },
-  functions: ["choose"],
   starter: `function choose() {
   return { n: 3, r: 1, w: 1 };
 }
@@ -151,11 +151,13 @@ export const chooseQuorum: Exercise = {
   lesson:
     "Smaller quorums keep working through larger outages, and miss more writes. Overlapping quorums (R + W > N) " +
     "prevent stale reads only while no other node stands in for an owner.",
-  trials(random, seed) {
+  judge(judging) {
+    const { random, seed } = judging;
     const clusterSeed = random.uint32();
-    return [writeDuringOutage, readDuringOutage, readAfterWrite].map((play): Trial => ({
-      run: async (solution) => play(await solution.call("choose", [], QUORUM), budgetOf(seed), clusterSeed),
+    const trials = [writeDuringOutage, readDuringOutage, readAfterWrite].map((play): Trial => ({
+      run: (solution) => play(solution.call("choose", [], QUORUM), budgetOf(seed), clusterSeed),
       simpler: () => [],
     }));
+    return judgeTrials(judging, ["choose"], trials);
   },
 };

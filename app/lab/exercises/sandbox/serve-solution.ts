@@ -1,70 +1,127 @@
-/** The part of the sandbox that runs beside the student's code: it loads that code and calls its functions. */
+/**
+ * The part of the sandbox that runs beside the student's code, inside the interpreter. It runs that code, calls its
+ * functions, and passes its calls to the checker. Only JSON crosses the boundary.
+ */
 
 export type SolutionRequest =
-  | { readonly source: string; readonly names: readonly string[] }
-  | { readonly name: string; readonly args: readonly unknown[] };
+  /** Defines global constants and functions. A name with a dot, such as "disk.get", is a method. */
+  | readonly [kind: "define", constants: Readonly<Record<string, unknown>>, functions: readonly string[]]
+  /** Runs the source again, with fresh top-level variables. The reply lists the functions that it defines. */
+  | readonly [kind: "start"]
+  /** "call" returns the function's result. "run" ignores it, so the function may be asynchronous. */
+  | readonly [kind: "call" | "run", name: string, args: readonly unknown[]]
+  /** Reports an error that an asynchronous function has thrown meanwhile. */
+  | readonly [kind: "settle"]
+  | readonly [kind: "variables"];
+
+/** Evaluates the student's source, and returns getters for its top-level names. */
+export type Program = () => Record<string, () => unknown>;
 
 /**
- * Sends an empty reply to say that it is ready, and then one reply to each request. Every reply is a JSON string.
+ * Returns the function that answers requests. `host` calls one of the checker's functions.
  *
- * The worker receives this function as text, so it must not refer to anything outside itself.
+ * The interpreter receives this function as text, so it must not refer to anything outside itself.
  */
-export function serveSolution(port: MessagePort): void {
-  const [LINES_MAX, LINE_LENGTH_MAX] = [20, 300];
-  let functions: Record<string, (...args: unknown[]) => unknown> = {};
-  let printed: string[] = [];
+export function serveSolution(
+  program: Program,
+  host: (name: string, args: string) => string | undefined,
+  show: (value: unknown) => string,
+): (request: string) => string {
+  const { parse, stringify } = JSON;
+  const globals = globalThis as unknown as Record<string, unknown>;
+  let names: ReturnType<Program> = {};
+  let ownGlobals = new Set<string>();
+  let rejection: { readonly error: unknown } | undefined;
 
   /** Names the first part of a value that JSON would drop or change without an error. */
-  function unstorable(value: unknown, depth: number): string | undefined {
-    if (value === undefined) return "undefined";
-    if (typeof value === "number") return Number.isFinite(value) ? undefined : String(value);
+  function unstorable(value: unknown, depth: number, mayOmit: boolean): string | undefined {
     if (typeof value === "string" || typeof value === "boolean" || value === null) return undefined;
-    if (typeof value !== "object") return `a ${typeof value}`;
-    const kind = Object.prototype.toString.call(value).slice(8, -1);
-    if (kind !== "Object" && kind !== "Array") return `a ${kind}`;
+    if (typeof value === "number") return Number.isFinite(value) ? undefined : String(value);
+    if (typeof value !== "object") return value === undefined ? "undefined" : `a ${typeof value}`;
+    const isArray = Array.isArray(value);
+    const tag = isArray ? "[object Object]" : Object.prototype.toString.call(value);
+    if (tag !== "[object Object]") return `a ${tag.slice(8, -1)}`;
     if (depth > 20) return "an object that contains itself or is nested too deeply";
-    for (const part of Array.isArray(value) ? (value as unknown[]) : Object.values(value)) {
-      const found = unstorable(part, depth + 1);
+    for (const part of isArray ? (value as unknown[]) : Object.values(value)) {
+      // An omitted property is read as undefined too, whereas an array would have null in its place.
+      if (typeof part === "string" || (part === undefined && mayOmit && !isArray)) continue;
+      const found = unstorable(part, depth + 1, mayOmit);
       if (found !== undefined) return found;
     }
     return undefined;
   }
 
-  function print(...values: unknown[]): void {
-    if (printed.length >= LINES_MAX) return;
-    const spread = (_: string, value: unknown): unknown =>
-      value instanceof Set || value instanceof Map ? [...value] : value;
-    const words = values.map((value) => (value instanceof Object ? JSON.stringify(value, spread) : String(value)));
-    printed.push(words.join(" ").slice(0, LINE_LENGTH_MAX));
+  function define(path: string): void {
+    const [name, method] = path.split(".") as [string, string?];
+    const call = (...args: unknown[]): unknown => {
+      while (args.length > 0 && args[args.length - 1] === undefined) args.pop();
+      const fault = unstorable(args, 0, true);
+      if (fault !== undefined)
+        throw new TypeError(
+          `${path} was given ${fault}, but takes only objects, arrays, strings, numbers and booleans`,
+        );
+      const result = host(path, stringify(args));
+      return result === undefined ? undefined : parse(result);
+    };
+    if (method === undefined) globals[name] = call;
+    else ((globals[name] ??= {}) as Record<string, unknown>)[method] = call;
+  }
+
+  function valueOf(name: string): unknown {
+    try {
+      return names[name]?.();
+    } catch {
+      // The code does not declare this name.
+      return undefined;
+    }
   }
 
   function answer(request: SolutionRequest): object {
-    if ("source" in request) {
-      const found = request.names.map((name) => `${name}: typeof ${name} === "function" && ${name}`).join();
-      // The student's code starts on the first line, so that stack traces have the editor's line numbers.
-      const text = `(function (console) {"use strict"; ${request.source}\n;return {${found}};})`;
-      // oxlint-disable-next-line no-eval -- Running the student's code is the purpose of the sandbox.
-      const load = globalThis.eval(`${text}\n//# sourceURL=solution.js`) as (console: object) => typeof functions;
-      functions = load({ log: print, info: print, debug: print, warn: print, error: print });
-      return { value: request.names.filter((name) => !functions[name]) };
+    switch (request[0]) {
+      case "define":
+        Object.assign(globals, request[1]);
+        request[2].forEach(define);
+        ownGlobals = new Set(Object.getOwnPropertyNames(globals));
+        return {};
+      case "start":
+        // A property of the global object must not outlive a crash either.
+        for (const name of Object.getOwnPropertyNames(globals))
+          if (!ownGlobals.has(name)) Reflect.deleteProperty(globals, name);
+        names = program();
+        return { value: Object.keys(names).filter((name) => typeof valueOf(name) === "function") };
+      case "call": {
+        const value = (valueOf(request[1]) as (...args: unknown[]) => unknown)(...request[2]);
+        const fault = unstorable(value, 0, false);
+        return fault === undefined ? { value } : { unstorable: fault, isWhole: value === undefined };
+      }
+      case "run": {
+        const value = (valueOf(request[1]) as (...args: unknown[]) => unknown)(...request[2]);
+        if (value instanceof Promise) value.catch((error: unknown) => (rejection ??= { error }));
+        return {};
+      }
+      case "settle":
+        return rejection === undefined ? {} : thrown(rejection.error);
+      case "variables": {
+        const isState = ([name, value]: readonly [string, unknown]) =>
+          typeof value !== "function" && !(ownGlobals.has(name) && value === globals[name]);
+        const state = Object.keys(names).map((name) => [name, valueOf(name)] as const);
+        return { value: state.filter(isState).map(([name, value]) => [name, show(value)]) };
+      }
     }
-    const value = functions[request.name]!(...request.args);
-    const fault = unstorable(value, 0);
-    return fault === undefined
-      ? { value }
-      : { unstorable: fault, isWhole: fault === "undefined" && value === undefined };
   }
 
-  port.onmessage = ({ data }: MessageEvent<SolutionRequest>) => {
-    printed = [];
-    let reply: object;
+  function thrown(error: unknown): object {
+    rejection = undefined;
+    const line = /solution\.js:(\d+)/.exec(error instanceof Error ? (error.stack ?? "") : "")?.[1];
+    const words = typeof error === "string" ? error : show(error);
+    return { thrown: `${words.slice(0, 300)}${line === undefined ? "" : ` (line ${line})`}` };
+  }
+
+  return (request) => {
     try {
-      reply = answer(data);
+      return stringify(answer(parse(request) as SolutionRequest));
     } catch (error) {
-      const line = /solution\.js:(\d+)/.exec(error instanceof Error ? (error.stack ?? "") : "")?.[1];
-      reply = { thrown: `${String(error).slice(0, LINE_LENGTH_MAX)}${line === undefined ? "" : ` (line ${line})`}` };
+      return stringify(thrown(error));
     }
-    port.postMessage(JSON.stringify({ ...reply, printed }));
   };
-  port.postMessage("{}");
 }

@@ -1,29 +1,24 @@
 /**
- * Calls a student's functions in the sandbox, and turns every way in which a call can go wrong into advice.
+ * Calls a student's functions in the interpreter, and turns every way in which a call can go wrong into advice.
  *
- * The checker stays outside the sandbox and only exchanges JSON with it. Code that tampers with its worker can
- * therefore change its own return values, but never the verdict.
+ * The checker stays outside the interpreter and only exchanges JSON with it. Code that tampers with its built-in objects
+ * can therefore change its own results, but never the verdict.
  */
 
-import { parse } from "acorn";
+import type { QuickJSContext, QuickJSHandle } from "quickjs-emscripten-core";
 import * as v from "valibot";
-import type { Sandbox } from "./open-sandbox.ts";
-import type { SolutionRequest } from "./serve-solution.ts";
+import { Prng } from "../../../../src/base/prng.ts";
+import { type Interpreter, MEMORY_MIB } from "./interpreter.ts";
+import { type SolutionRequest, serveSolution } from "./serve-solution.ts";
+import { SolutionError, programOf } from "./source.ts";
+import { type World, defineWebGlobals, webFunctions } from "./web-globals.ts";
 
-export const SOURCE_LENGTH_MAX = 20_000;
-const CALL_MS_MAX = 2_000;
-/** The limit for all calls of one check together. */
-const TOTAL_MS_MAX = 60_000;
-const GRACE_MS = 250;
-const REPLY_LENGTH_MAX = 50_000;
-const PRINTED_LINES_MAX = 40;
+const JSON_LENGTH_MAX = 50_000;
+const PRINTED = { lines: 40, lineLength: 300 };
 const QUOTE_LENGTH_MAX = 240;
-
-/** The student's code cannot be checked: it does not load, throws, hangs or returns the wrong type. */
-export class SolutionError extends Error {
-  override readonly name = "SolutionError";
-  readonly code = "bad-solution";
-}
+// Some compilers wrap every function in a call of `__name`.
+const PRELUDE = `((__name) => (program, host) =>
+  (${serveSolution.toString()})(program, host, (${defineWebGlobals.toString()})(host)))((named) => named)`;
 
 /** What a function must return, as a schema and in words. */
 export interface Expected<Value> {
@@ -31,18 +26,23 @@ export interface Expected<Value> {
   readonly words: string;
 }
 
-const replySchema = v.pipe(
-  v.string(),
-  v.maxLength(REPLY_LENGTH_MAX),
-  v.parseJson(),
-  v.object({
-    value: v.optional(v.unknown()),
-    thrown: v.optional(v.string()),
-    unstorable: v.optional(v.string()),
-    isWhole: v.optional(v.boolean()),
-    printed: v.array(v.string()),
-  }),
-);
+/** The globals that an exercise adds to those of the language. */
+export interface Globals {
+  readonly constants?: Readonly<Record<string, unknown>>;
+  /**
+   * A name with a dot, such as "disk.get", is a method. The arguments come from the student's code, so a function must
+   * check them. What it throws is thrown in that code, with the line of the call.
+   */
+  readonly functions?: Readonly<Record<string, (...args: unknown[]) => unknown>>;
+}
+
+const replySchema = v.object({
+  value: v.optional(v.unknown()),
+  thrown: v.optional(v.string()),
+  unstorable: v.optional(v.string()),
+  isWhole: v.optional(v.boolean()),
+});
+const variablesSchema = v.array(v.tuple([v.string(), v.string()]));
 
 /** A value as it would be written in code, shortened if necessary. */
 export function quote(value: unknown): string {
@@ -50,86 +50,148 @@ export function quote(value: unknown): string {
   return text.length <= QUOTE_LENGTH_MAX ? text : `${text.slice(0, QUOTE_LENGTH_MAX)}…`;
 }
 
-/** Throws `SolutionError` unless the source is a valid script. Unlike `eval`, a parser says where the error is. */
-export function checkSyntax(source: string): void {
-  if (source.length > SOURCE_LENGTH_MAX)
-    throw new SolutionError(`The code has ${source.length} characters, over the limit of ${SOURCE_LENGTH_MAX}.`);
-  try {
-    parse(source, { ecmaVersion: "latest", strict: true });
-  } catch (error) {
-    const { message, loc } = error as Error & { loc?: { line: number; column: number } };
-    const reason = message.includes("sourceType")
-      ? "Write plain functions, without import or export"
-      : message.replace(/ \(\d+:\d+\)$/, "");
-    const place = loc === undefined ? "" : ` in line ${loc.line}, column ${loc.column + 1}`;
-    throw new SolutionError(`Syntax error${place}: ${reason}.`);
-  }
-}
-
+/** One copy of the student's code, which shares no object with another copy. All methods throw `SolutionError`. */
 export class Solution {
-  /** The latest lines that the code has passed to `console.log`. */
+  /** The latest lines that the code has passed to the console. */
   printed: readonly string[] = [];
-  readonly #sandbox: Sandbox;
-  readonly #signal: AbortSignal | undefined;
-  #spentMs = 0;
+  /** The source of `Math.random` and `Date.now`. By default, each reading of the clock advances it. */
+  world: World;
+  readonly #interpreter: Interpreter;
+  readonly #context: QuickJSContext;
+  readonly #serve: QuickJSHandle;
+  #functions: readonly unknown[] = [];
 
-  constructor(sandbox: Sandbox, signal?: AbortSignal) {
-    this.#sandbox = sandbox;
-    this.#signal = signal;
+  /** Compiles the source. It runs at `start`. */
+  constructor(interpreter: Interpreter, source: string, { constants = {}, functions = {} }: Globals = {}) {
+    this.#interpreter = interpreter;
+    this.world = seededWorld(1);
+    const world = { random: () => this.world.random(), now: () => this.world.now() };
+    const print = (line: unknown): void =>
+      void (this.printed = [...this.printed, String(line).slice(0, PRINTED.lineLength)].slice(-PRINTED.lines));
+    const offered = new Map(Object.entries({ ...webFunctions(world, print), ...functions }));
+    const program = programOf(source);
+    const context = (this.#context = interpreter.newContext());
+    const host = context.newFunction("host", (name, args) => {
+      const [path, text] = [context.getString(name), context.getString(args)];
+      if (text.length > JSON_LENGTH_MAX) throw new RangeError(`${path} was given more data than this exercise needs`);
+      const result = JSON.stringify(offered.get(path)!(...(JSON.parse(text) as never[]))) as string | undefined;
+      return result === undefined ? undefined : context.newString(result);
+    });
+    interpreter.beginCall();
+    const compiled = context.evalCode(program, "solution.js");
+    if (compiled.error !== undefined)
+      throw new SolutionError(`The code cannot run here: ${(context.dump(compiled.error) as Error).message}.`);
+    const prelude = context.evalCode(PRELUDE, "sandbox.js").unwrap();
+    this.#serve = context.callFunction(prelude, context.undefined, compiled.value, host).unwrap();
+    this.#request(["define", constants, Object.keys(functions)]);
   }
 
-  /** Runs the source, which must define functions with these names. */
-  async load(source: string, names: readonly string[]): Promise<void> {
-    const missing = await this.#request({ source, names }, "Your code");
-    const name = names.find((each) => Array.isArray(missing) && missing.includes(each));
+  /** Runs the source, which must define the `required` functions. Its top-level variables start afresh each time. */
+  start(required: readonly string[]): void {
+    const found = this.#request(["start"]);
+    this.#functions = Array.isArray(found) ? found : [];
+    this.#settle(["start"]);
+    const name = required.find((each) => !this.has(each));
     if (name !== undefined)
       throw new SolutionError(`The code has no function named ${name}. Keep the names from the starting code.`);
   }
 
-  async call<Value>(name: string, args: readonly unknown[], expected: Expected<Value>): Promise<Value> {
-    const what = `${name}(${args.map(quote).join(", ")})`;
-    const value = await this.#request({ name, args }, what);
-    const result = v.safeParse(expected.schema, value);
-    if (result.success) return result.output;
-    throw new SolutionError(`${what} returned ${quote(value ?? null)}, but must return ${expected.words}.`);
+  has(name: string): boolean {
+    return this.#functions.includes(name);
   }
 
-  async #request(request: SolutionRequest, what: string): Promise<unknown> {
-    this.#signal?.throwIfAborted();
-    const startedMs = performance.now();
-    const reply = v.safeParse(replySchema, await this.#exchange(request, what));
-    // One call counts for no more than its own limit, because the computer may have slept meanwhile.
-    this.#spentMs += Math.min(CALL_MS_MAX, performance.now() - startedMs);
-    if (this.#spentMs > TOTAL_MS_MAX)
-      throw new SolutionError(`The code ran for over ${TOTAL_MS_MAX / 1_000} seconds in all, and was stopped.`);
-    if (!reply.success) throw new SolutionError(`${what} returned far more data than this exercise needs.`);
-    const { value, thrown, unstorable, isWhole, printed } = reply.output;
-    this.printed = [...this.printed, ...printed].slice(-PRINTED_LINES_MAX);
-    if (thrown !== undefined) throw new SolutionError(`${what} threw ${thrown}.`);
-    if (isWhole === true) throw new SolutionError(`${what} returned nothing. Is a return statement missing?`);
+  call<Value>(name: string, args: readonly unknown[], expected: Expected<Value>): Value {
+    const request = ["call", name, args] as const;
+    const value = this.#request(request);
+    this.#settle(request);
+    const result = v.safeParse(expected.schema, value);
+    if (result.success) return result.output;
+    throw new SolutionError(`${wordsOf(request)} returned ${quote(value ?? null)}, but must return ${expected.words}.`);
+  }
+
+  /** Calls a function for its effects. If it is asynchronous, it runs until it waits for a later call. */
+  run(name: string, args: readonly unknown[]): void {
+    const request = ["run", name, args] as const;
+    this.#request(request);
+    this.#settle(request);
+  }
+
+  /** The top-level variables, formatted as in a console. */
+  variables(): [name: string, shown: string][] {
+    return v.parse(v.fallback(variablesSchema, []), this.#request(["variables"]));
+  }
+
+  #settle(cause: SolutionRequest): void {
+    if (!this.#guarded(cause, () => this.#interpreter.runJobs())) return;
+    this.#throwIfStopped(cause);
+    this.#request(["settle"], cause);
+  }
+
+  #request(request: SolutionRequest, cause = request): unknown {
+    const text = this.#guarded(cause, () => this.#exchange(JSON.stringify(request)));
+    this.#throwIfStopped(cause);
+    // The interpreter's side catches every error, unless no memory is left to report it.
+    if (text === undefined) throw outOfMemory(cause);
+    const fail = (advice: string) => new SolutionError(`${wordsOf(cause)} ${advice}`);
+    if (text.length > JSON_LENGTH_MAX) throw fail("returned far more data than this exercise needs.");
+    const reply = v.safeParse(v.pipe(v.string(), v.parseJson(), replySchema), text);
+    if (!reply.success) throw fail("changed a built-in object that the sandbox needs.");
+    const { value, thrown, unstorable, isWhole } = reply.output;
+    if (thrown !== undefined)
+      throw /^(null|\w+: out of memory)/.test(thrown) ? outOfMemory(cause) : fail(`threw ${thrown}.`);
+    if (isWhole === true) throw fail("returned nothing. Is a return statement missing?");
     if (unstorable === undefined) return value;
     throw new SolutionError(
-      `The result of ${what} has ${unstorable} in it, which cannot be stored. Use only plain objects, arrays, ` +
-        "strings, numbers and booleans, and no async function.",
+      `The result of ${wordsOf(cause)} has ${unstorable} in it, which cannot be stored. Use only plain objects, ` +
+        "arrays, strings, numbers and booleans, and no async function.",
     );
   }
 
-  #exchange(request: SolutionRequest, what: string): Promise<unknown> {
-    const { port } = this.#sandbox;
-    return new Promise((resolve, reject) => {
-      const giveUp = (): void => {
-        const advice = "Look for a loop whose condition never becomes false.";
-        reject(new SolutionError(`${what} did not finish within ${CALL_MS_MAX / 1_000} seconds. ${advice}`));
-      };
-      // If the page itself was busy, the reply may be queued behind the first timer. The second lets it through.
-      let timer = setTimeout(() => (timer = setTimeout(giveUp, GRACE_MS)), CALL_MS_MAX);
-      port.onmessage = ({ data }) => {
-        clearTimeout(timer);
-        // A message that nobody asked for comes from code that has taken over the port, and could flood the page.
-        port.onmessage = () => this.#sandbox.close();
-        resolve(data);
-      };
-      port.postMessage(request);
-    });
+  #exchange(request: string): string | undefined {
+    const context = this.#context;
+    this.#interpreter.beginCall();
+    const argument = context.newString(request);
+    const result = context.callFunction(this.#serve, context.undefined, argument);
+    const reply = result.error === undefined ? context.getString(result.value) : undefined;
+    argument.dispose();
+    result.dispose();
+    return reply;
   }
+
+  /** QuickJS does not check its stack or its allocations everywhere, and then WebAssembly itself stops it. */
+  #guarded<Result>(cause: SolutionRequest, work: () => Result): Result {
+    try {
+      return work();
+    } catch (error) {
+      if (error instanceof WebAssembly.RuntimeError) throw outOfMemory(cause);
+      // Firefox reports a stack overflow as an InternalError.
+      if (!(error instanceof Error && /^(Range|Internal)Error$/.test(error.name))) throw error;
+      throw new SolutionError(`${wordsOf(cause)} overflowed the stack. Look for endless recursion or nesting.`);
+    }
+  }
+
+  #throwIfStopped(cause: SolutionRequest): void {
+    const { exceeded } = this.#interpreter;
+    if (exceeded === "total") throw new SolutionError("The code has done too much work in all, and was stopped.");
+    if (exceeded === "call")
+      throw new SolutionError(`${wordsOf(cause)} did not finish. Look for a loop whose condition never becomes false.`);
+  }
+}
+
+/** A world whose clock advances by a millisecond whenever it is read. */
+export function seededWorld(seed: number): World {
+  const random = Prng.fromNumber(seed);
+  let now = 0;
+  return { random: () => random.uint32() / 2 ** 32, now: () => ++now };
+}
+
+function wordsOf(request: SolutionRequest): string {
+  return request[0] === "call" || request[0] === "run"
+    ? `${request[1]}(${request[2].map((each) => quote(each ?? null)).join(", ")})`
+    : "Your code";
+}
+
+function outOfMemory(cause: SolutionRequest): SolutionError {
+  const advice = "Look for an array, an object or a string that grows without end.";
+  return new SolutionError(`${wordsOf(cause)} needed more than ${MEMORY_MIB} MiB of memory. ${advice}`);
 }
