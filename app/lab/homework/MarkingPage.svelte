@@ -3,11 +3,12 @@
   import { onDestroy, untrack } from "svelte";
   import { csvDelimiter, downloadCsv } from "../../shared/csv.ts";
   import { count } from "../../shared/words.ts";
+  import { droppedIn } from "./given-files.ts";
   import { Gradebook } from "./gradebook.svelte.ts";
   import { type Homework, fileNameOf, fragmentOfPage, labelOf } from "./homework.ts";
   import HomeworkLinks from "./HomeworkLinks.svelte";
   import Page from "./Page.svelte";
-  import { csvRowsOf } from "./results.ts";
+  import { type Row, csvRowsOf } from "./results.ts";
   import ResultsTable from "./ResultsTable.svelte";
   import { isUnsaved, removeOwnHomework } from "./saved.svelte.ts";
   import { taskTitle } from "./tasks.ts";
@@ -21,8 +22,10 @@
   let delimiter = $state(csvDelimiter());
   const { rows, waiting } = $derived(book);
   const markable = $derived(rows.filter(({ handIn }) => handIn !== undefined).length);
-  const marked = $derived(rows.filter(({ total }) => total !== undefined).length);
-  const noted = $derived(rows.filter(({ notes }) => notes.length > 0).length);
+  const students = $derived(rows.filter(({ counts }) => counts));
+  const apart = $derived(rows.filter(({ counts }) => !counts));
+  const marked = $derived(students.filter(({ total }) => total !== undefined).length);
+  const noted = $derived(students.filter(({ notes }) => notes.length > 0).length);
 
   function choose({ currentTarget: input }: { currentTarget: HTMLInputElement }): void {
     void book.add([...(input.files ?? [])]);
@@ -30,7 +33,7 @@
     input.value = "";
   }
   function drop(event: DragEvent): void {
-    const files = [...(event.dataTransfer?.files ?? [])];
+    const files = event.dataTransfer === null ? [] : droppedIn(event.dataTransfer);
     if (files.length === 0) return;
     event.preventDefault();
     void book.add(files);
@@ -40,8 +43,8 @@
     void book.add([new File([pasted], "pasted text")]);
     pasted = "";
   }
-  function exportCsv(): void {
-    downloadCsv(fileNameOf(["results", homework.group, homework.title], "csv"), csvRowsOf(homework, rows), delimiter);
+  function exportCsv(name: string, exported: readonly Row[]): void {
+    downloadCsv(fileNameOf([name, homework.group, homework.title], "csv"), csvRowsOf(homework, exported), delimiter);
   }
   async function remove(): Promise<void> {
     const question = `Delete “${labelOf(homework)}” and its ${count(rows.length, "row")} from this browser?`;
@@ -66,8 +69,12 @@
     <div class="snug">
       <h2 class="minor" id="add">Add hand-ins</h2>
       <label class="drop">
-        <span>Drop files anywhere on this page, or <u>choose files</u></span>
+        <span>Drop files, zip archives, mails or folders on this page, or <u>choose files</u></span>
         <input class="unseen" type="file" multiple data-testid="homework-files" onchange={choose} />
+      </label>
+      <label class="folder alone">
+        <u>Choose a folder</u>
+        <input class="unseen" type="file" webkitdirectory data-testid="homework-folder" onchange={choose} />
       </label>
     </div>
     <form class="snug" onsubmit={paste}>
@@ -89,7 +96,9 @@
           {#if !book.isLoaded}Opening the hand-ins…
           {:else if rows.length === 0}No hand-ins yet.
           {:else if waiting.length > 0}Marking {markable - waiting.length + 1} of {markable}…
-          {:else}{marked} of {rows.length} marked, {noted} with notes.{/if}
+          {:else}{marked} of {count(students.length, "student")} marked, {noted} with notes.
+            {#if apart.length > 0}{count(apart.length, "other row is", "other rows are")} listed below.{/if}
+          {/if}
         </p>
       </div>
       {#if rows.length > 0}
@@ -98,7 +107,9 @@
             <option value=",">Commas</option>
             <option value=";">Semicolons</option>
           </select>
-          <button class="primary" disabled={waiting.length > 0} onclick={exportCsv}>Export CSV</button>
+          <button class="primary" disabled={waiting.length > 0} onclick={() => exportCsv("results", students)}>
+            Export CSV
+          </button>
         </div>
       {/if}
     </div>
@@ -107,8 +118,20 @@
     <ol class="row small" aria-label="Tasks">
       {#each homework.tasks as task, i (task)}<li><strong>{i + 1}</strong> {taskTitle(task)}</li>{/each}
     </ol>
-    {#if rows.length > 0}<ResultsTable {book} />{/if}
+    {#if students.length > 0}<ResultsTable {book} rows={students} label="Students" id="homework-results" />{/if}
   </section>
+  {#if apart.length > 0}
+    <section class="stack" aria-labelledby="apart">
+      <div class="row spread">
+        <div>
+          <h2 id="apart">Not counted</h2>
+          <p class="soft">Files that could not be marked, and hand-ins that a later one has replaced.</p>
+        </div>
+        <button disabled={waiting.length > 0} onclick={() => exportCsv("not counted", apart)}>Export this list</button>
+      </div>
+      <ResultsTable {book} rows={apart} label="Rows that do not count" id="homework-apart" />
+    </section>
+  {/if}
   <div class="row spread">
     <a class="alone" href={fragmentOfPage("", homework)}>Set these tasks for another group</a>
     <button class="danger" onclick={remove}>Delete this homework</button>
@@ -121,7 +144,7 @@
     column-gap: calc(3 * var(--gap));
   }
   .add > div {
-    grid-template-rows: auto 1fr;
+    grid-template-rows: auto 1fr auto;
   }
   .drop {
     position: relative;
@@ -135,7 +158,14 @@
     text-align: center;
     cursor: pointer;
   }
-  .drop:focus-within {
+  .folder {
+    position: relative;
+    justify-self: start;
+    color: var(--act);
+    cursor: pointer;
+  }
+  .drop:focus-within,
+  .folder:focus-within {
     outline: 3px solid var(--act);
     outline-offset: 2px;
   }

@@ -1,19 +1,20 @@
-<!-- The results of a homework. Each row opens a dialog with the student's answers. -->
+<!-- Rows of a homework's results. Each row opens a dialog with the student's answers. -->
 <script lang="ts">
   import Scroll from "../../components/Scroll.svelte";
   import type { Gradebook } from "./gradebook.svelte.ts";
   import HandInDialog from "./HandInDialog.svelte";
+  import { type Row, timeWords } from "./results.ts";
   import { taskTitle } from "./tasks.ts";
 
-  let { book }: { book: Gradebook } = $props();
+  let { book, rows, label, id }: { book: Gradebook; rows: readonly Row[]; label: string; id: string } = $props();
 
   const { tasks } = $derived(book.homework);
   let openId = $state<string>();
-  const opened = $derived(book.rows.find(({ entry }) => entry.id === openId));
+  const opened = $derived(rows.find(({ entry }) => entry.id === openId));
 </script>
 
-<Scroll label="Table of results">
-  <table class="numbers" data-testid="homework-results">
+<Scroll {label}>
+  <table class="numbers" data-testid={id}>
     <thead>
       <tr>
         <th scope="col">Name</th>
@@ -24,11 +25,12 @@
             {i + 1}<span class="unseen">: {taskTitle(task)}</span>
           </th>
         {/each}
+        <th scope="col">Written</th>
         <th scope="col" class="notes">Notes</th>
       </tr>
     </thead>
     <tbody>
-      {#each book.rows as { entry, name, number, handIn, points, total, notes } (entry.id)}
+      {#each rows as { entry, name, number, handIn, points, total, notes, atMs } (entry.id)}
         <tr class:heed={notes.length > 0}>
           <th scope="row">
             <button class="plain breaks" aria-haspopup="dialog" onclick={() => (openId = entry.id)}>
@@ -44,6 +46,7 @@
               {:else if points[i] === 0}<span class="bad" role="img" aria-label="wrong">✗</span>{/if}
             </td>
           {/each}
+          <td class="time small">{timeWords(atMs)}</td>
           <td class="notes small breaks">{notes.join(" ")}</td>
         </tr>
       {/each}
@@ -65,6 +68,9 @@
   }
   .number {
     min-width: 6.5em;
+  }
+  .time {
+    white-space: nowrap;
   }
   .points {
     text-align: center;

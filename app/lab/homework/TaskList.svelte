@@ -20,7 +20,12 @@
     return draft.isSolved ? "✓ Solved" : "In progress";
   }
   function handIn(): string {
-    return writeHandIn(homework, student, Object.fromEntries(drafts.map(({ task, answer }) => [task, answer])));
+    return writeHandIn(
+      homework,
+      student,
+      Object.fromEntries(drafts.map(({ task, answer }) => [task, answer])),
+      Date.now(),
+    );
   }
   function download(): void {
     downloaded = fileNameOf(["hand-in", student.number, homework.title], "txt");

@@ -24,6 +24,17 @@ export function unpack(text: string): unknown {
   }
 }
 
+/** Returns the packed value that the text starts with, whatever follows it. The checksum tells where it ends. */
+export function leadingPacked(text: string): string | undefined {
+  const wanted = Number.parseInt(text.slice(0, CHECKSUM_LENGTH), 16);
+  const bytes = new TextEncoder().encode(text);
+  for (let end = CHECKSUM_LENGTH + 1, checksum = 0; end <= bytes.length; end++) {
+    checksum = crc32(bytes, checksum, end - 1, end);
+    if (checksum === wanted && unpack(text.slice(0, end)) !== undefined) return text.slice(0, end);
+  }
+  return undefined;
+}
+
 /** Whatever can still be read of the JSON in a damaged text. */
 export function salvage(text: string): string {
   const body = text.slice(CHECKSUM_LENGTH).replace(/[^\w-]/g, "");

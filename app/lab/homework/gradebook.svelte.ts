@@ -6,7 +6,8 @@
 import { type IDBPDatabase, openDB } from "idb";
 import { count } from "../../shared/words.ts";
 import { md5Hex } from "../../state/hash.ts";
-import { type HandIn, findHandIns } from "./hand-in.ts";
+import { type Given, findInGiven } from "./given-files.ts";
+import type { HandIn } from "./hand-in.ts";
 import { type Homework, idOf, seedOf } from "./homework.ts";
 import type { Mark } from "./mark.ts";
 import { Marker } from "./marker.ts";
@@ -14,8 +15,6 @@ import { type Entry, rowsOf } from "./results.ts";
 
 const STORE = "hand-ins";
 const ENTRIES_MAX = 2_000;
-const FILE_MEGABYTES_MAX = 10;
-const NO_HAND_IN = "Contains no hand-in. If it is an archive, a document or a mail, add the text file from inside it.";
 
 export class Gradebook {
   readonly homework: Homework;
@@ -43,15 +42,13 @@ export class Gradebook {
     }).then(() => void (this.isLoaded = true));
   }
 
-  /** Adds every hand-in in the files. A file without one gets a row, too. */
-  async add(files: readonly File[]): Promise<void> {
-    const found: Pick<Entry, "id" | "from" | "content">[] = [];
-    for (const file of files) {
-      for (const content of await contentsOf(file)) {
-        const id = md5Hex(JSON.stringify([file.name, "block" in content ? content : file.size]));
-        found.push({ id, from: file.name, content });
-      }
-    }
+  /** Adds every hand-in in the files and folders. A file without one gets a row, too. */
+  async add(files: readonly Given[]): Promise<void> {
+    this.notice = "Reading…";
+    const found: Omit<Entry, "addedAtMs">[] = [];
+    for (const file of files)
+      for (const each of await findInGiven(file))
+        found.push({ ...each, id: md5Hex(JSON.stringify([each.from, each.content])) });
     await this.#loaded;
     const known = this.#entries.map(({ id }) => id);
     const fresh = found.filter(({ id }) => !known.includes(id) && known.push(id));
@@ -139,15 +136,5 @@ export class Gradebook {
     } catch {
       this.isUnsaved = true;
     }
-  }
-}
-
-async function contentsOf(file: File): Promise<Entry["content"][]> {
-  if (file.size > FILE_MEGABYTES_MAX * 1e6) return [{ problem: `Not read: larger than ${FILE_MEGABYTES_MAX} MB.` }];
-  try {
-    const blocks = findHandIns(await file.text());
-    return blocks.length === 0 ? [{ problem: NO_HAND_IN }] : blocks.map((block) => ({ block }));
-  } catch {
-    return [{ problem: "Could not be read. If it is a folder, add the files from inside it." }];
   }
 }

@@ -3,19 +3,26 @@
  * result, because the lecturer's page computes both.
  *
  * The content is ASCII between two markers, so that it survives mail programs and editors. The reader discards every
- * character that the format does not use, which undoes wrapping, quoting, byte order marks and UTF-16.
+ * character that the format does not use, which undoes wrapping, quoting, byte order marks and UTF-16. It also
+ * recognizes the content without its markers.
  */
 
 import * as v from "valibot";
-import { pack, salvage, unpack } from "./envelope.ts";
+import { leadingPacked, pack, salvage, unpack } from "./envelope.ts";
 import { type Homework, TEXT_LENGTH_MAX, idOf, labelOf, normalNumber } from "./homework.ts";
 
 const VERSION = "1";
+const BEGIN = `[TABRING-HAND-IN-${VERSION}]`;
 const END = "[END-OF-HAND-IN]";
 /** A hand-in ends at its end marker or, if that is missing, where the next one begins. Either marker may be lost. */
 const BLOCK = /\[TABRING-HAND-IN-\d+\][\w-]*(\[END-OF-HAND-IN\])?|\[END-OF-HAND-IN\]/g;
-/** The markup of an HTML message, and the escapes of a quoted-printable one. */
-const MARKUP = /<\/?(br|p|div|pre|span|blockquote)\b[^<>\n]*>|&#?\w+;|=[\dA-F]{2}/g;
+/** The start of the content where it has no marker: a checksum, and `{"number":"` in base64url. */
+const UNMARKED = /(\[TABRING-HAND-IN-\d+\])?([\da-f]{8}eyJudW1iZXIiOi)/g;
+/** The markup of HTML and XML, and the escapes of a quoted-printable message. */
+const MARKUP = /<[/!]?[a-z][\w:.-]*(\s[^<>]*)?\/?>|<!--[^<>]*-->|&#?\w+;|=[\dA-F]{2}/gi;
+
+/** The end of the year 9999. */
+const TIME_MS_MAX = 253_402_300_799_000;
 
 const text = v.pipe(v.string(), v.maxLength(TEXT_LENGTH_MAX));
 const answerSchema = v.union([
@@ -29,6 +36,7 @@ const handInSchema = v.looseObject({
   homework: text,
   label: v.pipe(v.string(), v.maxLength(3 * TEXT_LENGTH_MAX)),
   answers: v.record(v.string(), v.unknown()),
+  atMs: v.fallback(v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(TIME_MS_MAX))), undefined),
 });
 
 export type Answer = v.InferOutput<typeof answerSchema>;
@@ -43,6 +51,8 @@ export interface HandIn extends Student {
   readonly homework: string;
   readonly label: string;
   readonly answers: ReadonlyMap<string, Answer>;
+  /** When it was written, by the student's clock. Release 0.3.0 wrote no time. */
+  readonly atMs: number | undefined;
   /** The fields that a student's page never writes, such as a claimed result. They have no effect on the marks. */
   readonly ignored: readonly string[];
 }
@@ -52,26 +62,31 @@ export interface Unreadable extends Student {
   readonly problem: string;
 }
 
-export function writeHandIn(homework: Homework, student: Student, answers: Readonly<Record<string, Answer>>): string {
+export function writeHandIn(
+  homework: Homework,
+  student: Student,
+  answers: Readonly<Record<string, Answer>>,
+  atMs?: number,
+): string {
   const { number, name } = student;
   const label = labelOf(homework);
   // The student comes first, so that even a truncated hand-in says whose it is.
-  const lines = pack({ number, name, homework: idOf(homework), label, answers }).match(/.{1,64}/g) ?? [];
-  return [
-    `Homework: ${label}`,
-    `Student: ${name}, ${number}`,
-    "",
-    `[TABRING-HAND-IN-${VERSION}]`,
-    ...lines,
-    END,
-    "",
-  ].join("\n");
+  const lines = pack({ number, name, homework: idOf(homework), label, answers, atMs }).match(/.{1,64}/g) ?? [];
+  return [`Homework: ${label}`, `Student: ${name}, ${number}`, "", BEGIN, ...lines, END, ""].join("\n");
 }
 
 /** Finds all hand-ins in a text, including damaged ones, in the form that `readHandIn` takes. */
 export function findHandIns(text: string): string[] {
-  const squeezed = text.replace(MARKUP, "").replace(/[^\w[\]-]/g, "");
-  return squeezed.match(BLOCK) ?? [];
+  const squeezed = text
+    .replace(/\0|=\r?\n/g, "")
+    .replace(/\u2011|&#(45|8209);/g, "-")
+    .replace(MARKUP, "")
+    .replace(/[^\w[\]-]/g, "")
+    .replace(UNMARKED, (_, marker: string | undefined, start: string) => (marker ?? BEGIN) + start);
+  return (squeezed.match(BLOCK) ?? []).map((block) => {
+    const packed = block.startsWith(BEGIN) ? leadingPacked(block.slice(BEGIN.length)) : undefined;
+    return packed === undefined ? block : BEGIN + packed + END;
+  });
 }
 
 export function readHandIn(block: string): HandIn | Unreadable {
@@ -86,7 +101,7 @@ export function readHandIn(block: string): HandIn | Unreadable {
   const { success, output } = v.safeParse(handInSchema, content);
   if (!success) return unreadable("Edited: it lacks the fields of a hand-in.", packed);
 
-  const { number, name, homework, label, answers: given, ...others } = output;
+  const { number, name, homework, label, answers: given, atMs, ...others } = output;
   const answers = new Map<string, Answer>();
   const ignored = Object.keys(others);
   for (const [task, raw] of Object.entries(given)) {
@@ -97,7 +112,7 @@ export function readHandIn(block: string): HandIn | Unreadable {
       for (const field of extra) ignored.push(`${task}.${field}`);
     } else ignored.push(task);
   }
-  return { number, name, homework, label, answers, ignored };
+  return { number, name, homework, label, answers, atMs, ignored };
 }
 
 export function unreadable(problem: string, packed = ""): Unreadable {

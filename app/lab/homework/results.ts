@@ -1,4 +1,7 @@
-/** The table of results: one row for everything that the lecturer has added, whether or not it can be marked. */
+/**
+ * The results: one row for everything that the lecturer has added, whether or not it can be marked. Exactly one row
+ * counts for each student, and the others are listed apart.
+ */
 
 import type { CsvRows } from "../../shared/csv.ts";
 import { listed } from "../../shared/words.ts";
@@ -12,9 +15,11 @@ const IGNORED_SHOWN_MAX = 5;
 /** Something that the lecturer has added, as it is stored. */
 export interface Entry {
   readonly id: string;
-  /** The name of the file, or "pasted text". */
+  /** The path of the file, or "pasted text". */
   readonly from: string;
   readonly addedAtMs: number;
+  /** The date of the mail that it came in. */
+  readonly sentAtMs?: number | undefined;
   /** A result of `findHandIns`, or the reason why there is none. */
   readonly content: { readonly block: string } | { readonly problem: string };
   /** By task, for the answered tasks. Undefined until the hand-in has been marked. */
@@ -29,6 +34,10 @@ export interface Row extends Student {
   readonly points: readonly (number | undefined)[];
   readonly total: number | undefined;
   readonly notes: readonly string[];
+  /** When the hand-in was written or, failing that, mailed. */
+  readonly atMs: number | undefined;
+  /** Whether this is the student's row in the results. */
+  readonly counts: boolean;
 }
 
 /** The rows are recomputed after each mark, and the hand-ins need to be decoded only once. */
@@ -49,7 +58,17 @@ export function rowsOf(homework: Homework, entries: readonly Entry[]): Row[] {
     const unmarked = (note: string): Row => {
       const { number, name } = reading;
       const points = homework.tasks.map(() => undefined);
-      return { entry, number, name, handIn: undefined, points, total: undefined, notes: [note] };
+      return {
+        entry,
+        number,
+        name,
+        handIn: undefined,
+        points,
+        total: undefined,
+        notes: [note],
+        atMs: entry.sentAtMs,
+        counts: false,
+      };
     };
     if ("problem" in reading) return unmarked(reading.problem);
     if (reading.homework !== id) return unmarked(`Belongs to another homework: ${reading.label}.`);
@@ -60,16 +79,35 @@ export function rowsOf(homework: Homework, entries: readonly Entry[]): Row[] {
     return markedRow(homework, entry, reading);
   });
 
-  const counts = new Map<string, number>();
-  for (const { handIn, number } of rows) if (handIn) counts.set(number, (counts.get(number) ?? 0) + 1);
+  const byStudent = new Map<string, Row[]>();
+  for (const row of rows) {
+    // A student whose only hand-in is damaged gets a row without marks, rather than going unnoticed.
+    const isOwn = row.handIn !== undefined || (row.number !== "" && "problem" in readingOf(row.entry));
+    if (isOwn) byStudent.set(row.number, [...(byStudent.get(row.number) ?? []), row]);
+  }
+  const decided = new Map([...byStudent.values()].flatMap(withOneCounting).map((row) => [row.entry, row]));
   const collator = new Intl.Collator("en", { numeric: true });
   return rows
-    .map((row) => {
-      const count = row.handIn ? counts.get(row.number)! : 1;
-      const note = `One of ${count} different hand-ins with this student number. Decide which one counts.`;
-      return count === 1 ? row : { ...row, notes: [note, ...row.notes] };
-    })
+    .map((row) => decided.get(row.entry) ?? row)
     .sort((a, b) => Number(a.number === "") - Number(b.number === "") || collator.compare(a.number, b.number));
+}
+
+/** Of a student's hand-ins, the latest one that can be marked counts. Without times, that is the last one added. */
+function withOneCounting(own: readonly Row[]): Row[] {
+  const marked = own.filter(({ handIn }) => handIn !== undefined);
+  const latest = (marked.length > 0 ? marked : own).reduce((a, b) => ((b.atMs ?? 0) >= (a.atMs ?? 0) ? b : a));
+  const others = marked.filter((row) => row !== latest);
+  const notes = [...latest.notes];
+  if (others.length > 0) {
+    const which = marked.every(({ atMs }) => atMs !== undefined) ? "latest" : "last one added or dated";
+    const totals = others.map(
+      ({ name, total }) => `${total ?? "no total"}${name === latest.name ? "" : ` as ${name}`}`,
+    );
+    notes.unshift(`Of ${marked.length} hand-ins, the ${which} counts. Otherwise: ${listed(totals)}.`);
+  }
+  if (marked.length > 0 && marked.length < own.length) notes.unshift("Another hand-in with this number is damaged.");
+  const replaced = `Replaced by the hand-in from ${latest.entry.from}. Remove that one to make this one count.`;
+  return [{ ...latest, notes, counts: true }, ...others.map((row) => ({ ...row, notes: [replaced, ...row.notes] }))];
 }
 
 function markedRow({ tasks }: Homework, entry: Entry, handIn: HandIn): Row {
@@ -84,16 +122,23 @@ function markedRow({ tasks }: Homework, entry: Entry, handIn: HandIn): Row {
   if (ignored.length > shown.length) shown.push(`${ignored.length - shown.length} more`);
   if (shown.length > 0) notes.push(`Edited: ignored ${listed(shown)}, which the student's page does not write.`);
   for (const task of tasks) if (marks?.[task]?.isNoted) notes.push(`${taskTitle(task)}: ${marks[task].summary}`);
-  return { entry, number, name, handIn, points, total, notes };
+  return { entry, number, name, handIn, points, total, notes, atMs: handIn.atMs ?? entry.sentAtMs, counts: false };
 }
 
+/** `rows` are the students' rows, or those that are listed apart. */
 export function csvRowsOf({ group, tasks }: Homework, rows: readonly Row[]): CsvRows {
   return [
-    ["Group", "Student number", "Name", ...tasks.map(taskTitle), "Total", "Notes", "File"],
-    ...rows.map(({ entry, handIn, number, name, points, total, notes }) => {
+    ["Group", "Student number", "Name", ...tasks.map(taskTitle), "Total", "Notes", "File", "Written at"],
+    ...rows.map(({ entry, handIn, number, name, points, total, notes, atMs }) => {
       const missing = tasks.flatMap((task, i) => (handIn?.answers.has(task) === false ? [`task ${i + 1}`] : []));
       const all = missing.length === 0 ? notes : [...notes, `No answer to ${listed(missing)}.`];
-      return [group, number, name, ...points.map((each) => each ?? ""), total ?? "", all.join(" "), entry.from];
+      const marks = [...points, total].map((each) => each ?? "");
+      return [group, number, name, ...marks, all.join(" "), entry.from, timeWords(atMs)];
     }),
   ];
+}
+
+/** In the lecturer's time zone, in a form that spreadsheets sort. */
+export function timeWords(atMs: number | undefined): string {
+  return atMs === undefined ? "" : new Date(atMs).toLocaleString("sv", { dateStyle: "short", timeStyle: "short" });
 }
