@@ -4,6 +4,7 @@ import { defineConfig } from "vite";
 import { supportedBrowsers } from "../tool/browsers/check.ts";
 import { CSS_TARGET } from "../tool/browsers/minimum-versions.ts";
 import { withSlimSimplePeer } from "../tool/package/slim-simple-peer.ts";
+import { demoManual } from "../tool/site/demo-manual.ts";
 import { offlineBuild } from "./offline/offline-build.ts";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
@@ -15,6 +16,7 @@ export default defineConfig({
   plugins: [
     svelte({ configFile: fileURLToPath(new URL("svelte.config.js", import.meta.url)) }),
     withSlimSimplePeer(),
+    demoManual(),
     offlineBuild(),
     supportedBrowsers(),
   ],

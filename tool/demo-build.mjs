@@ -4,7 +4,7 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "./packages.mjs";
 
-const SOURCES = ["app", "src", "tool/browsers", "package-lock.json", "package.json"];
+const SOURCES = ["app", "src", "docs", "tool/browsers", "package-lock.json", "package.json"];
 
 /**
  * Returns the latest modification time of any file or folder under `path`, or 0 if `path` does not exist. Ignores tests

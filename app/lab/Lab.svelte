@@ -46,6 +46,6 @@
   <Loaded code={homework()} props={{ rest: place.rest }} waiting="Opening the homework…" {failed} />
 {:else if place.page === "room"}
   <Loaded code={room()} props={{}} waiting="Opening the ring…" {failed} />
-{:else if place.page === "lessons" || place.page === "lesson" || place.page === "assignment"}
+{:else if place.page === "lessons" || place.page === "unit" || place.page === "lesson" || place.page === "assignment"}
   <Loaded code={learning()} props={{ place }} waiting="Opening the lessons…" {failed} />
 {/if}

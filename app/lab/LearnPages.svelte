@@ -1,17 +1,20 @@
-<!-- Lessons and assignments: the list, one of them in the bench, or a teacher's table of answers. -->
+<!-- The course, one of its units, a lesson or an assignment in the bench, or a teacher's table of answers. -->
 <script lang="ts">
   import Bench from "./bench/Bench.svelte";
   import TeacherAnswers from "./assignments/TeacherAnswers.svelte";
   import { assignmentNamed } from "./assignments/index.ts";
   import AssignmentCard from "./assignments/AssignmentCard.svelte";
+  import CoursePage from "./course/CoursePage.svelte";
+  import UnitPage from "./course/UnitPage.svelte";
+  import { unitNamed } from "./course/units.ts";
   import { lessonNamed } from "./lessons/index.ts";
   import LessonCard from "./lessons/LessonCard.svelte";
-  import LessonList from "./lessons/LessonList.svelte";
   import { keptProgress } from "./lessons/progress.ts";
   import type { LabPlace } from "./place.ts";
 
-  let { place }: { place: Extract<LabPlace, { page: "lessons" | "lesson" | "assignment" }> } = $props();
+  let { place }: { place: Extract<LabPlace, { page: "lessons" | "unit" | "lesson" | "assignment" }> } = $props();
 
+  const unit = $derived(place.page === "unit" ? unitNamed(place.id) : undefined);
   const lesson = $derived(place.page === "lesson" ? lessonNamed(place.id) : undefined);
   const assignment = $derived(place.page === "assignment" ? assignmentNamed(place.id) : undefined);
 </script>
@@ -32,8 +35,10 @@
       <Bench {lesson} {predicted}>
         {#snippet card(session, big)}<LessonCard {session} {lesson} {predicted} {big} />{/snippet}
       </Bench>
+    {:else if unit !== undefined}
+      <UnitPage {unit} {progress} />
     {:else}
-      <LessonList {progress} missing={place.page === "lessons" ? undefined : place.id} />
+      <CoursePage {progress} missing={place.page === "lessons" ? undefined : place.id} />
     {/if}
   {/await}
 {/if}

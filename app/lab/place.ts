@@ -1,6 +1,6 @@
 /**
  * The lab's routes ("places") and their URL fragments: the tour, the free lab (with or without a run), the real tabs of
- * a cluster (or the cluster chooser), the lesson list, a lesson, an assignment, an exercise, the replay of its
+ * a cluster (or the cluster chooser), the course, a unit, a lesson, an assignment, an exercise, the replay of its
  * counterexample, the homework pages, the class's shared ring, a seed, a test's trace, and the paper's results.
  */
 
@@ -19,6 +19,7 @@ export type LabPlace =
   | { readonly page: "lessons" }
   | { readonly page: "paper" }
   | ({ readonly page: "seed" } & SeedPlace)
+  | { readonly page: "unit"; readonly id: string }
   | { readonly page: "lesson"; readonly id: string }
   | { readonly page: "exercise"; readonly id: string; readonly seed: number }
   | { readonly page: "replay"; readonly text: string }
@@ -36,8 +37,11 @@ export type LabPlace =
 export const SEED_MAX = 9_999;
 const HOMEWORK = "#/lab/homework";
 
-/** `fragment` starts with #. Undefined if it is not a place in the lab. */
-export function labPlaceIn(fragment: string): LabPlace | undefined {
+/** The fragment starts with #. Undefined if it is not a place in the lab. */
+export function labPlaceIn(given: string): LabPlace | undefined {
+  // Mail programs wrap and quote long links. No link of the homework pages has spaces or ">" of its own.
+  const unwrapped = given.replace(/[\s>]|%(0A|0D|09|20|3E|C2%A0)/gi, "");
+  const fragment = unwrapped.startsWith(HOMEWORK) ? unwrapped : given;
   const [, path, query] = /^#\/lab(\/[^?]*)?(?:\?(.*))?$/.exec(fragment) ?? [];
   if (path === undefined && !/^#\/lab(\?|$)/.test(fragment)) return undefined;
   if (path === undefined || path === "/" || path === "/free") {
@@ -64,8 +68,8 @@ export function labPlaceIn(fragment: string): LabPlace | undefined {
     if (kind === "exercise") return { page: "exercise", id: task, seed };
     return { page: "assignment", id: task, seed, answers: fields.has("answers") };
   }
-  const [, id] = /^\/lesson\/([a-z-]+)$/.exec(path) ?? [];
-  return id === undefined ? undefined : { page: "lesson", id };
+  const [, page, id] = /^\/(unit|lesson)\/([a-z-]+)$/.exec(path) ?? [];
+  return id === undefined ? undefined : { page: page as "unit" | "lesson", id };
 }
 
 /** Whether the page is in presentation mode: large type and little besides the ring, for a projector. */
@@ -95,7 +99,7 @@ export function fragmentOfPlace(place: LabPlace): string {
   if (place.page === "exercise") return `#/lab/exercise/${place.id}?seed=${place.seed}`;
   if (place.page === "paper") return "#/lab/paper";
   if (place.page === "seed") return linkOfSeed(place);
-  if (place.page === "lesson") return `#/lab/lesson/${place.id}`;
+  if (place.page === "unit" || place.page === "lesson") return `#/lab/${place.page}/${place.id}`;
   if (place.page === "assignment")
     return `#/lab/assignment/${place.id}?seed=${place.seed}${place.answers ? "&answers" : ""}`;
   return place.run === undefined ? "#/lab/free" : `#/lab?run=${place.run}`;

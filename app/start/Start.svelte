@@ -6,6 +6,7 @@
   import { forgetSeats, knownSeats, type Seat } from "../class/seats.ts";
   import { type Taught, taught, taughtClasses } from "../class/taught.ts";
   import { fragmentOf, readInvite, type Invite } from "../shared/invite.ts";
+  import { manualPage } from "../shared/manual.ts";
   import { forgetInvite, rememberedInvites } from "../shared/remembered.ts";
   import { isOwnAddress, serverAnswers } from "../shared/server.ts";
   import { count, errorWords } from "../shared/words.ts";
@@ -150,11 +151,14 @@
     </section>
 
     <section class="stack" aria-labelledby="lab-title">
-      <h2 class="minor" id="lab-title">The lab</h2>
-      <p class="soft">Pause, rewind and break a simulated cluster, with short lessons and coding exercises.</p>
+      <h2 class="minor" id="lab-title">The course and the lab</h2>
+      <p class="soft">
+        Six units, from consistent hashing to consensus. Break a simulated cluster, and write its nodes.
+      </p>
       <div class="row">
-        <a class="button plain" href="#/lab/lessons" data-testid="to-lessons">Take a lesson</a>
+        <a class="button plain" href="#/lab/lessons" data-testid="to-lessons">Take the course</a>
         <a class="button plain" href="#/lab" data-testid="to-lab">Open the lab</a>
+        <a class="button plain" href={manualPage("course")}>Read the manual</a>
       </div>
     </section>
 

@@ -19,7 +19,7 @@ const SITE = `${ROOT}tool/site`;
 /** Runs in a child process, so that it overlaps with TypeDoc. */
 async function buildDemo(): Promise<void> {
   const args = ["node_modules/vite/bin/vite.js", "build", "app", "--outDir", `${ROOT}${GENERATED}/public/demo`];
-  await promisify(execFile)(process.execPath, args, { cwd: ROOT });
+  await promisify(execFile)(process.execPath, args, { cwd: ROOT, env: { ...process.env, VITE_MANUAL: "../docs/" } });
 }
 
 function assertNoDeadLinks(): void {

@@ -8,10 +8,8 @@ import { ROOT } from "./paths.ts";
 const docs = (...names: string[]): string[] => names.map((name) => `docs/${name}.md`);
 
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  Learn: [
-    "README.md",
-    ...docs("tutorial", "concurrent-writes", "shop", "lab", "exercises", "teaching", "homework", "comparison"),
-  ],
+  Learn: ["README.md", ...docs("tutorial", "concurrent-writes", "shop", "lab", "comparison")],
+  Teach: docs("course", "exercises", "teaching", "homework"),
   Build: [
     ...docs(
       "api",

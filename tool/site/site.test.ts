@@ -1,5 +1,8 @@
+import { readFileSync, readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { deadLinks } from "./dead-links.ts";
+import { manualPage } from "./demo-manual.ts";
+import { ROOT } from "./paths.ts";
 import { assertListed } from "./sidebar.ts";
 import { sourceUrl } from "./source-links.ts";
 
@@ -43,6 +46,11 @@ describe("a link to a source file", () => {
     expect(sourceUrl("docs/api.md", "../src/store.ts#L3", {})).toBe("../source/src/store.ts.txt");
   });
 
+  test("leads to the site's own demo if it is a route of the demo", () => {
+    const href = "http://localhost:8787/#/lab/unit/quorums";
+    expect(sourceUrl("docs/course.md", href, GITHUB)).toBe("../demo/index.html#/lab/unit/quorums");
+  });
+
   test("is an error if the file does not exist", () => {
     expect(() => sourceUrl("docs/api.md", "../src/missing.ts", GITHUB)).toThrow("does not exist");
   });
@@ -50,4 +58,14 @@ describe("a link to a source file", () => {
   test.each(["errors.md#codes", "../src/core/README.md", "#top", "https://example.org/"])("is not %s", (href) => {
     expect(sourceUrl("docs/api.md", href, GITHUB)).toBeUndefined();
   });
+});
+
+test("the demo's own copy of the manual has no dead link, and leads back to the demo", () => {
+  const files = new Map([["index.html", ""]]);
+  for (const name of readdirSync(`${ROOT}docs`)) {
+    const page = name.endsWith(".md") ? manualPage(readFileSync(`${ROOT}docs/${name}`, "utf8")) : "";
+    files.set(`docs/${name.replace(/\.md$/, ".html")}`, page);
+  }
+  expect(deadLinks(files)).toEqual([]);
+  expect(files.get("docs/course.html")).toContain('href="../index.html#/lab/lesson/vector-clocks"');
 });

@@ -10,7 +10,7 @@ import { posix } from "node:path";
 import type { MarkdownRenderer } from "vitepress";
 import type { Plugin } from "vite";
 import { ENTRY_POINTS } from "../package/entry-points.ts";
-import { ROOT } from "./paths.ts";
+import { DEMO_URL, ROOT } from "./paths.ts";
 import { PAGES } from "./sidebar.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -25,6 +25,8 @@ const copies = new Map<string, string>();
 
 /** The URL to use for `href` on `page`, or undefined if `href` needs no change. Throws if the target does not exist. */
 export function sourceUrl(page: string, href: string, environment: Environment): string | undefined {
+  if (href.startsWith(`${DEMO_URL}#/`))
+    return posix.relative(posix.dirname(page), "demo/index.html") + href.slice(DEMO_URL.length);
   if (/^([a-z]+:|[#/])/.test(href)) return undefined;
   const { 0: target = "", 1: fragment } = href.split("#");
   const path = posix.join(posix.dirname(page), decodeURI(target)).replace(/\/$/, "");

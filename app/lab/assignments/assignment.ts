@@ -5,6 +5,7 @@
  * question have been played.
  */
 
+import { Calls } from "../../../src/lab/tables/calls.ts";
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
 import type { LabOptions } from "../../../src/lab/worlds/options.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
@@ -43,6 +44,8 @@ export interface Choosing {
 /** A hands-on task: the student must bring the cluster into a target state. */
 export interface Doing {
   readonly by: "doing";
+  /** Whether the student may send requests to the table. */
+  readonly allowsCalls?: boolean;
   /** Returns the reason if this task forbids the action. `mark-run.ts` has the rules that all tasks share. */
   forbids?(act: LabAction): string | undefined;
   /** `acts` are all actions that led to this world, including the setup. */
@@ -99,7 +102,7 @@ export class Draws {
 }
 
 export function timelineOf(options: LabOptions, moves: readonly Move[]): Timeline {
-  const timeline = new Timeline({ options, acts: [] });
+  const timeline = new Timeline({ options, acts: [] }, Calls);
   for (const move of moves) {
     if (move.do === "wait") timeline.playTo(timeline.now + move.forMs);
     else timeline.act(move);

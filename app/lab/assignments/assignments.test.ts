@@ -8,7 +8,7 @@ import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { validateAction } from "../../../src/lab/worlds/actions.ts";
 import { labPlaceIn } from "../place.ts";
 import { answerTo, answerWords, Draws, isRight, played } from "./assignment.ts";
-import { assignmentNamed, assignments } from "./index.ts";
+import { assignmentNamed, assignments, retiredAssignments } from "./index.ts";
 
 const SEEDS = Array.from({ length: 8 }, (_, i) => i);
 
@@ -37,7 +37,7 @@ test("there are at least four assignments, and each is found by its id", () => {
   for (const assignment of assignments) expect(assignmentNamed(assignment.id)).toBe(assignment);
 });
 
-describe.each(assignments)("$id", (assignment) => {
+describe.each([...assignments, ...retiredAssignments])("$id", (assignment) => {
   const all = SEEDS.map((seed) => {
     const posed = assignment.pose(seed);
     return { seed, posed, answer: answerTo(posed) };

@@ -10,9 +10,12 @@ import { count, listed } from "../../shared/words.ts";
 import { type Move, answers, holdersOf, lastFound, wait, get, put, node } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Assignment, Choosing } from "./assignment.ts";
+import { keyOffline } from "./key-offline.ts";
 import { loseWrite } from "./lose-write.ts";
+import { returningBook } from "./returning-book.ts";
 import { labels, seeded, walkOf } from "./seeded.ts";
 import { staleRead } from "./stale-read.ts";
+import { tableOffline } from "./table-offline.ts";
 import { threeSiblings } from "./three-siblings.ts";
 
 function asChoices(names: readonly string[]): Choosing["choices"] {
@@ -276,18 +279,20 @@ function valuesAt(world: LabWorld, id: LabWorld["nodes"][number]["id"], key: str
 }
 
 /** The tasks in which the student attacks a guarantee of the cluster. */
-export const breakItTasks: readonly Assignment[] = [staleRead, loseWrite, threeSiblings];
-
-export const assignments: readonly Assignment[] = [
-  owners,
-  quorum,
-  hintKeeper,
-  lacking,
-  versions,
-  makeVersions,
-  ...breakItTasks,
+export const breakItTasks: readonly Assignment[] = [
+  keyOffline,
+  staleRead,
+  threeSiblings,
+  returningBook,
+  loseWrite,
+  tableOffline,
 ];
 
+export const assignments: readonly Assignment[] = [owners, quorum, hintKeeper, lacking, versions, ...breakItTasks];
+
+/** Released links and homework still open these, but no list offers them. "Get three siblings" covers this one. */
+export const retiredAssignments: readonly Assignment[] = [makeVersions];
+
 export function assignmentNamed(id: string): Assignment | undefined {
-  return assignments.find((assignment) => assignment.id === id);
+  return [...assignments, ...retiredAssignments].find((assignment) => assignment.id === id);
 }

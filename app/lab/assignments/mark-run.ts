@@ -6,6 +6,7 @@
  * time. Actions after the run's position have not happened and are ignored.
  */
 
+import { Calls } from "../../../src/lab/tables/calls.ts";
 import { type RunLink, encodeRun } from "../../../src/lab/time/run-link.ts";
 import { type DoneAct, type Run, Timeline } from "../../../src/lab/time/timeline.ts";
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
@@ -32,7 +33,7 @@ export function markRun(posed: Posed, link: RunLink): Progress {
   try {
     return judgeRun(posed, link, () => {
       // Unlike a plain replay, `act` throws if the world refuses an action, as it would have in the student's lab.
-      const timeline = new Timeline({ options: posed.options, acts: [] });
+      const timeline = new Timeline({ options: posed.options, acts: [] }, Calls);
       for (const { at, act } of actsOf(link)) {
         timeline.playTo(at);
         timeline.act(act);
@@ -61,7 +62,8 @@ export function judgeRun(posed: Posed, link: RunLink, worldOf: () => LabWorld): 
   if (!isSetUp || link.position < setup.position || own.some(({ at }) => at < setup.position))
     return rejected("It changes or skips the task's setup.");
   for (const { act } of own) {
-    const reason = FORBIDDEN[act.do] ?? task.forbids?.(act);
+    const isAllowed = act.do === "call" && task.allowsCalls === true;
+    const reason = (isAllowed ? undefined : FORBIDDEN[act.do]) ?? task.forbids?.(act);
     if (reason !== undefined) return rejected(reason);
   }
 

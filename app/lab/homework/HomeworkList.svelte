@@ -8,8 +8,8 @@
   import { ownHomework } from "./saved.svelte.ts";
   import { TASK_KINDS } from "./tasks.ts";
 
-  /** `template` fills in the form, to set the same tasks for another group. */
-  let { template }: { template: Homework | undefined } = $props();
+  /** `template` fills in the form, with a unit's homework or that of another group. */
+  let { template }: { template: Pick<Homework, "title" | "tasks"> | undefined } = $props();
 
   const earlier = $derived(ownHomework());
   let title = $state(untrack(() => template?.title) ?? "");

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import Loaded from "../../components/Loaded.svelte";
+  import { unitNamed } from "../course/units.ts";
   import { decodeHomework, fragmentOfPage, lockOf } from "./homework.ts";
   import HomeworkList from "./HomeworkList.svelte";
   import Page from "./Page.svelte";
@@ -18,6 +19,7 @@
   const fields = new URLSearchParams(query);
   const decoded = decodeHomework(fields.get("set") ?? "");
   const homework = "problem" in decoded ? undefined : decoded;
+  const unit = unitNamed(fields.get("unit") ?? "");
 
   let isReady = $state(false);
   let markingKey = $state<string>();
@@ -41,7 +43,7 @@
 {#if !isReady}
   <p class="article" role="status">Opening the homework…</p>
 {:else if path === "" || path === "/"}
-  <HomeworkList template={homework} />
+  <HomeworkList template={homework ?? (unit && { title: unit.title, tasks: [...unit.homework] })} />
 {:else if path === "/run"}
   <Loaded code={replay()} props={{ fields }} waiting="Replaying the run…" {failed} />
 {:else if "problem" in decoded}

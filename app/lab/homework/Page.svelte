@@ -10,7 +10,13 @@
     width?: "narrow" | "wide";
     children: Snippet;
   }
-  let { title, kicker, up = { href: "#/lab/lessons", words: "Lessons" }, width = "wide", children }: Props = $props();
+  let {
+    title,
+    kicker,
+    up = { href: "#/lab/lessons", words: "The course" },
+    width = "wide",
+    children,
+  }: Props = $props();
 </script>
 
 <svelte:head><title>{title} · Tabring Lab</title></svelte:head>

@@ -1,6 +1,6 @@
 /** The tasks that a homework can contain. Assignments and exercises share one namespace of ids. */
 
-import { assignments, breakItTasks } from "../assignments/index.ts";
+import { assignments, breakItTasks, retiredAssignments } from "../assignments/index.ts";
 import { EXERCISE_TITLES } from "../exercises/titles.ts";
 
 interface Task {
@@ -14,7 +14,9 @@ export const TASK_KINDS: readonly { readonly kind: string; readonly tasks: reado
   { kind: "Code exercises", tasks: Object.entries(EXERCISE_TITLES).map(([id, title]) => ({ id, title })) },
 ];
 
-const TITLES = new Map(TASK_KINDS.flatMap(({ tasks }) => tasks.map(({ id, title }) => [id, title] as const)));
+const TITLES = new Map(
+  [...TASK_KINDS.flatMap(({ tasks }) => tasks), ...retiredAssignments].map(({ id, title }) => [id, title]),
+);
 
 export function isTask(id: string): boolean {
   return TITLES.has(id);

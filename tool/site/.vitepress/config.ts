@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { defineConfig } from "vitepress";
 import { diagrams } from "../diagrams.ts";
-import { GENERATED, OUTPUT, ROOT } from "../paths.ts";
+import { GENERATED, OUTPUT, ROOT, slugify } from "../paths.ts";
 import { PAGES, sidebar } from "../sidebar.ts";
 import { repositoryUrl, sourceCopies, sourceLinks } from "../source-links.ts";
 
@@ -20,14 +20,6 @@ function excludedIn(folder: string): string[] {
     return entry.isDirectory() ? [`${path}/**`] : path.endsWith(".md") ? [path] : [];
   });
 }
-
-/** GitHub's rule for anchors, so that a link to a heading works both there and on the site. */
-const slugify = (heading: string): string =>
-  heading
-    .trim()
-    .toLowerCase()
-    .replace(/[^\p{L}\p{N} _-]/gu, "")
-    .replaceAll(" ", "-");
 
 export default defineConfig({
   title: "Tabring",
@@ -69,6 +61,7 @@ export default defineConfig({
       { text: "Reference", link: "/reference/tabring/", activeMatch: "/reference" },
       // The demo is a separate application. A target keeps VitePress from opening it as one of its own pages.
       { text: "Demo", link: "/demo/index.html", target: "_self" },
+      { text: "Course", link: "/docs/course" },
       { text: "Lab", link: "/demo/index.html#/lab", target: "_self" },
     ],
     sidebar: sidebar(),
