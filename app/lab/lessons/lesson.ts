@@ -13,6 +13,7 @@ import type { Flight, LabNode, LabWorld, TraceRecord } from "../../../src/lab/wo
 import { listed } from "../../shared/words.ts";
 import type { Drawing } from "../bench/node-tags.ts";
 import { nodeLabel } from "../node-label.ts";
+import type { Phase, Subject, SubjectOf } from "../subjects/subject.ts";
 import type { Figure } from "./figure.ts";
 
 export type Move = LabAction | Wait;
@@ -52,6 +53,8 @@ export interface Round<Choice extends string = string> {
   readonly hidesOwners?: boolean;
   /** Shown with the question, and kept up to date while the moves play. */
   readonly figure?: (world: LabWorld) => Figure;
+  /** Replaces the lesson's subject in this round. */
+  readonly subject?: SubjectOf;
   readonly question: string;
   readonly choices: Readonly<Record<Choice, string>>;
   /** Describes the moves of the round. */
@@ -73,7 +76,9 @@ export interface Lesson extends Pick<Drawing, "marks" | "note" | "valueWords" | 
   /** Moves made before the student starts. */
   readonly before: readonly Move[];
   readonly key: string;
-  /** The panel of the lab that shows the idea best. */
+  /** What the stage shows; by default, the cluster. */
+  readonly subject?: SubjectOf;
+  /** The panel that "Explore" opens first. */
   readonly panel: string;
   readonly rounds: readonly Round[];
   /** An open question for a class, to be asked after the last round. */
@@ -96,6 +101,12 @@ export function pictureOf(lesson: Lesson, index: number, isAsking: boolean): { k
   const { marks, valueWords } = lesson;
   const without = isAsking && hidesOwners === true ? "owners" : lesson.without;
   return { key, drawing: { without, note, valueWords, marks } };
+}
+
+/** What the stage shows in a round. After the last round, `index` is their count. */
+export function subjectOf(lesson: Lesson, index: number, world: LabWorld, phase: Phase): Subject | undefined {
+  const { key = lesson.key, subject = lesson.subject } = lesson.rounds[index] ?? lesson.rounds.at(-1)!;
+  return subject?.(world, { phase, key });
 }
 
 export function optionsWith(
