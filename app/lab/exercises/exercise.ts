@@ -2,6 +2,7 @@
 
 import type { Prng } from "../../../src/base/prng.ts";
 import type { Run } from "../../../src/lab/time/timeline.ts";
+import type { Costs, NodeHistory } from "./nodes/history.ts";
 import type { Globals, Solution } from "./sandbox/solution.ts";
 
 /** A run of real nodes in which the student's code goes wrong. */
@@ -24,6 +25,10 @@ export interface Finding {
   readonly summary: string;
   /** Present if the outcome is "failed". */
   readonly counterexample?: Counterexample;
+  /** Takes the place of `counterexample` in the exercises whose code is a node. */
+  readonly history?: NodeHistory;
+  /** Present if a node has passed. */
+  readonly costs?: Costs;
   /** What the code passed to the console in the history that the finding is about. */
   readonly printed: readonly string[];
 }

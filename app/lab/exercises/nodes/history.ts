@@ -1,0 +1,79 @@
+/** A run of a student's nodes as the page shows it. It crosses from a worker to the page, so it is plain data. */
+
+/** Names with their values, formatted as in a console. */
+export type Entries = readonly (readonly [name: string, shown: string])[];
+
+export interface Message {
+  readonly from: string;
+  readonly to: string;
+  /** The message as JSON, shortened if it is long. */
+  readonly text: string;
+  /** The index of the step that sent it. The steps that receive it, two if it is duplicated, name it in `message`. */
+  readonly sentIn: number;
+  /** "cut" and "down" mean that the link was cut or the receiver had crashed. "in flight" outlasts the history. */
+  readonly fate: "delivered" | "lost" | "cut" | "down" | "in flight";
+}
+
+export interface Step {
+  /**
+   * "start", "restart", "request", "message" and "timer" call a handler. "timeout" is a client that stops waiting.
+   * "skip" stands for steps that were left out because they repeat earlier ones or change nothing.
+   */
+  readonly kind: "start" | "restart" | "request" | "message" | "timer" | "timeout" | "crash" | "cut" | "heal" | "skip";
+  readonly atMs: number;
+  /** Absent for "cut", "heal" and "skip". */
+  readonly node?: string | undefined;
+  /** The step in one sentence. */
+  readonly says: string;
+  /** A few words for a drawing: the request, such as "add 2", or the timer's name. */
+  readonly label?: string | undefined;
+  /** The index of the message that a "message" step receives. */
+  readonly message?: number | undefined;
+  /** The index of the request that a "request" or "timeout" step is about. */
+  readonly request?: number | undefined;
+  /** The links of a "cut" or "heal" step. */
+  readonly links?: readonly (readonly [string, string])[] | undefined;
+  /** What the handler did, in order, such as `disk.set("total", 2)`. A crash may have cut the list short. */
+  readonly effects: readonly string[];
+  readonly printed: readonly string[];
+  /** The node's state after the step. A crashed node has no variables. */
+  readonly variables: Entries;
+  readonly disk: Entries;
+}
+
+/** One attempt of a client. A retry is another attempt with the same `id`. */
+export interface ClientRequest {
+  readonly id: string;
+  readonly node: string;
+  /** Such as "add 2". */
+  readonly label: string;
+  /** The index of its "request" step. */
+  readonly sentIn: number;
+  /** The step in which the node replied, and the result as JSON ("" if there is none). */
+  readonly reply?: { readonly step: number; readonly text: string; readonly isLost: boolean } | undefined;
+}
+
+export interface NodeHistory {
+  readonly nodes: readonly string[];
+  readonly steps: readonly Step[];
+  readonly messages: readonly Message[];
+  readonly requests: readonly ClientRequest[];
+  /** The violated promise, in one sentence. */
+  readonly failure: string;
+  /** The indexes of the steps that the failure is about. */
+  readonly blamed: readonly number[];
+}
+
+/** What a solution spends on a fixed workload without faults. */
+export interface Figures {
+  readonly messagesPerRequest: number;
+  /** The mean, in simulated time. */
+  readonly latencyMs: number;
+}
+
+export interface Costs {
+  /** What the latency measures, such as "until the reply". */
+  readonly latencyOf: string;
+  readonly yours: Figures;
+  readonly reference: Figures;
+}
