@@ -19,13 +19,23 @@ export type FaultKind = "loss" | "duplicate" | "delay" | "cut" | "crash" | "torn
 export type Outage =
   | {
       readonly kind: "cut";
-      /** Each link is cut in both directions. */
+      /** Each link is cut in both directions. Messages that are on their way still arrive. */
       readonly links: readonly (readonly [string, string])[];
       readonly atMs: number;
       readonly forMs: number;
     }
   /** A node that is down for `Infinity` never restarts, and the calm begins without it. */
   | { readonly kind: "crash"; readonly node: string; readonly atMs: number; readonly forMs: number };
+
+/** Delays the messages that are sent on a link in one direction for a while. A delay of `Infinity` loses them. */
+export interface Slowdown {
+  readonly kind: "slow";
+  readonly from: string;
+  readonly to: string;
+  readonly atMs: number;
+  readonly forMs: number;
+  readonly delayMs: number;
+}
 
 /** What `onRequest` receives, apart from the `id` that the simulator adds. */
 export interface Body {
@@ -43,9 +53,16 @@ export interface PlannedRequest<Request extends Body> {
 export interface Workload<Request extends Body> {
   readonly requests: readonly PlannedRequest<Request>[];
   /** Outages that the workload is built around. The shrinker may remove or shorten them. */
-  readonly outages?: readonly Outage[];
+  readonly outages?: readonly (Outage | Slowdown)[];
   /** Replaces the problem's kinds of random faults for this history. */
   readonly faults?: readonly FaultKind[];
+}
+
+export interface FinalRequest<Request extends Body> {
+  readonly node: string;
+  readonly body: Request;
+  /** Cuts the node off until it has replied, so that the reply shows what the node itself knows. */
+  readonly isAlone?: boolean;
 }
 
 /** A request with all its retries. */
@@ -69,6 +86,8 @@ export interface Observed<Request extends Body> {
   readonly nodes: readonly string[];
   /** In the order in which they were first sent. */
   readonly operations: readonly Operation<Request>[];
+  /** The operation that has just ended. */
+  readonly ended: Operation<Request>;
   /** The cuts and crashes that have begun. */
   readonly outages: readonly Outage[];
   /** The times at which a message was lost or delayed by a fault other than an outage. */
@@ -106,14 +125,24 @@ export interface Problem<Request extends Body> {
    * Sent one after another. To save time they are also tried earlier in the calm: if `check` accepts them, the history
    * ends there, and otherwise they are forgotten. They should therefore be reads.
    */
-  finalRequests(nodes: readonly string[]): readonly { readonly node: string; readonly body: Request }[];
+  finalRequests(
+    nodes: readonly string[],
+    sent: readonly { readonly body: Request }[],
+  ): readonly FinalRequest<Request>[];
   /** What the reply to a request must be. */
   expected(request: Request): Expected<unknown>;
   /** A few words, such as "write 2". */
   label(request: Request): string;
   /** Called whenever an operation has ended. The history stops at the first violation. */
   check(observed: Observed<Request>): Violation<Request> | undefined;
-  /** The workload without faults on which `reference` was measured. */
-  readonly benchmark: { readonly nodeCount: number; readonly requests: readonly PlannedRequest<Request>[] };
+  /** The workload without faults on which `reference` was measured. Messages count until its last request ends. */
+  readonly benchmark: {
+    readonly nodeCount: number;
+    readonly requests: readonly PlannedRequest<Request>[];
+    /** Names the latency and returns one for each request that counts. By default, all count until their reply. */
+    readonly latency?: { readonly of: string; measure(operations: readonly Operation<Request>[]): number[] };
+  };
+  /** The most messages for each request of the benchmark, and on one link in a second after the final requests. */
+  readonly budget?: { readonly perRequest: number; readonly perSecondAtRest: number };
   readonly reference: Figures;
 }
