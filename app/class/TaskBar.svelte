@@ -23,7 +23,7 @@
   }
 
   async function hold({ currentTarget: box }: { currentTarget: HTMLInputElement }): Promise<void> {
-    await room.setHold({ isOn: box.checked, place: on?.place ?? "", revealed: room.revealed });
+    await room.holdBack(box.checked);
     box.checked = room.hold.isOn;
   }
 </script>

@@ -11,7 +11,7 @@
   import VoteTally from "./VoteTally.svelte";
 
   type Props = { room: TeacherState; pupils: readonly Pupil[]; place: string; round: number };
-  let { room, pupils, place, round = $bindable() }: Props = $props();
+  let { room, pupils, place, round }: Props = $props();
 
   const { questions, discuss } = untrack(() => markingOf(place));
   const hasRing = untrack(() => /^#\/lab\/(lesson|assignment)\//.test(place));
@@ -20,14 +20,13 @@
   let uncovered = $state<number>();
 
   const question = $derived(questions[round]!);
-  const isRevealed = $derived(round < room.revealed);
+  const isRevealed = $derived(room.isRevealed(round));
   const showsVotes = $derived(isRevealed || uncovered === round || question.isSelfReported);
   const ballots = $derived(pupils.flatMap((pupil) => ballotOf(pupil, place, round) ?? []));
   const found = (vote: "first" | "last") => ballots.filter((ballot) => isCorrect(question, ballot[vote])).length;
 
   function step(): void {
-    if (!isRevealed) void room.setHold({ place, revealed: round + 1 });
-    else round++;
+    void (isRevealed ? room.ask(round + 1) : room.reveal(round));
   }
 </script>
 
@@ -72,7 +71,7 @@
       {#if questions.length > 1}
         <div class="row rounds" role="group" aria-label="Questions of this lesson">
           {#each questions.keys() as i (i)}
-            <button aria-label="Question {i + 1}" aria-pressed={i === round} onclick={() => (round = i)}>
+            <button aria-label="Question {i + 1}" aria-pressed={i === round} onclick={() => room.ask(i)}>
               {i + 1}
             </button>
           {/each}

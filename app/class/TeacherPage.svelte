@@ -55,17 +55,7 @@
   const shortAddress = $derived(new URL("join", address.chosen ?? location.href).href.replace("http://", ""));
   const place = $derived(room?.now.on?.place);
   const rounds = $derived(place === undefined ? 0 : markingOf(place).questions.length);
-  /** The round on the projector. Each task starts at its first round that is not revealed yet. */
-  let round = $derived(
-    (void place,
-    Math.max(
-      0,
-      Math.min(
-        untrack(() => room?.revealed ?? 0),
-        rounds - 1,
-      ),
-    )),
-  );
+  const round = $derived(Math.max(0, Math.min(room?.round ?? 0, rounds - 1)));
   const accessError = $derived(access?.failure ?? access?.fault);
   const plan = $derived((PLANS[own.minutes] ?? []).flatMap((id) => taskNamed(id) ?? []));
   const next = $derived(plan.find((task) => !own.had.includes(task.place) && task.place !== place));
@@ -190,7 +180,7 @@
           }))}
           <RoomBoard store={cluster.store!} group={room.groups[0].id} {students} />
         {:else if rounds > 0}
-          {#key place}<TaskBoard {room} {pupils} {place} bind:round />{/key}
+          {#key place}<TaskBoard {room} {pupils} {place} {round} />{/key}
         {:else if place === "#/lab"}
           <TourBoard />
         {/if}

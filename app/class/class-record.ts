@@ -2,15 +2,18 @@
  * The records that a class keeps in the store.
  * - `class/now`: the current task, and whether the teacher has paused the class. Among concurrent states, the highest
  *   sequence number wins.
- * - `class/hold`: which results of the current task the teacher holds back. It is a key of its own because earlier
- *   releases reject unknown fields in `class/now`.
+ * - `class/hold`: the round on the projector, and which results the teacher holds back. It is a key of its own because
+ *   earlier releases reject unknown fields in `class/now`.
+ * - `questions/ID`: a question of the teacher's own that has been asked (`own-question.ts`).
+ * - `histories/PERSON`: the last counterexample to a student's code. It is kept apart so that its size cannot keep an
+ *   answer out.
  * - `groups/ID`: the name, date and students of one group (`groups.ts`).
  * - `answers/PERSON`: the names and answers (`pupil.ts`) of the students who use one browser. Usually there is one.
  * - `class/removed`: the persons that the teacher has removed.
  * - `pupils/ID`: one student who has joined by an older link, which contains the secret.
  * - `class/answers`: a single list of all answers, written by pages from the first release. Current code only reads it.
  *
- * A student can read `class/now` and `class/hold`, and write only its own record (`shared/roles.ts`).
+ * A student can read `class/now` and `class/hold`, and write only its own records (`shared/roles.ts`).
  * Members do not check what a record contains, so it is validated here.
  */
 
@@ -21,6 +24,7 @@ import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { pairwise, type Reconcile } from "../../src/reconcile/strategy.ts";
 import { jsonOf } from "../state/records.ts";
 import { type Group, groupCodec, mergeGroup } from "./groups.ts";
+import { type OwnQuestion, ownQuestionSchema } from "./own-question.ts";
 import {
   NAME_LENGTH_MAX,
   type Pupil,
@@ -32,6 +36,8 @@ import {
 } from "./pupil.ts";
 
 const ANSWERS_MAX = 400;
+/** Four concurrent histories still fit into the largest value that a student may write. */
+export const HISTORY_LENGTH_MAX = 60_000;
 
 const number = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
@@ -58,7 +64,7 @@ const WRAPPED = { place: "#/lab/lessons?task=", title: "Reload this page for: " 
 /** The state in the form in which it is stored and sent. */
 export function storedNow(now: ClassNow): ClassNow {
   const { on } = now;
-  if (on === undefined || !/^#\/lab\/(room|exercise)/.test(on.place)) return now;
+  if (on === undefined || !/^#\/lab\/(room|exercise|question)/.test(on.place)) return now;
   return { ...now, on: { place: WRAPPED.place + on.place.slice(1), title: WRAPPED.title + on.title } };
 }
 
@@ -77,9 +83,17 @@ export const holdSchema = v.object({
   n: number,
   /** Whether students wait for the teacher before they see a result. The setting carries over to the next task. */
   isOn: v.boolean(),
-  /** The task, and how many of its rounds the teacher has revealed. */
+  /** The task, and how many of its first rounds the teacher has revealed. */
   place: v.string(),
   revealed: number,
+  // Release 0.3.0 ignores the fields below, and drops them when it rewrites the record.
+  /** The rounds that the teacher has revealed, in any order. */
+  opened: v.optional(v.array(number)),
+  /** The round on the projector. `cue` changes whenever the teacher calls the class to a round. */
+  round: v.optional(number),
+  cue: v.optional(number),
+  /** The task, if the teacher wrote it. Its right answer is omitted until it is revealed. */
+  question: v.optional(ownQuestionSchema),
 });
 
 const answerSchema = v.strictObject({
@@ -146,6 +160,32 @@ const personCodec: Codec<readonly Pupil[]> = {
   },
 };
 
+const historySchema = v.object({
+  /** When it was found. */
+  n: number,
+  /** The student's id, because several students can share a browser. */
+  id: text(40),
+  task: text(200),
+  /** The encoded counterexample, as in a replay link. */
+  text: text(HISTORY_LENGTH_MAX),
+});
+export type FailingHistory = v.InferOutput<typeof historySchema>;
+const historyJson = jsonOf("history", historySchema);
+
+/** An invalid history belongs to no task, so it is never shown and the next one replaces it. */
+const historyCodec: Codec<FailingHistory> = {
+  ...historyJson,
+  decode: (bytes) => {
+    try {
+      return historyJson.decode(bytes);
+    } catch {
+      return { n: 0, id: "", task: "", text: "" };
+    }
+  },
+};
+
+const questionCodec = jsonOf("question", ownQuestionSchema);
+
 const removedCodec = jsonOf("list of removed pupils", v.array(v.string()));
 
 /** Returns the value with the higher sequence number. Ties are broken the same way on every node. */
@@ -155,7 +195,11 @@ function later<Each extends { readonly n: number }>(a: Each, b: Each): Each {
 }
 
 export const latestNow: Reconcile<ClassNow> = pairwise(later);
-export const latestHold: Reconcile<Hold> = pairwise(later);
+/** A page of 0.3.0 passes a setting on without its newer fields, under the same number. The complete copy wins. */
+export const latestHold: Reconcile<Hold> = pairwise((a, b) => {
+  const more = a.n === b.n ? Object.keys(a).length - Object.keys(b).length : 0;
+  return more === 0 ? later(a, b) : more > 0 ? a : b;
+});
 
 function keyOf({ pupil, assignment, seed }: Answer): string {
   return `${pupil} ${assignment} ${seed}`;
@@ -180,6 +224,8 @@ export interface ClassBuckets {
   readonly now: Bucket<ClassNow>;
   readonly hold: Bucket<Hold>;
   readonly groups: Bucket<Group>;
+  readonly questions: Bucket<OwnQuestion>;
+  readonly histories: Bucket<FailingHistory>;
   readonly persons: Bucket<readonly Pupil[]>;
   readonly removed: Bucket<string[]>;
   readonly pupils: Bucket<Pupil>;
@@ -192,6 +238,9 @@ export function classBuckets(store: Store): ClassBuckets {
     now: store.bucket("class", { codec: nowCodec, reconcile: latestNow, offline: "keep" }),
     hold: store.bucket("class", { codec: holdCodec, reconcile: latestHold, offline: "keep" }),
     groups: store.bucket("groups", { codec: groupCodec, reconcile: mergeGroup, offline: "keep" }),
+    // The key is a hash of the question, so all versions are equal.
+    questions: store.bucket("questions", { codec: questionCodec, reconcile: ([one]) => one!, offline: "keep" }),
+    histories: store.bucket("histories", { codec: historyCodec, reconcile: pairwise(later), offline: "keep" }),
     persons: store.bucket("answers", { codec: personCodec, reconcile: mergePupils, offline: "keep" }),
     removed: store.bucket("class", { codec: removedCodec, reconcile: (lists) => lists.flat(), offline: "keep" }),
     pupils: store.bucket("pupils", { codec: pupilCodec, reconcile: mergePupil, offline: "keep" }),

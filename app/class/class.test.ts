@@ -117,7 +117,7 @@ test("the teacher sees the task and the answers that the first release has store
 test("a held result stays held through a reload and a stop, and is released round by round", async () => {
   const { cluster, phone, open, teach, until } = await classroom();
   const [teacher, ada] = [teach(), open(phone)];
-  await teacher.setHold({ isOn: true });
+  await teacher.holdBack(true);
   await teacher.give({ place: LESSON, title: "Quorums" });
   await teacher.set({ frozen: true });
   await until(teacher, () => ada.now?.frozen === true);
@@ -125,7 +125,7 @@ test("a held result stays held through a reload and a stop, and is released roun
   const held = () => [desk.holds(LESSON, 0), desk.holds(LESSON, 1), desk.holds(TASK, 0)];
   expect(desk.pupil.now).toBeUndefined();
   expect(held()).toEqual([true, true, false]);
-  await teacher.setHold({ revealed: 1 });
+  await teacher.reveal(0);
   await until(teacher, () => !held()[0]);
   expect(held()).toEqual([false, true, false]);
   await teacher.give({ place: TASK, title: "Owners" });

@@ -1,7 +1,10 @@
 /** Receives answers from lessons and assignments. Outside a class there is no recipient and no class code is loaded. */
 
 import type { Store } from "../../src/api.ts";
+import type { Hold } from "./class-record.ts";
 import type { Delivery, PupilState, PupilWork } from "./pupil-state.svelte.ts";
+import { SKIPPED, lastVote } from "./pupil.ts";
+import { isRevealed } from "./rounds.ts";
 import { tabEntry } from "./seat-trace.ts";
 
 export const DELIVERY_WORDS: Readonly<Record<Delivery, string>> = {
@@ -10,12 +13,14 @@ export const DELIVERY_WORDS: Readonly<Record<Delivery, string>> = {
   arrived: "✓ Your teacher has your answer.",
 };
 
+const EARLY_MAX = 10;
+
 class Desk {
   pupil: PupilState | undefined = $state.raw();
   /** The student's connection to the class, once it is open. */
   store: Store | undefined = $state.raw();
-  /** The last answer submitted without a recipient. After a reload, the lab may load before the class code does. */
-  #early: Parameters<Desk["handIn"]> | undefined;
+  /** The last answers submitted without a recipient. After a reload, the lab may load before the class code does. */
+  #early: readonly { readonly task: string; readonly give: (pupil: PupilState) => void }[] = [];
 
   /** The student at this page, with the id and name that the teacher's list has. Undefined outside a class. */
   get student(): { readonly store: Store; readonly id: string; readonly name: string } | undefined {
@@ -28,21 +33,47 @@ class Desk {
   /** Identifies the student at this page, even before the class code has loaded. Undefined outside a class. */
   readonly seatId = $derived((this.pupil ?? (tabEntry() as PupilWork | undefined))?.pupil.id);
 
+  /** The teacher's settings for this place, if it is the class's task. */
+  holdAt(place: string): Hold | undefined {
+    const { hold } = this.pupil ?? (tabEntry() as PupilWork | undefined) ?? {};
+    return hold?.place === place ? hold : undefined;
+  }
+
   /** Whether the teacher holds back the result of this round, counted from 0. An assignment has one round. */
   holds(place: string, round: number): boolean {
-    const { hold } = this.pupil ?? (tabEntry() as PupilWork | undefined) ?? {};
-    return hold?.isOn === true && hold.place === place && round >= hold.revealed;
+    const hold = this.holdAt(place);
+    return hold?.isOn === true && !isRevealed(hold, round);
   }
 
   handIn(task: string, answer: readonly string[]): void {
-    if (this.pupil === undefined) this.#early = [task, answer];
-    else this.pupil.answer(task, answer);
+    this.#deliver(task, (pupil) => pupil.answer(task, answer));
+  }
+
+  /** Hands in the prediction for one round of a lesson. The other rounds stay as they are. */
+  vote(lesson: string, round: number, choice: string): void {
+    this.handIn(lesson, [...Array<string>(round).fill(SKIPPED), choice]);
+  }
+
+  /** The student's last prediction for a round of a lesson. */
+  voteIn(lesson: string, round: number): string | undefined {
+    return lastVote(this.pupil?.answerTo(lesson), round)?.[0];
+  }
+
+  /** Hands in the result of checking an exercise. `history` is its counterexample, as in a replay link. */
+  handInCheck(task: string, outcome: "passed" | "failed" | "error", history: string | undefined): void {
+    this.handIn(task, { passed: ["done"], failed: [], error: ["error"] }[outcome]);
+    if (history !== undefined) this.#deliver(task, (pupil) => pupil.offerHistory(task, history));
+  }
+
+  #deliver(task: string, give: (pupil: PupilState) => void): void {
+    if (this.pupil === undefined) this.#early = [...this.#early.slice(1 - EARLY_MAX), { task, give }];
+    else give(this.pupil);
   }
 
   seat(pupil: PupilState, signal: AbortSignal): void {
     this.pupil = pupil;
-    if (this.#early !== undefined && location.hash.startsWith(this.#early[0])) pupil.answer(...this.#early);
-    this.#early = undefined;
+    for (const { task, give } of this.#early) if (location.hash.startsWith(task)) give(pupil);
+    this.#early = [];
     signal.addEventListener("abort", () => {
       if (this.pupil === pupil) this.pupil = this.store = undefined;
     });

@@ -7,7 +7,7 @@ import { assignmentNamed } from "../lab/assignments/index.ts";
 import { lessonNamed } from "../lab/lessons/index.ts";
 import type { Lesson } from "../lab/lessons/lesson.ts";
 import { labPlaceIn } from "../lab/place.ts";
-import { type Pupil, firstVotes, lastVotes } from "./pupil.ts";
+import { type Pupil, firstVotes, lastVote } from "./pupil.ts";
 import { titleAt } from "./tasks.ts";
 import type { ListedPupil } from "./teacher-state.svelte.ts";
 
@@ -124,7 +124,7 @@ export interface Ballot {
 /** Undefined if the student has not answered this round. */
 export function ballotOf({ answers }: Pupil, task: string, round: number): Ballot | undefined {
   const given = answers.find((each) => each.task === task);
-  const last = given && lastVotes(given)[round];
+  const last = lastVote(given, round);
   if (given === undefined || last === undefined) return undefined;
   const first = firstVotes(given)[round];
   return { first: first?.answer, firstStamp: first?.stamp ?? given.stamp, last };

@@ -10,6 +10,8 @@ import { pause } from "../state/waiting.ts";
 import {
   type ClassBuckets,
   type ClassNow,
+  type FailingHistory,
+  HISTORY_LENGTH_MAX,
   type Hold,
   classBuckets,
   latestHold,
@@ -40,6 +42,8 @@ export class PupilState {
   /** One send function for each attached store. */
   #senders: readonly (() => Promise<void>)[] = [];
   #work: PupilWork;
+  /** A counterexample that no node has yet. It is sent at the teacher's next call, and is not kept on the device. */
+  #history: FailingHistory | undefined;
   #stored: readonly number[] = $state.raw([]);
   #nameInList: string | undefined = $state();
   #silentCalls = $state(0);
@@ -104,6 +108,13 @@ export class PupilState {
     if (this.otherGroup === undefined) this.take(answered(this.pupil, task, answer));
   }
 
+  /** Lets the teacher show a counterexample to the class's task. Work on other exercises stays on the device. */
+  offerHistory(task: string, text: string): void {
+    // A teacher's page of 0.3.0 sends no cue, and gives students no right to store a history.
+    if (this.hold?.place !== task || this.hold.cue === undefined || text.length > HISTORY_LENGTH_MAX) return;
+    this.#history = { n: Date.now(), id: this.pupil.id, task, text };
+  }
+
   rename(name: string, number: string): void {
     this.#nameInList = undefined;
     this.take({ ...this.pupil, name, number, stamp: nextStamp(this.pupil) });
@@ -145,7 +156,8 @@ export class PupilState {
         this.#see(message.now);
         const isConfirmed = this.#isAllIn(this.#work.confirmed);
         const wantsReceipt = !isConfirmed || this.#nameInList === undefined;
-        say({ kind: "here", id, wantsReceipt }, from);
+        say({ kind: "here", id, wantsReceipt, follows: true }, from);
+        if (!message.now.frozen) void this.#sendHistory(store, buckets, signal);
         // Write again, because the only node that stored the record may have left.
         if (!isConfirmed) void send();
       } else if (message.kind === "receipt" && message.id === id) {
@@ -162,7 +174,7 @@ export class PupilState {
       unfollowHold();
       this.#senders = this.#senders.filter((each) => each !== send);
     });
-    void send().then(() => say({ kind: "here", id, wantsReceipt: true }));
+    void send().then(() => say({ kind: "here", id, wantsReceipt: true, follows: true }));
   }
 
   /** Returns the student as a node has stored it. A write in this device's outbox has not reached the class yet. */
@@ -179,6 +191,15 @@ export class PupilState {
     }
     const { value, result } = await persons.update(person, (known = []) => mergePupils([known, [this.pupil]]), options);
     return result.local === true ? undefined : value.find((pupil) => pupil.id === id);
+  }
+
+  async #sendHistory(store: Store, { histories }: ClassBuckets, signal: AbortSignal): Promise<void> {
+    const history = this.#history;
+    if (history === undefined) return;
+    this.#history = undefined;
+    await histories
+      .update(store.status.person ?? history.id, () => history, { signal, timeoutMs: TIMEOUT_MS })
+      .catch(() => (this.#history ??= history));
   }
 
   #isAllIn(stamps: readonly number[]): boolean {

@@ -9,6 +9,9 @@ export const TASKS_MAX = 500;
 /** How many students of one class can share a browser, such as that of a school's tablet. */
 export const PUPILS_PER_BROWSER_MAX = 20;
 
+/** Fills the place of a round that the student has not answered, before one that they have. It is no choice's id. */
+export const SKIPPED = "-";
+
 /** What a student answered in one round. A lesson has one or more rounds, and every other task has one. */
 export interface Vote {
   /** Undefined if a page of an earlier release has overwritten it. */
@@ -71,7 +74,7 @@ function inOrder(a: { readonly stamp: number }, b: { readonly stamp: number }): 
 const isLesson = (task: string): boolean => task.startsWith("#/lab/lesson/");
 
 /** The last answer in each round. */
-export function lastVotes({ task, answer }: Pick<PupilAnswer, "task" | "answer">): (readonly string[])[] {
+function lastVotes({ task, answer }: Pick<PupilAnswer, "task" | "answer">): (readonly string[])[] {
   return isLesson(task) ? answer.map((prediction) => [prediction]) : [answer];
 }
 
@@ -81,12 +84,17 @@ export function firstVotes(given: PupilAnswer): readonly Vote[] {
   return first ?? last.map((answer) => (tries > last.length ? { stamp } : { answer, stamp }));
 }
 
+/** The later predictions, with the earlier ones in the rounds that they skip or do not reach. */
+function filled(earlier: readonly string[], later: readonly string[]): string[] {
+  return [...later.map((each, i) => (each === SKIPPED ? (earlier[i] ?? each) : each)), ...earlier.slice(later.length)];
+}
+
 /** Keeps the latest answer, and the earliest vote of each round. */
 function mergeAnswer(earlier: PupilAnswer, later: PupilAnswer): PupilAnswer {
   if (earlier.first === undefined && later.first === undefined) return later;
   const [a, b] = [firstVotes(earlier), firstVotes(later)];
   const first = (a.length > b.length ? a : b).map((vote, i) => [a[i] ?? vote, b[i] ?? vote].sort(inOrder)[0]!);
-  return { ...later, first };
+  return { ...later, answer: isLesson(later.task) ? filled(earlier.answer, later.answer) : later.answer, first };
 }
 
 /** Merges one or more versions of one student. */
@@ -105,14 +113,26 @@ export function mergePupil(versions: readonly Pupil[]): Pupil {
 /** Records an answer. Repeating the same answer, for example with a double tap, changes nothing. */
 export function answered(pupil: Pupil, task: string, given: readonly string[]): Pupil {
   const before = pupil.answers.find((each) => each.task === task);
-  // Going back in a lesson erases no prediction: neither that of a later round, nor one that is skipped this time.
+  // Going back in a lesson erases no prediction: neither that of another round, nor one that is not made this time.
   const known = isLesson(task) ? (before?.answer ?? []) : [];
-  const answer = [...given.map((each, i) => each || (known[i] ?? "")), ...known.slice(given.length)];
+  const hasVoted = (round: number): boolean => (known[round] ?? SKIPPED) !== SKIPPED;
+  const votes = given.map((each, i) => (each === "" && hasVoted(i) ? SKIPPED : each));
+  const answer = filled(known, votes);
   if (before?.answer.join() === answer.join()) return pupil;
   const stamp = nextStamp(pupil);
-  const first = lastVotes({ task, answer }).map((vote) => ({ answer: vote, stamp }));
+  // A skipped round has the latest possible stamp, so that a real vote comes first, in earlier releases too.
+  const first = lastVotes({ task, answer }).map((vote) => ({
+    answer: vote,
+    stamp: vote[0] === SKIPPED ? Number.MAX_SAFE_INTEGER : stamp,
+  }));
   const next = { task, answer, tries: (before?.tries ?? 0) + 1, stamp, first };
   return mergePupil([pupil, { ...pupil, answers: [next] }]);
+}
+
+/** The last answer in a round. Undefined if the student has skipped the round or not reached it. */
+export function lastVote(given: PupilAnswer | undefined, round: number): readonly string[] | undefined {
+  const vote = given && lastVotes(given)[round];
+  return vote?.[0] === SKIPPED ? undefined : vote;
 }
 
 /** Sorts students by name and numbers duplicates: the second "Ada" becomes "Ada (2)". */

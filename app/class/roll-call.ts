@@ -26,7 +26,13 @@ const groupSchema = v.optional(v.object({ id: v.string(), name: v.string() }));
 const messageSchema = v.variant("kind", [
   // `group` is the group that is being taught.
   v.object({ kind: v.literal("call"), now: nowSchema, hold: v.optional(holdSchema), group: groupSchema }),
-  v.object({ kind: v.literal("here"), id: v.pipe(v.string(), v.maxLength(40)), wantsReceipt: v.boolean() }),
+  v.object({
+    kind: v.literal("here"),
+    id: v.pipe(v.string(), v.maxLength(40)),
+    wantsReceipt: v.boolean(),
+    /** Whether the page follows rounds and shows the teacher's own questions, which those of 0.3.0 do not. */
+    follows: v.optional(v.boolean()),
+  }),
   // `group` is the group that the student belongs to.
   v.object({
     kind: v.literal("receipt"),

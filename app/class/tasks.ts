@@ -4,11 +4,14 @@ import { assignmentNamed, assignments } from "../lab/assignments/index.ts";
 import { EXERCISE_TITLES, isExerciseId } from "../lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../lab/lessons/index.ts";
 import { type LabPlace, fragmentOfPlace } from "../lab/place.ts";
+import type { OwnQuestion } from "./own-question.ts";
 
 export interface Task {
   /** Its address in the lab. */
   readonly place: string;
   readonly title: string;
+  /** Present if the teacher wrote the task. */
+  readonly question?: OwnQuestion;
 }
 
 /** The ids of tasks, by the minutes that they fill. Each plan starts in the shop, while students join. */

@@ -1,10 +1,12 @@
 /** The teacher's side of a class: the current task, the students and their stored answers, and who is present. */
 
 import type { Store } from "../../src/api.ts";
+import { fragmentOfPlace } from "../lab/place.ts";
 import { generateLetters } from "../shared/invite.ts";
 import {
   type ClassBuckets,
   type ClassNow,
+  type FailingHistory,
   type Hold,
   NOTHING_HELD,
   NOTHING_ON,
@@ -16,8 +18,11 @@ import {
   storedNow,
 } from "./class-record.ts";
 import { type Group, firstGroup, mergeGroup } from "./groups.ts";
+import { type OwnQuestion, type OwnQuestions, questionId } from "./own-question.ts";
 import { type Pupil, mergePupil, stampsOf, toldApart } from "./pupil.ts";
 import { type RollMessage, SILENT_CALLS_MAX, type Say, leadRollCall } from "./roll-call.ts";
+import { isRevealed, withRevealed } from "./rounds.ts";
+import type { Task } from "./tasks.ts";
 
 /** The receipts for one page between two calls, so that no student can use up the teacher's rate limit. */
 const RECEIPTS_MAX = 4;
@@ -35,10 +40,16 @@ interface PupilPage {
   /** The student's id as the page reported it, and as it is listed. */
   readonly ownId: string;
   readonly id: string;
+  readonly follows: boolean;
   receipts: number;
   readonly lastCall: number;
   /** The last receipt sent to this page, as JSON. */
   receipt: string | undefined;
+}
+
+/** The settings as they apply to a task. Only "Hold back results" carries over from another one. */
+function holdFor(place: string, hold: Hold): Hold {
+  return hold.place === place ? hold : { n: hold.n, isOn: hold.isOn, place, revealed: 0 };
 }
 
 export class TeacherState {
@@ -54,6 +65,8 @@ export class TeacherState {
   readonly #groups = new Map<string, Group>();
   #hasGroups = false;
   #calls = 0;
+  /** By person, or by the id of a student who joined with the secret. */
+  #histories: ReadonlyMap<string, FailingHistory> = $state.raw(new Map());
 
   now: ClassNow = $state.raw(NOTHING_ON);
   /** True if two teacher pages changed `now` concurrently. */
@@ -65,6 +78,10 @@ export class TeacherState {
   everyone: readonly ListedPupil[] = $state.raw([]);
   /** The ids of the students whose pages answer. */
   present: readonly string[] = $state.raw([]);
+  /** Those of them whose pages are of an earlier release, and do not follow the teacher's rounds and questions. */
+  outdated: readonly string[] = $state.raw([]);
+  /** The teacher's own questions that have been asked in this class, in every version. */
+  questions: OwnQuestions = $state.raw(new Map());
   list: "loading" | "live" | "offline" = $state("loading");
   /** The last change could not be saved on any node. */
   failed = $state(false);
@@ -72,13 +89,15 @@ export class TeacherState {
   constructor(store: Store, signal: AbortSignal) {
     this.#buckets = classBuckets(store);
     this.#say = leadRollCall(store, (message, from) => this.#onMessage(message, from, store.personOf(from)), signal);
-    const { now, hold, persons, removed, pupils, list } = this.#buckets;
+    const { now, hold, persons, removed, pupils, list, histories } = this.#buckets;
+    const questions = this.#buckets.questions.live();
     const [guests, others, groups] = [persons.live(), pupils.live(), this.#buckets.groups.live()];
     const onList = (): void => {
-      const states = [guests.state, others.state, groups.state];
+      const states = [guests.state, others.state, groups.state, questions.state];
       this.list = states.includes("loading") ? "loading" : states.includes("offline") ? "offline" : "live";
       this.#hasGroups = groups.state !== "loading";
       for (const { value } of groups.current) this.#takeGroup(value);
+      for (const { value } of questions.current) this.#takeQuestion(value);
       for (const { key, value } of guests.current)
         this.#persons.set(key, mergePupils([this.#persons.get(key) ?? [], value]));
       this.#take(others.current.map(({ value }) => value));
@@ -97,6 +116,8 @@ export class TeacherState {
       guests.subscribe(onList),
       others.subscribe(onList),
       groups.subscribe(onList),
+      questions.subscribe(onList),
+      histories.live().subscribe((all) => (this.#histories = new Map(all.map(({ key, value }) => [key, value])))),
     ];
     for (const stop of stops) signal.addEventListener("abort", stop);
   }
@@ -106,9 +127,21 @@ export class TeacherState {
     return this.studentsOf(this.groups[0]);
   }
 
-  /** How many rounds of the current task the teacher has revealed. */
-  get revealed(): number {
-    return this.hold.place === this.now.on?.place ? this.hold.revealed : 0;
+  /** The round on the projector. A record of 0.3.0 has none, and continues after the revealed rounds. */
+  get round(): number {
+    const { round, revealed } = holdFor(this.now.on?.place ?? "", this.hold);
+    return round ?? revealed;
+  }
+
+  isRevealed(round: number): boolean {
+    return isRevealed(holdFor(this.now.on?.place ?? "", this.hold), round);
+  }
+
+  /** The student's last counterexample in the current task. The student's page wrote it, so it can be any text. */
+  historyOf({ id, person }: ListedPupil): string | undefined {
+    const history = this.#histories.get(person ?? id);
+    if (history === undefined || history.task !== this.now.on?.place) return undefined;
+    return id === (person === undefined ? history.id : `${person}/${history.id}`) ? history.text : undefined;
   }
 
   studentsOf({ id }: Group): readonly ListedPupil[] {
@@ -121,26 +154,54 @@ export class TeacherState {
    */
   call(): void {
     this.#calls++;
+    const before = this.#pages.size;
     for (const [node, { lastCall }] of this.#pages)
       if (this.#calls - lastCall > SILENT_CALLS_MAX) this.#pages.delete(node);
-    const ids = [...this.#pages.values()].map(({ id }) => id);
-    if (!this.present.every((id) => ids.includes(id))) this.present = this.present.filter((id) => ids.includes(id));
+    if (this.#pages.size < before) this.#countPages();
     this.#sendCall();
   }
 
   /** Gives the class a task, with none of its results revealed. Without a task, the class goes to the shop. */
-  async give(on: ClassNow["on"]): Promise<boolean> {
-    return (await this.setHold({ place: on?.place ?? "", revealed: 0 })) && this.set({ on, frozen: false });
+  async give(task: Task | undefined): Promise<boolean> {
+    const { place = "", title = "", question } = task ?? {};
+    // Answers mean nothing without their question, so it is saved first.
+    if (question !== undefined && !(await this.#saveQuestion(question))) return false;
+    const isSaved = await this.#changeHold(place, ({ n, isOn }) => ({ n, isOn, place, revealed: 0, round: 0, cue: n }));
+    return isSaved && this.set({ on: task && { place, title }, frozen: false });
   }
 
-  setHold(change: Partial<Omit<Hold, "n">>): Promise<boolean> {
+  /** Puts a round on the projector, and calls every student's page to it. */
+  ask(round: number): Promise<boolean> {
+    return this.#changeHold(this.now.on?.place ?? "", (hold) => ({ ...hold, round, cue: hold.n }));
+  }
+
+  reveal(round: number): Promise<boolean> {
+    return this.#changeHold(this.now.on?.place ?? "", (hold) => ({ ...withRevealed(hold, round), round }));
+  }
+
+  holdBack(isOn: boolean): Promise<boolean> {
+    return this.#changeHold(this.now.on?.place ?? "", (hold) => ({ ...hold, isOn }));
+  }
+
+  /** `change` gets the latest setting, which another tab may have made, under its new sequence number. */
+  #changeHold(place: string, change: (hold: Hold) => Hold): Promise<boolean> {
     const next = (known = NOTHING_HELD): Hold => {
       const before = latestHold([this.hold, known]);
-      return { ...before, ...change, n: Math.max(before.n + 1, Date.now()) };
+      const hold = change({ ...holdFor(place, before), n: Math.max(before.n + 1, Date.now()) });
+      const own = this.questions.get(place);
+      if (own === undefined) return hold;
+      return { ...hold, question: isRevealed(hold, 0) ? own : { text: own.text, choices: own.choices } };
     };
     return this.#save(async () => {
       const { value } = await this.#buckets.hold.update("hold", next);
       this.hold = latestHold([this.hold, value]);
+    });
+  }
+
+  #saveQuestion(question: OwnQuestion): Promise<boolean> {
+    return this.#save(async () => {
+      await this.#buckets.questions.update(questionId(question), () => question);
+      this.#takeQuestion(question);
     });
   }
 
@@ -209,6 +270,17 @@ export class TeacherState {
     this.#groups.set(group.id, mergeGroup([this.#groups.get(group.id) ?? group, group]));
   }
 
+  #takeQuestion(question: OwnQuestion): void {
+    const place = fragmentOfPlace({ page: "question", id: questionId(question) });
+    if (!this.questions.has(place)) this.questions = new Map([...this.questions, [place, question]]);
+  }
+
+  #countPages(): void {
+    const pages = [...this.#pages.values()];
+    this.present = [...new Set(pages.map(({ id }) => id))];
+    this.outdated = this.present.filter((id) => !pages.some((page) => page.id === id && page.follows));
+  }
+
   #sendCall(): void {
     const [{ id, name }] = this.groups;
     this.#say({
@@ -225,9 +297,9 @@ export class TeacherState {
     const id = person === undefined ? message.id : `${person}/${message.id}`;
     const receipt = message.wantsReceipt ? undefined : before?.receipt;
     const receipts = before?.lastCall === this.#calls ? before.receipts : 0;
-    const page = { id, ownId: message.id, lastCall: this.#calls, receipt, receipts };
+    const page = { id, ownId: message.id, follows: message.follows === true, lastCall: this.#calls, receipt, receipts };
     this.#pages.set(node, page);
-    if (id !== before?.id) this.present = [...new Set([...this.#pages.values()].map((each) => each.id))];
+    if (id !== before?.id || page.follows !== before.follows) this.#countPages();
     this.#confirm(node, page);
   }
 

@@ -1,7 +1,8 @@
 /**
  * The lab's routes ("places") and their URL fragments: the tour, the free lab (with or without a run), the real tabs of
  * a cluster (or the cluster chooser), the course, a unit, a lesson, an assignment, an exercise, the replay of its
- * counterexample, the homework pages, the class's shared ring, a seed, a test's trace, and the paper's results.
+ * counterexample, the homework pages, the class's shared ring, a teacher's question or plan, a seed, a test's trace,
+ * and the paper's results.
  */
 
 import { type SeedPlace, linkOfSeed, seedOfLink } from "../../src/sim/seed-link.ts";
@@ -26,6 +27,9 @@ export type LabPlace =
   /** `rest` is the remainder of the fragment, which the homework pages parse. */
   | { readonly page: "homework"; readonly rest: string }
   | { readonly page: "room" }
+  /** A teacher's own question, which the class's record supplies. */
+  | { readonly page: "question"; readonly id: string }
+  | { readonly page: "plan"; readonly text: string }
   | {
       readonly page: "assignment";
       readonly id: string;
@@ -56,6 +60,8 @@ export function labPlaceIn(given: string): LabPlace | undefined {
   const key = fields.get("key");
   if (cluster !== undefined) return { page: "tabs", cluster, ...(key && { key }) };
   if (path === "/room") return { page: "room" };
+  if (path === "/question") return { page: "question", id: fields.get("id") ?? "" };
+  if (path === "/plan") return { page: "plan", text: fields.get("of") ?? "" };
   if (path === "/replay") return { page: "replay", text: fields.get("of") ?? "" };
   if (/^\/homework(\/|$)/.test(path)) return { page: "homework", rest: fragment.slice(HOMEWORK.length) };
   if (path === "/paper") return { page: "paper" };
@@ -94,6 +100,8 @@ export function fragmentOfPlace(place: LabPlace): string {
     return `#/lab/tabs/${place.cluster}${place.key === undefined ? "" : `?key=${encodeURIComponent(place.key)}`}`;
   }
   if (place.page === "room") return "#/lab/room";
+  if (place.page === "question") return `#/lab/question?id=${place.id}`;
+  if (place.page === "plan") return `#/lab/plan?of=${place.text}`;
   if (place.page === "replay") return `#/lab/replay?of=${place.text}`;
   if (place.page === "homework") return `${HOMEWORK}${place.rest}`;
   if (place.page === "exercise") return `#/lab/exercise/${place.id}?seed=${place.seed}`;
