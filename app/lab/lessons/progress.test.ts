@@ -12,3 +12,8 @@ test("a student who saw the result without predicting cannot make a first predic
   const skipped = withPrediction({ first: [], last: [] }, 0, "");
   expect(withPrediction(skipped, 0, "yes")).toEqual({ first: [""], last: ["yes"] });
 });
+
+test("a prediction after a skipped round stays in its own round, and the skipped one can still get a first", () => {
+  const late = withPrediction({ first: [], last: [] }, 1, "y");
+  expect(withPrediction(late, 0, "x")).toEqual({ first: ["x", "y"], last: ["x", "y"] });
+});

@@ -1,12 +1,13 @@
 /**
  * A student's progress and predictions in each lesson, saved in this browser. A prediction is the id of a choice, or an
- * empty string if the student asked to see the result without predicting.
+ * empty string if the student asked to see the result without predicting. A round that a class has left out is `SKIPPED`.
  *
  * In a class, each student has progress of their own. Otherwise a shared tablet, or a lesson done at home, would skip
  * the rounds on which the class votes.
  */
 
 import { desk } from "../../class/desk.svelte.ts";
+import { SKIPPED } from "../../class/pupil.ts";
 import { KeptMap } from "../../shared/kept-map.ts";
 
 /** By lesson id: the first prediction of each finished round. Its length is where the lesson resumes. */
@@ -48,6 +49,8 @@ export async function keepPredictions(lesson: string, { first, last }: Predictio
 
 /** Records a prediction for a round. It never replaces the first one, which was made without knowing the result. */
 export function withPrediction({ first, last }: Predictions, round: number, choice: string): Predictions {
-  const set = (all: readonly string[], value: string) => [...all.slice(0, round), value, ...all.slice(round + 1)];
-  return { first: set(first, first[round] ?? choice), last: set(last, choice) };
+  const set = (all: readonly string[], value: string) =>
+    Array.from({ length: Math.max(all.length, round + 1) }, (_, i) => (i === round ? value : (all[i] ?? SKIPPED)));
+  const earlier = first[round] ?? SKIPPED;
+  return { first: set(first, earlier === SKIPPED ? choice : earlier), last: set(last, choice) };
 }
