@@ -25,7 +25,10 @@ export function resultsFileName(group: Group): string {
 export function resultRows(group: Group, students: readonly ListedPupil[]): (string | number)[][] {
   const begunAt = new Map<string, number>();
   for (const given of students.flatMap(({ answers }) => answers))
-    begunAt.set(given.task, Math.min(begunAt.get(given.task) ?? Infinity, given.stamp, ...firstVotes(given).map(({ stamp }) => stamp)));
+    begunAt.set(
+      given.task,
+      Math.min(begunAt.get(given.task) ?? Infinity, given.stamp, ...firstVotes(given).map(({ stamp }) => stamp)),
+    );
   const tasks = tasksByPopularity(students)
     .slice(0, EXPORTED_TASKS_MAX)
     .sort((a, b) => begunAt.get(a)! - begunAt.get(b)!);

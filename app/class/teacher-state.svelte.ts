@@ -119,7 +119,7 @@ export class TeacherState {
       questions.subscribe(onList),
       histories.live().subscribe((all) => (this.#histories = new Map(all.map(({ key, value }) => [key, value])))),
     ];
-    for (const stop of stops) signal.addEventListener("abort", stop);
+    signal.addEventListener("abort", () => stops.forEach((stop) => stop()));
   }
 
   /** The students of the group that is being taught. */

@@ -1,6 +1,6 @@
 /**
  * A student's progress and predictions in each lesson, saved in this browser. A prediction is the id of a choice, or an
- * empty string if the student asked to see the result without predicting. A round that a class has left out is `SKIPPED`.
+ * empty string if the student asked to see the result without predicting. A skipped round is `SKIPPED`.
  *
  * In a class, each student has progress of their own. Otherwise a shared tablet, or a lesson done at home, would skip
  * the rounds on which the class votes.
