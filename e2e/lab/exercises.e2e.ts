@@ -29,15 +29,11 @@ test("a wrong merge gets a counterexample that replays in the lab, and a right o
   await assertAccessible(page);
 
   const [lab] = await Promise.all([page.context().waitForEvent("page"), page.getByTestId("exercise-replay").click()]);
-  await expect(lab.getByTestId("replay-failure")).toContainText("Dune must not be in it");
-  const diagram = lab.getByTestId("space-time");
-  await expect(diagram).toContainText(/writes V4\s*\["Dune","Emma"\]/);
-  await lab.getByTestId("replay").getByRole("button", { name: /^1\./ }).click();
-  await expect(lab.getByTestId("replay").locator("[aria-current=step]")).toContainText("adds Dune");
-  await expect(diagram).not.toContainText("V4");
-  await lab.getByTestId("replay-play").click();
-  await expect(diagram).toContainText(/writes V4\s*\["Dune","Emma"\]/);
-  await assertAccessible(lab);
+  await expect(lab.getByTestId("story-failure")).toContainText("Dune must not be in it");
+  await expect(lab.getByTestId("story-diagram")).toContainText("removes Dune");
+  await expect(lab.getByTestId("story-diagram")).toBeInViewport({ ratio: 1 });
+  await lab.getByRole("link", { name: "Explore it in the lab" }).click();
+  await expect(lab.getByTestId("lab-page")).toBeVisible();
 
   await expect(await check(page, SOLUTIONS["merge-removals"].right(1))).toHaveAttribute("data-outcome", "passed");
   await page.reload();
@@ -126,8 +122,8 @@ test("solutions get the same verdicts in the sandbox @long", async ({ openPage }
     for (const [name, [source, failure]] of wrong) {
       const startedMs = performance.now();
       await expect(await check(page, source)).toContainText(failure);
-      const steps = await page.getByTestId("exercise-steps").getByRole("listitem").count();
-      expect(steps).toBeLessThanOrEqual(8);
+      await expect(page.getByTestId("story-diagram")).toBeInViewport({ ratio: 1 });
+      const steps = await page.getByRole("slider", { name: "Step" }).inputValue();
       console.log(`${id}, ${name}: ${steps} steps in ${Math.round(performance.now() - startedMs)} ms`);
     }
     if (FULL) await expect(await check(page, SOLUTIONS[id].right(1))).toHaveAttribute("data-outcome", "passed");

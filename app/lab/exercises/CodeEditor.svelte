@@ -22,6 +22,8 @@
   ]);
   const theme = EditorView.theme({
     "&": { border: "1px solid var(--line)", borderRadius: "var(--round)", background: "var(--card)" },
+    // A long solution scrolls inside the editor, so that the task and the button stay in sight.
+    "&.cm-editor": { maxHeight: "max(20rem, 100dvh - 15rem)" },
     "&.cm-focused": { outline: "3px solid var(--act)", outlineOffset: "2px" },
     ".cm-scroller": { fontFamily: 'ui-monospace, "SF Mono", "DejaVu Sans Mono", monospace', borderRadius: "inherit" },
     ".cm-content, .cm-gutter": { minHeight: "11rem" },
@@ -42,7 +44,7 @@
         syntaxHighlighting(colours),
         theme,
         EditorView.lineWrapping,
-        EditorView.contentAttributes.of({ "aria-label": "Your code", "aria-describedby": id }),
+        EditorView.contentAttributes.of({ "aria-label": "Your code", "aria-describedby": id, tabindex: "0" }),
         keymap.of([{ key: "Mod-Enter", run: () => (run(), true) }, indentWithTab, ...defaultKeymap, ...historyKeymap]),
         EditorView.updateListener.of(({ docChanged, state }) => docChanged && onSource(state.doc.toString())),
       ],
@@ -65,7 +67,7 @@
 <style>
   .editor {
     min-width: 0;
-    font-size: 0.9375rem;
+    font-size: 0.875rem;
   }
   @media (pointer: coarse) {
     /* Safari on iOS zooms into a field whose text is smaller than this. */

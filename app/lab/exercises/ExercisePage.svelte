@@ -2,32 +2,49 @@
 <script lang="ts">
   import { DELIVERY_WORDS, desk } from "../../class/desk.svelte.ts";
   import { KeptMap } from "../../shared/kept-map.ts";
+  import { manualPage } from "../../shared/manual.ts";
+  import { LADDER, UNITS, unitOf } from "../course/units.ts";
   import { type LabPlace, SEED_MAX, fragmentOfPlace } from "../place.ts";
   import ExerciseWork from "./ExerciseWork.svelte";
   import { EXERCISE_TITLES, type ExerciseId, isExerciseId } from "./titles.ts";
 
   let { place }: { place: Extract<LabPlace, { page: "exercise" }> } = $props();
 
-  const IDS = Object.keys(EXERCISE_TITLES) as ExerciseId[];
   const drafts = new KeptMap<string>("tabring-exercises", "drafts");
   const kept = drafts.all();
 
   const { id, seed } = $derived(place);
   const title = $derived(isExerciseId(id) ? EXERCISE_TITLES[id] : "No such exercise");
-  const index = $derived(IDS.findIndex((each) => each === id));
-  const following = $derived(IDS[index + 1]);
+  const unit = $derived(unitOf("exercise", id));
+  const after = (ids: readonly string[]) => (ids.includes(id) ? ids[ids.indexOf(id) + 1] : undefined);
+  const following = $derived([...new Set([after(unit?.exercises ?? []), after(LADDER)])].filter(isKnown));
+  const nextUnit = $derived(unit && UNITS[UNITS.indexOf(unit) + 1]);
   const delivery = $derived(desk.pupil?.deliveryOf(fragmentOfPlace(place)));
+
+  function isKnown(other: string | undefined): other is ExerciseId {
+    return other !== undefined && isExerciseId(other);
+  }
 </script>
 
 <svelte:head><title>{title} · Tabring Lab</title></svelte:head>
 
-<main class="stack">
+<main class="stack" {@attach () => scrollTo(0, 0)}>
   <header class="tight">
     <nav class="row" aria-label="Lab">
       <p class="brand"><a href="#/">Tabring</a></p>
-      <a class="alone" href={fragmentOfPlace({ page: "lessons" })}>All lessons and exercises</a>
+      {#if unit === undefined}
+        <a class="alone" href={fragmentOfPlace({ page: "lessons" })}>All units</a>
+      {:else}
+        <a class="alone" href={fragmentOfPlace({ page: "unit", id: unit.id })}>Unit: {unit.title}</a>
+      {/if}
+      <a class="alone" href={manualPage("exercises")}>Manual</a>
     </nav>
-    {#if index >= 0}<p class="small soft">Exercise {index + 1} of {IDS.length}, number {seed}</p>{/if}
+    {#if isExerciseId(id)}
+      <p class="small soft">
+        {LADDER.includes(id) ? `Write the node, step ${LADDER.indexOf(id) + 1} of ${LADDER.length}` : "Exercise"} · number
+        {seed}
+      </p>
+    {/if}
     <h1>{title}</h1>
   </header>
   {#if isExerciseId(id)}
@@ -42,21 +59,26 @@
     {/await}
     {#if delivery !== undefined}<p class="card" class:heed={delivery !== "arrived"}>{DELIVERY_WORDS[delivery]}</p>{/if}
     <p class="row onward">
-      {#if following !== undefined}
-        <a class="alone" href={fragmentOfPlace({ ...place, id: following })}>Next: {EXERCISE_TITLES[following]}</a>
-      {/if}
+      {#each following as next (next)}
+        <a class="alone" href={fragmentOfPlace({ ...place, id: next })}>Next: {EXERCISE_TITLES[next]}</a>
+      {:else}
+        {#if nextUnit !== undefined}
+          <a class="alone" href={fragmentOfPlace({ page: "unit", id: nextUnit.id })}>Next unit: {nextUnit.title}</a>
+        {/if}
+      {/each}
       <a class="alone" href={fragmentOfPlace({ ...place, seed: (seed % SEED_MAX) + 1 })}>Try another number</a>
     </p>
   {:else}
     <p class="card heed" role="alert">
-      There is no exercise “{id}”. Choose one from the list of lessons and exercises.
+      There is no exercise “{id}”. Choose one from a unit of the course.
     </p>
   {/if}
 </main>
 
 <style>
   main {
-    max-width: 76rem;
+    grid-template-columns: minmax(0, 1fr);
+    max-width: 90rem;
     margin: 0 auto;
     padding: var(--gap-s) var(--gap) var(--gap-l);
   }

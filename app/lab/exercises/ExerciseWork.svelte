@@ -2,10 +2,14 @@
 <script lang="ts">
   import { onDestroy, tick, untrack } from "svelte";
   import Loaded from "../../components/Loaded.svelte";
+  import { LADDER } from "../course/units.ts";
+  import { fragmentOfPlace } from "../place.ts";
   import type { Verdict } from "./check.ts";
   import { checkSource } from "./check-source.ts";
   import { EXERCISES } from "./index.ts";
+  import NodeApi from "./NodeApi.svelte";
   import Prose from "./Prose.svelte";
+  import Replay from "./story/Replay.svelte";
   import type { ExerciseId } from "./titles.ts";
   import VerdictCard from "./VerdictCard.svelte";
 
@@ -26,7 +30,9 @@
   let running = $state.raw<AbortController>();
   let progress = $state("");
   let trouble = $state("");
-  let result: HTMLElement | undefined = $state();
+  let code: HTMLElement, result: HTMLElement, checkButton: HTMLElement;
+  let history: HTMLElement | undefined = $state();
+  const replay = $derived(checked?.verdict.replay);
 
   // The getter keeps the editor mounted while the code changes.
   const editorProps = {
@@ -57,68 +63,92 @@
     }
     running = undefined;
     await tick();
-    result?.scrollIntoView({ block: "nearest" });
+    // A student who has gone on typing is not disturbed.
+    if (submitted !== source) return;
+    if (replay === undefined) return result.scrollIntoView({ block: "nearest" });
+    // The arrow keys step through the history, which they cannot do while the editor has the focus.
+    history?.querySelector<HTMLElement>("[tabindex]")?.focus({ preventScroll: true });
+    history?.scrollIntoView();
+  }
+
+  function cancel(): void {
+    running?.abort();
+    [running, trouble] = [undefined, "The check was cancelled."];
+    checkButton.focus();
+  }
+
+  function backToCode(): void {
+    code.querySelector<HTMLElement>("[role=textbox]")?.focus({ preventScroll: true });
+    code.scrollIntoView();
   }
 
   onDestroy(() => running?.abort());
 </script>
 
 <div class="work" data-testid="exercise" data-exercise={id}>
-  <div class="task snug">
+  <div class="snug">
     {#each exercise.task(seed) as text (text)}<Prose {text} />{/each}
-    <details>
-      <summary>Show a hint</summary>
-      <p>{exercise.hint}</p>
-    </details>
+    <div>
+      {#if LADDER.includes(id)}<NodeApi />{/if}
+      <details>
+        <summary>Show a hint</summary>
+        <Prose text={exercise.hint} />
+      </details>
+    </div>
   </div>
-  <div class="code snug">
+  <div class="code snug" bind:this={code}>
     <Loaded code={editor} props={editorProps} waiting="Opening the editor…" failed="The editor could not be loaded." />
     <div class="row">
-      <button class="primary" data-testid="exercise-check" onclick={run}>Check my code</button>
+      <button class="primary" data-testid="exercise-check" onclick={run} bind:this={checkButton}>Check my code</button>
+      {#if running !== undefined}<button onclick={cancel}>Cancel</button>{/if}
       <button class="plain" disabled={source === exercise.starter} onclick={() => edit(exercise.starter)}>
         Restore the starting code
       </button>
     </div>
+    <div class="result" role="status" aria-busy={running !== undefined} bind:this={result}>
+      {#if running !== undefined}
+        <p class="card" data-testid="exercise-progress">{progress}</p>
+      {:else if trouble !== ""}
+        <p class="card heed" data-testid="exercise-trouble">{trouble}</p>
+      {:else if checked !== undefined}
+        <VerdictCard {id} verdict={checked.verdict} isOutdated={checked.source !== source} />
+      {/if}
+    </div>
   </div>
-  <div class="result" role="status" aria-busy={running !== undefined} bind:this={result}>
-    {#if running !== undefined}
-      <p class="card">{progress}</p>
-    {:else if trouble !== ""}
-      <p class="card fault" data-testid="exercise-trouble">{trouble}</p>
-    {:else if checked !== undefined}
-      <VerdictCard {id} verdict={checked.verdict} isOutdated={checked.source !== source} />
-    {:else}
-      <p class="small soft">
-        The checker plays histories on real nodes in a simulated network, and calls your code as they go. If one goes
-        wrong, you get its steps and a replay.
-      </p>
-    {/if}
-  </div>
+  {#if replay !== undefined}
+    <section class="history" aria-label="The counterexample" bind:this={history}>
+      <Replay text={replay}>
+        {#snippet actions()}
+          {@const href = fragmentOfPlace({ page: "replay", text: replay })}
+          <a class="alone" {href} target="_blank" rel="noopener" data-testid="exercise-replay">Link to this history</a>
+          <button class="plain" onclick={backToCode}>Back to the code</button>
+        {/snippet}
+      </Replay>
+    </section>
+  {/if}
 </div>
 
 <style>
-  .work {
+  .work,
+  .snug {
     display: grid;
     grid-template-columns: minmax(0, 1fr);
-    gap: var(--gap);
   }
-  .result {
+  .work {
+    gap: var(--gap) var(--gap-l);
+    align-items: start;
+  }
+  .code,
+  .result,
+  .history {
     scroll-margin: var(--gap);
+  }
+  .history {
+    grid-column: 1 / -1;
   }
   @media (min-width: 60rem) {
     .work {
-      grid-template: "task code" auto "result code" 1fr / minmax(0, 1fr) minmax(0, 1fr);
-      column-gap: var(--gap-l);
-      align-items: start;
-    }
-    .task {
-      grid-area: task;
-    }
-    .code {
-      grid-area: code;
-    }
-    .result {
-      grid-area: result;
+      grid-template-columns: minmax(0, 2fr) minmax(0, 3fr);
     }
   }
 </style>

@@ -1,16 +1,28 @@
-<!-- The result of a check: a pass, advice on broken code, or a counterexample with a link to its replay. -->
+<!-- The result of a check in words: a pass with what the solution costs, advice on broken code, or a failure. -->
 <script lang="ts">
-  import { count } from "../../shared/words.ts";
-  import { fragmentOfPlace } from "../place.ts";
   import type { Verdict } from "./check.ts";
   import { EXERCISES } from "./index.ts";
-  import { encodeReplay } from "./replay-link.ts";
+  import Prose from "./Prose.svelte";
   import type { ExerciseId } from "./titles.ts";
 
   let { id, verdict, isOutdated }: { id: ExerciseId; verdict: Verdict; isOutdated: boolean } = $props();
 
-  const { outcome, summary, counterexample, printed } = $derived(verdict);
+  const { outcome, summary, costs, history, printed } = $derived(verdict);
+  const HEADINGS = { failed: "✗ There is a counterexample", error: "The code could not be checked" };
 </script>
+
+{#snippet compared(name: string, yours: number, reference: number, unit: string)}
+  <tr>
+    <th scope="row">{name}</th>
+    {#each [yours, reference] as value, i (i)}
+      <td class="numbers">
+        {Number(value.toFixed(unit === "" ? 1 : 0))}{unit}
+        <span class="bar" class:reference={i === 1} style:width="{(100 * value) / (Math.max(yours, reference) || 1)}%"
+        ></span>
+      </td>
+    {/each}
+  </tr>
+{/snippet}
 
 <div
   class="card snug breaks"
@@ -20,36 +32,27 @@
   data-testid="exercise-verdict"
   data-outcome={outcome}
 >
-  {#if counterexample !== undefined}
-    <p><strong>✗ A counterexample in {count(counterexample.steps.length, "step")}</strong></p>
-    <ol data-testid="exercise-steps">
-      {#each counterexample.steps as { says, wrote }, i (i)}
-        <li>
-          {says}
-          {#if wrote !== undefined}<code class="soft">{wrote}</code>{/if}
-        </li>
-      {/each}
-    </ol>
-    <p><strong>{summary}</strong></p>
-    <p>
-      <a
-        class="button"
-        href={fragmentOfPlace({ page: "replay", text: encodeReplay(id, counterexample) })}
-        target="_blank"
-        rel="noopener"
-        data-testid="exercise-replay"
-      >
-        Replay it in the lab
-      </a>
-    </p>
-  {:else if outcome === "passed"}
+  {#if outcome === "passed"}
     <p><strong>✓ {summary}</strong></p>
-    <p>{EXERCISES[id].lesson}</p>
+    {#if costs !== undefined}
+      {@const { yours, reference } = costs}
+      <table data-testid="exercise-costs">
+        <thead>
+          <tr><th scope="col">Without faults</th><th scope="col">Yours</th><th scope="col">Reference</th></tr>
+        </thead>
+        <tbody>
+          {@render compared("Messages per request", yours.messagesPerRequest, reference.messagesPerRequest, "")}
+          {@render compared(`Time ${costs.latencyOf}`, yours.latencyMs, reference.latencyMs, " ms")}
+        </tbody>
+      </table>
+    {/if}
+    <Prose text={EXERCISES[id].lesson} />
   {:else}
-    <p><strong>The code could not be checked</strong></p>
+    <p><strong>{HEADINGS[outcome]}</strong></p>
     <p>{summary}</p>
   {/if}
-  {#if printed.length > 0}
+  <!-- The history of a node shows the output at each step instead. -->
+  {#if printed.length > 0 && history === undefined}
     <p class="small">Output of <code>console.log</code> in this history:</p>
     <pre class="small">{printed.join("\n")}</pre>
   {/if}
@@ -61,12 +64,23 @@
     border-color: var(--act);
     box-shadow: inset 4px 0 var(--act);
   }
-  ol {
-    padding-left: 1.5rem;
-    list-style: decimal;
-  }
   pre {
     margin: 0;
     white-space: pre-wrap;
+  }
+  td {
+    width: 27%;
+  }
+  tbody th {
+    font-weight: 400;
+  }
+  .bar {
+    display: block;
+    height: 0.375rem;
+    border-radius: 0.25rem;
+    background: var(--act);
+  }
+  .reference {
+    background: var(--soft);
   }
 </style>

@@ -9,6 +9,8 @@ import { SolutionError } from "./sandbox/source.ts";
 export interface Verdict extends Omit<Finding, "outcome"> {
   /** "error" means that the code does not load, throws, hangs or returns the wrong type. */
   readonly outcome: Finding["outcome"] | "error";
+  /** The failing history, as the text of a replay link. Only the pages need it, so their worker adds it. */
+  readonly replay?: string;
 }
 
 /** Rejects only if the checker itself fails, which must not be held against the student. */

@@ -3,7 +3,6 @@ import { Timeline } from "../../../src/lab/time/timeline.ts";
 import { check } from "./check.ts";
 import { EXERCISES } from "./index.ts";
 import { BUDGETS, budgetOf } from "./quorum.ts";
-import { decodeReplay, encodeReplay } from "./replay-link.ts";
 import { SOLUTIONS } from "./testing/solutions.ts";
 import { EXERCISE_TITLES, type ExerciseId } from "./titles.ts";
 
@@ -16,13 +15,13 @@ describe.each(Object.keys(EXERCISE_TITLES) as ExerciseId[])("%s", (id) => {
   });
 
   test.each(Object.entries(SOLUTIONS[id].wrong))(
-    "a solution that %s gets a short counterexample, which its link replays",
+    "a solution that %s gets a short counterexample, which its run replays",
     async (_, [source, failure]) => {
       const { summary, counterexample } = await verdictOf(id, source);
       expect(summary).toMatch(failure);
       expect(counterexample!.steps.length).toBeLessThanOrEqual(8);
 
-      const { run, steps, key } = decodeReplay(encodeReplay(id, counterexample!));
+      const { run, steps, key } = counterexample!;
       const timeline = new Timeline(run);
       timeline.playTo(steps.at(-1)!.endsAt);
       const { world } = timeline;
@@ -98,11 +97,4 @@ test.each([
 test("console.log shows the output of the shrunk history only", async () => {
   const { printed } = await verdictOf("merge-carts", "function merge(c) { console.log('got', c.length); return c[0] }");
   expect(printed).toEqual(["got 2"]);
-});
-
-test("a truncated or altered replay link is refused", async () => {
-  const { counterexample } = await verdictOf("counter", EXERCISES.counter.starter);
-  const text = encodeReplay("counter", counterexample!);
-  for (const bad of ["", text.slice(0, -9), text.slice(0, 40), text.replace("~", "~A")])
-    expect(() => decodeReplay(bad)).toThrow(/This link cannot be opened/);
 });

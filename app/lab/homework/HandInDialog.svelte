@@ -1,5 +1,6 @@
 <!-- One hand-in for the lecturer: each question with its answer and mark, the code, and links to the runs. -->
 <script lang="ts">
+  import { fragmentOfPlace } from "../place.ts";
   import type { Gradebook } from "./gradebook.svelte.ts";
   import { fragmentOfPage } from "./homework.ts";
   import type { Row } from "./results.ts";
@@ -46,6 +47,10 @@
             {answer === undefined ? "No answer." : (mark?.summary ?? "Waiting to be marked…")}
           </p>
           {#if answer !== undefined && "source" in answer}
+            {#if mark?.replay !== undefined}
+              {@const href = fragmentOfPlace({ page: "replay", text: mark.replay })}
+              <p><a class="alone" {href} target="_blank" rel="noopener">Open the failing history</a></p>
+            {/if}
             <pre><code>{answer.source}</code></pre>
           {:else if answer !== undefined && "run" in answer && mark?.key !== undefined}
             {@const href = fragmentOfPage("/run", undefined, { key: mark.key, of: answer.run })}

@@ -16,6 +16,8 @@ export interface Mark {
   /** The question that this student was asked, and the key that it is about. */
   readonly question?: string;
   readonly key?: string;
+  /** The history in which the student's code fails, as the text of a replay link. */
+  readonly replay?: string | undefined;
 }
 
 export interface MarkRequest {

@@ -15,8 +15,8 @@ export class Marker {
     try {
       if (!isExerciseId(task)) return await runJob("mark", request, { signal });
       if (!("source" in answer)) return WRONG_KIND;
-      const { outcome, summary } = await checkSource(task, answer.source, seed, signal);
-      return { points: outcome === "passed" ? 1 : 0, summary, isNoted: outcome === "error" };
+      const { outcome, summary, replay } = await checkSource(task, answer.source, seed, signal);
+      return { points: outcome === "passed" ? 1 : 0, summary, isNoted: outcome === "error", replay };
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       return { points: undefined, summary: `Not marked. ${reason}`, isNoted: true };

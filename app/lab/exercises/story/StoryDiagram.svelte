@@ -1,0 +1,268 @@
+<!-- The space-time diagram of a story. Steps after the current one are faint, and a press on any mark chooses its step. -->
+<script lang="ts">
+  import { NODE_COLOURS } from "../../../components/node-marks.ts";
+  import { type Arrow, type Fitted, HEAD, LINE } from "./story-layout.ts";
+  import type { Story } from "./story.ts";
+
+  type Props = { story: Story; drawing: Fitted; current: number; choose: (step: number) => void };
+  let { story, drawing, current, choose }: Props = $props();
+
+  const { layout, scale, stretch } = $derived(drawing);
+  const { width } = $derived(layout);
+  const height = $derived(layout.height * stretch);
+
+  const when = (step: number) => (step > current ? "later" : step === current ? "now" : "past");
+  const isBlamed = (step: number | undefined) => step !== undefined && story.steps[step]!.isBlamed === true;
+
+  /** A message that is still in flight stops short of its receiver, at the end of the history. */
+  function pathOf({ node, to, fromY, end }: Arrow) {
+    const [x1, y1] = [layout.x(node), fromY * stretch];
+    const x = end?.x ?? layout.x(to) + (Math.sign(node - to) || 1) * layout.gap * 0.25;
+    const y = end === undefined ? height - 3 : end.y * stretch;
+    const isLoop = x === x1;
+    const [bendX, bendY] = isLoop ? [x1 + 34, (y1 + y) / 2] : [x1, y1];
+    const angle = (Math.atan2(y - bendY, x - bendX) * 180) / Math.PI;
+    return { d: `M${x1} ${y1}${isLoop ? `Q${bendX} ${bendY}` : "L"} ${x} ${y}`, tip: `translate(${x} ${y})`, angle };
+  }
+
+  function zigzag(x: number, from: number, to: number): string {
+    const teeth = Math.max(1, Math.round((to - from) / 7));
+    const points = Array.from(
+      { length: teeth + 1 },
+      (_, i) => `${x + (i % 2) * 6 - 3} ${from + (i * (to - from)) / teeth}`,
+    );
+    return `M${points.join("L")}`;
+  }
+
+  // The keyboard has the arrow keys and the list of steps instead.
+  function pressable(svg: SVGElement): void {
+    svg.onclick = ({ target }) => {
+      const step = (target as Element).closest<SVGElement>("[data-step]")?.dataset["step"];
+      if (step !== undefined) choose(Number(step));
+    };
+  }
+</script>
+
+<svg class="head" viewBox="0 0 {width} {HEAD}" width={width * scale} height={HEAD * scale} aria-hidden="true">
+  {#each story.nodes as name, node (node)}
+    <g transform="translate({layout.x(node)} {HEAD / 2})" color={NODE_COLOURS[node]}>
+      <path d="M0 0V{HEAD / 2}" class="lane" />
+      <circle r="12" />
+      <text dy="0.35em">{name}</text>
+    </g>
+  {/each}
+</svg>
+<svg
+  viewBox="0 0 {width} {height}"
+  width={width * scale}
+  height={height * scale}
+  role="img"
+  aria-label="Space-time diagram. “All steps as text” tells the same."
+  data-testid="story-diagram"
+  {@attach pressable}
+>
+  {#each layout.spans as { is, xs, step, lastStep, fromY, toY }, i (i)}
+    {@const [from, to] = [fromY * stretch, toY === undefined ? height : toY * stretch]}
+    <g data-when={when(step)} class={is} class:blamed={isBlamed(step) || isBlamed(lastStep)}>
+      {#if is === "partition"}<rect y={from} {width} height={to - from} />{/if}
+      {#each xs as x (x)}<path d={is === "partition" ? zigzag(x, from, to) : `M${x} ${from}V${to}`} />{/each}
+    </g>
+  {/each}
+  {#each story.nodes.keys() as node (node)}
+    <path d="M{layout.x(node)} 0V{height}" class="lane" color={NODE_COLOURS[node]} />
+  {/each}
+  {#each layout.spans.filter(({ is }) => is === "down") as { xs, fromY, toY }, i (i)}
+    <path d="M{xs[0]} {fromY * stretch}V{toY === undefined ? height : toY * stretch}" class="gaps" />
+  {/each}
+  {#each layout.arrows as arrow, i (i)}
+    {@const { d, tip, angle } = pathOf(arrow)}
+    {@const { step, fate } = arrow.end ?? { step: arrow.step, fate: "in-flight" }}
+    <g
+      class="arrow"
+      color={NODE_COLOURS[arrow.node]}
+      data-fate={fate}
+      data-step={step}
+      data-when={step === current ? "now" : when(arrow.step)}
+    >
+      <path {d} class="target" />
+      <path {d} class="shaft" />
+      {#if fate === "lost"}<path d="M-4 -4L4 4M4 -4L-4 4" transform={tip} class="cross" />
+      {:else}<path d="M-3 0L-11 -3.5V3.5Z" transform="{tip} rotate({angle})" class="tip" />{/if}
+    </g>
+  {/each}
+  {#each layout.dots as { step, node, y }, i (i)}
+    <g
+      transform="translate({layout.x(node)} {y * stretch})"
+      class="dot"
+      class:blamed={isBlamed(step)}
+      color={NODE_COLOURS[node]}
+      data-step={step}
+      data-when={when(step)}
+    >
+      <circle r="9" class="halo" />
+      <circle r="3.5" />
+    </g>
+  {/each}
+  {#each layout.labels as { is, step, x, y, lines, ...size }, i (i)}
+    <!-- A message's label stays on its arrow when the diagram is stretched, and any other stays centred. -->
+    {@const anchor = is === "send" ? size.height : size.height / 2}
+    <g
+      transform="translate({x} {(y + anchor) * stretch - anchor})"
+      class="label"
+      class:blamed={isBlamed(step) && is !== "send" && is !== "store"}
+      data-is={is}
+      data-step={step}
+      data-when={when(step)}
+    >
+      <rect width={size.width} height={size.height} rx={is === "send" || is === "store" ? 3 : 9} />
+      {#each lines as line, row (row)}
+        <text x={size.width / 2} y={size.height / 2 + (row - (lines.length - 1) / 2) * LINE} dy="0.35em">{line}</text>
+      {/each}
+    </g>
+  {/each}
+</svg>
+
+<style>
+  svg {
+    display: block;
+    fill: none;
+  }
+  text {
+    fill: var(--ink);
+    font:
+      12px ui-monospace,
+      "SF Mono",
+      "DejaVu Sans Mono",
+      monospace;
+    text-anchor: middle;
+  }
+  .head {
+    position: sticky;
+    top: 0;
+    z-index: 1;
+    background: var(--card);
+  }
+  .head circle {
+    fill: var(--card);
+    stroke: currentColor;
+    stroke-width: 3.5;
+  }
+  .head text {
+    font: 700 14px var(--sans);
+  }
+  .lane {
+    stroke: currentColor;
+    stroke-width: 2;
+  }
+  [data-step] {
+    cursor: pointer;
+  }
+  [data-when="later"] {
+    opacity: 0.22;
+  }
+  .partition rect {
+    fill: var(--fault);
+    opacity: 0.07;
+  }
+  .partition path {
+    stroke: var(--fault);
+    stroke-width: 1.5;
+  }
+  .request path {
+    stroke: var(--ink);
+    stroke-width: 10;
+    opacity: 0.2;
+  }
+  .request.blamed path {
+    stroke: var(--fault);
+    opacity: 0.4;
+  }
+  .gaps {
+    stroke: var(--card);
+    stroke-width: 3;
+    stroke-dasharray: 6 2;
+  }
+  .target {
+    stroke: transparent;
+    stroke-width: 10;
+  }
+  .shaft,
+  .cross {
+    stroke: currentColor;
+    stroke-width: 1.4;
+  }
+  .cross {
+    stroke: var(--fault);
+    stroke-width: 2.25;
+  }
+  [data-when="now"] .shaft {
+    stroke-width: 2.75;
+  }
+  [data-fate="lost"] .shaft {
+    stroke: var(--fault);
+    stroke-dasharray: 6 3;
+  }
+  [data-fate="duplicate"] .shaft {
+    stroke-dasharray: 9 3;
+  }
+  [data-fate="in-flight"] .shaft {
+    stroke-dasharray: 2 4;
+  }
+  .tip,
+  .dot {
+    fill: currentColor;
+  }
+  .halo {
+    fill: transparent;
+  }
+  .dot[data-when="now"] .halo {
+    fill: currentColor;
+    fill-opacity: 0.25;
+  }
+  .dot.blamed .halo {
+    stroke: var(--fault);
+    stroke-width: 2;
+  }
+  .label rect {
+    fill: var(--card);
+    stroke: var(--soft);
+  }
+  .label[data-when="now"] text {
+    font-weight: 700;
+  }
+  .label[data-when="now"] rect {
+    stroke-width: 2;
+  }
+  [data-is="send"] rect {
+    fill-opacity: 0.85;
+    stroke: none;
+  }
+  .label:is([data-is="ask"], [data-is="answer"]) rect {
+    fill: var(--ink);
+    stroke: var(--ink);
+  }
+  .label:is([data-is="ask"], [data-is="answer"], .blamed) text {
+    fill: var(--card);
+  }
+  [data-is="store"] rect {
+    stroke: var(--act);
+  }
+  [data-is="store"] text {
+    fill: var(--act);
+  }
+  .label:is([data-is="timer"], [data-is="duplicate"]) rect {
+    fill: var(--heed-paper);
+    stroke: var(--heed);
+  }
+  .label:is([data-is="crash"], [data-is="network"]) rect {
+    fill: var(--fault-paper);
+    stroke: var(--fault);
+  }
+  [data-is="caption"] rect {
+    stroke-dasharray: 3 3;
+  }
+  .label.blamed[data-is] rect {
+    fill: var(--fault);
+    stroke: var(--fault);
+  }
+</style>

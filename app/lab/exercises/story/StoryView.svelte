@@ -1,0 +1,236 @@
+<!--
+  A failing history on one screen: the broken promise, the diagram, and one step in detail. It opens at the last step.
+  A parent may set its height as --story-height.
+-->
+<script lang="ts">
+  import { type Snippet, tick, untrack } from "svelte";
+  import { MediaQuery } from "svelte/reactivity";
+  import NodeStates from "./NodeStates.svelte";
+  import { HEAD, Layout, fitted } from "./story-layout.ts";
+  import type { Story } from "./story.ts";
+  import StoryDiagram from "./StoryDiagram.svelte";
+
+  let { story, big, actions }: { story: Story; big: boolean; actions: Snippet<[Story]> | undefined } = $props();
+
+  const { steps } = untrack(() => story);
+  const last = steps.length - 1;
+  /** A short history does not need the whole screen. */
+  const tallest = untrack(() => Math.max(480, 1.8 * new Layout(story, 700, 2).height + 170));
+  const narrow = new MediaQuery("(max-width: 48rem), (max-height: 30rem)");
+
+  let current = $state(last);
+  let [width, height] = $state([0, 0]);
+  let showsText = $state(false);
+  let frame: HTMLElement, details: HTMLElement;
+
+  const { words, atMs, effects = [], printed = [] } = $derived(steps[current]!);
+  const scales = $derived(big ? [2.4, 2, 1.7, 1.5, 1.3, 1.15, 1, 0.9] : [1.2, 1.1, 1, 0.92, 0.85]);
+  const drawing = $derived(
+    narrow.current ? fitted(story, width || 320, Infinity, [0.95]) : fitted(story, width || 320, height - 1, scales),
+  );
+  const shown = $derived(narrow.current ? { ...drawing, stretch: 1.1 } : drawing);
+
+  async function choose(step: number): Promise<void> {
+    current = Math.max(0, Math.min(last, step));
+    await tick();
+    const acting = details.querySelector<HTMLElement>("[data-acts=true]");
+    const below = acting === null ? 0 : acting.offsetTop + acting.offsetHeight - details.clientHeight;
+    details.scrollTop = Math.min(below, acting?.offsetTop ?? 0);
+  }
+
+  // Keeps the current step in sight in a diagram that is too long for its frame.
+  $effect(() => {
+    const y = ((shown.layout.stepYs[current] ?? 0) * shown.stretch + HEAD) * shown.scale;
+    if (!showsText) frame.scrollTop = y - frame.clientHeight / 2;
+  });
+
+  function onkeydown(event: KeyboardEvent): void {
+    const by = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+    if (by === undefined || event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey) return;
+    if (event.target instanceof Element && event.target.closest("input, select, textarea, [contenteditable]")) return;
+    event.preventDefault();
+    void choose(current + by);
+  }
+</script>
+
+<svelte:window {onkeydown} />
+
+<div class="story" class:big class:narrow={narrow.current} style:--tallest="{tallest}px" data-testid="story">
+  <p class="failure breaks" data-testid="story-failure">{story.failure}</p>
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+  <div
+    class="frame"
+    role="group"
+    aria-label="The history"
+    tabindex="0"
+    bind:this={frame}
+    bind:clientWidth={width}
+    bind:clientHeight={height}
+  >
+    {#if showsText}
+      <ol data-testid="story-text">
+        {#each steps as step, i (i)}
+          <li>
+            <button class="plain breaks" aria-current={i === current && "step"} onclick={() => choose(i)}>
+              <span class:bad={step.isBlamed}>
+                {i + 1}. {step.words}{step.isBlamed ? " (Part of the failure.)" : ""}
+              </span>
+              {#each step.effects ?? [] as effect, j (j)}<code class="soft">{effect}</code>{/each}
+            </button>
+          </li>
+        {/each}
+      </ol>
+    {:else}
+      <StoryDiagram {story} drawing={shown} {current} {choose} />
+    {/if}
+  </div>
+  <div class="stepper tight">
+    <div class="buttons">
+      <button aria-label="Previous step" aria-keyshortcuts="ArrowLeft" onclick={() => choose(current - 1)}>←</button>
+      <input
+        type="range"
+        aria-label="Step"
+        min="1"
+        max={steps.length}
+        bind:value={() => current + 1, (step) => void choose(step - 1)}
+      />
+      <button aria-label="Next step" aria-keyshortcuts="ArrowRight" onclick={() => choose(current + 1)}>→</button>
+    </div>
+    <p class="words breaks" aria-live="polite" data-testid="story-step">
+      <span class="soft small numbers">
+        Step {current + 1} of {steps.length}{atMs === undefined ? "" : `, at ${atMs} ms`}
+      </span>
+      {words}
+    </p>
+  </div>
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+  <div class="details small" role="group" aria-label="The nodes after this step" tabindex="0" bind:this={details}>
+    {#if effects.length + printed.length > 0}
+      <ul class="calls breaks">
+        {#each effects as effect, i (i)}<li><code>{effect}</code></li>{/each}
+        {#each printed as line, i (i)}<li><code><span class="soft">console:</span> {line}</code></li>{/each}
+      </ul>
+    {/if}
+    <NodeStates {story} {current} />
+  </div>
+  <div class="foot row small">
+    <p class="soft legend">
+      Time runs down. Green box: on disk.
+      {#if story.run === undefined}Bar: a client waits. ✕: lost. Dotted: still in flight.
+      {:else}Arrow: a version is copied.{/if}
+    </p>
+    <button class="plain" onclick={() => (showsText = !showsText)}>
+      {showsText ? "Show the diagram" : "All steps as text"}
+    </button>
+    {@render actions?.(story)}
+  </div>
+</div>
+
+<style>
+  .story {
+    display: grid;
+    grid-template:
+      "failure failure" auto
+      "frame stepper" auto
+      "frame details" minmax(0, 1fr)
+      "foot foot" auto / minmax(0, 1fr) minmax(0, 29%);
+    column-gap: var(--gap);
+    height: var(--story-height, calc(100dvh - 2rem));
+    min-height: 22rem;
+    max-height: var(--tallest);
+    padding: 0.75rem var(--gap) 0;
+    border: 1px solid var(--line);
+    border-radius: var(--round);
+    background: var(--card);
+    text-align: left;
+  }
+  .big:not(.narrow) {
+    --small: 0.75em;
+    max-height: none;
+  }
+  .failure {
+    grid-area: failure;
+    margin-bottom: var(--gap-s);
+    padding: 0.3em 0.75em;
+    border-left: 4px solid var(--fault);
+    border-radius: 0.25rem;
+    background: var(--fault-paper);
+    font-size: 1.0625em;
+    font-weight: 600;
+    line-height: 1.35;
+  }
+  .frame {
+    grid-area: frame;
+    overflow: hidden auto;
+  }
+  .frame button {
+    display: grid;
+    width: 100%;
+    min-height: 1.75rem;
+    color: inherit;
+    font-weight: 400;
+    text-align: left;
+  }
+  .frame [aria-current="step"] {
+    border-color: var(--act);
+  }
+  .stepper {
+    grid-area: stepper;
+    padding-bottom: var(--gap-s);
+    background: var(--card);
+  }
+  .buttons {
+    display: flex;
+    gap: var(--gap-s);
+  }
+  .buttons input {
+    min-width: 0;
+  }
+  .words {
+    max-height: 9.5em;
+    overflow: hidden;
+    line-height: 1.35;
+  }
+  .words span {
+    display: block;
+  }
+  .details {
+    position: relative;
+    grid-area: details;
+    overflow-y: auto;
+  }
+  .calls {
+    display: grid;
+    gap: 0.2em;
+    margin-bottom: var(--gap-s);
+    padding: 0.4em 0.6em;
+    border-radius: 0.25rem;
+    background: var(--paper);
+    line-height: 1.3;
+  }
+  .calls code {
+    font-size: 0.95em;
+  }
+  .foot {
+    grid-area: foot;
+    gap: 0 var(--gap);
+  }
+  .legend {
+    margin-right: auto;
+  }
+  .narrow {
+    display: block;
+    height: auto;
+    max-height: none;
+    padding: var(--gap-s) var(--gap-s) 0;
+  }
+  .narrow .frame {
+    max-height: 62dvh;
+  }
+  .narrow .stepper {
+    padding-top: var(--gap-s);
+  }
+  .narrow .failure {
+    font-size: 0.9375em;
+  }
+</style>

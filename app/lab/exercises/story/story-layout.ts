@@ -1,0 +1,258 @@
+/**
+ * Lays out a story as a space-time diagram (Lamport, 1978): a vertical line for each node, and time running down.
+ *
+ * Time is not to scale. A later mark is never above an earlier one, and a label goes below every earlier label that it
+ * would otherwise touch, so labels cannot overlap. They are set in a monospaced font, which makes their widths known.
+ */
+
+import { type Mark, type Story, clipped } from "./story.ts";
+
+export const LINE = 15;
+export const HEAD = 34;
+/** The advance of a character at 12 px. */
+const CHARACTER = 7.25;
+/** The least that an arrow drops. */
+const SLOPE = 10;
+const BAR = 10;
+
+interface Drawn {
+  /** The index of the step that adds this to the diagram. */
+  readonly step: number;
+}
+
+export interface Label extends Drawn {
+  readonly is: Exclude<Mark["is"], "arrive" | "lose" | "bounce"> | "duplicate";
+  readonly x: number;
+  readonly y: number;
+  readonly width: number;
+  readonly height: number;
+  readonly lines: readonly string[];
+  readonly node: number | undefined;
+}
+
+export interface Arrow extends Drawn {
+  readonly node: number;
+  readonly to: number;
+  readonly fromY: number;
+  end?: Drawn & { readonly x: number; readonly y: number; readonly fate: "arrived" | "duplicate" | "lost" };
+}
+
+/** A request in progress, a node that is down, or a time in which links are cut. Without `toY` it lasts to the end. */
+export interface Span extends Drawn {
+  readonly is: "request" | "down" | "partition";
+  /** For a partition, the middles of the gaps between neighbours that cannot reach each other. */
+  readonly xs: readonly number[];
+  readonly fromY: number;
+  toY?: number;
+  /** The step that answers the request. */
+  lastStep?: number;
+}
+
+export class Layout {
+  readonly width: number;
+  readonly gap: number;
+  readonly labels: Label[] = [];
+  readonly arrows: Arrow[] = [];
+  readonly spans: Span[] = [];
+  readonly dots: (Drawn & { readonly node: number; readonly y: number })[] = [];
+  /** Where each step begins. */
+  readonly stepYs: number[] = [];
+  readonly #nodes: number;
+  readonly #linesMax: number;
+  readonly #taken: { readonly from: number; readonly to: number; readonly bottom: number }[] = [];
+  readonly #messages = new Map<number, Arrow>();
+  readonly #open = new Map<string, Span>();
+  #step = 0;
+  #y = 4;
+  /** Where the latest answer ends. A later request begins below, because linearizability depends on that order. */
+  #answeredY = 0;
+
+  /** `linesMax` limits the label of a message. */
+  constructor({ nodes, steps }: Story, width: number, linesMax: number) {
+    [this.width, this.gap, this.#nodes, this.#linesMax] = [width, width / nodes.length, nodes.length, linesMax];
+    for (const [step, { marks }] of steps.entries()) {
+      this.#step = step;
+      for (const [i, mark] of marks.entries()) {
+        this.#add(mark, marks, i);
+        this.stepYs[step] ??= this.#y;
+      }
+    }
+  }
+
+  get height(): number {
+    return this.#free(0, this.width) + 8;
+  }
+
+  x(node: number): number {
+    return (node + 0.5) * this.gap;
+  }
+
+  #add(mark: Mark, marks: readonly Mark[], index: number): void {
+    if (mark.is === "send") return this.#send(mark, marks, index);
+    if ("message" in mark) return this.#receive(mark.is, mark.message);
+    if ("request" in mark) return this.#request(mark);
+    if (!("node" in mark)) {
+      const { y, height } = this.#label(mark, this.width / 2, 0, this.#free(0, this.width) + 3, this.width, 4);
+      this.#y = y + height + 3;
+      if (mark.is === "caption") return;
+      this.#end("partition", y + height / 2);
+      const isCut = (a: number): boolean => mark.cuts.some((link) => link.includes(a) && link.includes(a + 1));
+      const xs = [...Array(this.#nodes).keys()].filter(isCut).map((node) => (node + 1) * this.gap);
+      if (mark.cuts.length > 0) this.#begin("partition", "partition", xs, y + height / 2);
+      return;
+    }
+    const x = this.x(mark.node);
+    if (mark.is === "act") return void this.#dot(mark.node, 0);
+    if (mark.is === "store") {
+      // The labels of the step's messages take one side of the line, or else the arrow that has just arrived does.
+      const sent = marks.slice(index).find((each) => each.is === "send" && each.label !== "");
+      const came = this.arrows.findLast(({ to, end }) => to === mark.node && end?.step === this.#step)?.node;
+      const busy = sent === undefined ? (came ?? (mark.node === 0 ? -1 : 0)) - mark.node : sideOf(marks, mark.node);
+      const isSlim = sent !== undefined || came !== undefined;
+      const side = isSlim ? (busy > 0 ? -1 : 1) : 0;
+      const outer = side < 0 ? x - 8 : this.width - x - 8;
+      const room = isSlim ? Math.max(9 * CHARACTER, Math.min(outer, this.gap * 0.7)) : Math.max(this.gap * 1.4, 260);
+      const { y, height } = this.#label(mark, x, side, this.#y - (isSlim ? LINE / 2 : 0), room, 1);
+      if (!isSlim) this.#y = y + height / 2;
+      return;
+    }
+    const top = mark.is === "say" ? this.#free(0, this.width) + 3 : this.#y + 2;
+    const { y, height } = this.#label(mark, x, 0, top, mark.is === "say" ? this.width : this.gap, 4);
+    this.#y = mark.is === "say" ? y + height : y;
+    if (mark.is === "crash") this.#begin(`down ${mark.node}`, "down", [x], y);
+    if (mark.is === "restart") this.#end(`down ${mark.node}`, y);
+  }
+
+  #request(mark: Extract<Mark, { request: number }>): void {
+    const name = `request ${mark.request}`;
+    const others = this.spans.filter(({ is, toY }) => is === "request" && toY === undefined);
+    let x = this.x(mark.node);
+    while (others.some(({ xs }) => xs[0] === x)) x -= BAR + 2;
+    x = this.#open.get(name)?.xs[0] ?? x;
+    const top = Math.max(this.#y + 2, mark.is === "ask" ? this.#answeredY : 0);
+    const { y, height } = this.#label(mark, x, 0, top, Math.max(this.gap * 1.2, 230), 2);
+    this.#y = y;
+    if (mark.is === "ask") return this.#begin(name, "request", [x], y + height / 2);
+    this.#answeredY = y + height + 2;
+    const span = this.#open.get(name);
+    if (span !== undefined) [span.toY, span.lastStep] = [y + height / 2, this.#step];
+  }
+
+  /** Messages with the same content leave from one point, and share their label. */
+  #send(mark: Extract<Mark, { is: "send" }>, marks: readonly Mark[], index: number): void {
+    const { node, to, label, message } = mark;
+    const isAlike = (other: Mark | undefined) => other?.is === "send" && other.node === node && other.label === label;
+    const first = label === "" ? marks[index - 1] : marks.slice(0, index).find(isAlike);
+    let fromY = first?.is === "send" && isAlike(first) ? this.#messages.get(first.message)!.fromY : undefined;
+    if (fromY === undefined) {
+      const x = this.x(node);
+      fromY = Math.max(this.#y, this.#free(x - 1, x + 1) - 4);
+      if (label !== "") {
+        const side = sideOf(marks.filter(isAlike), node);
+        const room = Math.max(this.gap - 16, Math.min(300, (side > 0 ? this.width - x : x) - 8));
+        const { y, height } = this.#label(mark, x, side, fromY + 3, room, this.#linesMax);
+        [this.#y, fromY] = [y, y + height + 1];
+      }
+      this.#taken.push({ from: x - 5, to: x + 5, bottom: fromY + 2 });
+    }
+    const arrow = { step: this.#step, node, to, fromY };
+    this.arrows.push(arrow);
+    this.#messages.set(message, arrow);
+  }
+
+  #receive(how: "arrive" | "lose" | "bounce", message: number): void {
+    const sent = this.#messages.get(message);
+    if (sent === undefined) return;
+    const { node, to, fromY } = sent;
+    const [step, side] = [this.#step, Math.sign(node - to) || 1];
+    if (how !== "arrive") {
+      const x = this.x(to) + side * (how === "lose" ? this.gap * 0.4 : 9);
+      const y = Math.max(this.#y, fromY + SLOPE - 2, this.#free(x - 6, x + 6) + 5);
+      this.#taken.push({ from: x - 6, to: x + 6, bottom: y + 5 });
+      sent.end = { step, x, y, fate: "lost" };
+      return;
+    }
+    const end = { step, x: this.x(to), y: this.#dot(to, fromY + SLOPE) };
+    if (sent.end === undefined) return void (sent.end = { ...end, fate: "arrived" });
+    this.arrows.push({ ...sent, step, end: { ...end, fate: "duplicate" } });
+    this.#label({ is: "duplicate", label: "duplicate" }, end.x, -side, end.y - LINE / 2, this.width, 1);
+  }
+
+  #dot(node: number, atLeast: number): number {
+    const x = this.x(node);
+    const y = (this.#y = Math.max(this.#y, atLeast, this.#free(x - 5, x + 5) + 5));
+    this.#taken.push({ from: x - 5, to: x + 5, bottom: y + 4 });
+    this.dots.push({ step: this.#step, node, y });
+    return y;
+  }
+
+  /** `side` is -1 for the left of `at`, 1 for its right, and 0 for a label that is centred on it. */
+  #label(of: Pick<Label, "is"> & Words, at: number, side: number, top: number, room: number, linesMax: number): Label {
+    const padding = of.is === "send" ? 6 : 12;
+    const lines = wrapped(of.label, Math.floor((Math.min(room, this.width - 2) - padding) / CHARACTER), linesMax);
+    const width = Math.max(...lines.map(columnsOf)) * CHARACTER + padding;
+    const height = lines.length * LINE + (of.is === "send" || of.is === "store" ? 0 : 3);
+    const x = Math.max(1, Math.min(this.width - width - 1, at + side * 7 + ((side - 1) * width) / 2));
+    const y = Math.max(top, this.#free(x, x + width) + 1);
+    const label = { step: this.#step, is: of.is, node: of.node, x, y, width, height, lines };
+    this.#taken.push({ from: x - 1, to: x + width + 1, bottom: y + height });
+    this.labels.push(label);
+    return label;
+  }
+
+  #free(from: number, to: number): number {
+    return this.#taken.reduce((y, box) => (box.from < to && box.to > from ? Math.max(y, box.bottom) : y), 0);
+  }
+
+  #begin(name: string, is: Span["is"], xs: readonly number[], fromY: number): void {
+    const span = { step: this.#step, is, xs, fromY };
+    this.spans.push(span);
+    this.#open.set(name, span);
+  }
+
+  #end(name: string, y: number): void {
+    const span = this.#open.get(name);
+    if (span !== undefined) span.toY ??= y;
+  }
+}
+
+interface Words {
+  readonly label: string;
+  readonly node?: number;
+}
+
+export interface Fitted {
+  readonly layout: Layout;
+  readonly scale: number;
+  /** Spare height makes the arrows steeper, by this factor. */
+  readonly stretch: number;
+}
+
+/** The largest drawing that fits. If none does, the smallest legible one, which then scrolls. */
+export function fitted(story: Story, width: number, height: number, scales: readonly number[]): Fitted {
+  const sizes = scales.flatMap((scale) => (scale > 1 ? [2] : [2, 1]).map((linesMax) => ({ scale, linesMax })));
+  for (const [i, { scale, linesMax }] of sizes.entries()) {
+    const layout = new Layout(story, width / scale, linesMax);
+    const stretch = (height / scale - HEAD) / layout.height;
+    if (stretch >= 1 || i === sizes.length - 1) return { layout, scale, stretch: Math.max(1, Math.min(1.6, stretch)) };
+  }
+  throw new RangeError("There is no scale to draw at.");
+}
+
+/** The side on which a node's first message leaves. */
+function sideOf(marks: readonly Mark[], node: number): number {
+  const first = marks.find((mark) => mark.is === "send" && mark.to !== node);
+  return first?.is === "send" && first.to < node ? -1 : 1;
+}
+
+/** East Asian characters and emoji are twice as wide. */
+function columnsOf(text: string): number {
+  return text.length + (text.match(/[\u2e80-\ud7ff]/g)?.length ?? 0);
+}
+
+function wrapped(text: string, columns: number, linesMax: number): string[] {
+  if (text.length <= columns || linesMax === 1) return [clipped(text, Math.max(2, columns))];
+  const space = text.lastIndexOf(" ", columns);
+  const end = space > columns / 2 ? space : columns;
+  return [text.slice(0, end), ...wrapped(text.slice(end).trimStart(), columns, linesMax - 1)];
+}

@@ -1,0 +1,83 @@
+/** Tells a history of a student's own nodes. */
+
+import type { Entries, NodeHistory } from "../nodes/history.ts";
+import { LIST_MAX, type Mark, type Story, type StoryStep } from "./story.ts";
+
+export function storyOfNodes(exercise: string, history: NodeHistory): Story {
+  const { nodes, steps, messages, requests, failure, blamed } = history;
+  const lane = (name: string): number => nodes.indexOf(name);
+  const isSame = (link: readonly string[], a: string, b: string): boolean => link.includes(a) && link.includes(b);
+  const disks = new Map<string, Entries>();
+  const down = new Set<string>();
+  let cuts: readonly (readonly [string, string])[] = [];
+  /** The messages that will never arrive, until the fault that destroys them has been told. */
+  const doomed = new Set<number>();
+
+  const told = steps.map((step, index): StoryStep => {
+    const { kind, node: name, label = "", links = [] } = step;
+    const marks: Mark[] = [];
+    const states: StoryStep["states"] = [];
+    if (kind === "cut" || kind === "heal") {
+      cuts = cuts.filter(([a, b]) => !links.some((link) => isSame(link, a, b))).concat(kind === "cut" ? links : []);
+      marks.push({ is: "network", cuts: cuts.map(([a, b]) => [lane(a), lane(b)]), label: step.says });
+    } else if (name === undefined) marks.push({ is: "caption", label: step.says });
+    else {
+      const node = lane(name);
+      if (kind === "crash") down.add(name);
+      if (kind === "restart") down.delete(name);
+      if (kind === "message") marks.push({ is: "arrive", message: step.message! });
+      else if (kind === "request") marks.push({ is: "ask", node, request: step.request!, label });
+      else if (kind === "timer") marks.push({ is: "timer", node, label: `timer ${label}` });
+      else if (kind === "crash") marks.push({ is: "crash", node, label: "crashes" });
+      else if (kind === "restart") marks.push({ is: "restart", node, label: "restarts" });
+      else if (kind === "timeout")
+        marks.push({ is: "answer", node, request: step.request!, label: `${requests[step.request!]!.label}: timeout` });
+      else marks.push({ is: "act", node, label: "" });
+      const before = new Map(disks.get(name));
+      const changed = step.disk.filter(([key, value]) => before.get(key) !== value);
+      if (changed.length > 0)
+        marks.push({ is: "store", node, label: changed.map(([key, value]) => `${key}=${compact(value)}`).join(" ") });
+      disks.set(name, step.disk);
+      states.push({ node, variables: copied(step.variables), disk: copied(step.disk) });
+    }
+    for (const [message, { from, to, text, sentIn, fate }] of messages.entries()) {
+      if (sentIn !== index) continue;
+      marks.push({ is: "send", node: lane(from), to: lane(to), message, label: compact(text) });
+      if (fate !== "delivered" && fate !== "in flight") doomed.add(message);
+    }
+    for (const message of doomed) {
+      const { from, to, fate } = messages[message]!;
+      if (fate === "down" ? !down.has(to) : fate === "cut" && !cuts.some((link) => isSame(link, from, to))) continue;
+      marks.push({ is: fate === "down" ? "bounce" : "lose", message });
+      doomed.delete(message);
+    }
+    for (const [request, { node, label, reply }] of requests.entries()) {
+      if (reply?.step !== index) continue;
+      const answer = `${label} → ${compact(reply.text) || "ok"}${reply.isLost ? " (reply lost)" : ""}`;
+      marks.push({ is: "answer", node: lane(node), request, label: answer });
+    }
+    return {
+      words: step.says,
+      atMs: Math.round(step.atMs),
+      isBlamed: blamed.includes(index),
+      marks: marks.slice(0, LIST_MAX),
+      states,
+      effects: step.effects.slice(0, LIST_MAX),
+      printed: step.printed.slice(-LIST_MAX),
+    };
+  });
+  return { exercise, failure, nodes: [...nodes], steps: told };
+}
+
+function copied(entries: Entries): [string, string][] {
+  return entries.slice(0, LIST_MAX).map(([name, value]) => [name, value]);
+}
+
+/** Shortens `{"type":"put","at":[1,"A"]}` to `put at:[1,A]`. The text may have been cut, so it is not parsed. */
+function compact(json: string): string {
+  const bare = json.replaceAll(/"(?:[^"\\]|\\.)*"|([,:]) /g, (text, sign?: string) => {
+    return sign ?? (/^"[a-z][\w-]*"$/i.test(text) ? text.slice(1, -1) : text);
+  });
+  const typed = /^\{(?:type|kind|op|t):([\w-]+)(?:,(.*?))?\}?$/.exec(bare);
+  return (typed === null ? bare : `${typed[1]} ${typed[2] ?? ""}`).replaceAll(/,(?=[a-z]\w*:)/gi, " ").trim();
+}
