@@ -12,8 +12,8 @@
       <code>
         {#if isDisk}<span class="disk">disk</span>{/if}
         <b>{name}</b>
-        {value ?? "(gone)"}
-        {#if was?.value !== undefined}<span class="soft was">was {was.value}</span>{/if}
+        {value ?? "is gone"}
+        {#if value !== undefined && was?.value !== undefined}<span class="soft was">was {was.value}</span>{/if}
       </code>
     </li>
   {/each}

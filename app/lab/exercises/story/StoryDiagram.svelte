@@ -94,7 +94,7 @@
     <g
       transform="translate({layout.x(node)} {y * stretch})"
       class="dot"
-      class:blamed={isBlamed(step)}
+      class:blamed={isBlamed(step) && story.run === undefined}
       color={NODE_COLOURS[node]}
       data-step={step}
       data-when={when(step)}
@@ -257,6 +257,9 @@
   .label:is([data-is="crash"], [data-is="network"]) rect {
     fill: var(--fault-paper);
     stroke: var(--fault);
+  }
+  .label[data-is="heal"] rect {
+    stroke: var(--act);
   }
   [data-is="caption"] rect {
     stroke-dasharray: 3 3;

@@ -21,7 +21,7 @@ interface Drawn {
 }
 
 export interface Label extends Drawn {
-  readonly is: Exclude<Mark["is"], "arrive" | "lose" | "bounce"> | "duplicate";
+  readonly is: Exclude<Mark["is"], "arrive" | "lose" | "bounce"> | "duplicate" | "heal";
   readonly x: number;
   readonly y: number;
   readonly width: number;
@@ -92,7 +92,8 @@ export class Layout {
     if ("message" in mark) return this.#receive(mark.is, mark.message);
     if ("request" in mark) return this.#request(mark);
     if (!("node" in mark)) {
-      const { y, height } = this.#label(mark, this.width / 2, 0, this.#free(0, this.width) + 3, this.width, 4);
+      const is = mark.is === "network" && mark.cuts.length === 0 ? "heal" : mark.is;
+      const { y, height } = this.#label({ ...mark, is }, this.width / 2, 0, this.#free(0, this.width) + 3, this.width, 4);
       this.#y = y + height + 3;
       if (mark.is === "caption") return;
       this.#end("partition", y + height / 2);

@@ -25,7 +25,7 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
       const node = lane(name);
       if (kind === "crash") down.add(name);
       if (kind === "restart") down.delete(name);
-      if (kind === "message") marks.push({ is: "arrive", message: step.message! });
+      if (step.message !== undefined) marks.push({ is: "arrive", message: step.message });
       else if (kind === "request") marks.push({ is: "ask", node, request: step.request!, label });
       else if (kind === "timer") marks.push({ is: "timer", node, label: `timer ${label}` });
       else if (kind === "crash") marks.push({ is: "crash", node, label: "crashes" });

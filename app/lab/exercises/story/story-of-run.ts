@@ -46,7 +46,7 @@ export function storyOfRun(exercise: string, { run, key, steps, failure }: Count
         senders.set(event.message.to, lane(event.message.from));
       if (event.is === "fault" && event.effect === "stop")
         marks.push(...event.nodes.map((id): Mark => ({ is: "crash", node: lane(id), label: "crashes" })));
-      if (event.is !== "stored") continue;
+      if (event.is !== "stored" || event.hintFor !== undefined) continue;
       const { versions } = event;
       const [node, from, message] = [lane(event.node), senders.get(event.node), history.indexOf(event)];
       const fresh = versions.find((name) => !known.has(name));
