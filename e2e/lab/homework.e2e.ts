@@ -1,13 +1,21 @@
 /** Homework on static hosting, from the lecturer's link through the students' pages to the exported marks. */
 
-import { readFile } from "node:fs/promises";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { type Page, expect } from "@playwright/test";
 import { parse } from "csv-parse/sync";
+import { zipSync } from "fflate";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
 import { SOLUTIONS } from "../../app/lab/exercises/testing/solutions.ts";
 import { pack } from "../../app/lab/homework/envelope.ts";
 import { type Answer, findHandIns, readHandIn, writeHandIn } from "../../app/lab/homework/hand-in.ts";
-import { type Homework, fragmentOfPage, idOf, lockOf, seedOf } from "../../app/lab/homework/homework.ts";
+import {
+  type Homework,
+  decodeHomework,
+  fragmentOfPage,
+  idOf,
+  lockOf,
+  seedOf,
+} from "../../app/lab/homework/homework.ts";
 import { taskTitle } from "../../app/lab/homework/tasks.ts";
 import { rightChoices, runFor } from "../../app/lab/homework/testing/answers.ts";
 import type { Move } from "../../app/lab/lessons/lesson.ts";
@@ -79,11 +87,13 @@ async function workAsStudent(page: Page): Promise<Buffer> {
 test("thirty hand-ins, among them forged and damaged ones, are marked and exported @long", async ({ openPage }) => {
   const files: { name: string; mimeType: string; buffer: Buffer }[] = [];
   const expected: unknown[][] = [];
+  const apart: unknown[][] = [];
   /** Adds a file, and the CSV row that it must get. `cells` are the number, the name, the three marks and the total. */
-  function add(content: string | Buffer, cells: (string | number)[], notes: RegExp): void {
+  function add(content: string | Buffer, cells: (string | number)[], notes: RegExp, rows = expected): void {
     const name = `file-${files.length + 1}.txt`;
     files.push({ name, mimeType: "text/plain", buffer: Buffer.from(content) });
-    expected.push(["Группа Б", ...cells.map(String), expect.stringMatching(notes), name]);
+    const time = files.length === 1 ? expect.stringMatching(/^\d{4}-\d\d-\d\d \d\d:\d\d$/) : "";
+    rows.push(["Группа Б", ...cells.map(String), expect.stringMatching(notes), name, time]);
   }
   const written = (number: string, name: string, answers: (seed: number) => Record<string, Answer>) =>
     writeHandIn(homework, { number, name }, answers(seedOf(homework, number)));
@@ -115,12 +125,12 @@ test("thirty hand-ins, among them forged and damaged ones, are marked and export
   add(written("109", "Alters", altered), [109, "Alters", 0, 0, 0, 0], /different cluster/);
 
   add(written("110", "Cut", both).slice(0, -100), [110, "Cut", ...UNMARKED], /^Damaged: its end is missing/);
-  add(written("111", "Hit", both).replace("\n[END", "x[END"), [111, "Hit", ...UNMARKED], /^Damaged: its checksum/);
+  add(written("111", "Hit", both).replace(/.\n\[END/, "\n[END"), [111, "Hit", ...UNMARKED], /^Damaged: its checksum/);
   const foreign = writeHandIn({ ...homework, group: "A" }, { number: "112", name: "Other" }, {});
-  add(foreign, [112, "Other", ...UNMARKED], /^Belongs to another homework: Week 3 \(A\)/);
-  add(written("113", "Twice", choice), [113, "Twice", 1, 0, 0, 1], /^One of 2 different hand-ins/);
-  add(written("113", "Twice", both), [113, "Twice", 1, 1, 0, 2], /^One of 2 different hand-ins/);
-  add(written("113", "Twice", both), [113, "Twice", ...UNMARKED], /^An exact copy of the hand-in from file-15/);
+  add(foreign, [112, "Other", ...UNMARKED], /^Belongs to another homework: Week 3 \(A\)/, apart);
+  add(written("113", "Twice", choice), [113, "Twice", 1, 0, 0, 1], /^Replaced by the hand-in from file-15/, apart);
+  add(written("113", "Twice", both), [113, "Twice", 1, 1, 0, 2], /^Of 2 hand-ins, .* Otherwise: 1\./);
+  add(written("113", "Twice", both), [113, "Twice", ...UNMARKED], /^An exact copy of the hand-in from file-15/, apart);
   for (let i = 0; i < 12; i++) {
     const [number, isRight, isSolved] = [String(200 + i), i % 2 === 0, i % 3 === 0];
     const answers = (seed: number) => ({
@@ -132,7 +142,7 @@ test("thirty hand-ins, among them forged and damaged ones, are marked and export
   }
   const long = "12345678901234567890";
   add(written(long, "@Long", both), [`="${long}"`, "'@Long", 1, 1, 0, 2], NO_CODE);
-  add("Please find my homework attached.", ["", "", ...UNMARKED], /^Contains no hand-in/);
+  add("Please find my homework attached.", ["", "", ...UNMARKED], /^Contains no hand-in/, apart);
   expect(files).toHaveLength(30);
 
   const page = await openPage(fragmentOfPage("/mark", homework, { key: KEY }), LECTURER);
@@ -141,11 +151,21 @@ test("thirty hand-ins, among them forged and damaged ones, are marked and export
   // A reload in the middle loses nothing.
   await expect(progress).toHaveText(/^Marking (?!1 )\d+ of 25/);
   await page.reload();
-  await expect(progress).toHaveText(/of 30 marked/, { timeout: 120_000 });
+  await expect(progress).toHaveText(/^24 of 26 students marked/, { timeout: 120_000 });
   const csv = await download(page, "Export CSV");
   expect([...csv.subarray(0, 3)]).toEqual([0xef, 0xbb, 0xbf]);
-  const header = ["Group", "Student number", "Name", ...homework.tasks.map(taskTitle), "Total", "Notes", "File"];
+  const header = [
+    "Group",
+    "Student number",
+    "Name",
+    ...homework.tasks.map(taskTitle),
+    "Total",
+    "Notes",
+    "File",
+    "Written at",
+  ];
   expect(parse(csv, { bom: true })).toEqual([header, ...expected]);
+  expect(parse(await download(page, "Export this list"), { bom: true })).toEqual([header, ...apart]);
   await assertAccessible(page);
 
   await press(page, "李明");
@@ -192,7 +212,7 @@ test("each group has its own record, which the students' link does not open", as
   const handIn = String(await download(shared, "Download the hand-in"));
 
   await paste(page, handIn);
-  await expect(page.getByTestId("homework-progress")).toHaveText("1 of 1 marked, 0 with notes.");
+  await expect(page.getByTestId("homework-progress")).toHaveText("1 of 1 student marked, 0 with notes.");
   await paste(page, handIn);
   await expect(page.getByTestId("homework-notice")).toHaveText("Added 0 rows. Already in the list: 1.");
   await follow(page, "Set these tasks for another group");
@@ -205,13 +225,45 @@ test("each group has its own record, which the students' link does not open", as
     return dragged;
   }, handIn);
   await page.dispatchEvent("h1", "drop", { dataTransfer });
-  await expect(page.getByTestId("homework-results")).toContainText("Belongs to another homework: Week 1 (A)");
+  await expect(page.getByTestId("homework-apart")).toContainText("Belongs to another homework: Week 1 (A)");
   page.once("dialog", (dialog) => void dialog.accept());
   await press(page, "Delete this homework");
   await expect(page.getByTestId("homework-list").getByRole("link")).toHaveText([/Week 1 \(A\)/]);
   await page.reload();
   await follow(page, "Week 1 (A)");
   await expect(page.getByTestId("homework-results").locator("tbody tr")).toHaveText([/First\s*1\s*0\/1/]);
+});
+
+test("a unit's homework is set from its page, and a dropped folder with archives is marked", async ({
+  openPage,
+}, info) => {
+  const page = await openPage("#/lab/lessons", LECTURER);
+  await assertAccessible(page);
+  await follow(page, "Consistent hashing");
+  await expect(page.getByTestId("reading")).toContainText("4.2 Partitioning");
+  await assertAccessible(page);
+  await follow(page, "Set this homework");
+  await press(page, "Create the link");
+  const set = /set=(.*)/.exec(await page.getByTestId("homework-link").inputValue())![1]!;
+  const unit = decodeHomework(set) as Homework;
+  expect(unit).toMatchObject({ title: "Consistent hashing", tasks: ["owners", "key-offline", "preference-list"] });
+
+  const folder = info.outputPath("hand-ins");
+  for (const number of ["1", "2"]) {
+    const answers = { "key-offline": runFor("key-offline", seedOf(unit, number), number === "1") };
+    const text = writeHandIn(unit, { number, name: `Student ${number}` }, answers);
+    await mkdir(`${folder}/${number}`, { recursive: true });
+    await writeFile(`${folder}/${number}/work.zip`, zipSync({ "hand-in.txt": Buffer.from(text) }));
+  }
+  // Only the browser itself can put a folder into a drop event.
+  const browser = await page.context().newCDPSession(page);
+  const data = { items: [], files: [folder], dragOperationsMask: 1 };
+  for (const type of ["dragEnter", "dragOver", "drop"] as const)
+    await browser.send("Input.dispatchDragEvent", { type, x: 200, y: 80, data });
+  const rows = page.getByTestId("homework-results").locator("tbody tr");
+  await expect(rows).toHaveText([/Student 1\s*1\s*1\/3/, /Student 2\s*2\s*0\/3/]);
+  await page.getByTestId("homework-folder").setInputFiles(folder);
+  await expect(page.getByTestId("homework-notice")).toHaveText("Added 0 rows. Already in the list: 2.");
 });
 
 test("without storage or a clipboard, both sides are warned and can still hand in and mark", async ({ borrow }) => {
@@ -236,6 +288,6 @@ test("without storage or a clipboard, both sides are warned and can still hand i
 
   await page.goto(`/${fragmentOfPage("/mark", homework, { key: KEY })}`);
   await paste(page, text);
-  await expect(page.getByTestId("homework-progress")).toHaveText(/^1 of 1 marked/);
+  await expect(page.getByTestId("homework-progress")).toHaveText(/^1 of 1 student marked/);
   await expect(page.getByRole("alert")).toContainText("storage is blocked or full");
 });

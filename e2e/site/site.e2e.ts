@@ -55,6 +55,23 @@ test("the search finds a page of the manual and a function of the reference", as
   }
 });
 
+test("a search for a term of the course leads to its lesson, and the demo leads back", async ({ page, site }) => {
+  await page.goto(site);
+  await expect(async () => {
+    await page.getByRole("button", { name: "Search" }).first().click();
+    await page.getByRole("searchbox").fill("vector clock", { timeout: 2_000 });
+  }).toPass();
+  await page.locator(".VPLocalSearchBox a.result").first().click();
+  await expect(page).toHaveURL(new RegExp(`^${site}docs/course`));
+  const opened = page.context().waitForEvent("page");
+  await page.getByRole("main").getByRole("link", { name: "vector clocks", exact: true }).click();
+  const lab = await opened;
+  await expect(lab.getByTestId("lesson")).toContainText(/vector clock/i);
+  await lab.goto(`${site}demo/#/lab/unit/causality`);
+  await lab.getByRole("link", { name: "Manual" }).click();
+  await expect(lab).toHaveURL(`${site}docs/course.html`);
+});
+
 test("the index of entry points leads to the reference, where types are links", async ({ page, site }) => {
   await page.goto(`${site}docs/reference.html`);
   const main = page.getByRole("main");

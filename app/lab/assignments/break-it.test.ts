@@ -3,7 +3,9 @@
 import { describe, expect, test } from "vitest";
 import { type RunLink, decodeRun, encodeRun } from "../../../src/lab/time/run-link.ts";
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
+import { BOTH_HAVE, LAPTOP_HAS, PHONE_HAS } from "../carts/cart-story.ts";
 import { type Move, get, put, wait } from "../lessons/lesson.ts";
+import { callBoth } from "../tables/story.ts";
 import { type Posed, timelineOf } from "./assignment.ts";
 import { assignmentNamed, breakItTasks } from "./index.ts";
 import { judgeRun, markRun } from "./mark-run.ts";
@@ -95,6 +97,43 @@ describe.each(SEEDS)("at seed %i", (seed) => {
     );
     expect(judge({ do: "crash", node: other[0]! }, ...lose)).toMatchObject({ ...fails("is lost"), faults: 3 });
     expect(judge(cut(other[0]!)).faults).toBe(1);
+  });
+
+  test("a key is offline only if exactly its owners have crashed, and a read has found that out", () => {
+    const { judge, cut, key, owners, fallbacks } = attack("key-offline", seed);
+    const crash = (node: string): Move => ({ do: "crash", node });
+    const [reader, other] = fallbacks as [string, string];
+    const read = [get(reader, key), wait(10_000)];
+    expect(judge(...owners.slice(1).map(crash), ...read)).toMatchObject(fails("2 of 3"));
+    expect(judge(...[other, ...owners.slice(1)].map(crash), ...read)).toMatchObject(fails("still has a copy"));
+    expect(judge(...[other, ...owners].map(crash), ...read)).toMatchObject(fails("3 are enough"));
+    expect(judge(...read, ...owners.map(crash))).toMatchObject(fails("are down"));
+    expect(judge(cut(reader), ...read)).toMatchObject(fails("only crash nodes"));
+  });
+
+  test("a book comes back only if one sibling has removed it and another still has it", () => {
+    const { judge, key, owners } = attack("returning-book", seed);
+    const [a, b] = owners as [string, string];
+    const both = (one: string, other: string) =>
+      judge(get(a, key), get(b, key), put(a, key, one, "seen"), put(b, key, other, "seen"), get(a, key));
+    expect(both(PHONE_HAS, LAPTOP_HAS)).toMatchObject({
+      done: true,
+      summary: expect.stringContaining("Emma") as string,
+    });
+    expect(both(BOTH_HAVE, LAPTOP_HAS)).toMatchObject(fails("2 versions"));
+    expect(judge(get(a, key), put(a, key, PHONE_HAS, "seen"), get(a, key))).toMatchObject(fails("1 version"));
+  });
+
+  test("a table's refusal counts only on the larger side, and the leader replaces voters that go one by one", () => {
+    const { posed, judge, cut, key } = attack("table-offline", seed);
+    const { side, other } = posed.task.moves[0] as Extract<LabAction, { do: "cut" }>;
+    const write = (node: string) => [...callBoth(node, "write", key, "x"), wait(10_000)];
+    expect(judge(cut(side[0]!), wait(6_000), ...write(side[0]!))).toMatchObject(fails("reach each other"));
+    expect(judge(cut(side[0]!), wait(60_000), cut(side[1]!), wait(20_000), ...write(other[0]!))).toMatchObject(
+      fails("The table answered"),
+    );
+    expect(judge(cut(...side), ...write(other[0]!), { do: "heal" })).toMatchObject({ done: false });
+    expect(judge(cut(...side), cut(other[0]!), ...write(other[1]!))).toMatchObject(fails("At most"));
   });
 
   test("siblings count only if clients take turns and one read returns all three", () => {

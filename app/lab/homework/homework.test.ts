@@ -6,7 +6,16 @@ import { labPlaceIn } from "../place.ts";
 import { reachOf } from "./address-reach.ts";
 import { pack } from "./envelope.ts";
 import { type Answer, findHandIns, readHandIn, writeHandIn } from "./hand-in.ts";
-import { type Homework, decodeHomework, encodeHomework, fileNameOf, idOf, lockOf, seedOf } from "./homework.ts";
+import {
+  type Homework,
+  decodeHomework,
+  encodeHomework,
+  fileNameOf,
+  fragmentOfPage,
+  idOf,
+  lockOf,
+  seedOf,
+} from "./homework.ts";
 import { markAssignment } from "./mark.ts";
 import { type Entry, csvRowsOf, rowsOf } from "./results.ts";
 import { TASK_KINDS } from "./tasks.ts";
@@ -23,6 +32,17 @@ describe("a homework link", () => {
 
   test("contains the whole homework, and survives a full stop after it", () => {
     expect(decodeHomework(`${code}.`)).toEqual(homework);
+  });
+
+  test("survives a line break anywhere, also in a quoted mail", () => {
+    const link = fragmentOfPage("/do", homework);
+    for (let at = 1; at < link.length; at++)
+      for (const gap of ["%0D%0A", "%20", "\n> "])
+        expect(labPlaceIn(link.slice(0, at) + gap + link.slice(at))).toEqual(labPlaceIn(link));
+  });
+
+  test("of 0.3.0 still opens if it has a task that is no longer offered", () => {
+    expect(decodeHomework(encodeHomework({ ...homework, tasks: ["make-versions"] }))).toHaveProperty("tasks");
   });
 
   test("is refused if it is truncated, has another version or names an unknown task", () => {
@@ -142,5 +162,38 @@ describe("marking", () => {
     const entry: Entry = { id: "1", from: "a.txt", addedAtMs: 0, content: { block: findHandIns(text)[0]! }, marks };
     const [, row] = csvRowsOf(homework, rowsOf(homework, [entry]));
     expect(row!.slice(3, 7)).toEqual([1, "", "", expect.stringMatching(/Not marked/)]);
+  });
+});
+
+describe("the results", () => {
+  const entryOf = (from: string, given: string, points: 0 | 1, sentAtMs?: number): Entry => {
+    const marks = { owners: { points, summary: "" }, counter: { points, summary: "" } };
+    return { id: from, from, addedAtMs: 0, sentAtMs, content: { block: findHandIns(given)[0]! }, marks };
+  };
+  const at = (atMs?: number, who = student) => writeHandIn(homework, who, answers, atMs);
+  const counted = (...entries: Entry[]) => rowsOf(homework, entries).filter(({ counts }) => counts);
+
+  test("count a student's latest hand-in, in whichever order they were added, and name the other totals", () => {
+    const entries = [entryOf("late", at(2e12), 1), entryOf("early", at(1e12, { ...student, name: "Other" }), 0)];
+    for (const order of [entries, entries.toReversed()])
+      expect(counted(...order)).toMatchObject([
+        { entry: { from: "late" }, total: 2, notes: ["Of 2 hand-ins, the latest counts. Otherwise: 0 as Other."] },
+      ]);
+    expect(csvRowsOf(homework, counted(...entries))[1]!.at(-1)).toMatch(/^2033-05-1\d \d\d:\d\d$/);
+  });
+
+  test("order hand-ins of 0.3.0 by their mails, or else as they were added", () => {
+    const second = writeHandIn(homework, student, { owners: answers.owners });
+    expect(counted(entryOf("a", at(), 0, 2e12), entryOf("b", second, 1, 1e12))[0]!.entry.from).toBe("a");
+    expect(counted(entryOf("a", at(), 0), entryOf("b", second, 1))[0]!.entry.from).toBe("b");
+  });
+
+  test("have one row for a student with a damaged hand-in, and none for a copy or another homework", () => {
+    const damaged = entryOf("damaged", at(3e12).slice(0, -60), 0);
+    const foreign = entryOf("foreign", writeHandIn({ ...homework, group: "A" }, { name: "B", number: "8" }, {}), 0);
+    expect(counted(damaged, foreign)).toMatchObject([{ number: "007", total: undefined }]);
+    expect(counted(entryOf("whole", at(1e12), 1), entryOf("copy", at(1e12), 1), damaged)).toMatchObject([
+      { entry: { from: "whole" }, total: 2, notes: ["Another hand-in with this number is damaged."] },
+    ]);
   });
 });
