@@ -1,6 +1,6 @@
 /** The simulated clock and the events that are still to come. */
 
-/** Within one millisecond, outages end, then others begin, and then everything else happens in the order of planning. */
+/** Within a millisecond, outages end, then outages begin, and then the rest happens in the order of planning. */
 const RANKS = { recovery: 0, outage: 1, other: 2 } as const;
 
 export class Agenda {

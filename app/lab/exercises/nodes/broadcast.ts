@@ -1,4 +1,4 @@
-/** The exercise on a broadcast that survives lost messages. Its new idea is to repeat a message until it has arrived. */
+/** The exercise on a broadcast that survives lost messages. Its new idea is to repeat a message until it arrives. */
 
 import * as v from "valibot";
 import { listed } from "../../../shared/words.ts";
@@ -57,7 +57,8 @@ const problem: Problem<Request> = {
     const missing = [...sent].filter(([value, { reply }]) => ended.isFinal && reply && !read.includes(value));
     if (missing.length === 0) return undefined;
     const values = listed(missing.slice(0, 3).map(([value]) => `"${value}"`));
-    const says = `Every node must get every value, but after 5 seconds without faults ${ended.node} still lacks ${values}.`;
+    const lack = `${ended.node} still lacks ${values}`;
+    const says = `Every node must get every value, but after 5 seconds without faults ${lack}.`;
     return { promise: "delivery", says, about: [...missing.slice(0, 3).map(([, operation]) => operation), ended] };
   },
   benchmark: spreadBenchmark<Request>(60, broadcastOf, READ, (result, request) =>

@@ -30,6 +30,7 @@ export function serveSolution(
   const { parse, stringify } = JSON;
   const globals = globalThis as unknown as Record<string, unknown>;
   let names: ReturnType<Program> = {};
+  let constants = "{}";
   let ownGlobals = new Set<string>();
   let rejection: { readonly error: unknown } | undefined;
 
@@ -79,6 +80,7 @@ export function serveSolution(
   function answer(request: SolutionRequest): object {
     switch (request[0]) {
       case "define":
+        constants = stringify(request[1]);
         Object.assign(globals, request[1]);
         request[2].forEach(define);
         ownGlobals = new Set(Object.getOwnPropertyNames(globals));
@@ -87,6 +89,8 @@ export function serveSolution(
         // A property of the global object must not outlive a crash either.
         for (const name of Object.getOwnPropertyNames(globals))
           if (!ownGlobals.has(name)) Reflect.deleteProperty(globals, name);
+        // Nor must a change to a constant, such as `peers.sort()`.
+        Object.assign(globals, parse(constants));
         names = program();
         return { value: Object.keys(names).filter((name) => typeof valueOf(name) === "function") };
       case "call": {

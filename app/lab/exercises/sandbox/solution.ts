@@ -132,6 +132,8 @@ export class Solution {
     this.#throwIfStopped(cause);
     // The interpreter's side catches every error, unless no memory is left to report it.
     if (text === undefined) throw outOfMemory(cause);
+    // This is the reply to nearly every handler of a node, and validating it took a tenth of the time.
+    if (text === "{}") return undefined;
     const fail = (advice: string) => new SolutionError(`${wordsOf(cause)} ${advice}`);
     if (text.length > JSON_LENGTH_MAX) throw fail("returned far more data than this exercise needs.");
     const reply = v.safeParse(v.pipe(v.string(), v.parseJson(), replySchema), text);
