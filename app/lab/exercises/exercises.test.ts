@@ -3,23 +3,23 @@ import { Timeline } from "../../../src/lab/time/timeline.ts";
 import { check } from "./check.ts";
 import { EXERCISES } from "./index.ts";
 import { BUDGETS, budgetOf } from "./quorum.ts";
-import { SOLUTIONS } from "./testing/solutions.ts";
-import { EXERCISE_TITLES, type ExerciseId } from "./titles.ts";
+import { FUNCTION_EXERCISES, SOLUTIONS } from "./testing/solutions.ts";
+import type { ExerciseId } from "./titles.ts";
 
 const verdictOf = (id: ExerciseId, source: string, seed = 1) => check(EXERCISES[id], source, seed);
 
-describe.each(Object.keys(EXERCISE_TITLES) as ExerciseId[])("%s", (id) => {
+describe.each(FUNCTION_EXERCISES)("%s", (id) => {
   test("a correct solution passes, and the starting code does not", async () => {
     expect(await verdictOf(id, SOLUTIONS[id].right(4_000_000_002), 4_000_000_002)).toMatchObject({ outcome: "passed" });
     expect(await verdictOf(id, EXERCISES[id].starter)).toMatchObject({ outcome: "failed" });
   });
 
   test.each(Object.entries(SOLUTIONS[id].wrong))(
-    "a solution that %s gets a short counterexample, which its run replays",
+    "a solution that %s gets a short counterexample, which real nodes replay",
     async (_, [source, failure]) => {
       const { summary, counterexample } = await verdictOf(id, source);
       expect(summary).toMatch(failure);
-      expect(counterexample!.steps.length).toBeLessThanOrEqual(8);
+      expect(counterexample!.steps.length).toBeLessThanOrEqual(10);
 
       const { run, steps, key } = counterexample!;
       const timeline = new Timeline(run);
@@ -34,11 +34,14 @@ describe.each(Object.keys(EXERCISE_TITLES) as ExerciseId[])("%s", (id) => {
       } else if (id === "preference-list") {
         const holders = world.nodes.filter((_, i) => records[i]).map(({ name }) => name.toUpperCase());
         expect(holders).toEqual(summary.split("store the key at")[1]!.match(/[A-Z]/g)!.sort());
+      } else if (id === "compare-clocks") {
+        // The nodes keep two siblings exactly if the clocks are concurrent.
+        expect(answers.at(-1)!.values).toHaveLength(summary.includes('must be "concurrent"') ? 2 : 1);
       } else {
         // The last read finds the versions that the last step names, and a disk holds what that step wrote.
         const [read = "", written] = steps.at(-1)!.says.split("writes");
         const found = answers.findLast(({ values }) => values.length > 0)!.values.map((value) => value!.split(" ")[0]);
-        expect(found).toEqual(read.match(/V\d+/g));
+        expect(found.sort()).toEqual(read.match(/V\d+/g)!.sort());
         const stored = records.flatMap((record) => record?.siblings ?? []);
         const names = stored.map(({ value }) => new TextDecoder().decode(value!).split(" ")[0]);
         expect(names).toEqual(expect.arrayContaining(written?.match(/V\d+/g) ?? found));
@@ -97,4 +100,22 @@ test.each([
 test("console.log shows the output of the shrunk history only", async () => {
   const { printed } = await verdictOf("merge-carts", "function merge(c) { console.log('got', c.length); return c[0] }");
   expect(printed).toEqual(["got 2"]);
+});
+
+test("the output of top-level statements appears once, although they run before every call", async () => {
+  const source = "console.log('start'); function merge(c) { console.log('merge'); return c[0].x.y }";
+  expect(await verdictOf("merge-carts", source)).toMatchObject({ outcome: "error", printed: ["start", "merge"] });
+});
+
+test("code that is right only by its top-level variables is refuted", async () => {
+  const source = SOLUTIONS["merge-removals"].subtle!["keeps its tombstones in a top-level variable"]!;
+  expect(await verdictOf("merge-removals", source)).toMatchObject({ outcome: "failed" });
+});
+
+test("a wrong value that is too long for the lab still gets its counterexample", async () => {
+  const source = `const empty = () => ({ total: 0, padding: "📚".repeat(600) });
+    const add = (counter, node, amount) => ({ ...counter, total: counter.total + amount });
+    const value = ({ total }) => total;
+    const merge = (counters) => counters[0];`;
+  expect((await verdictOf("counter", source)).summary).toContain("add up to");
 });

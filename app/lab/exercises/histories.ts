@@ -1,40 +1,136 @@
-/** Generates histories of changes and network partitions among three nodes that all hold one key. */
+/** Generates and simplifies histories of changes and network partitions among a few nodes that all hold one key. */
 
 import type { Prng } from "../../../src/base/prng.ts";
+import { type Groups, NODE_NAMES } from "./recording.ts";
+import { shorterLists } from "./search.ts";
 
-export const NODES = ["a", "b", "c"] as const;
-const RANDOM_HISTORIES = 24;
+/** Short histories find most mistakes quickly. Long ones reach ids and counts with two digits, and long lists. */
+const ROUNDS = [
+  { histories: 300, steps: [5, 9] },
+  { histories: 1_500, steps: [8, 16] },
+  { histories: 170, steps: [17, 40] },
+  { histories: 30, steps: [60, 100] },
+] as const;
 
-/** `what` is the exercise's own description of a change, such as a book to add. */
 export type Step<What> =
-  | { readonly do: "change"; readonly node: string; readonly what: What }
-  | { readonly do: "read" | "cut"; readonly node: string }
-  | { readonly do: "heal" };
+  | { readonly do: "network"; readonly groups: Groups }
+  | {
+      /** A node reads, and merges any siblings. "read" writes only a merge, whereas "save" always writes. */
+      readonly do: "read" | "save" | "change";
+      readonly node: string;
+      /** The exercise's own description of a change, such as a book to add. */
+      readonly what?: What;
+      /** The read lists siblings in this order of their writers. */
+      readonly order?: string | undefined;
+    };
 
-export const change = <What>(node: string, what: What): Step<What> => ({ do: "change", node, what });
-export const cut = (node: string): Step<never> => ({ do: "cut", node });
-export const healAndRead = (node: string): Step<never>[] => [{ do: "heal" }, { do: "read", node }];
-
-/** Histories of 4 to 12 steps, the shorter ones first. Each has a cut, and ends with a heal and a read. */
-export function randomHistories<What>(random: Prng, changes: readonly What[]): Step<What>[][] {
-  const anyNode = (): string => random.pick(NODES)!;
-  const anyChange = (): Step<What> => change(anyNode(), random.pick(changes)!);
-  const anyStep = (): Step<What> => {
-    if (random.chance(0.7)) return anyChange();
-    return random.pick<Step<What>>([cut(anyNode()), cut(anyNode()), ...healAndRead(anyNode())])!;
-  };
-  return Array.from({ length: RANDOM_HISTORIES }, (_, i) => [
-    ...Array.from({ length: random.below(3) }, anyChange),
-    cut(anyNode()),
-    anyChange(),
-    ...Array.from({ length: 1 + Math.floor((6 * i) / RANDOM_HISTORIES) }, anyStep),
-    ...healAndRead(anyNode()),
-  ]);
+export interface History<What> {
+  readonly nodes: string;
+  readonly steps: readonly Step<What>[];
 }
 
-/** The history without its second half, and then without each single step. */
-export function shorterHistories<What>(steps: readonly Step<What>[]): Step<What>[][] {
-  if (steps.length < 2) return [];
-  const withoutOne = steps.map((_, omitted) => steps.filter((_, i) => i !== omitted));
-  return [steps.slice(0, Math.floor(steps.length / 2)), ...withoutOne.reverse()];
+export const change = <What>(node: string, what: What): Step<What> => ({ do: "change", node, what });
+export const read = (node: string): Step<never> => ({ do: "read", node });
+
+/** Sorts the groups, so that equal networks are equal data. */
+export function network(...groups: Groups): Extract<Step<never>, { do: "network" }> {
+  const sorted = groups.map((group) => group.split("").sort().join(""));
+  return { do: "network", groups: sorted.filter((group) => group !== "").sort() };
+}
+
+/**
+ * Each history gets its own mix of steps and its own few changes to choose from, because many mistakes show only when
+ * some kind of step is absent or frequent (Groce et al., "Swarm Testing", 2012).
+ */
+function randomHistory<What>(random: Prng, changes: readonly What[], length: number): History<What> {
+  const names = NODE_NAMES.slice(0, random.pick(length < 8 ? [3] : [3, 3, 3, 3, 4, 4, 5]));
+  const nodes = names.join("");
+  const networkChance = random.pick([0.15, 0.3, 0.3, 0.45])!;
+  const changeChance = random.pick([0.6, 0.8, 0.8, 1])!;
+  const favourite = random.chance(0.3) ? random.pick(names) : undefined;
+  const steps: Step<What>[] = [];
+  let groups: Groups = [nodes];
+
+  const turn = (node: string, kind: "read" | "save" | "change"): void => {
+    const order = random.shuffled(names).join("");
+    steps.push({ do: kind, node, order, ...(kind === "change" && { what: random.pick(changes)! }) });
+  };
+  const anyTurn = (node: string): void =>
+    turn(node, random.chance(changeChance) ? "change" : random.pick(["read", "save"] as const)!);
+  const regroup = (...next: Groups): void => {
+    const step = network(...next);
+    groups = step.groups;
+    steps.push(step);
+  };
+  const without = (node: string): string[] => groups.map((group) => group.replace(node, ""));
+
+  for (let i = random.below(length / 3); i > 0; i--) anyTurn(favourite ?? random.pick(names)!);
+  const first = random.pick(names)!;
+  if (random.chance(0.6)) regroup(...names);
+  else regroup(first, ...without(first));
+  while (steps.length < length - 2) {
+    const [node, other] = random.shuffled(names) as [string, string];
+    if (!random.chance(networkChance)) anyTurn(favourite !== undefined && random.chance(0.6) ? favourite : node);
+    else if (groups.some((group) => group.includes(node) && group.includes(other))) regroup(node, ...without(node));
+    else {
+      // The node moves to the other's side, so that what they merge later meets the versions that it left behind.
+      regroup(...without(node).map((group) => (group.includes(other) ? group + node : group)));
+      if (random.chance(0.7)) anyTurn(node);
+      if (random.chance(0.3)) regroup(...names);
+    }
+  }
+  regroup(nodes);
+  const last = random.pick(names)!;
+  turn(last, "read");
+  // A merged value may look right, and still be unfit for the next change.
+  for (let i = random.below(3); i > 0; i--) turn(last, "change");
+  return { nodes, steps };
+}
+
+/** `changesFor` returns the changes that one history of that length chooses from. */
+export function* randomHistories<What>(
+  random: Prng,
+  changesFor: (random: Prng, length: number) => readonly What[],
+): Generator<History<What>> {
+  const [shortest, ...others] = ROUNDS.map(({ histories, steps: [min, max] }) =>
+    Array.from({ length: histories }, () => random.between(min, max)),
+  );
+  // The others are mixed, so that slow code, whose search ends early, also meets long histories.
+  for (const length of [...shortest!, ...random.shuffled(others.flat())])
+    yield randomHistory(random, changesFor(random, length), length);
+}
+
+/** `heir` takes over the turns of the node that is gone. */
+function withoutNode<What>({ nodes, steps }: History<What>, gone: string, heir: string): History<What> {
+  // The last node takes the free name, so that the names have no gap.
+  const rename = (names: string): string => names.replace(gone, "").replace(nodes.at(-1)!, gone);
+  const kept = steps.map((step): Step<What> => {
+    if (step.do === "network") return network(...step.groups.map(rename));
+    return { ...step, node: rename(step.node === gone ? heir : step.node), order: rename(step.order ?? nodes) };
+  });
+  return { nodes: nodes.slice(0, -1), steps: kept };
+}
+
+export function* simplerHistories<What>(history: History<What>): Generator<History<What>> {
+  const { nodes, steps } = history;
+  const replaced = (at: number, step: Step<What>) => steps.map((each, i) => (i === at ? step : each));
+  for (const shorter of shorterLists(steps)) yield { nodes, steps: shorter };
+  if (nodes.length > 3)
+    for (const node of nodes) for (const heir of nodes.replace(node, "")) yield withoutNode(history, node, heir);
+  for (const [i, step] of steps.entries()) {
+    if (step.do !== "network") {
+      if (step.do !== "read") yield { nodes, steps: replaced(i, { do: "read", node: step.node, order: step.order }) };
+      continue;
+    }
+    // Fewer sides are easier to follow, and often make another step unnecessary.
+    for (const [j, one] of step.groups.entries())
+      for (const other of step.groups.slice(j + 1)) {
+        const rest = step.groups.filter((group) => group !== one && group !== other);
+        yield { nodes, steps: replaced(i, network(one + other, ...rest)) };
+      }
+  }
+  // Some steps can only go together, such as an addition and its removal.
+  if (steps.length > 20) return;
+  for (const i of steps.keys())
+    for (let j = 0; j < i; j++) yield { nodes, steps: steps.filter((_, k) => k !== i && k !== j) };
 }

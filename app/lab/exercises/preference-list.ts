@@ -1,57 +1,104 @@
-/** The exercise on preference lists. The right answer is where the real nodes put a key. */
+/** The exercise on preference lists. A ring that the code walks wrongly is then built from real nodes. */
 
 import * as v from "valibot";
-import { count, listed } from "../../shared/words.ts";
+import type { Prng } from "../../../src/base/prng.ts";
+import type { TokenSwap } from "../../../src/core/load/load-plan.ts";
+import { listed } from "../../shared/words.ts";
 import { tokenOf } from "../../state/hash.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Counterexample, Exercise } from "./exercise.ts";
-import { Recording, SPREAD_MS, clusterOf } from "./recording.ts";
-import { type Solution, quote } from "./sandbox/solution.ts";
-import { type Trial, judgeTrials } from "./trials.ts";
+import { NODE_NAMES, Recording, SPREAD_MS, clusterOf } from "./recording.ts";
+import { quote } from "./sandbox/solution.ts";
+import { search, shorterLists } from "./search.ts";
 
 const NAMES = { schema: v.array(v.string()), words: 'an array of node names, such as ["A", "B"]' };
+const NODES = NODE_NAMES.map(nodeLabel);
+/** The rings of each round have at most this many partitions and nodes. */
+const ROUNDS = [
+  { rings: 60, partitions: 8, nodes: 4 },
+  { rings: 50, partitions: 20, nodes: 8 },
+  { rings: 40, partitions: 64, nodes: NODES.length },
+] as const;
 
-/** Unequal capacities give a node neighbouring partitions, which a walk must skip. */
-const CLUSTERS: readonly (readonly [capacities: readonly number[], n: number])[] = [
-  [[1, 1, 1, 1], 3],
-  [[3, 1, 1, 2], 3],
-  [[1, 3, 1, 1, 1], 2],
-  [[2, 1, 3, 1, 1], 4],
-  [[4, 1, 1], 3],
-  [[1, 1], 3],
-];
+type Walk = readonly [ring: readonly string[], start: number, n: number];
+
+const ownersOf = ([ring, start, n]: Walk): string[] => [...new Set([...ring.slice(start), ...ring])].slice(0, n);
+const isShort = ([ring, , n]: Walk): boolean => new Set(ring).size < n;
+
+/** Renames the nodes to the first letters, in the same order, as a cluster of the lab names them. */
+function renamed(ring: readonly string[]): string[] {
+  const nodes = [...new Set(ring)].sort();
+  return ring.map((node) => NODES[nodes.indexOf(node)]!);
+}
+
+/** Every start on each ring. Some rings have long runs of one owner, or owners with a single partition. */
+function* walks(random: Prng): Generator<Walk> {
+  for (const { rings, partitions, nodes } of ROUNDS)
+    for (let i = 0; i < rings; i++) {
+      const length = i % 4 === 0 ? partitions : random.between(1, partitions);
+      const rare = NODES.slice(0, Math.min(length, random.between(2, nodes)));
+      const common = random.shuffled(rare).slice(0, random.pick([1, 2, nodes, nodes]));
+      const ring = random.shuffled(Array.from({ length }, (_, at) => rare[at] ?? random.pick(common)!));
+      const sizes = new Set([random.between(1, rare.length), rare.length, rare.length + random.between(1, 3)]);
+      for (const n of sizes) for (const start of ring.keys()) yield [ring, start, n];
+    }
+}
+
+function* simplerWalks([ring, start, n]: Walk): Generator<Walk> {
+  for (const kept of shorterLists([...ring.keys()])) {
+    const shorter = renamed(kept.map((at) => ring[at]!));
+    const from = Math.max(
+      0,
+      kept.findIndex((at) => at >= start),
+    );
+    yield [shorter, from, n];
+    if (n > 1) yield [shorter, from, n - 1];
+  }
+  if (n > 1) yield [ring, start, n - 1];
+}
 
 function keyIn(partition: number, partitions: number): string {
   for (let i = 1; ; i++) if (tokenOf(`carts/${i}`, partitions) === partition) return `carts/${i}`;
 }
 
-function play(capacities: readonly number[], n: number, seed: number, solution: Solution): Counterexample | undefined {
-  const recording = new Recording(clusterOf(seed, capacities, { n, r: 1, w: 1 }), "");
+/** Gives each node as many partitions as it has in the ring, and then swaps them into place. */
+function clusterWith(ring: readonly string[], n: number, seed: number): Recording {
+  const shares = NODES.map((node) => ring.filter((each) => each === node).length).filter((share) => share > 0);
+  const recording = new Recording(clusterOf(seed, shares, { n, r: 1, w: 1, partitions: ring.length }), "");
   const { world } = recording.timeline;
-  const ring = world.listsAt(world.nodes[0]!.id).map(({ owners }) => nodeLabel(recording.nameOf(owners[0]!)));
-  for (const start of ring.keys()) {
-    recording.key = keyIn(start, ring.length);
-    const given = solution.call("preferenceList", [ring, start, n], NAMES);
-    const right = recording.owners.map(nodeLabel);
-    if (quote(given) === quote(right)) continue;
-    recording.note(`${count(capacities.length, "node")} share the ring ${ring.join(" ")}, with N = ${n}.`);
-    recording.put(recording.owners[0]!, "one book", "none");
-    recording.wait(SPREAD_MS);
-    recording.note(`A client writes ${recording.key}, which falls into partition ${start}.`);
-    return recording.failed(
-      `preferenceList(ring, ${start}, ${n}) returned ${quote(given)}. The nodes store the key at ${listed(right)}` +
-        `${right.length > 1 ? ", in this order" : ""}.`,
-    );
+  const ringAt = ({ id } = world.nodes[0]!): string[] =>
+    world.listsAt(id).map(({ owners }) => nodeLabel(recording.nameOf(owners[0]!)));
+  const actual = ringAt();
+  const swaps: TokenSwap[] = [];
+  for (const [at, node] of ring.entries()) {
+    const from = actual.indexOf(node, at);
+    if (from > at) swaps.push([at, from]);
+    [actual[at], actual[from]] = [node, actual[at]!];
   }
-  return undefined;
+  const { planned } = world.planAt(world.nodes[0]!.id, { kind: "move", swaps })!;
+  if (swaps.length > 0) recording.timeline.act({ do: "move", node: "a", swaps, planned });
+  recording.wait(SPREAD_MS);
+  recording.waitUntil(() => world.nodes.every((node) => ringAt(node).join() === ring.join()), SPREAD_MS);
+  return recording;
 }
 
-function trial(capacities: readonly number[], n: number, seed: number): Trial {
-  return {
-    run: (solution) => play(capacities, n, seed, solution),
-    // Keep at least N nodes, so that shrinking does not turn one mistake into another.
-    simpler: () => (capacities.length > Math.max(3, n) ? [trial(capacities.slice(0, -1), n, seed)] : []),
-  };
+function play(walk: Walk, given: readonly string[], seed: number): Counterexample {
+  const [ring, start, n] = walk;
+  // A real ring has a power of two of partitions. Splitting the last one changes no walk.
+  const real = Array.from({ length: 2 ** Math.ceil(Math.log2(ring.length)) }, (_, at) => ring[at] ?? ring.at(-1)!);
+  const recording = clusterWith(real, n, seed);
+  const split = real.length > ring.length ? ` The lab splits its last partition to get ${real.length}.` : "";
+  recording.note(`The ring is ${ring.join(" ")}, with N = ${n}.${split}`);
+  recording.key = keyIn(start, real.length);
+  const owners = recording.owners.map(nodeLabel);
+  if (owners.join() !== ownersOf(walk).join()) throw new Error("The nodes disagree with the checker's model.");
+  recording.put(recording.owners[0]!, "one book", "none");
+  recording.wait(SPREAD_MS);
+  recording.note(`A client writes ${recording.key}, which falls into partition ${start}.`);
+  return recording.failed(
+    `preferenceList(ring, ${start}, ${n}) returned ${quote(given)}. The nodes store the key at ${listed(owners)}` +
+      `${owners.length > 1 ? ", in this order" : ""}.`,
+  );
 }
 
 export const preferenceList: Exercise = {
@@ -68,9 +115,17 @@ export const preferenceList: Exercise = {
   hint: "A ring has no end, and a second copy on the same node protects nothing. One full lap is always enough.",
   lesson: "Every node computes this list from the same ring, so any of them can find a key without asking a directory.",
   judge: (judging) =>
-    judgeTrials(
-      judging,
-      ["preferenceList"],
-      CLUSTERS.map(([capacities, n]) => trial(capacities, n, judging.random.uint32())),
-    ),
+    search(judging, {
+      functions: ["preferenceList"],
+      noun: "walks",
+      cases: walks(judging.random),
+      test(walk, code) {
+        const given = code.call("preferenceList", walk, NAMES);
+        return JSON.stringify(given) === JSON.stringify(ownersOf(walk)) ? undefined : { given, isShort: isShort(walk) };
+      },
+      simpler: simplerWalks,
+      // A ring with fewer than N nodes is a special case, which shrinking must not introduce.
+      isSameMistake: (one, simpler) => one.isShort || !simpler.isShort,
+      play: (walk, { given }) => play(walk, given, judging.random.uint32()),
+    }),
 };

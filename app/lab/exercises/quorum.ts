@@ -5,7 +5,6 @@ import { count, listed } from "../../shared/words.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Counterexample, Exercise } from "./exercise.ts";
 import { NODE_NAMES, Recording, SPREAD_MS, clusterOf } from "./recording.ts";
-import { type Trial, judgeTrials } from "./trials.ts";
 
 const NODES = NODE_NAMES.slice(0, 5);
 const LATE_MS = 900;
@@ -135,7 +134,7 @@ export const chooseQuorum: Exercise = {
     const allowed = stalePercent === 0 ? "None" : `At most ${stalePercent}%`;
     return [
       "A shop keeps prices on five nodes. Each key has N copies, a write waits for W acknowledgements, and a read " +
-        "waits for R replies. Other nodes stand in for owners that are down. Let `choose()` return settings that " +
+        "waits for R replies. Fallback nodes replace owners that are down. Let `choose()` return settings that " +
         "meet this budget:",
       `1. Writes must succeed with any ${count(downForWrites, "node")} down.`,
       `2. Reads must return an earlier write with any ${count(downForReads, "node")} down.`,
@@ -150,14 +149,20 @@ export const chooseQuorum: Exercise = {
   hint: "The two outages limit W and R from above, and N from below. Then count the read quorums that miss the write.",
   lesson:
     "Smaller quorums keep working through larger outages, and miss more writes. Overlapping quorums (R + W > N) " +
-    "prevent stale reads only while no other node stands in for an owner.",
+    "prevent stale reads only while no fallback replaces an owner.",
   judge(judging) {
-    const { random, seed } = judging;
-    const clusterSeed = random.uint32();
-    const trials = [writeDuringOutage, readDuringOutage, readAfterWrite].map((play): Trial => ({
-      run: (solution) => play(solution.call("choose", [], QUORUM), budgetOf(seed), clusterSeed),
-      simpler: () => [],
-    }));
-    return judgeTrials(judging, ["choose"], trials);
+    const solution = judging.compile();
+    solution.start(["choose"]);
+    // One answer must meet the whole budget, so the code is asked only once.
+    const quorum = solution.call("choose", [], QUORUM);
+    const { printed } = solution;
+    const clusterSeed = judging.random.uint32();
+    const trials = [writeDuringOutage, readDuringOutage, readAfterWrite];
+    for (const [i, play] of trials.entries()) {
+      judging.onProgress(`Playing history ${i + 1} of ${trials.length}…`);
+      const counterexample = play(quorum, budgetOf(judging.seed), clusterSeed);
+      if (counterexample) return { outcome: "failed", summary: counterexample.failure, counterexample, printed };
+    }
+    return { outcome: "passed", summary: `No counterexample in ${trials.length} histories.`, printed };
   },
 };

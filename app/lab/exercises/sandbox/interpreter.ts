@@ -42,6 +42,11 @@ export class Interpreter {
     runtime.setInterruptHandler(() => (this.exceeded ??= this.#poll()) !== undefined);
   }
 
+  /** The calls and loop iterations so far, rounded down. */
+  get steps(): number {
+    return this.#polls * 10_000;
+  }
+
   /** A context has its own global object and built-in objects. */
   newContext(): QuickJSContext {
     return this.#runtime.newContext();

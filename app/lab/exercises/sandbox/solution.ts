@@ -96,6 +96,11 @@ export class Solution {
       throw new SolutionError(`The code has no function named ${name}. Keep the names from the starting code.`);
   }
 
+  /** The calls and loop iterations of all copies so far, which are the same on every machine. */
+  get steps(): number {
+    return this.#interpreter.steps;
+  }
+
   has(name: string): boolean {
     return this.#functions.includes(name);
   }

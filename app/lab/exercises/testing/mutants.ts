@@ -43,7 +43,10 @@ function editsOf(node: AnyNode, parent: AnyNode, source: string): Edit[] {
     return (OPERATORS.get(operator) ?? []).map((other) => [{ start, end: start + operator.length }, other]);
   };
   /** Removes a part of a list, together with the comma after it. */
-  const dropped = ({ start, end }: Node): Edit => [{ start, end: end + /^(\s*,)?/.exec(source.slice(end))![0].length }, ""];
+  const dropped = ({ start, end }: Node): Edit => [
+    { start, end: end + /^(\s*,)?/.exec(source.slice(end))![0].length },
+    "",
+  ];
   switch (node.type) {
     case "BinaryExpression":
     case "AssignmentExpression":

@@ -13,6 +13,8 @@ export interface SolutionSet {
   readonly styles: Readonly<Record<string, string | ((seed: number) => string)>>;
   /** Typical mistakes by name, each with a pattern that the failure must match. */
   readonly wrong: Readonly<Record<string, readonly [source: string, failure: RegExp]>>;
+  /** Mistakes that need a long or a rare history, by name. Only the long tests check them. */
+  readonly subtle?: Readonly<Record<string, string>>;
   /** By the style that was mutated. */
   readonly survivors: Readonly<Record<string, readonly Survivors[]>>;
 }
@@ -21,7 +23,7 @@ export function rightSolutions({ styles }: SolutionSet, seed: number): [style: s
   return Object.entries(styles).map(([style, source]) => [style, typeof source === "string" ? source : source(seed)]);
 }
 
-/** Returns the source with one piece replaced. Throws if the piece is missing, since a test would then prove nothing. */
+/** Returns the source with one piece replaced. Throws if it is missing, since a test would then prove nothing. */
 export function edited(source: string, piece: string, replacement: string): string {
   if (!source.includes(piece)) throw new Error(`The solution does not contain ${piece}`);
   return source.replace(piece, () => replacement);

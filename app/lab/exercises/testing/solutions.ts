@@ -1,14 +1,34 @@
 /** The example solutions of all exercises. The demo's build does not contain them. */
 
 import type { ExerciseId } from "../titles.ts";
-import { FUNCTION_SOLUTIONS } from "./function-solutions.ts";
 import { type SolutionSet, rightSolutions } from "./solution-set.ts";
+import { chooseQuorumSolutions } from "./solutions/choose-quorum.ts";
+import { compareClocksSolutions } from "./solutions/compare-clocks.ts";
+import { counterSolutions } from "./solutions/counter.ts";
+import { mergeCartsSolutions } from "./solutions/merge-carts.ts";
+import { mergeRemovalsSolutions } from "./solutions/merge-removals.ts";
+import { preferenceListSolutions } from "./solutions/preference-list.ts";
 
 const SETS: Readonly<Record<ExerciseId, SolutionSet>> = {
-  ...FUNCTION_SOLUTIONS,
+  "choose-quorum": chooseQuorumSolutions,
+  "compare-clocks": compareClocksSolutions,
+  counter: counterSolutions,
+  "merge-carts": mergeCartsSolutions,
+  "merge-removals": mergeRemovalsSolutions,
+  "preference-list": preferenceListSolutions,
 };
 
 /** `right` returns the solution in the first style. */
 export const SOLUTIONS = Object.fromEntries(
   Object.entries(SETS).map(([id, set]) => [id, { ...set, right: (seed: number) => rightSolutions(set, seed)[0]![1] }]),
 ) as Readonly<Record<ExerciseId, SolutionSet & { right(seed: number): string }>>;
+
+/** The exercises in which students write pure functions, and not a node. */
+export const FUNCTION_EXERCISES = [
+  "compare-clocks",
+  "preference-list",
+  "merge-carts",
+  "merge-removals",
+  "counter",
+  "choose-quorum",
+] as const;
