@@ -8,7 +8,7 @@
   import UnitPage from "./course/UnitPage.svelte";
   import { unitNamed } from "./course/units.ts";
   import { lessonNamed } from "./lessons/index.ts";
-  import LessonCard from "./lessons/LessonCard.svelte";
+  import LessonPage from "./lessons/LessonPage.svelte";
   import { keptProgress } from "./lessons/progress.ts";
   import type { LabPlace } from "./place.ts";
 
@@ -32,9 +32,7 @@
   {#await keptProgress() then progress}
     {#if lesson !== undefined}
       {@const predicted = (progress[lesson.id] ?? []).slice(0, lesson.rounds.length)}
-      <Bench {lesson} {predicted}>
-        {#snippet card(session, big)}<LessonCard {session} {lesson} {predicted} {big} />{/snippet}
-      </Bench>
+      <LessonPage {lesson} {predicted} />
     {:else if unit !== undefined}
       <UnitPage {unit} {progress} />
     {:else}

@@ -18,7 +18,7 @@ import { Timeline } from "../../src/lab/time/timeline.ts";
 import type { LabTime } from "../../src/lab/time/lab-time.ts";
 import { LabError, isServing, type Flight, type LabNode, type LabWorld } from "../../src/lab/worlds/world.ts";
 import { nodeMarks } from "../components/node-marks.ts";
-import type { Lesson, Move } from "./lessons/lesson.ts";
+import { type Lesson, type Move, setupOf } from "./lessons/lesson.ts";
 import type { SeedVisit } from "./seeds/seed-visit.ts";
 import type { TabsVisit } from "./tabs/tabs-visit.ts";
 import type { TraceVisit } from "./traces/trace-visit.ts";
@@ -155,7 +155,8 @@ export class LabSession {
   prepare(lesson: Pick<Lesson, "key" | "before" | "rounds">, roundsDone: number): void {
     this.#halt();
     this.key = lesson.key;
-    this.perform([...lesson.before, ...lesson.rounds.slice(0, roundsDone).flatMap(({ moves }) => moves)]);
+    const done = lesson.rounds.slice(0, roundsDone).flatMap(({ moves }, i) => [...setupOf(lesson, i), ...moves]);
+    this.perform([...done, ...setupOf(lesson, roundsDone)]);
     this.#held = this.touched = false;
   }
 

@@ -1,13 +1,13 @@
 <!--
-  The bench: an interactive cluster with a panel for each mechanism. It is shown alone or next to a lesson or an
-  assignment.
+  The bench: an interactive cluster with a panel for each mechanism. A lesson or an assignment begins calm, with only its
+  subject or its cluster, and at most the one panel that its task needs. "Explore" adds the rest, on the same world.
 -->
 <script lang="ts">
   import { firstOwners } from "../../../src/lab/views/first-owners.ts";
   import { type Snippet, onMount, tick } from "svelte";
-  import { MediaQuery } from "svelte/reactivity";
   import { Calls } from "../../../src/lab/tables/calls.ts";
   import { LabError } from "../../../src/lab/worlds/world.ts";
+  import { unitOf } from "../course/units.ts";
   import Frame from "./Frame.svelte";
   import type { Drawing } from "./node-tags.ts";
   import Narration from "./Narration.svelte";
@@ -44,7 +44,13 @@
     /** Shows the trace of a test instead. */
     traced?: TraceVisit | undefined;
     exercise?: { readonly assignment: Assignment; readonly seed: number; readonly posed: Posed & Drawing } | undefined;
-    /** The panel that is open at first, unless the lesson or the assignment names one. */
+    /** The task that the run of `readRun` works on. */
+    resumes?: Posed | undefined;
+    /** The lesson's subject, which takes the place of the cluster until the student explores. */
+    subject?: Snippet<[session: LabSession]> | undefined;
+    /** Called before the page returns from exploring. */
+    onreturn?: (() => void) | undefined;
+    /** The panel that is open at first, unless the assignment names one. */
     firstPanel?: Panel | undefined;
     /** What is shown at first in place of the ring. */
     firstView?: (typeof VIEWS)[number][0];
@@ -65,6 +71,9 @@
     seeded,
     traced,
     exercise,
+    resumes,
+    subject,
+    onreturn,
     firstPanel,
     firstView = "ring",
     firstKey,
@@ -95,6 +104,7 @@
     ["arrows", "on the ring: go from node to node"],
     ["Enter", "on a node: choose it and show its actions"],
     ["x", "on a node: cut it off, or bring it back"],
+    ["e", "in a lesson or a task: explore, or go back"],
     ["b", "big type for a class, or back"],
     ["Page Down", "in big type: the next step of a lesson"],
     ["Page Up", "in big type: one step back"],
@@ -104,9 +114,15 @@
   // svelte-ignore state_referenced_locally
   const posed = exercise?.posed;
   // svelte-ignore state_referenced_locally
-  const shownFirst = lesson?.panel ?? posed?.panel ?? firstPanel;
+  const task = posed ?? resumes;
+  const shownFirst = (): Panel => PANELS.find(([name]) => name === (task?.panel ?? firstPanel))?.[0] ?? "key";
+  const startsCalm = $derived(subject !== undefined || task !== undefined);
+  /** A question is answered from the cluster alone, but a hands-on task needs its panel. */
+  const needsPanel = task?.task.by === "doing";
+  let explores = $state(false);
+  const calm = $derived(startsCalm && !explores);
   let broken = $state("");
-  let panel = $state<Panel>(PANELS.find(([name]) => name === shownFirst)?.[0] ?? "key");
+  let panel = $state(shownFirst());
   const loaded = $derived(PANELS.find(([name]) => name === panel)![2]());
   /** The height of the sheet on a phone. Below a card, a low sheet is not shown at all. */
   let sheet = $state<SheetHeight>("low");
@@ -115,7 +131,6 @@
   /** Keep these breakpoints in sync with Sheet.svelte. */
   const phone = matchMedia("(max-width: 40rem) and (min-height: 30rem)");
   let isPhone = $state(phone.matches);
-  const short = new MediaQuery("(max-height: 29.99rem)");
   let showsKeys = $state(false);
   // svelte-ignore state_referenced_locally
   let view = $state(firstView);
@@ -129,7 +144,14 @@
   const { scene, seenBy } = $derived(session);
   const viewer = $derived(seenBy === undefined ? "nobody" : `node ${nodeLabel(seenBy.name)}`);
   const title = $derived(lesson?.title ?? exercise?.assignment.title ?? heading);
-  const hasSheet = $derived(card === undefined || !isPhone || sheet !== "low");
+  const wayBack = $derived(lesson === undefined ? "Back to the task" : "Back to the lesson");
+  const hasSheet = $derived((!calm || needsPanel) && (card === undefined || !isPhone || sheet !== "low"));
+  const parent = $derived.by(() => {
+    if (!startsCalm) return undefined;
+    const unit = lesson ? unitOf("lesson", lesson.id) : exercise && unitOf("assignment", exercise.assignment.id);
+    const href = fragmentOfPlace(unit ? { page: "unit", id: unit.id } : { page: "lessons" });
+    return { title: unit?.title ?? "The course", href };
+  });
 
   function opened(): LabSession {
     if (tabs !== undefined) return new LabSession(tabs);
@@ -152,14 +174,31 @@
   });
 
   const labels = new Map(PANELS.map(([name, word]) => [name, word]));
+  /** Beside a lesson's subject, time passes only with the lesson's own moves. */
+  const unlessSubject = (action: () => void) => (): void => void (calm && subject ? undefined : action());
   const keys = {
-    s: () => session.step(),
-    f: () => session.skip(1_000),
-    "?": () => (showsKeys = !showsKeys),
+    p: () => (session.performing ? session.toggle() : unlessSubject(() => session.toggle())()),
+    s: unlessSubject(() => session.step()),
+    f: unlessSubject(() => session.skip(1_000)),
+    e: () => explore(calm),
+    "?": () => {
+      if (calm) explore(true);
+      showsKeys = !showsKeys;
+    },
     ...Object.fromEntries(PANELS.slice(0, 10).map(([name], i) => [(i + 1) % 10, () => open(name)])),
   };
 
+  function explore(wanted: boolean): void {
+    if (!startsCalm) return;
+    if (!wanted) onreturn?.();
+    explores = wanted;
+    panel = shownFirst();
+    view = firstView;
+    showsKeys = false;
+    sheet = wanted ? "half" : "low";
+  }
   function open(next: Panel): void {
+    if (calm && !(needsPanel && next === panel)) explore(true);
     panel = next;
     if (sheet === "low") sheet = "half";
     void tick().then(() => {
@@ -169,6 +208,7 @@
     });
   }
   function resize(height: SheetHeight): void {
+    if (height === "low" && isPhone) explore(false);
     sheet = height;
     if (height === "low") void tick().then(() => opener?.focus());
   }
@@ -233,32 +273,45 @@
   {title}
   {card}
   {keys}
+  {parent}
+  {calm}
+  subject={calm ? subject : undefined}
   instead={{ ring: undefined, diagram, list }[view]}
-  shelf={card === undefined || !(isPhone || short.current)}
   covered={hasSheet ? sheetCovers : 0}
   more={() => open("node")}
 >
   {#snippet links()}
-    {#if card === undefined}<a class="alone aside" href={fragmentOfPlace({ page: "tour" })}>The tour</a>{/if}
-    <a class="alone" href={fragmentOfPlace({ page: "lessons" })}>Lessons</a>
-    {#if card === undefined}
-      <div class="row small aside">
-        <WorldSwitch here={isReal ? "tabs" : "simulated"} cluster={tabs?.cluster} />
-        <a class="alone" href={fragmentOfPlace({ page: "paper" })}>The paper's results</a>
-      </div>
-    {:else if isPhone}
-      <button
-        class="plain"
-        aria-expanded={hasSheet}
-        bind:this={opener}
-        onclick={() => (hasSheet ? resize("low") : open(panel))}
-      >
-        Panels
+    {#if startsCalm}
+      {#if calm && needsPanel && isPhone}
+        <button class="plain" aria-expanded={hasSheet} onclick={() => (hasSheet ? resize("low") : open(panel))}>
+          {labels.get(panel)}
+        </button>
+      {/if}
+      <button class="plain" aria-keyshortcuts="e" data-testid="lab-explore" bind:this={opener} onclick={keys.e}>
+        {calm ? "Explore" : isPhone ? "Close" : wayBack}
       </button>
     {:else}
-      <a class="alone aside" href={fragmentOfPlace({ page: "free", run: undefined })}>Free lab</a>
+      {#if card === undefined}<a class="alone aside" href={fragmentOfPlace({ page: "tour" })}>The tour</a>{/if}
+      <a class="alone" href={fragmentOfPlace({ page: "lessons" })}>The course</a>
+      {#if card === undefined}
+        <div class="row aside">
+          <a class="alone" href={fragmentOfPlace({ page: "paper" })}>The paper's results</a>
+          <WorldSwitch here={isReal ? "tabs" : "simulated"} cluster={tabs?.cluster} />
+        </div>
+      {:else if isPhone}
+        <button
+          class="plain"
+          aria-expanded={hasSheet}
+          bind:this={opener}
+          onclick={() => (hasSheet ? resize("low") : open(panel))}
+        >
+          Panels
+        </button>
+      {/if}
     {/if}
-    <button class="plain desk" aria-expanded={showsKeys} aria-keyshortcuts="?" onclick={keys["?"]}>Keys</button>
+    {#if !calm}
+      <button class="plain desk" aria-expanded={showsKeys} aria-keyshortcuts="?" onclick={keys["?"]}>Keys</button>
+    {/if}
   {/snippet}
   {#snippet notes()}
     {#if broken !== ""}
@@ -278,39 +331,41 @@
   {/snippet}
   {#snippet caption()}<Narration {session} />{/snippet}
   {#snippet below()}
-    {#if !isPhone}{@render time()}{/if}
-    {#if !isPhone || card === undefined || view !== "ring"}{@render eyes()}{/if}
+    {#if !calm && !isPhone}{@render time()}{/if}
+    {#if !calm && (!isPhone || card === undefined || view !== "ring")}{@render eyes()}{/if}
   {/snippet}
   {#if hasSheet}
     <Sheet
       bind:height={() => sheet, resize}
       bind:covers={sheetCovers}
-      word={card === undefined ? "Panels" : lesson === undefined ? "Back to the task" : "Back to the lesson"}
+      word={card === undefined ? "Panels" : wayBack}
     >
-      {#snippet always()}{#if isPhone}{@render time()}{/if}{/snippet}
-      <PanelTabs {labels} bind:panel {open} />
+      {#snippet always()}{#if isPhone && !calm}{@render time()}{/if}{/snippet}
+      {#if !calm}<PanelTabs {labels} bind:panel {open} />{/if}
+      <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
       <div
         class="card stack"
         class:second={card}
         data-covers={isPhone}
         id="panel"
-        role="tabpanel"
-        aria-labelledby="tab-{panel}"
+        role={calm ? "region" : "tabpanel"}
+        aria-label={calm ? labels.get(panel) : undefined}
+        aria-labelledby={calm ? undefined : `tab-${panel}`}
         tabindex="-1"
       >
         {#key panel === "world" ? session.options : panel}
           {#await loaded}
             <p class="soft" role="status">Opening…</p>
           {:then { default: Opened }}
-            <Opened {session} {seenBy} {open} />
+            <Opened {session} {seenBy} {open} isTask={task !== undefined} />
             <span hidden {@attach reveal}></span>
           {:catch}
             <p class="fault" role="alert">This panel could not be loaded. Reload the page when the server is back.</p>
           {/await}
         {/key}
       </div>
-      <Simplified {panel} {world} />
-      {#if isPhone && card !== undefined && view === "ring"}{@render eyes()}{/if}
+      {#if !calm}<Simplified {panel} {world} />{/if}
+      {#if !calm && isPhone && card !== undefined && view === "ring"}{@render eyes()}{/if}
     </Sheet>
   {/if}
 </Frame>
@@ -388,8 +443,12 @@
     background: var(--card);
     color: var(--act);
   }
+  /* The panel of a task fills the room below the card. */
+  :global(.lab.calm .sheet .more:has([data-covers="false"])) {
+    display: contents;
+  }
   /* On a phone, the sheet takes the place of the card. */
-  :global(.lab.guided:has([data-covers="true"]) .card.task) {
+  :global(.lab.guided:not(.calm):has([data-covers="true"]) .card.task) {
     display: none;
   }
   @media (max-width: 40rem) and (min-height: 30rem) {

@@ -13,6 +13,12 @@
   interface Props {
     session: LabSession;
     title?: string | undefined;
+    /** Replaces the heading "Lab" with a link back to where the page belongs. */
+    parent?: { readonly title: string; readonly href: string } | undefined;
+    /** Leaves out the legend, and fits the page into the window. */
+    calm?: boolean;
+    /** Replaces everything on the stage. */
+    subject?: Snippet<[session: LabSession]> | undefined;
     links: Snippet;
     notes?: Snippet;
     /** Replaces the drawing. */
@@ -21,8 +27,6 @@
     below?: Snippet;
     card?: Snippet<[session: LabSession, big: boolean]> | undefined;
     children?: Snippet;
-    /** Whether to draw the shelf for partitioned nodes even when it is empty. */
-    shelf?: boolean;
     /** The height in pixels that the bottom sheet covers. */
     covered?: number;
     more?: () => void;
@@ -32,6 +36,9 @@
   let {
     session,
     title,
+    parent,
+    calm = false,
+    subject,
     links,
     notes,
     instead,
@@ -39,7 +46,6 @@
     below,
     card,
     children,
-    shelf,
     covered = 0,
     more,
     keys,
@@ -80,10 +86,10 @@
 <svelte:head><title>{title === undefined ? "" : `${title} · `}Tabring Lab</title></svelte:head>
 <svelte:window {onkeydown} />
 
-<div class="page lab" class:big class:guided={card} style:--sheet="{covered}px" data-testid="lab-page" data-big={big}>
+<div class="page lab" class:big class:calm class:guided={card} style:--sheet="{covered}px" data-testid="lab-page" data-big={big}>
   <header class="row">
     <p class="brand"><a href="#/">Tabring</a></p>
-    <h1>Lab</h1>
+    <h1>{#if parent}<a class="alone" href={parent.href}>{parent.title}</a>{:else}Lab{/if}</h1>
     {@render links()}
     <button class="plain desk" aria-pressed={big} aria-keyshortcuts="b" data-testid="lab-big" onclick={present}>
       Big type
@@ -92,21 +98,25 @@
   <main>
     {@render notes?.()}
     <div class="parts" hidden={session.scene.nodes.length === 0}>
-      <section class="card stage" id="stage" aria-label="The cluster">
-        {#if instead}
+      <section class="card stage" id="stage" aria-label={subject ? "The drawing" : "The cluster"}>
+        {#if subject}
+          <div class="subject">{@render subject(session)}</div>
+        {:else if instead}
           {@render instead()}
         {:else}
-          <button class="plain corner" aria-haspopup="dialog" onclick={(event) => toggle(event.currentTarget)}>
-            Legend
-          </button>
+          {#if !calm}
+            <button class="plain corner" aria-haspopup="dialog" onclick={(event) => toggle(event.currentTarget)}>
+              Legend
+            </button>
+          {/if}
           {#if card}
             <button class="plain corner right" onclick={() => session.toggle()}>
               {session.playing ? "Pause" : "Play"}
             </button>
           {/if}
-          <RingStage {session} shelf={shelf === true && !big} pressed={toggle} />
+          <RingStage {session} shelf={false} pressed={toggle} />
         {/if}
-        <div class="caption">{@render caption()}</div>
+        {#if !subject}<div class="caption">{@render caption()}</div>{/if}
         {@render below?.()}
       </section>
       {#key anchor}
@@ -139,6 +149,23 @@
     margin-right: auto;
     font-size: var(--lead);
   }
+  h1::before {
+    content: "/" / "";
+    margin-right: 0.75rem;
+    color: var(--soft);
+    font-weight: 400;
+  }
+  header :global(:is(a.alone, button.plain)),
+  .brand a {
+    padding: 0 0.25rem;
+    border: 0;
+    font-weight: 600;
+    text-decoration: none;
+  }
+  header :global(:is(a.alone, button.plain):hover),
+  .brand a:hover {
+    text-decoration: underline;
+  }
   main {
     display: contents;
   }
@@ -155,7 +182,12 @@
     flex-direction: column;
     padding: var(--gap-s);
   }
+  .subject {
+    position: absolute;
+    inset: min(3%, var(--gap));
+  }
   .corner {
+    z-index: 1;
     position: absolute;
     inset: 0 auto auto 0;
     min-width: var(--touch);
@@ -229,6 +261,60 @@
       font-size: 0.875em;
     }
   }
+  /* A calm page fills the window. Only the card or the panel scrolls, so the stage and the task stay in sight. */
+  @media (min-width: 40.01rem), (min-width: 32rem) and (max-height: 29.99rem) {
+    :global(#app:has(.lab.calm)) {
+      display: flex;
+      flex-direction: column;
+      height: 100dvh;
+    }
+    .page.page.calm {
+      --ring: 100%;
+      flex: 1 1 0;
+      min-height: 0;
+      max-height: 75rem;
+      padding-bottom: min(2dvh, var(--gap));
+    }
+    .page.calm div.parts:not([hidden]) {
+      flex: 1 1 0;
+      grid-template: minmax(0, 1fr) / minmax(0, 1fr) minmax(0, 1fr);
+      align-items: stretch;
+      min-height: 0;
+    }
+    .calm .stage {
+      --cluster-height: 100%;
+      display: grid;
+      grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+    }
+    .calm .side {
+      display: flex;
+      flex-direction: column;
+      gap: var(--gap-s);
+    }
+    .calm :global(.task) {
+      flex: 1 1 auto;
+      overflow-y: auto;
+    }
+    .calm:has(:global(#panel)) :global(.task) {
+      flex: none;
+      gap: var(--gap-s);
+      max-height: 60%;
+    }
+    .calm :global(#panel) {
+      flex: 1 1 0;
+      overflow-y: auto;
+    }
+  }
+  @media (min-width: 62rem) and (min-height: 36.01rem) {
+    .page.calm:not(:has(:global(#panel))) div.parts {
+      grid-template-columns: minmax(0, 1.9fr) minmax(0, 1fr);
+    }
+    .calm:not(:has(:global(#panel))) :global(.task) {
+      padding: 1.5rem;
+      font-size: calc(1.125 * var(--text));
+      line-height: 1.4;
+    }
+  }
   /* In a low window, such as at 200% zoom, the ring stays in sight beside the card. */
   @media (min-width: 32rem) and (max-height: 29.99rem) {
     .page.guided {
@@ -275,6 +361,16 @@
     .guided .stage {
       flex: 1 0 min(36dvh, 100%);
       min-height: 0;
+    }
+    .calm .stage {
+      --cluster-height: 100%;
+      --ring: 100%;
+      display: grid;
+      grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+    }
+    /* A task stays in sight above its panel. */
+    .calm:has(:global([data-covers="true"])) .stage {
+      display: none;
     }
     .guided .side {
       display: contents;

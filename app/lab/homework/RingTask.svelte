@@ -4,7 +4,6 @@
   import { decodeRun } from "../../../src/lab/time/run-link.ts";
   import { assignmentNamed } from "../assignments/index.ts";
   import Bench from "../bench/Bench.svelte";
-  import type { Panel } from "../panels/panels.ts";
   import type { Student } from "./hand-in.ts";
   import { type Homework, seedOf } from "./homework.ts";
   import RingTaskCard from "./RingTaskCard.svelte";
@@ -22,7 +21,7 @@
       ? {
           readRun: () => decodeRun(answer.run),
           firstKey: posed.key,
-          firstPanel: posed.panel as Panel,
+          resumes: posed,
           heading: assignment.title,
         }
       : { exercise: { assignment, seed, posed } };

@@ -1,25 +1,33 @@
 <!--
-  A lesson beside the ring: an introduction, then for each round a prediction, the moves and the outcome, and finally
-  the takeaway. While a teacher holds back a round's result, the card only collects the student's vote.
+  A lesson's card: an introduction, then for each round a prediction, the moves and the outcome, and finally the
+  takeaway. While a teacher holds back a round's result, the card only collects the student's vote.
 -->
+<script lang="ts" module>
+  export type Step = "intro" | "predict" | "do" | "compare";
+</script>
+
 <script lang="ts">
   import { tick, untrack } from "svelte";
   import { desk } from "../../class/desk.svelte.ts";
   import NextRow from "../bench/NextRow.svelte";
+  import { unitOf } from "../course/units.ts";
   import { type LabPlace, fragmentBig, fragmentOfPlace } from "../place.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { lessons } from "./index.ts";
   import { type Lesson, type Observation, pictureOf, unbroken } from "./lesson.ts";
-  import LessonFigure from "./LessonFigure.svelte";
   import { type Predictions, keepPredictions, keepRounds, keptPredictions, withPrediction } from "./progress.ts";
   import Verdict from "./Verdict.svelte";
 
-  type Props = { session: LabSession; lesson: Lesson; predicted: readonly string[]; big: boolean };
-  let { session, lesson, predicted, big }: Props = $props();
+  interface Props {
+    session: LabSession;
+    lesson: Lesson;
+    big: boolean;
+    /** The index of the current round, which is also the number of finished rounds. */
+    index: number;
+    step: Step;
+  }
+  let { session, lesson, big, index = $bindable(), step = $bindable() }: Props = $props();
 
-  /** The index of the current round, which is also the number of finished rounds. */
-  let index = $state(untrack(() => predicted.length));
-  let step = $state<"intro" | "predict" | "do" | "compare">(untrack(() => index) === 0 ? "intro" : "predict");
   let predictions = $state.raw<Predictions>({ first: [], last: [] });
   /** The choice that will be played when the teacher releases the result. */
   let vote = $state<string>();
@@ -31,16 +39,17 @@
 
   const place = $derived(fragmentOfPlace({ page: "lesson", id: lesson.id }));
   const round = $derived(lesson.rounds[index]);
-  const number = $derived(lessons.indexOf(lesson) + 1);
-  const following = $derived(lessons[number]);
+  const unit = $derived(unitOf("lesson", lesson.id));
+  const following = $derived.by(() => {
+    const related = lessons.filter(({ id }) => unitOf("lesson", id) === unit);
+    return related.includes(lesson) ? related[related.indexOf(lesson) + 1] : undefined;
+  });
+  const overview = $derived<LabPlace>(unit ? { page: "unit", id: unit.id } : { page: "lessons" });
   const asks = $derived(step === "predict" && round !== undefined);
   const hasPlayed = $derived(step === "do" || step === "compare");
   const isHeld = $derived(asks && desk.holds(place, index));
-  const figure = $derived(
-    step === "intro" ? undefined : (step === "compare" && observed?.figure) || round?.figure?.(session.scene.world),
-  );
   const words = $derived.by(() => {
-    if (round === undefined) return following === undefined ? "All lessons" : "Next lesson";
+    if (round === undefined) return following ? "Next lesson" : unit ? "On to the unit’s tasks" : "The course";
     return step === "intro" ? "Start" : asks ? "Just show me" : "Continue";
   });
 
@@ -67,15 +76,16 @@
   async function predict(choice: string): Promise<void> {
     if (busy) return;
     busy = true;
+    const at = index;
     await loaded;
     // The prediction is saved before the result is shown, so that a reload cannot replace it.
-    const all = withPrediction(predictions, index, choice);
+    const all = withPrediction(predictions, at, choice);
     await keepPredictions(lesson.id, all);
     busy = false;
     predictions = all;
     if (card === null) return;
-    desk.handIn(place, all.last.slice(0, index + 1));
-    vote = choice;
+    desk.handIn(place, all.last.slice(0, at + 1));
+    if (index === at) vote = choice;
   }
   function play(): void {
     // The question is about the lesson's own run, so undo the student's experiments first.
@@ -88,11 +98,14 @@
   }
   async function next(): Promise<void> {
     if (busy) return;
-    if (round === undefined) return go(following ? { page: "lesson", id: following.id } : { page: "lessons" });
+    if (round === undefined) return go(following ? { page: "lesson", id: following.id } : overview);
     if (asks) return predict("");
     if (step === "compare") {
-      await saveFinished(index + 1);
-      index++;
+      const at = index;
+      await saveFinished(at + 1);
+      if (index !== at) return;
+      if (lesson.rounds[at + 1]?.setup) backTo(at + 1);
+      else index++;
     }
     step = "predict";
     await focusText();
@@ -110,7 +123,7 @@
   }
   function back(): void {
     if (busy) return;
-    if (step === "intro") go({ page: "lessons" });
+    if (step === "intro") go(overview);
     else if (step !== "predict") backTo(index);
     else if (index > 0) backTo(index - 1);
     else step = "intro";
@@ -123,6 +136,14 @@
     session.begin(lesson.options);
     session.prepare(lesson, index);
     session.key = pictureOf(lesson, index, true).key;
+  }
+  /** Undoes the student's experiments, because the subject and the card describe the lesson's own run. */
+  export function restore(): void {
+    if (!session.touched) return;
+    const [was, voted] = [step, vote];
+    backTo(index);
+    if (was === "compare") session.perform(round!.moves);
+    if (was !== "do") [step, vote] = [was, voted];
   }
   function go(to: LabPlace): void {
     location.hash = fragmentBig(fragmentOfPlace(to), big);
@@ -143,15 +164,12 @@
   bind:this={card}
 >
   <div class="tight" class:known={step !== "intro" && round !== undefined}>
-    <p class="small soft">
-      Lesson {number} of {lessons.length}{#if round !== undefined && lesson.rounds.length > 1}, question {index + 1} of
-        {lesson.rounds.length}{/if}
-    </p>
     <h2 id="lesson-title" tabindex="-1">{lesson.title}</h2>
-    {#if step === "intro" || (asks && !big)}<p>{unbroken(lesson.idea)}</p>{/if}
+    {#if step === "intro"}<p>{unbroken(lesson.idea)}</p>
+    {:else if round !== undefined && lesson.rounds.length > 1}
+      <p class="small soft">Question {index + 1} of {lesson.rounds.length}</p>
+    {/if}
   </div>
-
-  {#if figure !== undefined}<LessonFigure {figure} />{/if}
 
   <div class="snug" class:unseen={asks || step === "intro"} aria-live="polite">
     {#if round === undefined}
@@ -206,6 +224,21 @@
     display: grid;
     gap: 0.25rem;
   }
+  /* The question follows the title, while Back and Next stay in place from step to step. */
+  @media (min-width: 40.01rem) and (min-height: 36.01rem) {
+    section.task .next:has(fieldset) {
+      position: static;
+      flex: 1;
+      align-content: space-between;
+    }
+    .choices {
+      gap: var(--gap-s);
+    }
+    section.task legend {
+      margin-bottom: var(--gap);
+      font-weight: 400;
+    }
+  }
   .choices button {
     padding: 0.25rem 0.75rem;
     font-weight: 400;
@@ -236,7 +269,7 @@
     .choices button {
       min-height: 2rem;
     }
-    /* The choices must not slide over the figure or the text above them. */
+    /* The choices must not slide over the text above them. */
     section.task div.next {
       position: static;
     }
@@ -247,7 +280,7 @@
     }
   }
   @media (max-width: 40rem) and (min-height: 30rem) {
-    /* Never clip a question, a figure or an explanation; shrink the ring instead. */
+    /* Never clip a question or an explanation; shrink the subject instead. */
     section {
       flex: none;
       max-height: 80%;

@@ -53,6 +53,8 @@ export interface Round<Choice extends string = string> {
   readonly hidesOwners?: boolean;
   /** Shown with the question, and kept up to date while the moves play. */
   readonly figure?: (world: LabWorld) => Figure;
+  /** Moves made unseen before the question. */
+  readonly setup?: readonly Move[];
   /** Replaces the lesson's subject in this round. */
   readonly subject?: SubjectOf;
   readonly question: string;
@@ -93,6 +95,11 @@ export interface Lesson extends Pick<Drawing, "marks" | "note" | "valueWords" | 
 /** Makes the compiler check that `observe` names one of the choices. */
 export function round<Choice extends string>(one: Round<Choice>): Round {
   return one;
+}
+
+/** The unseen moves between the previous outcome, or the start, and the question of a round. */
+export function setupOf({ before, rounds }: Pick<Lesson, "before" | "rounds">, index: number): readonly Move[] {
+  return [...(index === 0 ? before : []), ...(rounds[index]?.setup ?? [])];
 }
 
 /** The key that the ring pins in a round, and how the ring is drawn. After the last round, `index` is their count. */

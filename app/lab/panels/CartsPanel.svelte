@@ -24,7 +24,7 @@
   import { isServing } from "../../../src/lab/worlds/world.ts";
   import Choice from "./Choice.svelte";
 
-  let { session }: { session: LabSession } = $props();
+  let { session, isTask }: { session: LabSession; isTask: boolean } = $props();
 
   /** Enough time for an answer, if any node can give one. */
   const ANSWER_MS = 800;
@@ -125,7 +125,7 @@
 {/snippet}
 
 <div class="stack" style:--tile="13rem" data-testid="lab-carts">
-  <div class="row">
+  {#if !isTask}<div class="row">
     <button class="primary" data-testid="lab-carts-story" disabled={names.length < 3} onclick={playStory}>
       Play the story
     </button>
@@ -136,7 +136,7 @@
       Two shoppers share a cart, and the network between them is cut. You can also shop by hand and cut the network
       yourself.
     </span>
-  </div>
+  </div>{/if}
 
   <div class="tiles snug">
     {#each ["phone", "laptop"] as const as by (by)}

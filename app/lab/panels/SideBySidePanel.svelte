@@ -17,7 +17,7 @@
   import Seats from "../tables/Seats.svelte";
   import { callBoth, cutOf, storyBegins, storyGoesOn } from "../tables/story.ts";
 
-  let { session }: { session: LabSession } = $props();
+  let { session, isTask }: { session: LabSession; isTask: boolean } = $props();
 
   const VERDICTS: Readonly<Record<Verdict, string>> = {
     waits: "… waiting",
@@ -96,14 +96,14 @@
     A bucket is Dynamo: any copies may answer. A table has a leader, and needs a majority of the votes.
   </p>
   <div class="row">
-    <button
+    {#if !isTask}<button
       class="primary"
       data-testid="lab-sides-story"
       disabled={cut === undefined}
       onclick={() => (session.performing ? session.finish() : playStory())}
     >
       {session.performing ? "Skip to the end" : "Play the story"}
-    </button>
+    </button>{/if}
     <button data-testid="lab-sides-cut" disabled={!act || session.performing} onclick={() => act && session.act(act)}>
       {scene.cuts.length > 0 ? "Heal the network" : "Cut the network"}
     </button>

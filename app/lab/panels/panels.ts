@@ -8,7 +8,13 @@ import type { LabNode } from "../../../src/lab/worlds/world.ts";
 import type { LabSession } from "../session.svelte.ts";
 
 interface PanelModule {
-  readonly default: Component<{ session: LabSession; seenBy: LabNode | undefined; open: (panel: Panel) => void }>;
+  readonly default: Component<{
+    session: LabSession;
+    seenBy: LabNode | undefined;
+    open: (panel: Panel) => void;
+    /** True beside a task, which a panel's story would solve for the student. */
+    isTask: boolean;
+  }>;
 }
 
 export const ALL_PANELS = [

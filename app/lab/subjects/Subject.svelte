@@ -14,7 +14,7 @@
 </script>
 
 <script lang="ts">
-  import RingStage from "../bench/RingStage.svelte";
+  import WorldFigure from "../bench/WorldFigure.svelte";
 
   let { subject, session }: { subject: Subject | undefined; session: LabSession } = $props();
 
@@ -22,11 +22,11 @@
 </script>
 
 <div class="box" role="img" aria-label={subject?.says ?? "The cluster"} data-testid="subject" data-of={subject?.of}>
-  <div class="drawing" inert>
+  <div class="drawn" inert>
     {#if subject && Drawn}
       <Drawn {subject} {session} />
     {:else}
-      <RingStage {session} shelf={false} pressed={() => undefined} />
+      <WorldFigure {session} />
     {/if}
   </div>
 </div>
@@ -37,8 +37,9 @@
     height: 100%;
     container-type: size;
   }
-  .drawing {
+  .drawn {
     --ring: 100cqh;
+    --cluster-height: 100cqh;
     display: grid;
     grid-template: minmax(0, 1fr) / minmax(0, 1fr);
     place-items: center;
@@ -46,7 +47,7 @@
     font-size: min(100cqw / 30, 100cqh / 22);
     line-height: 1.2;
   }
-  .drawing > :global(svg) {
+  .drawn > :global(svg) {
     width: 100%;
     height: 100%;
   }
