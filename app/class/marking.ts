@@ -5,7 +5,7 @@ import { Timeline } from "../../src/lab/time/timeline.ts";
 import { type Posed, answerTo, answerWords, isRight } from "../lab/assignments/assignment.ts";
 import { assignmentNamed } from "../lab/assignments/index.ts";
 import { lessonNamed } from "../lab/lessons/index.ts";
-import type { Lesson } from "../lab/lessons/lesson.ts";
+import { type Lesson, setupOf } from "../lab/lessons/lesson.ts";
 import { labPlaceIn } from "../lab/place.ts";
 import { type Pupil, firstVotes, lastVote } from "./pupil.ts";
 import { titleAt } from "./tasks.ts";
@@ -71,7 +71,7 @@ function lessonQuestions({ options, before, rounds }: Lesson): Question[] {
   const solutions = once(() => {
     const timeline = new Timeline({ options, acts: [] }, Calls);
     return rounds.map((round, i): Solution => {
-      for (const move of i === 0 ? [...before, ...round.moves] : round.moves) {
+      for (const move of [...setupOf({ before, rounds }, i), ...round.moves]) {
         if (move.do === "wait") timeline.playTo(timeline.now + move.forMs);
         else timeline.act(move);
       }

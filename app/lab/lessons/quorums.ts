@@ -2,6 +2,7 @@
 
 import type { Millis } from "../../../src/core/protocol/identifiers.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import { quorumSets } from "../subjects/quorum-sets.ts";
 import {
   type Lesson,
   type Move,
@@ -23,7 +24,7 @@ import {
   watch,
 } from "./lesson.ts";
 
-/** Among five nodes, this key's owners are C, A and D, and its stand-ins are E and B. */
+/** Among five nodes, this key's owners are C, A and D, and its fallbacks are E and B. */
 const KEY = "carts/ada";
 const strict = optionsWith({ nodes: nodesNamed(3) });
 
@@ -38,13 +39,13 @@ function putTimes(world: LabWorld): readonly Millis[] {
 
 const quorums: Lesson = {
   id: "quorums",
-  title: "Writing while cut off",
+  title: "Read and write quorums",
   idea:
     "A key has N copies. A write succeeds when W nodes have confirmed it, and a read when R nodes have replied. " +
     "These numbers are called quorums.",
   takeaway:
-    "A failed write is not undone. The error means that too few nodes confirmed the write, and it may still take " +
-    "effect later.",
+    "If R + W > N, a read quorum overlaps the quorum of every confirmed write. A failed write is not undone, and " +
+    "may still take effect later.",
   options: strict,
   before: [
     put("a", KEY, "old", "none", { w: 3 }),
@@ -55,6 +56,7 @@ const quorums: Lesson = {
     wait(500),
   ],
   key: KEY,
+  subject: quorumSets(["a", "b", "c"], "old", strict.parameters),
   panel: "request",
   rounds: [
     round({
@@ -91,23 +93,47 @@ const quorums: Lesson = {
       ],
       observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "after" : "before")),
       why:
-        "A kept the value on its disk, and passed it on when the network healed. After a failed write, a client " +
-        "must read the key or write it again to be sure of its value.",
+        "A kept the value on its disk, and passed it on when the network healed. That all copies agree in the end " +
+        "is called eventual consistency.",
+    }),
+    round({
+      setup: [
+        { do: "cut", side: ["c"], other: ["a", "b"] },
+        wait(10_000),
+        put("a", KEY, "newest", "own"),
+        wait(5_000),
+        { do: "crash", node: "a" },
+        { do: "heal" },
+      ],
+      question:
+        "A and B confirmed “newest” while C was cut off. Now C is back, but A has crashed. A client reads at C with " +
+        "R = 2. What does the read do?",
+      choices: { stale: "It returns “new”", fresh: "It returns “newest”", error: "It fails" },
+      action: "A client reads at C.",
+      moves: [
+        get("c", KEY),
+        watch(3_000, {
+          when: halfway(({ key }) => key === KEY),
+          says: "C’s own copy is out of date, but one reply is not enough.",
+        }),
+      ],
+      observe: (world) => lastRead(world, "newest"),
+      why: "Two of three nodes confirmed the write, and two of three replied. As R + W > N, one node must be in both.",
     }),
   ],
   discuss: "Your payment timed out. Have you paid?",
   simplified:
-    "With more nodes on its side, A would have used them as stand-ins for the missing owners, and the write would " +
+    "With more nodes on its side, A would have used them as fallbacks for the missing owners, and the write would " +
     "have succeeded. The next lesson shows what that costs.",
   section: "4.5 Execution of get and put operations",
   file: "src/core/requests/put-coordinator.ts",
 };
 
-function lastRead(world: LabWorld): Observation<"fresh" | "stale" | "error"> {
+function lastRead(world: LabWorld, latest = "new"): Observation<"fresh" | "stale" | "error"> {
   const [last, found] = [answers(world, KEY).at(-1), lastFound(world, KEY)];
   if (last?.event.outcome !== "ok") return { answer: "error", seen: "Too few nodes replied in time." };
   return {
-    answer: found.includes("new") ? "fresh" : "stale",
+    answer: found.includes(latest) ? "fresh" : "stale",
     seen: `${labelsOf(repliersTo(last, world))} replied, and the read returned ${quoted(found)}.`,
   };
 }
@@ -115,13 +141,13 @@ const READS = { fresh: "It returns “new”", stale: "It returns “old”", er
 
 const staleRead: Lesson = {
   id: "stale-read",
-  title: "Write here, read there",
+  title: "Sloppy quorums",
   idea:
-    "With N = 3, R = 2 and W = 2, R + W is greater than N: any two of a key’s three owners overlap with any other " +
-    "two. We put that rule to the test.",
+    "Any two of a key’s three owners overlap with any other two. But Dynamo’s quorums are sloppy: if an owner cannot " +
+    "be reached, a fallback node takes its place.",
   takeaway:
     "R + W > N finds the last confirmed write only if reads and writes count the same N owners. Dynamo also counts " +
-    "stand-ins, so it stays available during a cut, but a read can be stale.",
+    "fallbacks, so it stays available in a network partition, but a read can be stale.",
   options: optionsWith({ nodes: nodesNamed(5) }),
   before: [
     put("a", KEY, "old", "none", { w: 3 }),
@@ -132,6 +158,7 @@ const staleRead: Lesson = {
     wait(1_000),
   ],
   key: KEY,
+  subject: quorumSets(["b", "c", "a", "d", "e"], "old", strict.parameters),
   panel: "request",
   rounds: [
     round({
@@ -144,18 +171,18 @@ const staleRead: Lesson = {
         get("c", KEY),
         watch(3_000, {
           when: halfway(({ key }) => key === KEY),
-          says: "C cannot reach the other two owners, so it asks B, which is not an owner, to stand in.",
+          says: "C cannot reach the other two owners, so it asks the fallback B.",
         }),
       ],
       observe: lastRead,
       why:
-        "This is a stale read, although R + W > N. A sloppy quorum counts stand-ins as well as owners, so the write " +
+        "This is a stale read, although R + W > N. A sloppy quorum counts fallbacks as well as owners, so the write " +
         "and the read each found two nodes, and had none in common.",
     }),
     round({
-      question: "Now B crashes, which leaves C without a stand-in. The client reads at C again. What does the read do?",
+      question: "Now B crashes, which leaves C without a fallback. The client reads at C again. What does the read do?",
       choices: READS,
-      action: "We switch off B, and the client reads at C.",
+      action: "B crashes, and the client reads at C.",
       moves: [
         { do: "crash", node: "b" },
         get("c", KEY),
@@ -165,12 +192,12 @@ const staleRead: Lesson = {
       observe: lastRead,
       why:
         "A strict quorum, which counts only owners, would have failed like this the first time, too. On this side " +
-        "of the cut, a read can be stale or it can fail, but it cannot be up to date.",
+        "of the partition, a read can be stale or it can fail, but it cannot be up to date.",
     }),
   ],
   discuss: "For which data is an old answer better than no answer? For which is it worse?",
   simplified:
-    "The cut lasts as long as the lesson. Once it heals, E delivers its hint to C, and reads return “new” again. " +
+    "The partition lasts as long as the lesson. Once it heals, E delivers its hint to C, and reads return “new” again. " +
     "The Quorum panel measures how often reads are stale.",
   section: "4.5 Execution of get and put operations, and 4.6 Handling failures",
   file: "src/core/requests/get-coordinator.ts",

@@ -7,7 +7,9 @@ import { shortValue } from "../bench/node-tags.ts";
 import { BOTH_HAVE, PHONE_HAS, rolesAmong, storyBegins, storyGoesOn } from "../carts/cart-story.ts";
 import { observedOf, plainCart, quantitiesWords, titleOf, unionOf } from "../carts/cart-text.ts";
 import { latestOf, writesOf } from "../carts/shoppers.ts";
-import { cartsFigure, clocksFigure, dotsFigure } from "./figure.ts";
+import { carts } from "../subjects/carts.ts";
+import { vectorClocks } from "../subjects/vector-clocks.ts";
+import { wallClocks } from "../subjects/wall-clocks.ts";
 import {
   type Lesson,
   lastFound,
@@ -25,12 +27,38 @@ const KEY = "carts/ada";
 const SESSION = "sessions/ada";
 const five = optionsWith({ nodes: nodesNamed(5) });
 
+const WRITES: readonly Record<string, string>[] = [{ V1: "a" }, { V2: "a" }, { V3: "c", V4: "d" }, { V5: "a" }];
+/** A key without a history, of which C is an owner. */
+const LIST = "lists/books";
+
+const blindWrites = round({
+  key: LIST,
+  question:
+    "Ada writes “Dune” to a new key at C. Then Ben writes “Emma” to it, also at C. Neither has read the key. What " +
+    "is kept?",
+  choices: { second: "Only “Emma”, the later write", both: "Both “Dune” and “Emma”" },
+  subject: vectorClocks([{ Dune: "c", Emma: "c" }], true),
+  action: "Ada and Ben write at C, and then a client reads at A.",
+  moves: [
+    put("c", LIST, "Dune", "none"),
+    pauseAfter(500, "Ada’s write is the first at C. Now Ben writes without having read it."),
+    put("c", LIST, "Emma", "none"),
+    wait(500),
+    get("a", LIST),
+    wait(500),
+  ],
+  observe: byRead(LIST, (found) => (found.length === 2 ? "both" : "second")),
+  why:
+    "With plain vector clocks, Ben’s [C:2] would replace Ada’s [C:1], although he never saw her write. Tabring " +
+    "stores the write’s own number, its dot, apart from what the writer had seen.",
+});
+
 const clocks: Lesson = {
   id: "vector-clocks",
-  title: "Who had seen what",
+  title: "Vector clocks",
   idea:
     "Every version of a value carries a vector clock, with one counter for each node that has handled a write. " +
-    "[A:2] stands for the first two writes at node A.",
+    "V2’s clock says that it includes the first two writes at node A.",
   takeaway:
     "A version replaces exactly the versions that its writer had seen. Concurrent versions are kept as siblings " +
     "until a client merges them.",
@@ -44,7 +72,7 @@ const clocks: Lesson = {
         "Two clients read V2. Then one writes V3 at C, and the other writes V4 at D. What does the next read " +
         "return?",
       choices: { last: "Whichever was written last", both: "Both V3 and V4", d2: "V2: both writes are rejected" },
-      figure: (world) => clocksFigure(world, KEY),
+      subject: vectorClocks(WRITES.slice(0, 3)),
       action: "Both clients read, both write, and then a third client reads at A.",
       moves: [
         get("c", KEY),
@@ -52,20 +80,20 @@ const clocks: Lesson = {
         wait(500),
         put("c", KEY, "V3", "seen"),
         put("d", KEY, "V4", "seen"),
-        pauseAfter(15, "The copies differ: C has V3 and D has V4. Each sends its version to the other owners."),
+        pauseAfter(15, "C and D have each raised their own counter in the clock of V2."),
         wait(985),
         get("a", KEY),
         wait(500),
       ],
       observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "V2" ? "d2" : "last")),
       why:
-        "Each clock has an entry that the other lacks, so the versions are concurrent. The store keeps both as " +
-        "siblings, because only the application knows how to merge them.",
+        "Each clock is ahead of the other in one counter, so neither write happened before the other: they are " +
+        "concurrent. The store keeps both as siblings, because only the application can merge them.",
     }),
     round({
       question: "A client has read both V3 and V4, and now writes V5 at A. Which versions remain?",
       choices: { three: "V3, V4 and V5", one: "Only V5", two: "V5 and one of the others" },
-      figure: (world) => clocksFigure(world, KEY),
+      subject: vectorClocks(WRITES),
       action: "The client writes V5 at A. Then another client reads at B.",
       moves: [
         put("a", KEY, "V5", "seen"),
@@ -79,56 +107,27 @@ const clocks: Lesson = {
         "A read also returns a context: the clocks of what it found. The next write passes that context back, so " +
         "the clock of V5 covers both V3 and V4.",
     }),
+    blindWrites,
   ],
   discuss: "Why does the store keep both versions, not the later one? Can two writes an hour apart be concurrent?",
   simplified:
-    "The clocks count writes per node, not per client. A client that loses its context writes blindly, and its " +
-    "version becomes a sibling of the existing ones.",
+    "The clocks count writes per node, not per client. The paper does not cover two blind writes at one node. Dots " +
+    "came later, as “dotted version vectors”, and are used by Riak, a database modelled on Dynamo.",
   section: "4.4 Data versioning, figure 3, where the versions are called D1 to D5",
   file: "src/core/replica/dvvset.ts",
 };
 
-const dots: Lesson = {
+export const dots: Lesson = {
+  ...clocks,
   id: "dots",
   title: "Two blind writes at one node",
   idea:
     "A blind write comes from a client that has not read the key first. What happens when one node handles two of " +
     "them?",
   takeaway: "One counter per node cannot tell two blind writes apart. With a dot for each write, both are kept.",
-  options: five,
   before: [],
-  key: KEY,
-  panel: "versions",
-  rounds: [
-    round({
-      question:
-        "Ada writes “Dune” at C. Then Ben writes “Emma” to the same key, also at C. Neither has read the key. What " +
-        "is kept?",
-      choices: { second: "Only “Emma”, the later write", both: "Both “Dune” and “Emma”" },
-      action: "Ada and Ben write at C, and then a client reads at A.",
-      moves: [
-        put("c", KEY, "Dune", "none"),
-        pauseAfter(500, "Ada’s write has three copies. Now Ben writes without having read it."),
-        put("c", KEY, "Emma", "none"),
-        wait(500),
-        get("a", KEY),
-        wait(500),
-      ],
-      observe: (world) => ({
-        ...byRead(KEY, (found) => (found.length === 2 ? "both" : "second"))(world),
-        figure: dotsFigure(world, KEY),
-      }),
-      why:
-        "With the paper’s clocks, Ben’s [C:2] would replace Ada’s [C:1], although he never saw her write. Tabring " +
-        "stores the write’s own number, its dot, apart from what the writer had seen.",
-    }),
-  ],
+  rounds: [blindWrites],
   discuss: "Why not give every client its own counter in the vector clock?",
-  simplified:
-    "The paper does not cover this case. Dotted version vectors came later, and are used by Riak, a database " +
-    "modelled on Dynamo.",
-  section: "4.4 Data versioning",
-  file: "src/core/replica/dvvset.ts",
 };
 
 const FIVE = five.nodes.map(({ name }) => name);
@@ -142,9 +141,12 @@ function cartsFound(world: LabWorld): string {
 const itemsOf = (text: string): Quantities => plainCart(text)?.items ?? NO_QUANTITIES;
 
 const booksIn = (items: Quantities): string => listed([...items.keys()].map(titleOf)) || "nothing";
-const bothCarts = (world: LabWorld, merged?: Quantities) => cartsFigure(lastFound(world, KEY), merged);
+const byLastWrite = (world: LabWorld): Quantities =>
+  itemsOf(latestOf(lastFound(world, KEY), writesOf(world.trace, KEY)) ?? "");
+const byUnion = (world: LabWorld): Quantities => unionOf(lastFound(world, KEY));
+const byTags = (world: LabWorld): Quantities => observedOf(lastFound(world, KEY));
 
-/** A changed cart is named after its device, because two full lists of books at each owner would cover the ring. */
+/** A changed cart is named after its device, because two full lists of books at each owner would not fit. */
 function cartLabel(text: string): string {
   const found = plainCart(text);
   if (found === undefined) return shortValue(text);
@@ -153,17 +155,18 @@ function cartLabel(text: string): string {
 
 const cart: Lesson = {
   id: "cart",
-  title: "One cart, two devices",
+  title: "From two carts to a CRDT",
   idea:
-    "Ada shops on her laptop and her phone while the network is cut. We follow her cart, and try three ways to " +
-    "merge it.",
+    "Ada shops on her laptop and her phone during a network partition. We follow her cart, and try three ways " +
+    "to merge it.",
   takeaway:
-    "The store keeps both carts, and the shop must merge them. Last write wins loses a book, a union brings a " +
-    "removed book back, and tracking removals avoids both.",
+    "Last write wins loses a book, and a union brings a removed book back. An observed-remove set avoids both. It is " +
+    "a CRDT: its copies can be merged in any order, and end up equal.",
   options: five,
   before: storyBegins(FIVE, KEY),
   key: KEY,
-  // The Carts panel shows the result of every merge, which would answer the questions.
+  subject: carts(),
+  // The Carts panel shows the result of every merge, which would answer the later questions.
   panel: "versions",
   note: ({ name }) => (["phone", "laptop"] as const).find((device) => rolesAmong(FIVE)?.[device] === name),
   valueWords: cartLabel,
@@ -182,7 +185,7 @@ const cart: Lesson = {
       observe: (world) => {
         const found = lastFound(world, KEY);
         const answer = found.length > 1 ? "both" : found[0] === PHONE_HAS ? "phone" : "laptop";
-        return { answer, seen: `The read returned ${cartsFound(world)}.`, figure: bothCarts(world) };
+        return { answer, seen: `The read returned ${cartsFound(world)}.` };
       },
       why:
         "Both sides accepted a write, because a shop would rather merge later than turn a customer away. Neither " +
@@ -190,32 +193,31 @@ const cart: Lesson = {
     }),
     round({
       question:
-        "The shop must merge the two carts. Its first idea is to let the last write win. What is missing " +
-        "afterwards?",
-      choices: { nothing: "Nothing", ulysses: "Emma and Ulysses", emma: "Only Emma" },
-      figure: bothCarts,
+        "The shop must merge the two carts. The phone wrote last, and the shop lets the last write win. What is in " +
+        "the merged cart?",
+      // Saved predictions use these ids, which name what is missing from the cart.
+      choices: { nothing: "Dune, Emma and Ulysses", emma: "Dune and Ulysses", ulysses: "Only Dune" },
+      subject: carts({ name: "Last write wins", result: byLastWrite }),
       action: "We keep the cart with the later timestamp.",
       moves: [],
       observe: (world) => {
-        const latest = latestOf(lastFound(world, KEY), writesOf(world.trace, KEY)) ?? "";
-        const items = itemsOf(latest);
-        const answer = items.has("ulysses") ? "nothing" : items.has("emma") ? "emma" : "ulysses";
-        return { answer, seen: `The merged cart holds ${booksIn(items)}.`, figure: bothCarts(world, items) };
+        const items = byLastWrite(world);
+        const answer = items.has("ulysses") ? (items.has("emma") ? "nothing" : "emma") : "ulysses";
+        return { answer, seen: `The merged cart holds ${booksIn(items)}.` };
       },
-      why: "The phone wrote last, and had never seen Ulysses. A book that Ada added is gone, and nobody is told.",
+      why: "The phone had never seen Ulysses. A book that Ada added is gone, and nobody is told.",
     }),
     round({
       question: "The shop in the Dynamo paper takes the union of the two carts. Is Emma in the merged cart?",
       choices: { yes: "Yes", no: "No" },
-      figure: bothCarts,
+      subject: carts({ name: "Union", result: byUnion }),
       action: "We keep every book that is in either cart.",
       moves: [],
       observe: (world) => {
-        const union = unionOf(lastFound(world, KEY));
+        const union = byUnion(world);
         return {
           answer: union.has("emma") ? "yes" : "no",
           seen: `The merged cart holds ${booksIn(union)}.`,
-          figure: bothCarts(world, union),
         };
       },
       why:
@@ -231,17 +233,17 @@ const cart: Lesson = {
         back: "Dune, Emma and Ulysses",
         lost: "Only Dune",
       },
-      figure: bothCarts,
+      subject: carts({ name: "Merged by tags", result: byTags, hasTags: true }),
       action: "We merge the carts by their tags.",
       moves: [],
       observe: (world) => {
-        const items = observedOf(lastFound(world, KEY));
+        const items = byTags(world);
         const answer = items.has("emma") ? "back" : items.has("ulysses") ? "wanted" : "lost";
-        return { answer, seen: `The merged cart holds ${booksIn(items)}.`, figure: bothCarts(world, items) };
+        return { answer, seen: `The merged cart holds ${booksIn(items)}.` };
       },
       why:
         "The phone has seen Emma’s tag and dropped it, so Emma was removed. It has never seen the tag of Ulysses, " +
-        "so Ulysses is new. This is an observed-remove set.",
+        "so Ulysses is new. This CRDT is called an observed-remove set.",
     }),
   ],
   discuss:
@@ -255,7 +257,7 @@ const cart: Lesson = {
 
 const lastWrite: Lesson = {
   id: "last-write-wins",
-  title: "A clock that runs fast",
+  title: "Last write wins",
   idea:
     "Instead of keeping siblings, a bucket (a group of keys) can use the rule “last write wins”. Computers’ clocks " +
     "never agree exactly.",
@@ -269,6 +271,7 @@ const lastWrite: Lesson = {
     { do: "skew", node: "b", byMs: 5_000 },
   ],
   key: SESSION,
+  subject: wallClocks({ b: "old", c: "new" }),
   panel: "versions",
   rounds: [
     round({
@@ -281,7 +284,7 @@ const lastWrite: Lesson = {
         put("b", SESSION, "old", "none"),
         pauseAfter(2_000, "“old” is saved with a timestamp from B’s clock, which is in the future."),
         put("c", SESSION, "new", "none"),
-        pauseAfter(1_000, "The write of “new” was confirmed too, but look at the copies."),
+        pauseAfter(1_000, "The write of “new” was confirmed too, but compare the timestamps."),
         get("a", SESSION),
         wait(1_000),
       ],
@@ -299,4 +302,4 @@ const lastWrite: Lesson = {
   file: "src/core/replica/mint.ts",
 };
 
-export const lessons = [clocks, dots, cart, lastWrite];
+export const lessons = [clocks, cart, lastWrite];
