@@ -1,8 +1,7 @@
 /** Lessons about where data is kept: consistent hashing, virtual nodes and zones. */
 
-import { SimulatedWorld } from "../../../src/lab/worlds/simulated-world.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
-import { type HashRing, hashRings, keysUnder, ownersIn, percent, sharesOf } from "../subjects/hash-rings.ts";
+import { type HashRing, hashRings, keysUnder, ownersIn, ownersWith, percent, sharesOf } from "../subjects/hash-rings.ts";
 import { zonesSubject } from "../subjects/zones.ts";
 import {
   type Lesson,
@@ -30,14 +29,6 @@ const fiveOwners = optionsWith({ nodes: nodesNamed(5), parameters: { partitions:
 
 function sixWith(placement: 1 | 2 | 3, tokensPerNode: number, partitions = PARTITIONS): Lesson["options"] {
   return optionsWith({ nodes: nodesNamed(6), parameters: { partitions, placement, tokensPerNode } });
-}
-
-const builtRings = new Map<Lesson["options"], readonly number[]>();
-
-/** The owners in a new cluster with these options. Each is built once, and only when it is needed. */
-function ownersWith(options: Lesson["options"]): readonly number[] {
-  if (!builtRings.has(options)) builtRings.set(options, ownersIn(new SimulatedWorld(options)));
-  return builtRings.get(options)!;
 }
 
 const busiestWith = (options: Lesson["options"]): number => Math.max(...sharesOf(ownersWith(options), 6));

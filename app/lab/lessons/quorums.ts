@@ -98,15 +98,15 @@ const quorums: Lesson = {
     }),
     round({
       setup: [
-        { do: "cut", side: ["c"], other: ["a", "b"] },
-        wait(10_000),
-        put("a", KEY, "newest", "own"),
-        wait(5_000),
+        get("a", KEY),
+        wait(500),
+        { do: "cut", side: ["a"], other: ["c"] },
+        put("a", KEY, "newest", "seen"),
+        wait(300),
         { do: "crash", node: "a" },
-        { do: "heal" },
       ],
       question:
-        "A and B confirmed “newest” while C was cut off. Now C is back, but A has crashed. A client reads at C with " +
+        "A and B confirmed a write of “newest”, which never reached C. Then A crashed. A client reads at C with " +
         "R = 2. What does the read do?",
       choices: { stale: "It returns “new”", fresh: "It returns “newest”", error: "It fails" },
       action: "A client reads at C.",

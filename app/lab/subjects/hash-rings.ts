@@ -1,7 +1,12 @@
 /** The subject of consistent hashing: rings with their owners and keys, side by side. A node is its index. */
 
+import { Prng } from "../../../src/base/prng.ts";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { pointOf, positionOf } from "../../../src/core/ring/address.ts";
+import { Ring } from "../../../src/core/ring/ring.ts";
+import type { LabOptions } from "../../../src/lab/worlds/options.ts";
+import { standingView } from "../../../src/lab/worlds/preformed-view.ts";
+import { nodeIdOf } from "../../../src/lab/worlds/simulated-world.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import type { Subject } from "./subject.ts";
 
@@ -30,6 +35,19 @@ export const percent = (share: number): string => `${Math.round(share * 100)}%`;
 export function ownersIn(world: LabWorld): readonly number[] {
   const ids = world.nodes.map(({ id }) => id);
   return world.listsAt(ids[0]!).map(({ owners }) => ids.indexOf(owners[0]!));
+}
+
+const builtRings = new Map<LabOptions, readonly number[]>();
+
+/** The first owner of each partition in a new cluster with these options. Each ring is built once. */
+export function ownersWith(options: LabOptions): readonly number[] {
+  if (!builtRings.has(options)) {
+    const nodes = options.nodes.map(({ name, capacity, zone }) => ({ node: nodeIdOf(name), capacity, zone }));
+    const ring = new Ring(standingView(options.parameters, nodes, Prng.fromNumber(options.seed)));
+    const firsts = ring.view.claims.map((_, partition) => ring.preferenceList(partition).owners[0]);
+    builtRings.set(options, firsts.map((first) => nodes.findIndex(({ node }) => node === first)));
+  }
+  return builtRings.get(options)!;
 }
 
 export function sharesOf(owners: readonly number[], nodes: number): readonly number[] {
