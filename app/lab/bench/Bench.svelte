@@ -335,11 +335,7 @@
     {#if !calm && (!isPhone || card === undefined || view !== "ring")}{@render eyes()}{/if}
   {/snippet}
   {#if hasSheet}
-    <Sheet
-      bind:height={() => sheet, resize}
-      bind:covers={sheetCovers}
-      word={card === undefined ? "Panels" : wayBack}
-    >
+    <Sheet bind:height={() => sheet, resize} bind:covers={sheetCovers} word={card === undefined ? "Panels" : wayBack}>
       {#snippet always()}{#if isPhone && !calm}{@render time()}{/if}{/snippet}
       {#if !calm}<PanelTabs {labels} bind:panel {open} />{/if}
       <!-- svelte-ignore a11y_no_noninteractive_tabindex -->

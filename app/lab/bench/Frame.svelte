@@ -86,10 +86,20 @@
 <svelte:head><title>{title === undefined ? "" : `${title} · `}Tabring Lab</title></svelte:head>
 <svelte:window {onkeydown} />
 
-<div class="page lab" class:big class:calm class:guided={card} style:--sheet="{covered}px" data-testid="lab-page" data-big={big}>
+<div
+  class="page lab"
+  class:big
+  class:calm
+  class:guided={card}
+  style:--sheet="{covered}px"
+  data-testid="lab-page"
+  data-big={big}
+>
   <header class="row">
     <p class="brand"><a href="#/">Tabring</a></p>
-    <h1>{#if parent}<a class="alone" href={parent.href}>{parent.title}</a>{:else}Lab{/if}</h1>
+    <h1>
+      {#if parent}<a class="alone" href={parent.href}>{parent.title}</a>{:else}Lab{/if}
+    </h1>
     {@render links()}
     <button class="plain desk" aria-pressed={big} aria-keyshortcuts="b" data-testid="lab-big" onclick={present}>
       Big type

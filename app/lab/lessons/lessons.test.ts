@@ -5,31 +5,29 @@ import { describe, expect, test } from "vitest";
 import { Calls } from "../../../src/lab/tables/calls.ts";
 import { Timeline } from "../../../src/lab/time/timeline.ts";
 import { lessonNamed, lessons } from "./index.ts";
-import { type Lesson, type Move, lastFound } from "./lesson.ts";
+import { type Lesson, type Move, lastFound, setupOf } from "./lesson.ts";
 
 /**
  * The right choice of each round, according to the paper and other sources. If a lesson differs, either the
  * lesson or the node is wrong.
  */
 const RIGHT: Readonly<Record<string, readonly string[]>> = {
-  partitioning: ["share"],
-  placements: ["three"],
+  partitioning: ["share", "fairer", "three"],
   zones: ["three", "yes"],
-  quorums: ["failed", "after"],
+  quorums: ["failed", "after", "fresh"],
   "stale-read": ["stale", "error"],
-  "vector-clocks": ["both", "one"],
-  dots: ["both"],
-  cart: ["both", "ulysses", "yes", "wanted"],
+  "vector-clocks": ["both", "one", "both"],
   "last-write-wins": ["stale"],
+  cart: ["both", "ulysses", "yes", "wanted"],
   "hinted-handoff": ["yes", "none"],
   "read-repair": ["right"],
   gossip: ["seconds"],
+  "last-ticket": ["both", "ada", "taken"],
+  "sleeping-leader": ["seconds", "refuses", "old"],
   "gray-failure": ["stand"],
   amnesia: ["value"],
   durability: ["little", "much"],
   leaving: ["three"],
-  "last-ticket": ["both", "ada", "taken"],
-  "sleeping-leader": ["seconds", "refuses", "old"],
   "hot-partition": ["six", "later", "among", "twenty"],
   "hot-key": ["never", "five", "first"],
 };
@@ -43,9 +41,8 @@ function play(timeline: Timeline, moves: readonly Move[]): void {
 
 function observed(lesson: Lesson) {
   const timeline = new Timeline({ options: lesson.options, acts: [] }, Calls);
-  play(timeline, lesson.before);
-  return lesson.rounds.map((round) => {
-    play(timeline, round.moves);
+  return lesson.rounds.map((round, i) => {
+    play(timeline, [...setupOf(lesson, i), ...round.moves]);
     return round.observe(timeline.world);
   });
 }
@@ -55,6 +52,19 @@ test("there are at least twelve lessons, and each is found by its id", () => {
   for (const lesson of lessons) expect(lessonNamed(lesson.id)).toBe(lesson);
   expect(Object.keys(RIGHT)).toEqual(lessons.map(({ id }) => id));
 });
+
+test.each([
+  ["placements", ["one", "two", "three"], "three"],
+  ["dots", ["second", "both"], "both"],
+])(
+  "the folded lesson %s keeps its round, so that the answers of release 0.3.0 are marked as before",
+  (id, ids, right) => {
+    const lesson = lessonNamed(id)!;
+    expect(lesson.id).toBe(id);
+    expect(lesson.rounds.map(({ choices }) => Object.keys(choices))).toEqual([ids]);
+    expect(observed(lesson).map(({ answer }) => answer)).toEqual([right]);
+  },
+);
 
 describe.each(lessons)("$id", (lesson) => {
   test("ends as the sources say", () => {

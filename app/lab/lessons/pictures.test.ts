@@ -14,21 +14,13 @@ import { Playback } from "../playback.ts";
 import { STEPS } from "../tour/steps.ts";
 import type { Figure } from "./figure.ts";
 import { lessons } from "./index.ts";
-import { type Lesson, type Move, pictureOf } from "./lesson.ts";
+import { type Lesson, type Move, pictureOf, setupOf, subjectOf } from "./lesson.ts";
 
 function figureFacts(figure: Figure | undefined): string[] {
   if (figure === undefined) return [];
   switch (figure.of) {
-    case "carts":
-      return figure.rows.flatMap(({ label, states }) => states.map((is, i) => `${label}: ${figure.books[i]} ${is}`));
-    case "versions":
-      return figure.generations.flat().map((one) => `${one.value} ${one.clock}${one.isCurrent ? "" : " replaced"}`);
     case "logs":
       return figure.rows.flatMap((row) => [`${row.label} in term ${row.term}`, `${row.label} is ${row.role}`]);
-    case "moves":
-      return figure.rows.map(({ label, moved }) => `${label} moves ${moved.filter(Boolean).length}`);
-    case "rings":
-      return figure.rings.map(({ label }) => label);
     case "heat": {
       const { partitions, leaders, keys, recent, seconds } = figure;
       const busy = partitions.filter(({ sent }) => sent > 0);
@@ -89,10 +81,11 @@ function picturesOf(lesson: Lesson) {
         return [node.state, ...tags].map((words) => `${nodeLabel(node.name)}: ${words}`);
       }),
       ...figureFacts(figure),
+      ...(subjectOf(lesson, index, world, isAsking ? "asking" : "answered")?.says.split(/\. |\.$/) ?? []),
     ];
   };
-  perform(lesson.before);
   return lesson.rounds.map((round, i) => {
+    perform(setupOf(lesson, i));
     const asked = facts(i, true, round.figure?.(time.world));
     perform(round.moves);
     return { asked, answered: facts(i, false, round.observe(time.world).figure ?? round.figure?.(time.world)) };
@@ -108,45 +101,77 @@ interface Expected {
   readonly ends?: readonly string[];
 }
 
-const CARTS = ["Phone: Emma removed", "Phone: Ulysses never seen", "Laptop: Ulysses added"];
+const CARTS = [
+  "Laptop: Dune in cart, Emma in cart, Ulysses added",
+  "Phone: Dune in cart, Emma removed, Ulysses never seen",
+];
 const VOTERS = ["A: voter", "B: voter", "C: voter"];
 
 /** A round whose outcome is only a reply to a client reveals nothing in the picture. */
 const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
   partitioning: [
     {
-      given: ["nodes A B C D E", "0 marked"],
-      reveals: ["F: owns 10", "10 marked", "Consistent hashing moves 10", "Modulo 5, then modulo 6 moves 50"],
+      given: ["nodes A B C D E", "Consistent hashing: 120 keys, one dot each"],
+      reveals: ["Consistent hashing: 16 of 120 keys move", "Hash modulo nodes: 96 of 120 keys move"],
     },
+    {
+      given: ["One token each: The busiest node has 171% of a fair share"],
+      reveals: ["20 virtual nodes each: busiest: 113%"],
+    },
+    { given: ["Strategy 1: busiest: 113%"], reveals: ["Strategy 2: busiest: 122%", "Strategy 3: busiest: 103%"] },
   ],
-  placements: [{ given: ["nodes A B C D E F"], reveals: ["Strategy 1: 113%", "Strategy 2: 131%", "Strategy 3: 103%"] }],
   zones: [
     {
-      given: ["A: zone 1", "C: zone 3", "E: zone 2"],
-      reveals: ["owners C A E", "A: two books", "C: two books", "E: two books"],
+      given: ["Zone 1: A has no copy, D has no copy"],
+      reveals: ["Zone 1: A has “two books”, D has no copy", "Zone 2: B has no copy, E has “two books”"],
     },
-    { given: ["A: zone 1", "D: zone 1"], reveals: ["A: down", "D: down"] },
+    { given: ["Zone 1: A has “two books”, D has no copy"], reveals: ["Zone 1: A has crashed, D has crashed"] },
   ],
   quorums: [
-    { given: ["nodes A B C", "cut off A", "A: old"], reveals: ["A: new"] },
-    { given: ["cut off A", "B: old"], reveals: ["B: new", "C: new"], ends: ["cut off A"] },
+    {
+      given: ["Cut off: A", "A has “old”, B has “old”, C has “old”"],
+      reveals: ["Write of “new” failed with 1 of 2: A"],
+    },
+    {
+      given: ["A has “new”, B has “old”, C has “old”"],
+      reveals: ["Read returned “new”: A and B"],
+      ends: ["Cut off: A"],
+    },
+    {
+      given: ["A has crashed, B has “newest”, C has “new”", "Write of “newest” confirmed: A and B"],
+      reveals: ["Read returned “newest”: B and C", "B is in both"],
+    },
   ],
   "stale-read": [
-    { given: ["owners C A D", "cut off B C", "A: new", "D: new", "C: old"], reveals: [] },
-    { given: ["cut off B C", "B: running", "C: old"], reveals: ["B: down"] },
+    {
+      given: ["owners C A D", "Cut off: B and C", "Write of “new” confirmed: A and D", "C: old"],
+      reveals: ["Read returned “old”: B and C", "No node is in both quorums"],
+    },
+    { given: ["Cut off: B and C", "B: running", "C: old"], reveals: ["B: down", "Read failed with 1 of 2: C"] },
   ],
   "vector-clocks": [
-    { given: ["C: V2", "D: V2", "V2 [A:2]"], reveals: ["V3 [A:2, C:1]", "V4 [A:2, D:1]", "A: V3", "A: V4"] },
-    { given: ["V3 [A:2, C:1]", "V4 [A:2, D:1]"], reveals: ["V5 [A:3, C:1, D:1]"], ends: ["A: V3", "A: V4"] },
+    { given: ["V2 has [A:2]", "V3 will be written at C"], reveals: ["V3 has [A:2, C:1]", "V4 has [A:2, D:1]"] },
+    {
+      given: ["V3 has [A:2, C:1]", "V4 has [A:2, D:1]"],
+      reveals: ["V5 has [A:3, C:1, D:1]", "V3 has [A:2, C:1], and is replaced"],
+    },
+    { given: [], reveals: ["Dune has dot C:1, had seen nothing", "Emma has dot C:2, had seen nothing"] },
   ],
-  dots: [{ given: ["owners C A D"], reveals: ["Dune dot C:1, had seen nothing", "Emma dot C:2, had seen nothing"] }],
+  "last-write-wins": [
+    {
+      given: ["B’s clock is 5 s fast"],
+      reveals: [
+        "“old” has the timestamp 12:00:05: confirmed and kept",
+        "“new” has the timestamp 12:00:02: confirmed, but dropped",
+      ],
+    },
+  ],
   cart: [
-    { given: ["cut off B C", "B: phone", "E: laptop", "A: Dune, Emma"], reveals: CARTS },
-    { given: CARTS, reveals: ["Merged: Ulysses lost", "Merged: Emma removed"] },
-    { given: CARTS, reveals: ["Merged: Emma came back"] },
-    { given: CARTS, reveals: ["Merged: Dune in cart", "Merged: Emma removed", "Merged: Ulysses in cart"] },
+    { given: ["cut off B C", "Phone: Dune in cart, Emma in cart, Ulysses never seen"], reveals: CARTS },
+    { given: CARTS, reveals: ["Last write wins: Dune in cart, Emma removed, Ulysses lost"] },
+    { given: CARTS, reveals: ["Union: Dune in cart, Emma came back, Ulysses in cart"] },
+    { given: CARTS, reveals: ["Merged by tags: Dune in cart, Emma removed, Ulysses in cart"] },
   ],
-  "last-write-wins": [{ given: ["B: fault"], reveals: ["A: old", "B: old", "C: old"] }],
   "hinted-handoff": [
     { given: ["owners C A D", "C: down"], reveals: ["A: two books", "D: two books", "E: hint"] },
     { given: ["C: down", "E: hint"], reveals: ["C: two books"], ends: ["E: hint"] },
@@ -186,13 +211,11 @@ const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
 /** Words that state a lesson's outcome. They belong in its takeaway, and nowhere before its questions. */
 const SPOILERS: Readonly<Record<string, RegExp>> = {
   partitioning: /its (own )?share/,
-  placements: /equal|even/i,
   zones: /different zones/,
   quorums: /failed|undone/,
   "stale-read": /stale/,
   "vector-clocks": /replaces|siblings/,
-  dots: /both|apart/,
-  cart: /both carts|back/,
+  cart: /loses|back/,
   "last-write-wins": /highest timestamp|wrong clock/,
   "hinted-handoff": /stand-in|hint/,
   "read-repair": /repairs|checksum/,

@@ -1,7 +1,15 @@
 /** Lessons about where data is kept: consistent hashing, virtual nodes and zones. */
 
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
-import { type HashRing, hashRings, keysUnder, ownersIn, ownersWith, percent, sharesOf } from "../subjects/hash-rings.ts";
+import {
+  type HashRing,
+  hashRings,
+  keysUnder,
+  ownersIn,
+  ownersWith,
+  percent,
+  sharesOf,
+} from "../subjects/hash-rings.ts";
 import { zonesSubject } from "../subjects/zones.ts";
 import {
   type Lesson,
@@ -182,7 +190,7 @@ export const placements: Lesson = {
 const zones: Lesson = {
   id: "zones",
   title: "A whole zone loses power",
-  idea: 
+  idea:
     "Replication keeps N copies of each key, on the first nodes of its preference list. A zone is a group of nodes " +
     "that can fail together, such as the computers in one building.",
   takeaway: "The copies of a key are placed in different zones, so the failure of one zone takes out only one of them.",

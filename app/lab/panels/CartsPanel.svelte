@@ -126,17 +126,17 @@
 
 <div class="stack" style:--tile="13rem" data-testid="lab-carts">
   {#if !isTask}<div class="row">
-    <button class="primary" data-testid="lab-carts-story" disabled={names.length < 3} onclick={playStory}>
-      Play the story
-    </button>
-    {#if session.performing}
-      <button data-testid="lab-carts-finish" onclick={() => session.finish()}>Skip to the end</button>
-    {/if}
-    <span class="small soft">
-      Two shoppers share a cart, and the network between them is cut. You can also shop by hand and cut the network
-      yourself.
-    </span>
-  </div>{/if}
+      <button class="primary" data-testid="lab-carts-story" disabled={names.length < 3} onclick={playStory}>
+        Play the story
+      </button>
+      {#if session.performing}
+        <button data-testid="lab-carts-finish" onclick={() => session.finish()}>Skip to the end</button>
+      {/if}
+      <span class="small soft">
+        Two shoppers share a cart, and the network between them is cut. You can also shop by hand and cut the network
+        yourself.
+      </span>
+    </div>{/if}
 
   <div class="tiles snug">
     {#each ["phone", "laptop"] as const as by (by)}

@@ -97,13 +97,13 @@
   </p>
   <div class="row">
     {#if !isTask}<button
-      class="primary"
-      data-testid="lab-sides-story"
-      disabled={cut === undefined}
-      onclick={() => (session.performing ? session.finish() : playStory())}
-    >
-      {session.performing ? "Skip to the end" : "Play the story"}
-    </button>{/if}
+        class="primary"
+        data-testid="lab-sides-story"
+        disabled={cut === undefined}
+        onclick={() => (session.performing ? session.finish() : playStory())}
+      >
+        {session.performing ? "Skip to the end" : "Play the story"}
+      </button>{/if}
     <button data-testid="lab-sides-cut" disabled={!act || session.performing} onclick={() => act && session.act(act)}>
       {scene.cuts.length > 0 ? "Heal the network" : "Cut the network"}
     </button>

@@ -45,7 +45,10 @@ export function ownersWith(options: LabOptions): readonly number[] {
     const nodes = options.nodes.map(({ name, capacity, zone }) => ({ node: nodeIdOf(name), capacity, zone }));
     const ring = new Ring(standingView(options.parameters, nodes, Prng.fromNumber(options.seed)));
     const firsts = ring.view.claims.map((_, partition) => ring.preferenceList(partition).owners[0]);
-    builtRings.set(options, firsts.map((first) => nodes.findIndex(({ node }) => node === first)));
+    builtRings.set(
+      options,
+      firsts.map((first) => nodes.findIndex(({ node }) => node === first)),
+    );
   }
   return builtRings.get(options)!;
 }

@@ -37,7 +37,10 @@
     {@const arcs = arcsOf(owners)}
     {@const left = (SIZE - shares.length * BAR) / 2}
     <g class="moves" style:translate="{(600 * (i + 0.5)) / count}px 0">
-      <g class="moves" style:transform="translate(0, {middle}px) scale({scale}) translate({-SIZE / 2}px, {-SIZE / 2}px)">
+      <g
+        class="moves"
+        style:transform="translate(0, {middle}px) scale({scale}) translate({-SIZE / 2}px, {-SIZE / 2}px)"
+      >
         {#each arcs as { owner, from, to } (from)}
           {@const path = sector(from / owners.length, to / owners.length, INNER, OUTER)}
           <path class="arc" d={path} fill={NODE_COLOURS[owner]} />
@@ -57,12 +60,26 @@
           {/if}
         {/each}
         {#each dotsOf(ring) as { x, y, owner, hasMoved }, k (k)}
-          <circle class="moves" class:hasMoved r={hasMoved ? 8 : 6} style:fill={NODE_COLOURS[owner]} style:translate="{x}px {y}px" />
+          <circle
+            class="moves"
+            class:hasMoved
+            r={hasMoved ? 8 : 6}
+            style:fill={NODE_COLOURS[owner]}
+            style:translate="{x}px {y}px"
+          />
         {/each}
         {#each shares as share, node (node)}
           {@const x = left + BAR * node}
           <g class="moves" style:translate="{x}px {BASE}px">
-            <rect class="moves" x="4" y={-FAIR} width={BAR - 8} height={FAIR} fill={NODE_COLOURS[node]} style:scale="1 {share}" />
+            <rect
+              class="moves"
+              x="4"
+              y={-FAIR}
+              width={BAR - 8}
+              height={FAIR}
+              fill={NODE_COLOURS[node]}
+              style:scale="1 {share}"
+            />
             {#if count < 3}<text x={BAR / 2} y="40" font-size="38">{letterOf(node)}</text>{/if}
           </g>
         {/each}

@@ -30,7 +30,13 @@
       <Disc x={-92} y={-70} {letter} {colour} />
       <text class:wrong={seconds > right} y={RADIUS + 30} font-size="22">{error}</text>
     </g>
-    <g class="write" class:coming={!stamp} class:kept={fate.endsWith("kept")} class:dropped={fate.endsWith("dropped")} transform="translate({155 + 290 * i} 316)">
+    <g
+      class="write"
+      class:coming={!stamp}
+      class:kept={fate.endsWith("kept")}
+      class:dropped={fate.endsWith("dropped")}
+      transform="translate({155 + 290 * i} 316)"
+    >
       <g class="sheet">
         <rect x="-112" y="-58" width="224" height="116" rx="14" />
         <text class="value" y="-12">“{value}”</text>
