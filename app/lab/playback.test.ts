@@ -29,7 +29,7 @@ function visit(options: LabOptions, key = KEY) {
 
 test.each(lessons)("$id plays in half a minute, pauses at each event, and ends as it does when skipped", (lesson) => {
   const [watched, skipped] = [visit(lesson.options, lesson.key), visit(lesson.options, lesson.key)];
-  const moves = lesson.rounds.flatMap((round) => round.moves);
+  const moves = lesson.rounds.flatMap(({ setup = [], moves }) => [...setup, ...moves]);
   skipped.perform([...lesson.before, ...moves]);
   watched.perform(lesson.before);
   const { playback } = watched;

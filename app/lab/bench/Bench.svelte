@@ -175,11 +175,11 @@
 
   const labels = new Map(PANELS.map(([name, word]) => [name, word]));
   /** Beside a lesson's subject, time passes only with the lesson's own moves. */
-  const unlessSubject = (action: () => void) => (): void => void (calm && subject ? undefined : action());
+  const isScripted = $derived(calm && subject !== undefined);
   const keys = {
-    p: () => (session.performing ? session.toggle() : unlessSubject(() => session.toggle())()),
-    s: unlessSubject(() => session.step()),
-    f: unlessSubject(() => session.skip(1_000)),
+    p: () => (!isScripted || session.performing) && session.toggle(),
+    s: () => !isScripted && session.step(),
+    f: () => !isScripted && session.skip(1_000),
     e: () => explore(calm),
     "?": () => {
       if (calm) explore(true);

@@ -9,6 +9,7 @@
 <script lang="ts">
   import { tick, untrack } from "svelte";
   import { desk } from "../../class/desk.svelte.ts";
+  import { followClass } from "../../class/follow-class.svelte.ts";
   import NextRow from "../bench/NextRow.svelte";
   import { unitOf } from "../course/units.ts";
   import { type LabPlace, fragmentBig, fragmentOfPlace } from "../place.ts";
@@ -61,14 +62,16 @@
     observed = round.observe(session.scene.world);
     step = "compare";
   });
-  // A student who is already past a round that the teacher holds back returns to its question.
-  $effect(() => {
-    const held = lesson.rounds.findIndex((_, i) => desk.holds(place, i));
-    if (held >= 0 && held < index + Number(hasPlayed)) untrack(() => backTo(held));
+  followClass({
+    place: untrack(() => place),
+    rounds: untrack(() => lesson.rounds.length),
+    round: () => index,
+    hasPlayed: () => hasPlayed,
+    goTo: backTo,
   });
   // A vote survives a reload, and is played as soon as the teacher releases the result.
   $effect(() => {
-    const handedIn = desk.pupil?.pupil.answers.find(({ task }) => task === place)?.answer[index];
+    const handedIn = desk.voteIn(place, index);
     if (isHeld && vote === undefined && handedIn) untrack(() => void predict(handedIn));
     else if (asks && !isHeld && vote !== undefined) untrack(play);
   });
@@ -84,7 +87,7 @@
     busy = false;
     predictions = all;
     if (card === null) return;
-    desk.handIn(place, all.last.slice(0, at + 1));
+    desk.vote(place, at, choice);
     if (index === at) vote = choice;
   }
   function play(): void {

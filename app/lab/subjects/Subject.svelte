@@ -48,6 +48,7 @@
     line-height: 1.2;
   }
   .drawn > :global(svg) {
+    overflow: visible;
     width: 100%;
     height: 100%;
   }

@@ -33,9 +33,9 @@
 <svg viewBox="0 0 600 440">
   <g class="moves" style:translate="0 {top}px">
     {#each devices as device, i (device.label)}
-      <g transform="translate({148 + 312 * i} 0)">{@render cart(device)}</g>
+      <g transform="translate({146 + 312 * i} 0)">{@render cart(device)}</g>
     {/each}
-    {#if subject.isCut}<Zigzag x={299} from={-40} to={250} />{/if}
+    {#if subject.isCut}<Zigzag x={297} from={-40} to={250} />{/if}
     {#if merged || note}
       <path class="arrow" d="M148 200q0 46 44 50m-10 -9l10 9l-11 8M460 200q0 46 -52 50m10 -9l-10 9l11 8" />
     {/if}

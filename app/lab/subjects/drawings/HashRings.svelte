@@ -8,15 +8,15 @@
   let { subject }: { subject: HashRings } = $props();
 
   const [INNER, OUTER] = [222, 254];
-  const [BAR, BASE, FAIR] = [40, 352, 56];
+  const [BAR, BASE, FAIR] = [42, 356, 84];
   /** Keys that fall into the same one of these slots are stacked. */
   const SLOTS = 96;
   const letterOf = (node: number): string => String.fromCharCode(65 + node);
 
   const count = $derived(subject.rings.length);
-  const scale = $derived([0.64, 0.48, 0.37][count - 1]!);
+  const scale = $derived([0.68, 0.48, 0.36][count - 1]!);
   const middle = $derived(count === 1 ? 190 : 180);
-  const captionAt = $derived([404, 362, 316][count - 1]!);
+  const captionAt = $derived([406, 362, 316][count - 1]!);
 
   /** Keys that stay are inside the ring, and keys that move step out of it. */
   function dotsOf({ keys = [] }: HashRing) {

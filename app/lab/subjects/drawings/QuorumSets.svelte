@@ -25,7 +25,7 @@
       // A set whose members are not neighbours is drawn in pieces.
       const runs = arcsOf(nodes.map(({ letter }) => set.members.includes(letter))).filter(({ owner }) => owner);
       const middle = runs.length === 0 ? 300 : (xOf(runs[0]!.from) + xOf(runs.at(-1)!.to - 1)) / 2;
-      const half = 6.4 * set.words.length;
+      const half = 7 * set.words.length;
       return [{ ...rest, ...set, runs, x: Math.min(600 - half, Math.max(half, middle)) }];
     }),
   );

@@ -7,13 +7,15 @@
   const [WIDTH, HEIGHT, CELL] = [270, 84, 54];
 
   const { letters, generations } = $derived(subject);
+  /** Two writes without a history have the drawing to themselves, so they are stacked and enlarged. */
+  const isPair = $derived(generations.length === 1);
   const step = $derived(Math.min(150, (432 - HEIGHT) / Math.max(1, generations.length - 1)));
   const cards = $derived(
     generations.flatMap((versions, row) =>
       versions.map((version, i) => ({
         ...version,
-        x: 300 + 324 * (i - (versions.length - 1) / 2),
-        y: 220 + step * (row - (generations.length - 1) / 2),
+        x: isPair ? 300 : 300 + 324 * (i - (versions.length - 1) / 2),
+        y: isPair ? 76 + 204 * i : 220 + step * (row - (generations.length - 1) / 2),
         hasSibling: i > 0 && versions.every(({ counters, isReplaced }) => counters && !isReplaced),
       })),
     ),
@@ -30,7 +32,13 @@
       <path class="edge" d="M-10 -7L0 0L-10 7" transform="translate({end} {to}) rotate({turn})" />
     {/each}
     {@const middle = -(CELL * letters.length) / 2 - 4}
-    <g class="version" class:isReplaced class:coming={!counters} style:translate="{x}px {y}px">
+    <g
+      class="version"
+      class:isReplaced
+      class:coming={!counters}
+      style:translate="{x}px {y}px"
+      style:scale={isPair ? 1.4 : 1}
+    >
       <rect class="frame" x={-WIDTH / 2} y={-HEIGHT / 2} width={WIDTH} height={HEIGHT} rx="14" />
       <text class="name" x={middle} y="0">{value}</text>
       <text class="soft" x={middle} y="27">at {writer}</text>
@@ -42,12 +50,12 @@
           <text x={left + CELL / 2 - 2} y="26" font-size="40" font-weight="700">{counters?.[i] ?? "?"}</text>
         </g>
       {/each}
-      <text y={HEIGHT / 2 + 30}>{note}</text>
+      <text y={HEIGHT / 2 + 26}>{note}</text>
     </g>
     {#if hasSibling}
-      <path class="parallel" d="M294 {y - 18}v36m12 0v-36" />
+      {#if !isPair}<path class="parallel" d="M294 {y - 18}v36m12 0v-36" />{/if}
       {#if cards.at(-1)!.y === y}
-        <text class="siblings" x="300" y={y + HEIGHT / 2 + (note ? 76 : 34)}>concurrent: both are kept</text>
+        <text class="siblings" x="300" y={y + HEIGHT / 2 + (isPair ? 100 : 34)}>concurrent: both are kept</text>
       {/if}
     {/if}
   {/each}

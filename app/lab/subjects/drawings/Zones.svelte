@@ -27,11 +27,11 @@
   {#each subject.zones.flatMap(({ nodes }) => nodes) as { id, letter, isDown, value } (id)}
     {@const { x, y } = places.get(id)!}
     {#if subject.repliers.includes(letter)}
-      <rect x={x - 74} y={y - 46} width="148" height="134" rx="18" />
+      <rect x={x - 78} y={y - 46} width="156" height="134" rx="18" />
       <text class="replied" {x} y="428" font-size="22">{letter} replied</text>
     {/if}
     <Disc {x} {y} r={34} {letter} {isDown} colour={NODE_COLOURS[session.markOf(id)]!} />
-    <Copy {x} y={y + 60} width={124} {value} isFaint={isDown} />
+    <Copy {x} y={y + 60} width={138} {value} isFaint={isDown} />
   {/each}
 </svg>
 
