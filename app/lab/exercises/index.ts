@@ -4,6 +4,8 @@ import { mergeCarts, mergeRemovals } from "./carts.ts";
 import { compareClocks } from "./clocks.ts";
 import { counter } from "./counter.ts";
 import type { Exercise } from "./exercise.ts";
+import { broadcast } from "./nodes/broadcast.ts";
+import { countOnce } from "./nodes/count-once.ts";
 import { preferenceList } from "./preference-list.ts";
 import { chooseQuorum } from "./quorum.ts";
 import type { ExerciseId } from "./titles.ts";
@@ -15,4 +17,6 @@ export const EXERCISES: Readonly<Record<ExerciseId, Exercise>> = {
   "merge-removals": mergeRemovals,
   counter,
   "choose-quorum": chooseQuorum,
+  broadcast,
+  "count-once": countOnce,
 };

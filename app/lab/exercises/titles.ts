@@ -7,6 +7,8 @@ export const EXERCISE_TITLES = {
   "merge-removals": "Merge carts so that nothing removed returns",
   counter: "A counter that survives partitions",
   "choose-quorum": "Choose N, R and W within a budget",
+  broadcast: "Broadcast over a lossy network",
+  "count-once": "Count each request exactly once",
 } as const;
 
 export type ExerciseId = keyof typeof EXERCISE_TITLES;

@@ -81,6 +81,13 @@ export function randomAdversary(
     losesReply: (_, nowMs) => nowMs <= untilMs && kinds.has("lost reply") && random.chance(0.4),
     strike(id, node, effects, nowMs) {
       if (nowMs > untilMs || strikesLeft === 0) return undefined;
+      // The worst moment for a crash is between a promise and the write that keeps it, or between two writes.
+      const first = effects.findIndex(({ kind }) => kind !== "timer");
+      const write = effects.findLastIndex(({ kind }) => kind === "disk");
+      if (write > first && kinds.has("torn") && random.chance(0.4)) {
+        strikesLeft--;
+        return { kind: "torn", id, effects: write, forMs: pick(1, 5) };
+      }
       const isEventful = effects.some(({ kind }) => kind === "reply" || kind === "disk");
       if (!random.chance(isEventful ? eagerness : eagerness / 4)) return undefined;
       const kind = random.pick((["crash", "torn", "cut"] as const).filter((each) => kinds.has(each)));

@@ -5,7 +5,7 @@ import { listed } from "../../../shared/words.ts";
 import type { Exercise } from "../exercise.ts";
 import { judgeNodes } from "./judge.ts";
 import { DELAY_MS, type Problem } from "./problem.ts";
-import { spreadBenchmark, timesOf } from "./spread.ts";
+import { longCut, spreadBenchmark, timesOf } from "./spread.ts";
 
 type Request = { readonly type: "broadcast"; readonly value: string } | { readonly type: "read" };
 
@@ -20,27 +20,43 @@ function broadcastOf(index: number): Request {
   return { type: "broadcast", value: `${FRUITS[index % FRUITS.length]!}${lap === 0 ? "" : lap + 1}` };
 }
 
+/** Broadcasts values at A, while one direction of the link to B loses all messages. */
+function oneWay(count: number, from: string, to: string, forMs: number) {
+  const requests = Array.from({ length: count }, (_, i) => ({
+    client: i,
+    node: "A",
+    atMs: 5 + i,
+    body: broadcastOf(i),
+  }));
+  const outages = [{ kind: "slow", from, to, atMs: 0, forMs, delayMs: Infinity } as const];
+  return { nodeCount: 2, workload: { requests, outages } };
+}
+
 const problem: Problem<Request> = {
   nodeCounts: [2, 3, 4, 5],
   faults: ["loss", "loss", "duplicate", "delay", "cut", "cut"],
   timeoutMs: 1_000,
   settleMs: 5_000,
   workload(random, nodes, size) {
-    // A burst at one node finds limits on the size of a batch, and retries that never end.
-    const isBurst = size > 4 && nodes.length <= 3 && random.chance(0.15);
     const favourite = random.pick(nodes)!;
-    const loyalty = isBurst ? 1 : random.pick([0, 0.8])!;
-    const times = isBurst ? Array.from({ length: 8 * size }, (_, i) => 5 + i) : timesOf(random, size);
-    const requests = times.map((atMs, client) => ({
+    const loyalty = random.pick([0, 0.8])!;
+    const requests = timesOf(random, size).map((atMs, client) => ({
       client,
       atMs,
       node: random.chance(loyalty) ? favourite : random.pick(nodes)!,
-      body: client > 0 && !isBurst && random.chance(0.15) ? READ : broadcastOf(client),
+      body: client > 0 && random.chance(0.15) ? READ : broadcastOf(client),
     }));
-    if (!isBurst || random.chance(0.5)) return { requests };
-    const deaf = { kind: "slow", to: favourite, atMs: 0, forMs: 100, delayMs: Infinity } as const;
-    return { requests, outages: nodes.map((from) => ({ ...deaf, from })) };
+    return { requests };
   },
+  classics: [
+    // A node must not give up, nor let its pauses grow without limit.
+    longCut(broadcastOf(0), 30_000),
+    // Lost acknowledgements can start retries that never end, which shows only if there are many values.
+    oneWay(14, "B", "A", 100),
+    oneWay(56, "B", "A", 100),
+    // A batch of limited size must not leave older values behind.
+    oneWay(14, "A", "B", 600),
+  ],
   finalRequests: (nodes) => nodes.map((node) => ({ node, body: READ, isAlone: true })),
   expected: ({ type }) => (type === "read" ? VALUES : ANYTHING),
   label: (request) => (request.type === "read" ? "read" : `broadcast ${request.value}`),
@@ -70,8 +86,8 @@ const problem: Problem<Request> = {
 
 export const broadcast: Exercise = {
   task: () => [
-    'Write a node that spreads values to all nodes. A client sends `{ type: "broadcast", value }` to one node, with a ' +
-      'new string each time. To `{ type: "read" }`, a node replies with an array of the values that it knows, each ' +
+    'Write a node that spreads values to all nodes. A client sends `{ type: "broadcast", value }` to one node, with ' +
+      'a new string each time. To `{ type: "read" }`, a node replies with an array of the values that it knows, each ' +
       "once, without asking other nodes. Reply to every request within a second.",
     "The network loses, duplicates and delays messages, and links may be cut for any length of time. Nodes do not " +
       `crash. When the faults end, each message takes ${DELAY_MS} ms, and 5 seconds later every node must know every ` +

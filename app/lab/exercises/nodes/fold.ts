@@ -15,7 +15,7 @@ const EFFECTS_MAX = 12;
 const ARROWS_PER_LINK_MAX = 3;
 
 /** `struck` has the indexes of the messages that a fault lost, delayed or duplicated. */
-export function fold(history: NodeHistory, struck: ReadonlySet<number>): NodeHistory {
+export function fold(history: NodeHistory, struck: ReadonlySet<number>, room = STEPS_MAX): NodeHistory {
   const { steps, messages } = history;
   const undelivered = steps.map((): number[] => []);
   for (const [index, { sentIn, fate, to }] of messages.entries()) {
@@ -50,10 +50,12 @@ export function fold(history: NodeHistory, struck: ReadonlySet<number>): NodeHis
     if (!keep(index, MESSAGES_MAX, STEPS_MAX)) kept.add(index);
   const stepsMax = ranked(0).length > ESSENTIAL_STEPS_MAX ? STEPS_MAX / 2 : ESSENTIAL_STEPS_MAX;
   for (const index of ranked(0)) if (!keep(index, MESSAGES_MAX, stepsMax) && kept.size < stepsMax) kept.add(index);
-  for (const rank of [1, 2, 3]) for (const index of ranked(rank)) keep(index, MESSAGES_MAX, STEPS_MAX);
+  for (const rank of [1, 2, 3]) for (const index of ranked(rank)) keep(index, MESSAGES_MAX, room);
   const repeats = ranked(4);
-  if (kept.size + repeats.length <= STEPS_MAX) for (const index of repeats) keep(index, MESSAGES_MAX, STEPS_MAX);
-  return excerpt(history, kept, drawn, changes);
+  if (kept.size + repeats.length <= room) for (const index of repeats) keep(index, MESSAGES_MAX, room);
+  const folded = excerpt(history, kept, drawn, changes);
+  // The steps that stand for gaps take room too.
+  return folded.steps.length > STEPS_MAX && room > STEPS_MAX / 2 ? fold(history, struck, room - 6) : folded;
 }
 
 /** What each step changes at its node. */

@@ -11,7 +11,7 @@ import { Machine } from "./api.ts";
 import { tooBusy } from "./cluster.ts";
 import type { Costs, NodeHistory } from "./history.ts";
 import { type Plan, nodeNames, requestId } from "./plan.ts";
-import type { Body, Operation, PlannedRequest, Problem, Violation } from "./problem.ts";
+import type { Body, Operation, PlannedRequest, Problem, Violation, Workload } from "./problem.ts";
 import { Recorder } from "./recorder.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, type Playing, simulate } from "./simulation.ts";
@@ -21,7 +21,7 @@ const SHRINK_WORK = 15_000;
 /** The search goes on beyond its work for a solution that is so busy that it has seen fewer histories. */
 const HISTORIES_MIN = 100;
 const WORK_MAX = 300_000;
-/** The benchmark runs early, because a solution that is over its budget also makes the search slow. */
+/** The classics and the benchmark run early, because a solution that is over its budget makes the search slow. */
 const BENCHMARK_AFTER = 20;
 const LONGEST_CUT_MS = 30_000;
 /** A counterexample with more steps is worth a search for a smaller one. */
@@ -46,13 +46,17 @@ class Judge<Request extends Body> {
 
   search(): Finding {
     const { random } = this.#judging;
-    const { nodeCounts } = this.#problem;
+    const { nodeCounts, classics = [] } = this.#problem;
     let costs: Costs | undefined;
     let histories = 0;
     for (; this.#work < SEARCH_WORK || histories < HISTORIES_MIN; histories++) {
       if (this.#work > WORK_MAX) throw tooBusy();
       if (histories % 10 === 0) this.#judging.onProgress(`Playing history ${histories + 1}…`);
       if (histories === BENCHMARK_AFTER) {
+        for (const { nodeCount, workload } of classics) {
+          const failure = this.#try(nodeCount, { ...workload, faults: [] }, false);
+          if (failure !== undefined) return failed(this.#smallest(failure));
+        }
         const measured = this.#benchmark();
         if ("outcome" in measured) return measured;
         costs = measured;
@@ -63,27 +67,32 @@ class Judge<Request extends Body> {
       const failure = this.#tryRandom(nodeCount, size);
       if (failure !== undefined) return failed(this.#smallest(failure));
     }
-    const summary = `No counterexample in ${count(histories, "history", "histories")}.`;
+    const summary = `No counterexample in ${count(histories + classics.length, "history", "histories")}.`;
     return { outcome: "passed", summary, printed: [], costs: costs! };
   }
 
-  /** Returns the history if it fails. */
   #tryRandom(nodeCount: number, size: number): Outcome<Request> | undefined {
+    const workload = this.#problem.workload(this.#judging.random, nodeNames(nodeCount), size);
+    // Ending early hides what goes wrong late, so a part of the work goes to whole histories.
+    const mode = this.#spent.whole * 3 < this.#spent.probed ? "whole" : "probed";
+    const before = this.#work;
+    const failure = this.#try(nodeCount, workload, mode === "probed");
+    this.#spent[mode] += this.#work - before;
+    return failure;
+  }
+
+  /** Returns the history if it fails. */
+  #try(nodeCount: number, workload: Workload<Request>, mayProbe: boolean): Outcome<Request> | undefined {
     const { random } = this.#judging;
-    const nodes = nodeNames(nodeCount);
-    const workload = this.#problem.workload(random, nodes, size);
     // Only a long cut refutes a node that gives up, but the retries during it must not use up the search.
     const affordableMs = Math.round((1_500 * this.#simulatedMs) / (this.#work + 1));
     const isLong = workload.requests.length <= 2 && random.chance(0.5);
     const longestMs = isLong ? Math.max(1_500, Math.min(LONGEST_CUT_MS, affordableMs)) : 1_500;
     const kinds = workload.faults ?? this.#problem.faults;
-    const { adversary, outages } = randomAdversary(random, nodes, workload, kinds, longestMs);
+    const { adversary, outages } = randomAdversary(random, nodeNames(nodeCount), workload, kinds, longestMs);
     const skewMsMax = random.pick([0, 100, 5_000])!;
     const plan = { seed: random.uint32(), nodeCount, skewMsMax, requests: named(workload.requests), faults: outages };
-    // Ending early hides what goes wrong late, so a part of the work goes to whole histories.
-    const mode = this.#spent.whole * 3 < this.#spent.probed ? "whole" : "probed";
-    const outcome = this.#play(plan, { adversary, mayProbe: mode === "probed" });
-    this.#spent[mode] += outcome.work;
+    const outcome = this.#play(plan, { adversary, mayProbe });
     const replayed = outcome.violation && this.#replay(outcome.plan);
     return replayed?.violation && replayed;
   }
@@ -110,9 +119,11 @@ class Judge<Request extends Body> {
     this.#judging.onProgress("Found a failure. Making it shorter…");
     const { random } = this.#judging;
     const workMax = this.#work + SHRINK_WORK;
-    let plan = this.#shrink(failure, workMax + 10 * failure.work);
+    let plan = this.#shrink(failure, workMax + Math.min(SHRINK_WORK, 5 * failure.work));
     let best = this.#record(plan);
-    while (best.steps.length > SHORT_STEPS && this.#work < workMax) {
+    // Too many messages fill the picture in any history.
+    const isChatter = failure.violation!.promise === "rest" || failure.violation!.promise === "no flood";
+    while (!isChatter && best.steps.length > SHORT_STEPS && this.#work < workMax) {
       const nodeCount = random.pick(this.#problem.nodeCounts.filter((each) => each <= plan.nodeCount))!;
       const other = this.#tryRandom(nodeCount, random.between(1, Math.max(1, Math.min(4, plan.requests.length))));
       if (other === undefined) continue;
@@ -125,7 +136,8 @@ class Judge<Request extends Body> {
 
   #shrink({ plan, violation }: Outcome<Request>, workMax: number): Plan<Request> {
     return shrink(this.#problem, plan, (candidate) => {
-      if (this.#work > Math.min(workMax, WORK_MAX)) return undefined;
+      // The few final requests come last, and are worth trying even if the rest has used up the work.
+      if (this.#work > workMax + (candidate.finals === undefined ? 0 : SHRINK_WORK / 3)) return undefined;
       this.#judging.onProgress("Found a failure. Making it shorter…");
       const outcome = this.#replay(candidate);
       return outcome.violation?.promise === violation!.promise ? outcome.plan : undefined;

@@ -119,6 +119,8 @@ export interface Problem<Request extends Body> {
   readonly retries?: "same node" | "any node";
   /** `size` grows from 1 to about 8 during the search, and is roughly the number of requests wanted. */
   workload(random: Prng, nodes: readonly string[], size: number): Workload<Request>;
+  /** Workloads that every search plays to their end, without random faults, because chance rarely finds them. */
+  readonly classics?: readonly { readonly nodeCount: number; readonly workload: Workload<Request> }[];
   /** Completes a request just before it is sent, for example with the context of the client's latest read. */
   prepare?(planned: PlannedRequest<Request>, earlier: readonly Operation<Request>[]): Request;
   /**

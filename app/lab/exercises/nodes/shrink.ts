@@ -3,7 +3,7 @@
 import { type Fault, type Plan, isOutage, nodeNames } from "./plan.ts";
 import { type Body, DELAY_MS, type Problem } from "./problem.ts";
 
-/** `fails` returns the plan as it was played if it still violates the promise. It also enforces the limit on work. */
+/** `fails` returns the plan as it was played if it still violates the promise. It also enforces a limit on work. */
 export function shrink<Request extends Body>(
   problem: Problem<Request>,
   failing: Plan<Request>,
@@ -31,6 +31,8 @@ export function shrink<Request extends Body>(
 
   for (let before; before !== plan;) {
     before = plan;
+    attempt({ skewMsMax: 0 });
+    attempt({ faults: [] });
     for (const count of problem.nodeCounts)
       if (count < plan.nodeCount) for (const heir of nodeNames(count)) attempt(withNodes(plan, count, heir));
     thin(
@@ -41,7 +43,6 @@ export function shrink<Request extends Body>(
       () => plan.faults,
       (faults) => ({ faults }),
     );
-    attempt({ skewMsMax: 0 });
     for (let i = 0; i < plan.faults.length; i++)
       while (
         i < plan.faults.length &&

@@ -198,7 +198,7 @@ class Simulation<Request extends Body> {
       if (!wasCalm) return this.#giveUp(call, "timeout");
       const when = cause.isAlone ? "from its own state, while it was cut off" : "although nothing failed in that time";
       const says = `${node} did not reply to “${label}” within ${this.#problem.timeoutMs} ms ${when}.`;
-      this.#violation ??= { promise: "a reply", says, about: [call.operation] };
+      this.#violation ??= { promise: `a reply to ${body.type}`, says, about: [call.operation] };
     });
   }
 

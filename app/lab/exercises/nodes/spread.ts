@@ -15,6 +15,12 @@ export function timesOf(random: Prng, count: number): number[] {
   return Array.from({ length: count }, () => (atMs += random.pick([1, 1, 4, 12, 25, 25, 60, 150, 400])!));
 }
 
+/** One update at A, while B is cut off. */
+export function longCut<Request extends Body>(body: Request, forMs: number) {
+  const outages = [{ kind: "cut", links: [["A", "B"]], atMs: 1, forMs } as const];
+  return { nodeCount: 2, workload: { requests: [{ client: 0, node: "A", atMs: 5, body }], outages } };
+}
+
 /** Sends updates to node A, and reads all nodes again and again to see how long each update takes to reach them. */
 export function spreadBenchmark<Request extends Body>(
   count: number,

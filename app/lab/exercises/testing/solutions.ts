@@ -2,16 +2,20 @@
 
 import type { ExerciseId } from "../titles.ts";
 import { type SolutionSet, rightSolutions } from "./solution-set.ts";
+import { broadcastSolutions } from "./solutions/broadcast.ts";
 import { chooseQuorumSolutions } from "./solutions/choose-quorum.ts";
 import { compareClocksSolutions } from "./solutions/compare-clocks.ts";
+import { countOnceSolutions } from "./solutions/count-once.ts";
 import { counterSolutions } from "./solutions/counter.ts";
 import { mergeCartsSolutions } from "./solutions/merge-carts.ts";
 import { mergeRemovalsSolutions } from "./solutions/merge-removals.ts";
 import { preferenceListSolutions } from "./solutions/preference-list.ts";
 
 const SETS: Readonly<Record<ExerciseId, SolutionSet>> = {
+  broadcast: broadcastSolutions,
   "choose-quorum": chooseQuorumSolutions,
   "compare-clocks": compareClocksSolutions,
+  "count-once": countOnceSolutions,
   counter: counterSolutions,
   "merge-carts": mergeCartsSolutions,
   "merge-removals": mergeRemovalsSolutions,
