@@ -41,6 +41,7 @@ export const REST = [
 /** Prefixes of the paths of slow tests that rarely break. This list takes precedence over `REST`. */
 export const LONG = [
   "app/lab/assignments/break-it.test.ts",
+  "app/lab/exercises/nodes/replication-strictness.test.ts",
   "app/lab/exercises/strictness.test.ts",
   "e2e/node/aws-cli.test.ts",
   "e2e/node/backup-script.test.ts",

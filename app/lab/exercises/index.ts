@@ -6,6 +6,8 @@ import { counter } from "./counter.ts";
 import type { Exercise } from "./exercise.ts";
 import { broadcast } from "./nodes/broadcast.ts";
 import { countOnce } from "./nodes/count-once.ts";
+import { register } from "./nodes/register.ts";
+import { smallDynamo } from "./nodes/small-dynamo.ts";
 import { preferenceList } from "./preference-list.ts";
 import { chooseQuorum } from "./quorum.ts";
 import type { ExerciseId } from "./titles.ts";
@@ -19,4 +21,6 @@ export const EXERCISES: Readonly<Record<ExerciseId, Exercise>> = {
   "choose-quorum": chooseQuorum,
   broadcast,
   "count-once": countOnce,
+  register,
+  "small-dynamo": smallDynamo,
 };

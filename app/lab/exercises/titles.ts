@@ -9,6 +9,8 @@ export const EXERCISE_TITLES = {
   "choose-quorum": "Choose N, R and W within a budget",
   broadcast: "Broadcast over a lossy network",
   "count-once": "Count each request exactly once",
+  register: "Build a linearizable register",
+  "small-dynamo": "Build a small Dynamo",
 } as const;
 
 export type ExerciseId = keyof typeof EXERCISE_TITLES;

@@ -10,6 +10,8 @@ import { counterSolutions } from "./solutions/counter.ts";
 import { mergeCartsSolutions } from "./solutions/merge-carts.ts";
 import { mergeRemovalsSolutions } from "./solutions/merge-removals.ts";
 import { preferenceListSolutions } from "./solutions/preference-list.ts";
+import { registerSolutions } from "./solutions/register.ts";
+import { smallDynamoSolutions } from "./solutions/small-dynamo.ts";
 
 const SETS: Readonly<Record<ExerciseId, SolutionSet>> = {
   broadcast: broadcastSolutions,
@@ -20,6 +22,8 @@ const SETS: Readonly<Record<ExerciseId, SolutionSet>> = {
   "merge-carts": mergeCartsSolutions,
   "merge-removals": mergeRemovalsSolutions,
   "preference-list": preferenceListSolutions,
+  register: registerSolutions,
+  "small-dynamo": smallDynamoSolutions,
 };
 
 /** `right` returns the solution in the first style. */

@@ -1,0 +1,245 @@
+/**
+ * The schedules that a register must survive. Random faults rarely strike between the two round trips of an operation,
+ * so most schedules choose which nodes each round trip reaches. They go by timing, never by a message's content.
+ */
+
+import type { Prng } from "../../../../src/base/prng.ts";
+import type { Access } from "./linearizability.ts";
+import { DELAY_MS, type FaultKind, type Outage, type PlannedRequest, type Slowdown, type Workload } from "./problem.ts";
+
+const ROUND_MS = 2 * DELAY_MS;
+/** Two round trips, and a pause in which a node can crash and restart. */
+const TURN_MS = 2 * ROUND_MS + 6;
+const VALUES = "red blue green pink gold grey teal plum lime rust navy mint sand rose jade".split(" ");
+
+/** For each of an operation's two round trips, the peers that it reaches. */
+type Reach = readonly [first: readonly string[], second: readonly string[]];
+
+class Schedule {
+  readonly requests: PlannedRequest<Access>[] = [];
+  readonly outages: (Outage | Slowdown)[] = [];
+  readonly random: Prng;
+  readonly nodes: readonly string[];
+  nowMs = DELAY_MS;
+  /** The kinds of random faults. Undefined allows all. */
+  faults: readonly FaultKind[] | undefined = [];
+  readonly #values: string[];
+
+  constructor(random: Prng, nodes: readonly string[]) {
+    this.random = random;
+    this.nodes = nodes;
+    // In a fixed order, the values themselves could serve as timestamps.
+    this.#values = random.shuffled(VALUES);
+  }
+
+  anyNode(): string {
+    return this.random.pick(this.nodes)!;
+  }
+
+  anyType(): Access["type"] {
+    return this.random.chance(0.5) ? "write" : "read";
+  }
+
+  /** Random peers that are a bare majority together with the node, or `extra` more. */
+  quorumOf(node: string, extra = 0): string[] {
+    const peers = this.nodes.filter((other) => other !== node);
+    return this.random.shuffled(peers).slice(0, Math.floor(this.nodes.length / 2) + extra);
+  }
+
+  /** Sends a request from a new client, and lets its turn pass. */
+  ask(node: string, type: Access["type"], reach: Reach = [this.nodes, this.nodes], turnMs = TURN_MS): void {
+    const body: Access = type === "read" ? { type } : { type, value: this.#values.pop()! };
+    this.requests.push({ client: this.requests.length, node, atMs: this.nowMs, body });
+    for (const peer of this.nodes.filter((other) => other !== node)) {
+      const [isFirstCut, isSecondCut] = reach.map((reached) => !reached.includes(peer));
+      const atMs = this.nowMs - 1 + (isFirstCut ? 0 : ROUND_MS);
+      const forMs = (Number(isFirstCut) + Number(isSecondCut)) * ROUND_MS;
+      if (forMs > 0) this.outages.push({ kind: "cut", links: [[node, peer]], atMs, forMs });
+    }
+    this.nowMs += turnMs;
+  }
+
+  askQuorum(node: string, type: Access["type"]): void {
+    const quorum = this.quorumOf(node);
+    this.ask(node, type, [quorum, quorum]);
+  }
+
+  /** Asks another node, which reaches all but the absent one. */
+  askWithout(absent: string, type: Access["type"]): void {
+    const rest = this.nodes.filter((node) => node !== absent);
+    this.ask(this.random.pick(rest)!, type, [rest, rest]);
+  }
+
+  /** Crashes and restarts the node just before the next turn. */
+  bounce(node: string): void {
+    this.outages.push({ kind: "crash", node, atMs: this.nowMs - 4, forMs: 2 });
+  }
+
+  /** Reads through different majorities, which shows whether the nodes disagree. */
+  probe(): void {
+    for (const node of this.random.shuffled(this.nodes).slice(0, 3)) this.askQuorum(node, "read");
+  }
+}
+
+/** Operations one after another, some of which lose their majority halfway, or their node. */
+function turns(schedule: Schedule, size: number): void {
+  const { random, nodes } = schedule;
+  for (let turn = 0; turn <= size / 2; turn++) {
+    const node = schedule.anyNode();
+    const first = random.chance(0.3) ? nodes : schedule.quorumOf(node);
+    const second = random.pick([first, schedule.quorumOf(node), schedule.quorumOf(node, -1)])!;
+    schedule.ask(node, turn === 0 ? "write" : schedule.anyType(), [first, second]);
+    if (random.chance(0.4)) for (const crashed of random.pick([[node], second, nodes])!) schedule.bounce(crashed);
+  }
+  schedule.probe();
+}
+
+/** A write gets no further than its own node. A read finds it there, and loses its majority halfway. */
+function unfinishedWrite(schedule: Schedule): void {
+  const { random, nodes } = schedule;
+  const writer = schedule.anyNode();
+  if (random.chance(0.2)) schedule.askQuorum(schedule.anyNode(), "write");
+  schedule.ask(writer, "write", [random.chance(0.85) ? nodes : [], []]);
+  // The crash ends the writer's retries.
+  schedule.bounce(writer);
+  // A second read meets whatever the first has left behind.
+  for (let turn = random.pick([1, 1, 2])!; turn > 0; turn--) schedule.ask(writer, "read", [nodes, []]);
+  schedule.askWithout(writer, "read");
+}
+
+/** A write reaches a bare majority, of which a read then hears only one node, perhaps after that node has crashed. */
+function singleWitness(schedule: Schedule): void {
+  const { random, nodes } = schedule;
+  const writer = schedule.anyNode();
+  const quorum = schedule.quorumOf(writer);
+  schedule.ask(writer, "write", [quorum, quorum]);
+  const witness = random.chance(0.2) ? writer : quorum[0]!;
+  if (random.chance(0.5)) schedule.bounce(witness);
+  const rest = nodes.filter((node) => node === witness || (node !== writer && !quorum.includes(node)));
+  schedule.ask(random.pick(rest)!, "read", [rest, rest]);
+  schedule.faults = ["torn"];
+}
+
+/** A node writes after it has missed other writes. */
+function missedWrite(schedule: Schedule): void {
+  const node = schedule.anyNode();
+  for (let turn = schedule.random.between(1, 2); turn > 0; turn--) schedule.askWithout(node, "write");
+  schedule.ask(node, "write");
+  schedule.askQuorum(schedule.anyNode(), "read");
+}
+
+/** A write reaches a single peer, which answers so slowly that it answers the retries too. */
+function echo(schedule: Schedule): void {
+  const [writer, peer, ...rest] = schedule.random.shuffled(schedule.nodes) as [string, string, ...string[]];
+  const atMs = schedule.nowMs + (schedule.random.chance(0.15) ? 0 : ROUND_MS) - 1;
+  const links = rest.flatMap((other) => [[writer, other] as const, [peer, other] as const]);
+  schedule.outages.push({ kind: "cut", links, atMs, forMs: 700 });
+  if (schedule.random.chance(0.3)) schedule.faults = ["duplicate"];
+  else schedule.outages.push({ kind: "slow", from: peer, to: writer, atMs: atMs + 5, forMs: 400, delayMs: 220 });
+  schedule.ask(writer, "write", undefined, 650);
+  schedule.ask(rest[0]!, "read");
+}
+
+/** A writer crashes while its value is on the way, and then writes again without hearing of that value. */
+function forgottenWrite(schedule: Schedule): void {
+  const { random, nodes } = schedule;
+  const writer = schedule.anyNode();
+  const quorum = schedule.quorumOf(writer);
+  schedule.ask(writer, "write", [nodes, nodes.filter((node) => !quorum.includes(node))]);
+  schedule.outages.push({ kind: "crash", node: writer, atMs: schedule.nowMs - TURN_MS + ROUND_MS + 2, forMs: 15 });
+  if (random.chance(0.3)) schedule.askQuorum(schedule.anyNode(), "read");
+  schedule.ask(writer, "write", [quorum, quorum]);
+  schedule.probe();
+}
+
+/** Operations overlap, often at one node, and their values reach the replicas in different orders. */
+function race(schedule: Schedule): void {
+  const { random, nodes } = schedule;
+  let node = schedule.anyNode();
+  for (let turn = 0, count = random.between(2, 3); turn < count; turn++) {
+    const atMs = schedule.nowMs + ROUND_MS;
+    for (const to of schedule.quorumOf(node).filter(() => random.chance(0.7)))
+      schedule.outages.push({ kind: "slow", from: node, to, atMs, forMs: 1, delayMs: random.pick([20, 50, 150])! });
+    const type = turn === 0 || random.chance(0.8) ? "write" : "read";
+    schedule.ask(node, type, [nodes, nodes], random.pick([0, 2, 2, 12]));
+    if (random.chance(0.5)) node = schedule.anyNode();
+  }
+  schedule.nowMs += TURN_MS;
+  schedule.probe();
+}
+
+/** The messages of one round trip arrive during a later operation, perhaps after their node has restarted. */
+function lateMessages(schedule: Schedule): void {
+  const { random, nodes } = schedule;
+  const node = schedule.anyNode();
+  const [round, areReplies] = [random.below(2), random.chance(0.7)];
+  const atMs = schedule.nowMs + round * ROUND_MS + (areReplies ? DELAY_MS : 0);
+  const late = schedule.quorumOf(node);
+  schedule.ask(node, areReplies ? schedule.anyType() : "write");
+  if (areReplies) schedule.bounce(node);
+  schedule.askWithout(node, "write");
+  const delayMs = schedule.nowMs + (areReplies ? round * ROUND_MS + 5 : 1) - atMs;
+  for (const peer of late) {
+    const [from, to] = areReplies ? [peer, node] : [node, peer];
+    schedule.outages.push({ kind: "slow", from, to, atMs, forMs: 1, delayMs });
+  }
+  if (!areReplies) return schedule.ask(node, "read", [late, late]);
+  schedule.ask(node, schedule.anyType(), round === 0 ? [[], nodes] : [nodes, []]);
+  schedule.askWithout(node, "read");
+}
+
+/** A partition outlasts many retries, and both sides get requests. Sometimes the minority has crashed for good. */
+function split(schedule: Schedule): void {
+  const { random } = schedule;
+  const nodes = random.shuffled(schedule.nodes);
+  const isFatal = random.chance(0.3);
+  const minority = nodes.splice(0, Math.floor((nodes.length - Number(isFatal)) / 2));
+  const links = minority.flatMap((one) => nodes.map((other) => [one, other] as const));
+  const atMs = schedule.nowMs - 1;
+  if (isFatal) for (const node of minority) schedule.outages.push({ kind: "crash", node, atMs, forMs: Infinity });
+  else schedule.outages.push({ kind: "cut", links, atMs, forMs: random.pick([400, 400, 400, 2_500])! });
+  const [first, second] = random.shuffled([minority, nodes]);
+  schedule.ask(random.pick(first!)!, "write", undefined, random.pick([TURN_MS, 300]));
+  schedule.ask(random.pick(second!)!, "read");
+}
+
+/** Requests at any time, for the simulator's random faults. */
+function scattered(schedule: Schedule, size: number): void {
+  for (let turn = 0; turn <= size; turn++) {
+    const type = turn === 0 ? "write" : schedule.anyType();
+    schedule.ask(schedule.anyNode(), type, undefined, schedule.random.below(2 * TURN_MS));
+  }
+  schedule.probe();
+  schedule.faults = undefined;
+}
+
+/** A count with two digits, which is less than 9 if it is compared as a string. */
+function manyWrites(schedule: Schedule): void {
+  for (let turn = 0; turn < 11; turn++) schedule.ask(schedule.anyNode(), "write");
+  schedule.ask(schedule.anyNode(), "read");
+}
+
+const SCENES = [
+  turns,
+  unfinishedWrite,
+  singleWitness,
+  singleWitness,
+  missedWrite,
+  forgottenWrite,
+  race,
+  race,
+  lateMessages,
+  lateMessages,
+  split,
+];
+
+export function registerWorkload(random: Prng, nodes: readonly string[], size: number): Workload<Access> {
+  const schedule = new Schedule(random, nodes);
+  // Half of four nodes are no majority, and one peer that counts twice is a majority only among five.
+  const special = { 3: [], 4: [split, split, split], 5: Array.from({ length: 9 }, () => echo) }[nodes.length] ?? [];
+  const isLong = nodes.length === 3 && size > 2 && random.chance(0.06);
+  const scene = isLong ? manyWrites : random.pick([...SCENES, scattered, ...special])!;
+  scene(schedule, size);
+  const { requests, outages, faults } = schedule;
+  return faults === undefined || random.chance(0.1) ? { requests, outages } : { requests, outages, faults };
+}
