@@ -2,9 +2,10 @@
 <script lang="ts">
   import Table from "../components/Table.svelte";
   import { type Question, ballotOf, isCorrect, markingOf, tasksByPopularity } from "./marking.ts";
+  import type { OwnQuestions } from "./own-question.ts";
   import type { ListedPupil } from "./teacher-state.svelte.ts";
 
-  let { pupils, group }: { pupils: readonly ListedPupil[]; group: string } = $props();
+  let { pupils, group, own }: { pupils: readonly ListedPupil[]; group: string; own: OwnQuestions } = $props();
 
   /** Marking a task runs a simulation, so a record with hundreds of invented tasks must not be marked all at once. */
   const TASKS_AT_ONCE = 50;
@@ -17,6 +18,7 @@
 
   function marked(question: Question, answer: readonly string[] | undefined): string {
     if (answer === undefined) return "not recorded";
+    if (question.solution === undefined) return question.said(answer);
     return `${isCorrect(question, answer) ? "✓" : "✗"} ${question.said(answer)}`;
   }
 </script>
@@ -31,7 +33,7 @@
     >
       {#each pupils as pupil (pupil.id)}
         {#each pupil.answers.filter(({ task }) => shown.has(task)) as { task, tries } (task)}
-          {@const { title, questions } = markingOf(task)}
+          {@const { title, questions } = markingOf(task, own)}
           {#each questions as question, round (round)}
             {@const ballot = ballotOf(pupil, task, round)}
             {#if ballot !== undefined}

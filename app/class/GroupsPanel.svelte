@@ -43,7 +43,7 @@
 
   function download(group: Group): void {
     const students = room.studentsOf(group);
-    downloadCsv(resultsFileName(group), resultRows(group, students));
+    downloadCsv(resultsFileName(group), resultRows(group, students, room.questions));
     told = `Exported ${count(students.length, "student")} of ${group.name}.`;
     if (tasksByPopularity(students).length > EXPORTED_TASKS_MAX)
       told += ` The file has only the ${EXPORTED_TASKS_MAX} tasks with the most answers.`;
@@ -89,7 +89,7 @@
             Export CSV
           </button>
         </div>
-        <AllAnswers pupils={students} group={group.name} />
+        <AllAnswers pupils={students} group={group.name} own={room.questions} />
       </li>
     {/each}
   </ul>

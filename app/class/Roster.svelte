@@ -1,35 +1,47 @@
-<!-- Who is present and who has answered. The whole class can see this, so it does not show who was right. -->
+<!-- Who is present and who has answered. The whole class can see this, so it does not show who voted how. -->
 <script lang="ts">
-  import { ballotOf } from "./marking.ts";
+  import { type Question, ballotOf, isCorrect } from "./marking.ts";
   import type { Pupil } from "./pupil.ts";
   import type { TeacherState } from "./teacher-state.svelte.ts";
 
-  /** `place` is the current task if it takes answers, and `round` is its round on the projector. */
-  type Props = { room: TeacherState; pupils: readonly Pupil[]; place: string | undefined; round: number };
-  let { room, pupils, place, round }: Props = $props();
+  interface Props {
+    room: TeacherState;
+    pupils: readonly Pupil[];
+    /** The round on the projector, if it takes answers. */
+    asked: { readonly place: string; readonly round: number; readonly question: Question } | undefined;
+    /** Whether the list is a strip below a task. */
+    isStrip: boolean;
+  }
+  let { room, pupils, asked, isStrip }: Props = $props();
 
   const rows = $derived(
     pupils.map((pupil) => {
       const { id, name } = pupil;
-      const isDone = place !== undefined && ballotOf(pupil, place, round) !== undefined;
-      return { id, name, isDone, isHere: room.present.includes(id) };
+      const last = asked && ballotOf(pupil, asked.place, asked.round)?.last;
+      // An attempt at a hands-on task or an exercise counts only if it has succeeded.
+      const isDone = asked?.question.isSelfReported ? isCorrect(asked.question, last) : last !== undefined;
+      return { id, name, isDone, isHere: room.present.includes(id), isOutdated: room.outdated.includes(id) };
     }),
   );
   const here = $derived(rows.filter(({ isHere }) => isHere).length);
+  const outdated = $derived(rows.filter(({ isOutdated }) => isOutdated).length);
+  const verb = $derived(asked?.question.isSelfReported ? "done" : "answered");
   const done = $derived(rows.filter(({ isDone }) => isDone).length);
 </script>
 
-<section class="snug" aria-label="Students" data-testid="teach-roster" data-here={here} data-answered={done}>
+<section class="snug" class:strip={isStrip} aria-label="Students" data-testid="teach-roster" data-here={here} data-answered={done}>
   <div class="row spread numbers" role="status">
     <h2>{here} here{rows.length > here ? `, ${rows.length - here} away` : ""}</h2>
-    {#if place !== undefined}<h2>{done} of {rows.length} answered</h2>{/if}
+    {#if asked !== undefined}<h2>{done} of {rows.length} {verb}</h2>{/if}
+    {#if outdated > 0}<p class="bad">{outdated} must reload to follow</p>{/if}
   </div>
-  <ul class="row">
-    {#each rows as { id, name, isDone, isHere } (id)}
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex (The strip scrolls.) -->
+  <ul class="row" aria-label="Names" tabindex={isStrip ? 0 : undefined}>
+    {#each rows as { id, name, isDone, isHere, isOutdated } (id)}
       <li class="breaks" class:done={isDone} class:away={!isHere} data-answered={isDone}>
-        {#if isDone}<span role="img" aria-label="has answered">✓</span>{/if}
+        {#if isDone}<span role="img" aria-label={verb}>✓</span>{/if}
         <bdi>{name}</bdi>
-        {#if !isHere}<small>away</small>{/if}
+        {#if !isHere}<small>away</small>{:else if isOutdated}<small>must reload</small>{/if}
       </li>
     {/each}
   </ul>
@@ -54,6 +66,26 @@
     border-radius: var(--round);
     background: var(--card);
     font-weight: 600;
+  }
+  small {
+    font-size: max(0.75em, var(--small));
+  }
+  .strip {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0.2em 1em;
+    align-items: center;
+  }
+  .strip div {
+    column-gap: 1em;
+  }
+  .strip ul {
+    flex: 1 1 12em;
+    gap: 0.25em;
+    max-height: 3.6em;
+    overflow-y: auto;
+    font-size: max(0.6em, var(--small));
+    line-height: 1.15;
   }
   .away {
     border-style: dashed;

@@ -17,6 +17,9 @@
 
   const { on, frozen } = $derived(room.now);
 
+  const isOwn = $derived(room.questions.has(on?.place ?? ""));
+  const title = $derived(isOwn ? "A question" : (on?.title ?? "The shop"));
+
   /** A double click must not skip a task. */
   function goOn(event: MouseEvent): void {
     if (event.detail < 2) void set(next);
@@ -28,8 +31,8 @@
   }
 </script>
 
-<div class="row spread">
-  <h2 data-testid="teach-on">{frozen ? "Stopped" : "Now"}: {on?.title ?? "The shop"}</h2>
+<div class="bar">
+  <h2 data-testid="teach-on">{frozen ? "Stopped" : "Now"}: {title}</h2>
   <div class="row controls">
     <label class="check">
       <input type="checkbox" data-testid="teach-hold" checked={room.hold.isOn} onchange={hold} />Hold back results
@@ -39,10 +42,10 @@
     </button>
     {#if next !== undefined || on !== undefined}
       <button class="next" class:primary={on === undefined} data-testid="teach-next" onclick={goOn}>
-        {next === undefined ? "Finish in the shop" : `Next: ${next.title}`}
+        {next === undefined ? "Finish in the shop" : `Next: ${next.question ? "your question" : next.title}`}
       </button>
     {/if}
-    {#if on?.place !== "#/lab/room"}
+    {#if on?.place !== "#/lab/room" && !isOwn}
       <a class="alone" href={on === undefined ? shop : fragmentBig(on.place, true)} target="_blank" rel="noopener">
         Open it in a new tab
       </a>
@@ -60,10 +63,21 @@
 {/if}
 
 <style>
+  .bar {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0 var(--gap);
+    align-items: center;
+    justify-content: space-between;
+  }
   .controls {
-    font-size: max(0.75em, var(--small));
+    font-size: max(0.6em, var(--small));
   }
   .next {
+    max-width: 15em;
+    overflow: hidden;
+    text-overflow: ellipsis;
+    white-space: nowrap;
     border-color: var(--act);
   }
 </style>

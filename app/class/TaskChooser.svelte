@@ -1,41 +1,45 @@
-<!-- Lets the teacher pick a task other than the next one in the lesson plan. -->
+<!-- Lets the teacher pick any task, by unit, to give it now or to add it to the plan. -->
 <script lang="ts">
-  import { labPlaceIn } from "../lab/place.ts";
-  import { TASK_GROUPS, type Task, taskNamed } from "./tasks.ts";
+  import { SEED_MAX, labPlaceIn } from "../lab/place.ts";
+  import { TASK_GROUPS, type Task, taskNamed, usualSeed } from "./tasks.ts";
 
-  let { set }: { set: (task: Task | undefined) => Promise<void> } = $props();
+  let { set, add }: { set: (task: Task | undefined) => Promise<void>; add: (task: Task) => void } = $props();
 
   let chosen = $state("");
-  let seed = $state(1);
+  let seed = $derived(usualSeed(chosen));
 
-  const place = $derived(labPlaceIn(taskNamed(chosen)?.place ?? ""));
+  const page = $derived(labPlaceIn(taskNamed(chosen)?.place ?? "")?.page);
 
   function onsubmit(event: SubmitEvent): void {
     event.preventDefault();
-    void set(taskNamed(chosen, place?.page === "assignment" ? seed : 1));
-    scrollTo(0, 0);
+    const task = taskNamed(chosen, seed);
+    if (task !== undefined && event.submitter?.dataset["adds"] !== undefined) add(task);
+    else void set(task);
   }
 </script>
 
-<form class="stack" {onsubmit}>
+<form class="snug" {onsubmit}>
   <label>
-    Task
+    Any task
     <select bind:value={chosen} data-testid="teach-what">
       <option value="">The shop</option>
-      {#each Object.entries(TASK_GROUPS) as [label, tasks] (label)}
-        <optgroup {label}>
-          {#each tasks as { id, title } (id)}<option value={id}>{title}</option>{/each}
+      {#each TASK_GROUPS as { id, title, tasks } (id)}
+        <optgroup label={title}>
+          {#each tasks as { name, kind } (name)}<option value={name}>{kind}: {taskNamed(name, 1)?.title}</option>{/each}
         </optgroup>
       {/each}
     </select>
   </label>
-  {#if place?.page === "exercise"}
+  {#if page === "exercise"}
     <p class="small soft">Students need a keyboard. Their own pages report whether the check has passed.</p>
-  {:else if place?.page === "assignment"}
+  {:else if page === "assignment"}
     <label>
       Number (each is another question)
-      <input type="number" required min="0" max="9999" bind:value={seed} data-testid="teach-seed" />
+      <input type="number" required min="0" max={SEED_MAX} bind:value={seed} data-testid="teach-seed" />
     </label>
   {/if}
-  <div><button data-testid="teach-put-on">Give it to the class</button></div>
+  <div class="row">
+    <button data-testid="teach-put-on">Give it to the class</button>
+    <button data-adds disabled={chosen === ""}>Add to the plan</button>
+  </div>
 </form>

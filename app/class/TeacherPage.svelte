@@ -15,18 +15,23 @@
   import { errorWords, isServer, openingWords } from "../shared/words.ts";
   import AccessPanel from "./AccessPanel.svelte";
   import { ClassAccess } from "./class-access.svelte.ts";
+  import ExerciseBoard from "./ExerciseBoard.svelte";
   import GroupsPanel from "./GroupsPanel.svelte";
+  import HistoryBoard, { type ShownHistory } from "./HistoryBoard.svelte";
   import JoinCard from "./JoinCard.svelte";
   import JoinPanel from "./JoinPanel.svelte";
   import { markingOf, tasksByPopularity } from "./marking.ts";
+  import { READY_PLANS, taskOfStep } from "./plans/plan.ts";
+  import PlanPanel from "./plans/PlanPanel.svelte";
+  import { SavedPlans } from "./plans/saved-plans.svelte.ts";
+  import ReplayForm from "./ReplayForm.svelte";
   import { CALL_MS } from "./roll-call.ts";
   import RoomBoard from "./room/RoomBoard.svelte";
   import Roster from "./Roster.svelte";
   import { shortCode } from "./short-code.svelte.ts";
   import TaskBar from "./TaskBar.svelte";
   import TaskBoard from "./TaskBoard.svelte";
-  import TaskChooser from "./TaskChooser.svelte";
-  import { PLANS, type Task, taskNamed } from "./tasks.ts";
+  import type { Task } from "./tasks.ts";
   import { type Taught, taught, taughtClasses } from "./taught.ts";
   import { TeacherState } from "./teacher-state.svelte.ts";
   import TourBoard from "./TourBoard.svelte";
@@ -40,6 +45,7 @@
   const shop = fragmentOf({ cluster: invite.cluster, secret: "", light: true, projected: true });
   const disk = new DeviceDisk(invite.cluster);
   const address = new PhoneAddress();
+  const saved = new SavedPlans();
 
   let own = $state.raw<Taught>({ invite, atMs: 0, minutes: 45, had: [], unlisted: [] });
   let access = $state.raw<ClassAccess>();
@@ -48,23 +54,32 @@
   /** Hides the settings and the results by name, so that scrolling cannot put them on the projector. */
   let isProjecting = $state(false);
   let showsFullCode = $state(false);
+  /** Replaces the task on the projector. It is a copy, so that a student's next check does not change it. */
+  let histories = $state.raw<readonly ShownHistory[]>();
 
   const link = $derived(access?.link.current);
   const forPupils: Invite | undefined = $derived(link && { ...guestInvite(invite, link.grant), class: "pupil" });
   const code = shortCode(invite, () => link?.grant);
   const shortAddress = $derived(new URL("join", address.chosen ?? location.href).href.replace("http://", ""));
   const place = $derived(room?.now.on?.place);
-  const rounds = $derived(place === undefined ? 0 : markingOf(place).questions.length);
+  const marking = $derived(markingOf(place ?? "", room?.questions));
+  const rounds = $derived(marking.questions.length);
   const round = $derived(Math.max(0, Math.min(room?.round ?? 0, rounds - 1)));
+  const asked = $derived(place === undefined || rounds === 0 ? undefined : { place, round, question: marking.questions[round]! });
   const accessError = $derived(access?.failure ?? access?.fault);
-  const plan = $derived((PLANS[own.minutes] ?? []).flatMap((id) => taskNamed(id) ?? []));
-  const next = $derived(plan.find((task) => !own.had.includes(task.place) && task.place !== place));
+  const plans = $derived(new Map([...READY_PLANS, ...saved.all]));
+  const planId = $derived(own.plan !== undefined && plans.has(own.plan) ? own.plan : `${own.minutes}`);
+  const plan = $derived(plans.get(planId)!);
+  const next = $derived(
+    plan.steps.map(taskOfStep).find((task) => task && !own.had.includes(task.place) && task.place !== place),
+  );
   const pupils = $derived((room?.pupils ?? []).filter(({ isRemoved }) => !isRemoved));
   const here = $derived(pupils.filter(({ id }) => room?.present.includes(id)).length);
   const hasKeeper = $derived(cluster.nodes.some((node) => isServer(node) && node.capacity > 0));
   const isClosed = $derived(cluster.phase === "open" && cluster.status?.state === "closed");
 
   void cluster.open();
+  void saved.load();
   void taughtClasses().then((all) => keep(all.find((one) => one.invite.cluster === invite.cluster) ?? {}));
   onDestroy(() => {
     cluster.dispose();
@@ -111,6 +126,7 @@
 
   /** Without a task the class goes to the shop. */
   async function set(on: Task | undefined): Promise<void> {
+    project(undefined);
     const isSaved = await room?.give(on);
     if (isSaved === true && on !== undefined && !own.had.includes(on.place)) keep({ had: [...own.had, on.place] });
   }
@@ -119,6 +135,10 @@
   function onGroupSwitched(): void {
     keep({ had: tasksByPopularity(pupils) });
     void set(undefined);
+  }
+
+  function project(shown: readonly ShownHistory[] | undefined): void {
+    histories = shown;
     scrollTo(0, 0);
   }
 
@@ -128,6 +148,7 @@
   }
 </script>
 
+<svelte:window onfocus={() => saved.load()} />
 <svelte:head><title>Your class · Tabring</title></svelte:head>
 
 {#snippet codes()}
@@ -135,7 +156,7 @@
 {/snippet}
 
 <main data-testid="teach-panel">
-  <div class="wall" data-testid="teach-wall">
+  <div class="wall" class:filled={histories !== undefined || (place !== undefined && place !== "#/lab/room")} data-testid="teach-wall">
     <header class="row">
       <h1 class="breaks">
         Your class{#if room !== undefined}: <bdi>{room.groups[0].name}</bdi>{/if}
@@ -161,14 +182,19 @@
     {:else if room === undefined || access === undefined}
       <p class="card" role="status">Opening your class… {cluster.status?.reason}</p>
     {:else}
+      {#if histories !== undefined}
+        {#key histories}<HistoryBoard {histories} close={() => project(undefined)} />{/key}
+      {:else}
       <TaskBar {room} {next} {set} {shop} isLocked={access.isLocked} />
+      {/if}
       {#if accessError !== undefined}
         <p class="card fault" role="alert" data-testid="teach-access-error">
           The students’ access could not be updated. {errorWords(accessError)}
         </p>
       {/if}
       <p class="small optional" role="status">{unconfirmedWords(access.unconfirmed)}</p>
-      <div class="stage" class:joining={place === undefined}>
+      <!-- A history only hides the stage, because the room's ring would end if it were removed. -->
+      <div class="stage" class:joining={place === undefined} hidden={histories !== undefined}>
         {#if place === undefined}
           <JoinPanel {access} {address} invite={forPupils} {codes} />
         {:else if place === "#/lab/room"}
@@ -179,14 +205,18 @@
             here: room!.present.includes(id),
           }))}
           <RoomBoard store={cluster.store!} group={room.groups[0].id} {students} />
+        {:else if rounds > 0 && place.startsWith("#/lab/exercise/")}
+          {#key place}<ExerciseBoard {room} {pupils} {place} show={project} />{/key}
         {:else if rounds > 0}
-          {#key place}<TaskBoard {room} {pupils} {place} {round} />{/key}
+          {#key place}<TaskBoard {room} {pupils} {place} {marking} {round} />{/key}
         {:else if place === "#/lab"}
           <TourBoard />
+        {:else}
+          <p class="card">Waiting for this task. If another page of a newer release has given it, reload this one.</p>
         {/if}
         <div class="stack">
           {#if place === undefined}<p>Join, type your name, and put a book into your cart.</p>{/if}
-          <Roster {room} {pupils} place={rounds > 0 ? place : undefined} {round} />
+          <Roster {room} {pupils} {asked} isStrip={place !== undefined} />
           {#if !hasKeeper && room.present.length >= CROWD}<p class="card heed">
               One tab serves at most 48 phones. For more, open the link “Teach a class” that the server prints.
             </p>{/if}
@@ -202,35 +232,9 @@
           ? "on the server"
           : "in the tabs that store the data, such as this one"}.
       </p>
+      <PlanPanel {saved} id={planId} {plan} choose={(id: string) => keep({ plan: id })} {place} had={own.had} {set} />
       <div class="tiles" style:--tile="18rem">
-        <section class="card stack" aria-labelledby="plan-title">
-          <h2 id="plan-title">Lesson plan</h2>
-          <div class="row">
-            {#each Object.keys(PLANS).map(Number) as minutes (minutes)}
-              <label class="check">
-                <input
-                  type="radio"
-                  name="plan"
-                  checked={own.minutes === minutes}
-                  onchange={() => keep({ minutes })}
-                />{minutes} minutes
-              </label>
-            {/each}
-          </div>
-          <ol>
-            {#each plan as task (task.place)}
-              <li aria-current={task.place === place ? "step" : undefined}>
-                {task.title}
-                {own.had.includes(task.place) ? "✓" : ""}
-              </li>
-            {/each}
-          </ol>
-        </section>
-        <section class="card stack" aria-labelledby="other-title">
-          <h2 id="other-title">Something else</h2>
-          <TaskChooser {set} />
-          <a class="alone" href="#/lab/homework" target="_blank" rel="noopener">Set homework</a>
-        </section>
+        <ReplayForm show={(text: string) => project([{ text }])} />
         <AccessPanel {access} pupils={room.everyone} groups={room.groups} {invite} />
         {#if place !== undefined}<JoinPanel {access} {address} invite={forPupils} {codes} />{/if}
       </div>
@@ -249,32 +253,35 @@
 
 <style>
   .wall {
-    /* Scale the text with the screen width. */
-    --text: clamp(1rem, 1.55vw, 2.25rem);
+    /* 30 px on a screen of 1920 by 1080. */
+    --text: max(1rem, min(2.78vh, 1.9vw));
     --title: calc(1.35 * var(--text));
     --code: min(31vw, 58vh);
     display: flex;
     flex-direction: column;
-    gap: var(--gap-s);
+    gap: 0.3em;
     min-height: 100vh;
-    padding: 0 max(var(--gap), 2vw) var(--gap);
+    padding: 0 max(var(--gap), 1.2vw) 0.4em;
     font-size: var(--text);
   }
   header {
     gap: 0 var(--gap);
     border-bottom: 1px solid var(--line);
-    font-size: max(0.75em, var(--small));
+    font-size: max(0.6em, var(--small));
   }
   h1 {
     margin-right: auto;
-    font-size: var(--text);
+    font-size: 1.35em;
   }
-  .stage {
+  header p {
+    font-size: 1.35em;
+  }
+  .stage:not([hidden]) {
     display: grid;
     grid-template-columns: minmax(0, 1fr);
     gap: var(--gap-s) max(var(--gap), 2vw);
   }
-  .joining {
+  .stage.joining {
     grid-template-columns: minmax(0, 2fr) minmax(0, 1fr);
     align-items: start;
   }
@@ -284,12 +291,17 @@
     padding: var(--gap) max(var(--gap), 2vw) var(--gap-l);
     border-top: 1px solid var(--line);
   }
-  ol {
-    padding-left: 2em;
-    list-style: decimal;
-  }
-  [aria-current] {
-    font-weight: 600;
+  /* A task takes exactly one screen, and its drawing and text grow to fill it. */
+  @media (width > 50rem) {
+    .filled {
+      height: 100vh;
+      min-height: 32rem;
+    }
+    .filled .stage {
+      flex: 1;
+      grid-template-rows: minmax(0, 1fr) auto;
+      min-height: 0;
+    }
   }
   dialog[open] {
     --code: min(48vw, 78vh);
@@ -311,7 +323,7 @@
     dialog[open] {
       --code: 22rem;
     }
-    .joining {
+    .stage.joining {
       grid-template-columns: minmax(0, 1fr);
     }
   }

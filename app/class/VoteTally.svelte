@@ -5,18 +5,18 @@
   let { question, ballots, isRevealed }: { question: Question; ballots: readonly Ballot[]; isRevealed: boolean } =
     $props();
 
-  const right = $derived(isRevealed ? question.said(question.solution().answer) : undefined);
+  const right = $derived(isRevealed && question.solution ? question.said(question.solution().answer) : undefined);
   const rows = $derived.by(() => {
     const all = tally(question, ballots);
     const isListed = right === undefined || all.some(({ said }) => said === right);
     return isListed ? all : [...all, { said: right, first: 0, last: 0 }];
   });
-  const noun = $derived(question.isSelfReported ? "try" : "vote");
+  const noun = $derived(question.isSelfReported ? "Tries" : "Votes");
 </script>
 
 <table class="numbers" data-testid="teach-tally">
   <thead>
-    <tr><th scope="col">Answer</th><th scope="col">First {noun}</th><th scope="col">Last {noun}</th></tr>
+    <tr><th scope="col">{noun}</th><th scope="col">First</th><th scope="col">Last</th></tr>
   </thead>
   <tbody>
     {#each rows as { said, first, last } (said)}
@@ -36,11 +36,12 @@
 <style>
   thead th {
     color: var(--soft);
-    font-size: 0.75em;
+    font-weight: 400;
   }
+  /* This also overrides the small type of tables on narrow screens. */
   th,
   td {
-    padding-block: 0.15em;
+    padding: 0.15em 0.3em;
     font-size: inherit;
     line-height: 1.25;
   }
@@ -48,7 +49,7 @@
     font-weight: 400;
   }
   td {
-    width: 24%;
+    width: 21%;
   }
   div {
     display: flex;

@@ -2,11 +2,13 @@ import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../../src/api.ts";
 import { testCluster } from "../../src/testing.ts";
+import { NOTHING_HELD, latestHold } from "./class-record.ts";
 import { desk } from "./desk.svelte.ts";
 import { PupilState, type PupilWork } from "./pupil-state.svelte.ts";
 import { type Pupil, answered, mergePupil, nameIn, toldApart } from "./pupil.ts";
 import { CALL_MS, SILENT_CALLS_MAX } from "./roll-call.ts";
-import { taskNamed } from "./tasks.ts";
+import { forcedRound, withRevealed } from "./rounds.ts";
+import { taskNamed, taskOfQuestion } from "./tasks.ts";
 import { TeacherState } from "./teacher-state.svelte.ts";
 
 const TASK = "#/lab/assignment/owners?seed=1";
@@ -131,6 +133,65 @@ test("a held result stays held through a reload and a stop, and is released roun
   await teacher.give({ place: TASK, title: "Owners" });
   await until(teacher, () => held()[2]!);
   expect(held()).toEqual([false, false, true]);
+});
+
+test("the round reaches a phone that was cut off and a second tab, and a skipped round stays held", async () => {
+  const { cluster, phone, open, teach, until } = await classroom();
+  const [teacher, ada] = [teach(), (desk.pupil = open(phone))];
+  await teacher.holdBack(true);
+  await teacher.give({ place: LESSON, title: "Quorums" });
+  cluster.cut([2]);
+  await teacher.ask(1);
+  await teacher.reveal(1);
+  cluster.heal();
+  const second = teach();
+  await until(teacher, () => ada.hold?.opened !== undefined && second.isRevealed(1) && teacher.present.length > 0);
+  expect([ada.hold?.round, second.round, teacher.outdated]).toEqual([1, 1, []]);
+  expect([desk.holds(LESSON, 0), desk.holds(LESSON, 1), ada.hold?.revealed]).toEqual([true, false, 0]);
+  const { n, isOn, place, revealed } = teacher.hold;
+  expect(latestHold([{ n, isOn, place, revealed }, teacher.hold]), "a copy from 0.3.0").toEqual(teacher.hold);
+
+  const ofEarlierRelease = { kind: "here", id: "b", wantsReceipt: false };
+  cluster.stores[1]!.channel("class").send(ofEarlierRelease);
+  await until(undefined, () => teacher.outdated.includes("b"));
+});
+
+test("a student is kept from held results, and is not left at a held round that the class has skipped", () => {
+  const hold = withRevealed({ ...NOTHING_HELD, isOn: true, round: 1 }, 1);
+  expect([0, 1, 2, 3].map((round) => forcedRound(hold, round, false))).toEqual([1, undefined, undefined, 2]);
+  expect([1, 2].map((round) => forcedRound(hold, round, true))).toEqual([undefined, 2]);
+  expect(forcedRound({ ...hold, isOn: false }, 3, true)).toBeUndefined();
+});
+
+test("a teacher's question outlasts the page, and phones get its answer only when it is revealed", async () => {
+  const { phone, open, teach, until } = await classroom();
+  const [teacher, ada] = [teach(), open(phone)];
+  const poll = { text: "Which?", choices: ["CP", "AP"] };
+  const task = taskOfQuestion({ ...poll, right: 1 });
+  await teacher.give(task);
+  await until(teacher, () => ada.hold?.place === task.place);
+  expect(ada.hold?.question).toEqual(poll);
+  expect((await phone.bucket("class").get("now")).value).toMatchObject({ on: { title: "Reload this page for: Which?" } });
+  const tomorrow = teach();
+  await until(tomorrow, () => tomorrow.questions.has(task.place) && tomorrow.now.n > 0);
+  await tomorrow.reveal(0);
+  await until(tomorrow, () => ada.hold?.question?.right === 1);
+});
+
+test("a failing history reaches the teacher for the current task only, and a damaged one does no harm", async () => {
+  const { phone, open, teach, until } = await classroom();
+  const [teacher, task] = [teach(), taskNamed("counter")!];
+  const ada = (desk.pupil = open(phone));
+  await phone.bucket("histories").put("a", "damaged");
+  await teacher.give(task);
+  await until(teacher, () => ada.hold?.place === task.place);
+  desk.handInCheck(task.place, "failed", "wanted");
+  desk.handInCheck(task.place, "failed", "x".repeat(300_000));
+  desk.handInCheck(taskNamed("merge-carts")!.place, "failed", "private");
+  await until(teacher, () => teacher.pupils.some((pupil) => teacher.historyOf(pupil) !== undefined));
+  expect(teacher.historyOf(teacher.pupils[0]!)).toBe("wanted");
+  await teacher.give(taskNamed("merge-carts"));
+  expect(teacher.historyOf(teacher.pupils[0]!)).toBeUndefined();
 });
 
 test("a second group starts empty, and the first one keeps its students and answers", async () => {

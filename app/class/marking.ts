@@ -7,6 +7,7 @@ import { assignmentNamed } from "../lab/assignments/index.ts";
 import { lessonNamed } from "../lab/lessons/index.ts";
 import { type Lesson, setupOf } from "../lab/lessons/lesson.ts";
 import { labPlaceIn } from "../lab/place.ts";
+import { type OwnQuestion, type OwnQuestions, choiceLetter } from "./own-question.ts";
 import { type Pupil, firstVotes, lastVote } from "./pupil.ts";
 import { titleAt } from "./tasks.ts";
 import type { ListedPupil } from "./teacher-state.svelte.ts";
@@ -27,19 +28,23 @@ export interface Question {
   readonly isSelfReported: boolean;
   /** Describes an answer. The result is projected, so it never contains text that the student sent. */
   said(answer: Choices): string;
-  solution(): Solution;
+  /** Undefined for a poll. */
+  readonly solution: (() => Solution) | undefined;
 }
 
 export interface Marking {
   readonly title: string;
   /** Empty if the task takes no answers, or this page does not know it. */
   readonly questions: readonly Question[];
+  readonly introduction?: string;
   readonly discuss?: string | undefined;
 }
 
 const markings = new Map<string, Marking>();
 
-export function markingOf(task: string): Marking {
+export function markingOf(task: string, own?: OwnQuestions): Marking {
+  const written = own?.get(task);
+  if (written !== undefined) return { title: written.text, questions: [ownQuestion(written)] };
   const marking = markings.get(task) ?? newMarking(task);
   markings.set(task, marking);
   return marking;
@@ -51,13 +56,13 @@ function newMarking(task: string): Marking {
   if (title === undefined) return { title: task, questions: [] };
   if (place?.page === "lesson") {
     const lesson = lessonNamed(place.id)!;
-    return { title, questions: lessonQuestions(lesson), discuss: lesson.discuss };
+    return { title, questions: lessonQuestions(lesson), introduction: lesson.idea, discuss: lesson.discuss };
   }
   if (place?.page === "assignment") {
     const assignment = assignmentNamed(place.id)!;
     return { title, questions: [assignmentQuestion(assignment.pose(place.seed))], discuss: assignment.discuss };
   }
-  const exercise = selfReported("Work on your own device until the checker finds no counterexample.", "");
+  const exercise = selfReported(title, "");
   return { title, questions: place?.page === "exercise" ? [exercise] : [] };
 }
 
@@ -99,18 +104,29 @@ function assignmentQuestion(posed: Posed): Question {
   };
 }
 
+function ownQuestion({ text, choices, right }: OwnQuestion): Question {
+  const offered = choices.map((words, i) => `${choiceLetter(i)}. ${words}`);
+  return {
+    words: text,
+    offered,
+    isSelfReported: false,
+    said: ([chosen]) => offered.find((_, i) => `${i}` === chosen) ?? "no answer",
+    solution: right === undefined ? undefined : () => ({ answer: [`${right}`], why: "" }),
+  };
+}
+
 function selfReported(words: string, why: string): Question {
   return {
     words,
     offered: ["done", "not done"],
     isSelfReported: true,
-    said: ([state]) => (state === "done" ? "done" : "not done"),
+    said: ([state]) => (state === "done" ? "done" : state === "error" ? "not done: the code throws" : "not done"),
     solution: () => ({ answer: ["done"], why }),
   };
 }
 
 export function isCorrect(question: Question, answer: Choices | undefined): boolean {
-  return answer !== undefined && isRight(answer, question.solution().answer);
+  return answer !== undefined && question.solution !== undefined && isRight(answer, question.solution().answer);
 }
 
 /** One student's votes in one round. */

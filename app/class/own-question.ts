@@ -41,3 +41,5 @@ export type OwnQuestions = ReadonlyMap<string, OwnQuestion>;
 export function questionId({ text, choices, right }: OwnQuestion): string {
   return md5Hex(JSON.stringify([text, choices, right]));
 }
+
+export const choiceLetter = (index: number): string => String.fromCharCode(65 + index);

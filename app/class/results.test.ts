@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { firstGroup } from "./groups.ts";
 import { ballotOf, markingOf, tally } from "./marking.ts";
-import { type Pupil, answered, mergePupil } from "./pupil.ts";
+import { type Pupil, SKIPPED, answered, mergePupil } from "./pupil.ts";
 import { resultRows, resultsFileName } from "./results.ts";
+import { taskOfQuestion } from "./tasks.ts";
 
 const LESSON = "#/lab/lesson/quorums";
 const ASSIGNMENT = "#/lab/assignment/acknowledged?seed=1";
@@ -22,6 +23,38 @@ test("going back in a lesson changes neither the first prediction nor a later ro
     undefined,
   ]);
 });
+
+test("a skipped round has no answer, and a later vote in it is its first", () => {
+  const late = student("Ada", [LESSON, SKIPPED, "y"]);
+  expect(ballotOf(late, LESSON, 0)).toBeUndefined();
+  expect(resultRows(GROUP, [late])[1]![6]).toBe(1);
+  const back = answered(answered(late, LESSON, ["x"]), LESSON, [SKIPPED, "z"]);
+  const otherTab = student("Ada", [LESSON, "x"]);
+  const ballots = (pupil: Pupil) => [0, 1].map((round) => ballotOf(pupil, LESSON, round));
+  const x = { first: ["x"], last: ["x"] };
+  expect(ballots(back)).toMatchObject([x, { first: ["y"], last: ["z"] }]);
+  const latest = answered(answered(late, LESSON, [SKIPPED, "w"]), LESSON, [SKIPPED, "z"]);
+  expect(ballots(mergePupil([otherTab, latest]))).toMatchObject([x, { first: ["y"], last: ["z"] }]);
+});
+
+test("answers to a teacher's question keep their words and marks when it is edited, and a poll has no marks", () => {
+  const asked = { text: "Which?", choices: ["CP", "AP"], right: 1 };
+  const tasks = [asked, { text: "Which?", choices: ["AP", "CP"] }].map(taskOfQuestion);
+  const ada = student("Ada", [tasks[0]!.place, "1"], [tasks[1]!.place, "1"], [tasks[1]!.place, "<b>"]);
+  const [head, row] = resultRows(GROUP, [ada], new Map(tasks.map(({ place, question }) => [place, question!])));
+  expect(Object.fromEntries(head!.map((name, i) => [name, row![i]]))).toMatchObject({
+    "Which?: first answer": "B. AP",
+    "Which?: first right": 1,
+    "Which? (version 2): first answer": "B. CP",
+    "Which? (version 2): last answer": "no answer",
+    "Which? (version 2): first right": "",
+  });
+});
+
+test.each(["lesson/placements", "lesson/dots", "assignment/make-versions?seed=1"])(
+  "answers to %s, which is no longer offered, are still exported",
+  (task) => expect(resultRows(GROUP, [student("Ada", [`#/lab/${task}`, "x"])])[1]![6]).toBe(1),
+);
 
 test("the first answer and the student number survive a rewrite by an earlier release, in any order", () => {
   const ada = { ...student("Ada", [ASSIGNMENT, "ok"]), number: "007" };

@@ -2,6 +2,7 @@
 
 import { type Group, isTime } from "./groups.ts";
 import { ballotOf, isCorrect, markingOf, tasksByPopularity } from "./marking.ts";
+import type { OwnQuestions } from "./own-question.ts";
 import { firstVotes } from "./pupil.ts";
 import type { ListedPupil } from "./teacher-state.svelte.ts";
 
@@ -22,7 +23,7 @@ export function resultsFileName(group: Group): string {
   return `${`tabring ${group.name} ${dateText(group)}`.replace(/[^\p{L}\p{M}\p{N}]+/gu, "-")}.csv`;
 }
 
-export function resultRows(group: Group, students: readonly ListedPupil[]): (string | number)[][] {
+export function resultRows(group: Group, students: readonly ListedPupil[], own?: OwnQuestions): (string | number)[][] {
   const begunAt = new Map<string, number>();
   for (const given of students.flatMap(({ answers }) => answers))
     begunAt.set(
@@ -32,8 +33,13 @@ export function resultRows(group: Group, students: readonly ListedPupil[]): (str
   const tasks = tasksByPopularity(students)
     .slice(0, EXPORTED_TASKS_MAX)
     .sort((a, b) => begunAt.get(a)! - begunAt.get(b)!);
+  const versions = new Map<string, number>();
   const columns = tasks.flatMap((task) => {
-    const { title, questions } = markingOf(task);
+    const { title: words, questions } = markingOf(task, own);
+    // A teacher's question keeps its text if only its answers are edited.
+    const version = (versions.get(words) ?? 0) + 1;
+    versions.set(words, version);
+    const title = version === 1 ? words : `${words} (version ${version})`;
     return questions.map((question, round) => {
       const note = question.isSelfReported ? " (self-reported)" : questions.length > 1 ? `, question ${round + 1}` : "";
       return { task, round, question, label: title + note };
@@ -58,7 +64,8 @@ export function resultRows(group: Group, students: readonly ListedPupil[]): (str
         if (ballot === undefined) return ["", "", "", ""];
         const { first, firstStamp, last } = ballot;
         if (first === undefined) return ["not recorded", "", question.said(last), ""];
-        return [question.said(first), timeText(firstStamp), question.said(last), Number(isCorrect(question, first))];
+        const mark = question.solution === undefined ? "" : Number(isCorrect(question, first));
+        return [question.said(first), timeText(firstStamp), question.said(last), mark];
       }),
     ].flat();
   });

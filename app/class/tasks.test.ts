@@ -1,19 +1,40 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { PLANS, TASK_GROUPS, taskNamed } from "./tasks.ts";
+import { answerTo } from "../lab/assignments/assignment.ts";
+import { assignmentNamed, assignments } from "../lab/assignments/index.ts";
+import { EXERCISE_TITLES } from "../lab/exercises/titles.ts";
+import { lessons } from "../lab/lessons/index.ts";
+import { nowCodec } from "./class-record.ts";
+import { TIMED_PLANS } from "./plans/plan.ts";
+import { TASK_GROUPS, taskNamed, taskOfQuestion, usualSeed } from "./tasks.ts";
 
 const guide = readFileSync(new URL("../../docs/teaching.md", import.meta.url), "utf8");
 
-test.each(Object.entries(PLANS))("the guide's plan for %s minutes adds up and matches the page", (minutes, ids) => {
+test.each(Object.entries(TIMED_PLANS))("the guide's plan for %s minutes adds up and matches the page", (minutes, ids) => {
   const table = guide.split(`### ${minutes} minutes`)[1]!.split("\n#")[0]!;
   const rows = [...table.matchAll(/^\| (\d+) \| (?:"(.+?)")?/gm)];
   expect(rows.reduce((sum, row) => sum + Number(row[1]), 0)).toBe(Number(minutes));
-  expect(rows.flatMap((row) => row[2] ?? [])).toEqual(ids.map((id) => taskNamed(id)?.title));
+  expect(rows.flatMap((row) => row[2] ?? [])).toEqual(ids.map((id) => taskNamed(id, 1)?.title));
 });
 
-test("every task in the chooser has its own place and the title that the chooser shows", () => {
-  const offered = Object.values(TASK_GROUPS).flat();
-  const tasks = offered.map(({ id }) => taskNamed(id));
-  expect(tasks.map((task) => task?.title)).toEqual(offered.map(({ title }) => title));
-  expect(new Set(tasks.map((task) => task?.place)).size).toBe(offered.length);
+const offered = TASK_GROUPS.flatMap(({ tasks }) => tasks.map(({ name }) => taskNamed(name, 1)!));
+
+test("the chooser offers every lesson, assignment and exercise once", () => {
+  const titles = [...lessons, ...assignments].map(({ title }) => title);
+  const all = ["The tour", "The room is the ring", ...titles, ...Object.values(EXERCISE_TITLES)];
+  expect(offered.map(({ title }) => title).sort()).toEqual(all.sort());
+});
+
+test("every task fits into the class's record, and so does the longest question", () => {
+  const question = taskOfQuestion({ text: `x${"📚".repeat(119)}`, choices: ["a", "b"] });
+  for (const { place, title } of [...offered, question]) {
+    const now = { n: 1, frozen: false, on: { place, title } };
+    expect(nowCodec.decode(nowCodec.encode(now))).toEqual(now);
+  }
+});
+
+test("the plans do not ask for the owners that the tour has just shown", () => {
+  const [tour, planned] = [1, usualSeed("owners")].map((seed) => assignmentNamed("owners")!.pose(seed));
+  expect(planned!.key).not.toBe(tour!.key);
+  expect(answerTo(planned!)).not.toEqual(answerTo(tour!));
 });

@@ -1,10 +1,11 @@
-/** The tasks that a teacher can give, and the lesson plans of docs/teaching.md. */
+/** The tasks that a teacher can give. */
 
-import { assignmentNamed, assignments } from "../lab/assignments/index.ts";
+import { assignmentNamed } from "../lab/assignments/index.ts";
+import { UNITS } from "../lab/course/units.ts";
 import { EXERCISE_TITLES, isExerciseId } from "../lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../lab/lessons/index.ts";
-import { type LabPlace, fragmentOfPlace } from "../lab/place.ts";
-import type { OwnQuestion } from "./own-question.ts";
+import { type LabPlace, fragmentOfPlace, labPlaceIn } from "../lab/place.ts";
+import { type OwnQuestion, questionId } from "./own-question.ts";
 
 export interface Task {
   /** Its address in the lab. */
@@ -14,16 +15,9 @@ export interface Task {
   readonly question?: OwnQuestion;
 }
 
-/** The ids of tasks, by the minutes that they fill. Each plan starts in the shop, while students join. */
-// prettier-ignore
-export const PLANS: Readonly<Record<number, readonly string[]>> = {
-  20: ["tour", "cart"],
-  30: ["last-ticket", "sleeping-leader"],
-  45: ["tour", "owners", "stale-read", "room"],
-  90: ["tour", "owners", "hinted-handoff", "stale-read", "assignment/stale-read", "room", "merge-carts"],
-};
-
 const TITLES = { tour: "The tour", room: "The room is the ring" };
+/** The class's record limits a title to 100 UTF-16 units, including a note for earlier releases. */
+const QUESTION_TITLE_LENGTH_MAX = 60;
 
 /** The title of a place that is a task; otherwise undefined. */
 export function titleAt(place: LabPlace): string | undefined {
@@ -35,25 +29,61 @@ export function titleAt(place: LabPlace): string | undefined {
   return title === undefined || seed === 1 ? title : `${title} (number ${seed})`;
 }
 
-/** `seed` is the number of an assignment or exercise. */
-export function taskNamed(name: string, seed = 1): Task | undefined {
+/** Undefined if this release has no such task. */
+export function taskAt(fragment: string): Task | undefined {
+  const place = labPlaceIn(fragment);
+  const title = place && titleAt(place);
+  if (place === undefined || title === undefined) return undefined;
+  return { place: fragmentOfPlace(place.page === "assignment" ? { ...place, answers: false } : place), title };
+}
+
+/** Number 1 of "Whose key is it?" has the tour's ring, key and answer. */
+export const usualSeed = (name: string): number => (name === "owners" ? 2 : 1);
+
+/** `seed` is the number of an assignment or exercise. An assignment that has the id of a lesson needs a prefix. */
+export function taskNamed(name: string, seed = usualSeed(name)): Task | undefined {
   const id = name.replace("assignment/", "");
   const places: LabPlace[] = [
     name === "tour" || name === "room" ? { page: name } : { page: "lesson", id: name },
     { page: "assignment", id, seed, answers: false },
     { page: "exercise", id, seed },
   ];
-  const place = places.find((each) => titleAt(each) !== undefined);
-  return place && { place: fragmentOfPlace(place), title: titleAt(place)! };
+  return places.map((place) => taskAt(fragmentOfPlace(place))).find((task) => task !== undefined);
 }
 
-const listOf = (titles: Readonly<Record<string, string>>) =>
-  Object.entries(titles).map(([id, title]) => ({ id, title }));
+export function taskOfQuestion(question: OwnQuestion): Task {
+  const { text } = question;
+  const start = text.slice(0, QUESTION_TITLE_LENGTH_MAX).replace(/[\ud800-\udbff]$/, "");
+  const place = fragmentOfPlace({ page: "question", id: questionId(question) });
+  return { place, title: start === text ? text : `${start}…`, question };
+}
 
-export const TASK_GROUPS = {
-  Together: listOf(TITLES),
-  Lessons: lessons,
-  // An assignment that has the id of a lesson needs a prefix.
-  Assignments: assignments.map(({ id, title }) => ({ id: lessonNamed(id) ? `assignment/${id}` : id, title })),
-  "Code exercises": listOf(EXERCISE_TITLES),
-} as const;
+export interface TaskGroup {
+  readonly id: string;
+  readonly title: string;
+  /** `name` is for `taskNamed`. */
+  readonly tasks: readonly { readonly name: string; readonly kind: string }[];
+}
+
+const ofKind = (kind: string, names: readonly string[]) =>
+  names.filter((name) => taskNamed(name) !== undefined).map((name) => ({ name, kind }));
+const asAssignment = (id: string): string => (lessonNamed(id) ? `assignment/${id}` : id);
+
+export const UNIT_TASKS: readonly TaskGroup[] = UNITS.map((unit, i) => ({
+  id: unit.id,
+  title: `${i + 1}. ${unit.title}`,
+  tasks: [
+    ...ofKind("Lesson", unit.lessons),
+    ...ofKind("Question", unit.questions.map(asAssignment)),
+    ...ofKind("Break it", [asAssignment(unit.breakIt)]),
+    ...ofKind("Exercise", unit.exercises),
+  ],
+}));
+
+const appendix = lessons.map(({ id }) => id).filter((id) => !UNITS.some((unit) => unit.lessons.includes(id)));
+
+export const TASK_GROUPS: readonly TaskGroup[] = [
+  { id: "together", title: "Together", tasks: ofKind("Activity", Object.keys(TITLES)) },
+  ...UNIT_TASKS,
+  { id: "appendix", title: "Appendix", tasks: ofKind("Lesson", appendix) },
+];

@@ -6,7 +6,8 @@ import { KeptMap } from "../shared/kept-map.ts";
 export interface Taught {
   readonly invite: Invite;
   readonly atMs: number;
-  /** Identifies the lesson plan by its length in minutes. */
+  /** The id of the plan. Earlier releases have only timed plans, and identify them by `minutes`. */
+  readonly plan?: string;
   readonly minutes: number;
   /** The lab addresses of the tasks that have already been set. */
   readonly had: readonly string[];

@@ -1,7 +1,7 @@
 <!-- Routes to the lab page that the URL names. All pages except the tour are loaded lazily. -->
 <script lang="ts">
   import Tour from "./tour/Tour.svelte";
-  import type { LabPlace } from "./place.ts";
+  import { type LabPlace, fragmentOfPlace } from "./place.ts";
   import Loaded from "../components/Loaded.svelte";
 
   let { place }: { place: LabPlace } = $props();
@@ -18,6 +18,8 @@
   const replay = () => import("./exercises/ReplayPage.svelte");
   const homework = () => import("./homework/HomeworkPages.svelte");
   const room = () => import("../class/room/RoomPage.svelte");
+  const question = () => import("../class/QuestionPage.svelte");
+  const plan = () => import("../class/plans/PlanPage.svelte");
   const failed = "A part of the lab could not be loaded.";
 </script>
 
@@ -44,6 +46,10 @@
   <Loaded code={replay()} props={{ text: place.text }} waiting="Opening the lab…" {failed} />
 {:else if place.page === "homework"}
   <Loaded code={homework()} props={{ rest: place.rest }} waiting="Opening the homework…" {failed} />
+{:else if place.page === "question"}
+  <Loaded code={question()} props={{ place: fragmentOfPlace(place) }} waiting="Opening the question…" {failed} />
+{:else if place.page === "plan"}
+  <Loaded code={plan()} props={{ text: place.text }} waiting="Opening the plan…" {failed} />
 {:else if place.page === "room"}
   <Loaded code={room()} props={{}} waiting="Opening the ring…" {failed} />
 {:else if place.page === "lessons" || place.page === "unit" || place.page === "lesson" || place.page === "assignment"}

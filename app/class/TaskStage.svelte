@@ -1,23 +1,21 @@
-<!-- The ring of one round, as the students see it. When the answer is revealed, the round's events play on it. -->
+<!-- The drawing of one round, as the students see it. When the answer is revealed, the round's events play in it. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import { Calls } from "../../src/lab/tables/calls.ts";
+  import type { LabWorld } from "../../src/lab/worlds/world.ts";
   import { assignmentNamed } from "../lab/assignments/index.ts";
-  import RingStage from "../lab/bench/RingStage.svelte";
   import { lessonNamed } from "../lab/lessons/index.ts";
-  import { pictureOf } from "../lab/lessons/lesson.ts";
-  import LessonFigure from "../lab/lessons/LessonFigure.svelte";
+  import { pictureOf, subjectOf } from "../lab/lessons/lesson.ts";
   import { labPlaceIn } from "../lab/place.ts";
   import { LabSession } from "../lab/session.svelte.ts";
+  import Subject from "../lab/subjects/Subject.svelte";
+  import type { Phase } from "../lab/subjects/subject.ts";
 
   let { place, round, isRevealed }: { place: string; round: number; isRevealed: boolean } = $props();
 
   let hasBegun = $state(false);
-  const { session, moves, picture, asked } = untrack(staged);
-  const figure = $derived.by(() => {
-    const { world } = session.scene;
-    return (hasBegun && !session.performing ? asked?.observe(world).figure : undefined) ?? asked?.figure?.(world);
-  });
+  const { session, moves, picture, subject } = untrack(staged);
+  const phase = $derived(!hasBegun ? "asking" : session.performing ? "playing" : "answered");
   onDestroy(() => session.pause());
 
   function staged() {
@@ -28,7 +26,7 @@
       return {
         session: LabSession.forLesson({ ...posed, rounds: [] }, 0, Calls),
         moves: posed.task.moves,
-        asked: undefined,
+        subject: () => undefined,
         picture: (isAsking: boolean) => ({ key, drawing: { without: isAsking ? without : undefined, valueWords } }),
       };
     }
@@ -36,7 +34,7 @@
     return {
       session: LabSession.forLesson(lesson, round, Calls),
       moves: lesson.rounds[round]!.moves,
-      asked: lesson.rounds[round],
+      subject: (world: LabWorld, now: Phase) => subjectOf(lesson, round, world, now),
       picture: (isAsking: boolean) => pictureOf(lesson, round, isAsking),
     };
   }
@@ -50,10 +48,8 @@
   });
 </script>
 
-<section class="card lab" aria-label="The ring" data-testid="teach-ring">
-  <!-- The ring is a picture here: changing it would make it disagree with the question. -->
-  <div inert><RingStage {session} shelf={false} pressed={() => undefined} /></div>
-  {#if figure !== undefined}<LessonFigure {figure} />{/if}
+<section class="card lab" aria-label="The drawing" data-testid="teach-stage">
+  <div class="subject"><Subject {session} subject={subject(session.scene.world, phase)} /></div>
   {#if session.performing}
     <div class="caption">
       <p role="status">{session.stoppedAt}</p>
@@ -66,24 +62,22 @@
 
 <style>
   section {
-    --ring: max(14rem, 100vh - 19rem);
     display: grid;
-    align-content: center;
-    padding: var(--gap-s);
-  }
-  section:has(.caption) {
-    --ring: max(14rem, 100vh - 23rem);
-  }
-  section:has(:global(figure)) {
-    --ring: max(14rem, 100vh - 30rem);
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+    padding: 0.5em;
   }
   .caption {
     display: flex;
     gap: var(--gap-s);
     align-items: center;
     justify-content: space-between;
-    min-height: 4rem;
-    font-size: max(0.8em, var(--small));
+    min-height: 2.5em;
+    font-size: 0.9em;
     line-height: 1.25;
+  }
+  @media (max-width: 50rem) {
+    .subject {
+      height: 20rem;
+    }
   }
 </style>

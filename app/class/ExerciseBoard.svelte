@@ -1,0 +1,96 @@
+<!-- An exercise on the projector: its task, and the result of each student's last check. -->
+<script lang="ts">
+  import { untrack } from "svelte";
+  import Prose from "../lab/exercises/Prose.svelte";
+  import { isExerciseId } from "../lab/exercises/titles.ts";
+  import { labPlaceIn } from "../lab/place.ts";
+  import { md5Hex } from "../state/hash.ts";
+  import type { ShownHistory } from "./HistoryBoard.svelte";
+  import { ballotOf } from "./marking.ts";
+  import type { ListedPupil, TeacherState } from "./teacher-state.svelte.ts";
+  import WallText from "./WallText.svelte";
+
+  interface Props {
+    room: TeacherState;
+    pupils: readonly ListedPupil[];
+    place: string;
+    show: (histories: readonly ShownHistory[]) => void;
+  }
+  let { room, pupils, place, show }: Props = $props();
+
+  const OUTCOMES = { done: "✓ Passed", failed: "✗ Failed", error: "! Code throws" };
+
+  const at = untrack(() => labPlaceIn(place));
+  const paragraphs = import("../lab/exercises/index.ts").then(({ EXERCISES }) =>
+    at?.page === "exercise" && isExerciseId(at.id) ? EXERCISES[at.id].task(at.seed) : [],
+  );
+
+  function outcomeOf(pupil: ListedPupil): string | undefined {
+    const last = ballotOf(pupil, place, 0)?.last;
+    return last && (last[0] === "done" || last[0] === "error" ? last[0] : "failed");
+  }
+
+  const histories = $derived(
+    pupils.flatMap((pupil) => {
+      const text = room.historyOf(pupil);
+      return text === undefined ? [] : { text, name: pupil.name, order: md5Hex(pupil.id) };
+    }),
+  );
+  /** The order of the names would tell whose history is shown. */
+  const shuffled = () => histories.toSorted((a, b) => (a.order < b.order ? -1 : 1));
+</script>
+
+<div class="board">
+  <WallText label="The task" scaleMax={1.3}>
+    {#await paragraphs then all}
+      {#each all as text, i (i)}<Prose {text} />{/each}
+    {:catch}
+      <p role="alert">The task could not be loaded. Reload the page when the server is back.</p>
+    {/await}
+  </WallText>
+  <WallText label="Results" scaleMax={1.1}>
+    {#each Object.entries(OUTCOMES) as [outcome, words] (outcome)}
+      {@const names = pupils.filter((pupil) => outcomeOf(pupil) === outcome).map(({ name }) => name)}
+      <div class="outcome {outcome}" data-testid="teach-{outcome}">
+        <p class="spread"><b>{words}</b> <b class="numbers">{names.length}</b></p>
+        <p>{#each names as name, i (name)}{i > 0 ? ", " : ""}<bdi>{name}</bdi>{/each}</p>
+      </div>
+    {/each}
+    <p class="soft">Self-reported by each page.</p>
+    {#snippet controls()}
+      <button class="primary" disabled={histories.length === 0} onclick={() => show(shuffled())}>
+        Show a failing history ({histories.length})
+      </button>
+    {/snippet}
+  </WallText>
+</div>
+
+<style>
+  .board {
+    display: grid;
+    grid-template: minmax(0, 1fr) / minmax(0, 7fr) minmax(0, 3fr);
+    gap: 0.5em;
+  }
+  .outcome {
+    padding: 0.2em 0 0.2em 0.6em;
+    border-left: 0.2em solid var(--tone);
+  }
+  .done {
+    --tone: var(--act);
+  }
+  .failed {
+    --tone: var(--fault);
+  }
+  .error {
+    --tone: var(--heed);
+  }
+  b {
+    color: var(--tone);
+    font-size: 1.2em;
+  }
+  @media (max-width: 50rem) {
+    .board {
+      grid-template: none / minmax(0, 1fr);
+    }
+  }
+</style>

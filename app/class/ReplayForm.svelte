@@ -1,0 +1,26 @@
+<!-- Puts a replay link on the projector, for example one from homework. -->
+<script lang="ts">
+  import { labPlaceIn } from "../lab/place.ts";
+
+  let { show }: { show: (text: string) => void } = $props();
+
+  let link = $state("");
+  let isRefused = $state(false);
+
+  function onsubmit(event: SubmitEvent): void {
+    event.preventDefault();
+    const place = labPlaceIn(link.replace(/^[^#]*|[\s>]/g, ""));
+    isRefused = place?.page !== "replay";
+    if (place?.page !== "replay") return;
+    link = "";
+    show(place.text);
+  }
+</script>
+
+<form class="card stack" aria-labelledby="replay-title" {onsubmit}>
+  <h2 id="replay-title">A failing history</h2>
+  <label>A student’s replay link <input type="text" required bind:value={link} data-testid="teach-replay" /></label>
+  {#if isRefused}<p class="bad" role="alert">This is not a replay link. Those contain “#/lab/replay”.</p>{/if}
+  <div><button>Put it on the projector</button></div>
+  <a class="alone" href="#/lab/homework" target="_blank" rel="noopener">Set homework</a>
+</form>
