@@ -52,8 +52,8 @@ test("answers to a teacher's question keep their words and marks when it is edit
 });
 
 test.each(["lesson/placements", "lesson/dots", "assignment/make-versions?seed=1"])(
-  "answers to %s, which is no longer offered, are still exported",
-  (task) => expect(resultRows(GROUP, [student("Ada", [`#/lab/${task}`, "x"])])[1]![6]).toBe(1),
+  "%s is no longer offered, but old answers to it still find their questions",
+  (task) => expect(markingOf(`#/lab/${task}`).questions).not.toEqual([]),
 );
 
 test("the first answer and the student number survive a rewrite by an earlier release, in any order", () => {

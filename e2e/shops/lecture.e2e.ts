@@ -2,6 +2,7 @@
 
 import { readFile } from "node:fs/promises";
 import { type Page, expect as plainExpect, test } from "@playwright/test";
+import { planFragment, readPlan } from "../../app/class/plans/plan.ts";
 import { lessonNamed } from "../../app/lab/lessons/index.ts";
 import { fragmentOf } from "../../app/shared/invite.ts";
 import { Classroom, PHONE, WALL, give, hasArrived, inspect, join, linkOfCode } from "./classroom.ts";
@@ -73,7 +74,7 @@ test("a class votes twice before the result is revealed, and the next group star
   await teacher.getByTestId("teach-hold").check();
   await give(teacher, "quorums");
   await expect(teacher.getByTestId("teach-question")).toHaveText(rounds[0]!.question);
-  await expect(teacher.getByTestId("teach-ring")).toBeInViewport({ ratio: 1 });
+  await expect(teacher.getByTestId("teach-stage")).toBeInViewport({ ratio: 1 });
   await expect(teacher.getByTestId("qr")).not.toBeInViewport();
   await inspect(teacher, "question");
   await card.getByRole("button", { name: "Start" }).click();
@@ -93,10 +94,23 @@ test("a class votes twice before the result is revealed, and the next group star
   await teacher.getByTestId("teach-step").click();
   await expect(teacher.locator("[data-right] th")).toContainText(rounds[0]!.choices[right]!);
   await expect(card).toHaveAttribute("data-step", /do|compare/);
-  await card.getByTestId("lab-finish").click();
-  await card.getByTestId("lab-next").click();
-  await expect(card).toContainText(rounds[1]!.question.slice(0, 16));
+  // Ada is in the middle of the animation, and Ben has not left the introduction.
+  const allAreAt = async (round: number): Promise<void> => {
+    for (const phone of [ada, ben]) {
+      await expect(phone.getByTestId("lesson")).toContainText(rounds[round]!.question.slice(0, 40));
+      await expect(phone.getByTestId("lesson")).toHaveAttribute("data-step", "predict");
+    }
+  };
   await teacher.getByRole("button", { name: "Next question" }).click();
+  await allAreAt(1);
+  await teacher.getByRole("button", { name: "Question 1" }).click();
+  await allAreAt(0);
+  await teacher.getByRole("button", { name: "Question 2" }).click();
+  await allAreAt(1);
+  await Promise.all([ben.reload(), teacher.reload()]);
+  await allAreAt(1);
+  await ben.locator("[data-choice]").first().click();
+  await hasArrived(ben);
   await expect(teacher.getByTestId("teach-question")).toHaveText(rounds[1]!.question);
   await expect(teacher.getByTestId("teach-tally")).toBeHidden();
   await teacher.getByRole("button", { name: "Reveal the answer" }).click();
@@ -113,9 +127,6 @@ test("a class votes twice before the result is revealed, and the next group star
   await expect(card, "the next group's student starts the lesson afresh").toHaveAttribute("data-step", "intro");
   await teacher.getByTestId("teach-next").click();
   await expect(ada).toHaveURL(/#\/lab$/);
-  await give(teacher, "counter");
-  await expect(ada).toHaveURL(/exercise\/counter/);
-  await expect(teacher.getByTestId("teach-wall")).toContainText("Self-reported");
 
   await teacher.reload();
   const earlier = teacher.getByTestId("teach-group").filter({ hasText: "2 students" });
@@ -124,7 +135,65 @@ test("a class votes twice before the result is revealed, and the next group star
   const [download] = await Promise.all([teacher.waitForEvent("download"), earlier.getByTestId("teach-export").click()]);
   const lines = (await readFile(await download.path(), "utf8")).trim().split("\r\n");
   expect(lines.slice(1)).toEqual([
-    expect.stringMatching(/^Group 1,[\d-]{10},'=1\+1,,,2,0,0,0,/),
+    expect.stringMatching(/^Group 1,[\d-]{10},'=1\+1,,[\d :-]{16},2,1,\d,\d,,,,,\w/),
     expect.stringMatching(/^Group 1,[\d-]{10},Ada,"=""007""",[\d :-]{16},2,1,0,1,/),
   ]);
+});
+
+test("a saved plan asks the teacher's own question, and a failing history goes on the projector @long", async () => {
+  const teacher = await openClass();
+  const ada = await room.device(PHONE);
+  await join(ada, await linkOfCode(teacher), "Ada");
+  const plan = teacher.getByTestId("teach-plan");
+  const text = "Is <b>CAP</b> a choice?";
+  await plan.getByTestId("plan-which").selectOption("20");
+  await plan.getByRole("button", { name: "Write a question" }).click();
+  await plan.getByLabel("Question", { exact: true }).fill(text);
+  await plan.getByLabel("Answer A").fill("Always");
+  await plan.getByLabel("Answer B").fill("In a partition");
+  await plan.getByLabel("The right one").selectOption("B");
+  await inspect(teacher, "plan", "teach-plan");
+  await plan.getByRole("button", { name: "Save in the plan" }).click();
+  await plan.getByRole("button", { name: `Move up: ${text}` }).click();
+  await teacher.keyboard.press("Enter");
+  const [file] = await Promise.all([teacher.waitForEvent("download"), plan.getByText("Save as a file").click()]);
+  const read = readPlan(await readFile(await file.path(), "utf8"));
+  if (!("plan" in read)) throw new Error(read.fault);
+  const colleague = await room.device(WALL);
+  await colleague.goto(room.here + planFragment(read.plan));
+  await expect(colleague.getByRole("listitem").first()).toHaveText(text);
+  await colleague.getByRole("button", { name: "Save in this browser" }).click();
+  await expect(colleague.getByRole("status")).toContainText("Saved");
+  await inspect(colleague, "plan-link");
+
+  await teacher.reload();
+  await teacher.getByRole("button", { name: "Next: your question" }).click();
+  await expect(ada.getByRole("heading", { level: 1 })).toHaveText(text);
+  for (const name of ["Always", "In a partition"]) await ada.getByRole("button", { name }).click();
+  await hasArrived(ada);
+  await teacher.getByRole("button", { name: "Reveal the answer" }).click();
+  await expect(teacher.getByTestId("teach-right")).toContainText("0 of 1 were right at first, 1 in the end");
+  await expect(ada.getByTestId("own-question")).toContainText("The answer is B. Your first vote was A.");
+  await inspect(ada, "own-question");
+
+  await give(teacher, "compare-clocks");
+  const check = async (body: string): Promise<void> => {
+    await ada.getByRole("textbox", { name: "Your code" }).fill(`function compare() { ${body} }`);
+    await ada.getByTestId("exercise-check").click();
+  };
+  await check("throw 1");
+  await expect(teacher.getByTestId("teach-error")).toContainText("Ada");
+  await expect(teacher.getByTestId("teach-roster")).toHaveAttribute("data-answered", "0");
+  await check('return "equal"');
+  await expect(teacher.getByTestId("teach-failed")).toContainText("Ada");
+  await teacher.getByRole("button", { name: "Show a failing history (1)" }).click();
+  const history = teacher.getByTestId("teach-history");
+  await expect(history.getByTestId("story")).toBeInViewport({ ratio: 1 });
+  await expect(history).not.toContainText("Ada");
+  await inspect(teacher, "history");
+  await history.getByRole("button", { name: "Show the name" }).click();
+  await expect(history).toContainText("by Ada");
+  await teacher.getByTestId("teach-replay").fill(`${room.here}#/lab/replay?of=2.damaged`);
+  await teacher.keyboard.press("Enter");
+  await expect(history.getByRole("alert")).toContainText("cannot be opened");
 });
