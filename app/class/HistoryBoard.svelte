@@ -9,11 +9,13 @@
 </script>
 
 <script lang="ts">
+  import { MediaQuery } from "svelte/reactivity";
   import Loaded from "../components/Loaded.svelte";
 
   let { histories, close }: { histories: readonly ShownHistory[]; close: () => void } = $props();
 
   const replay = import("../lab/exercises/story/Replay.svelte");
+  const narrow = new MediaQuery("max-width: 50rem");
   let index = $state(0);
   let isNamed = $state(false);
   let height = $state(0);
@@ -37,7 +39,7 @@
     {#if histories.length > 1}<button onclick={next}>Next history ({index + 1} of {histories.length})</button>{/if}
     <button onclick={close} {@attach (button) => button.focus({ preventScroll: true })}>Back to the class</button>
   </div>
-  <div class="replay" bind:clientHeight={height} style:--story-height="{height}px">
+  <div class="replay" bind:clientHeight={height} style:--story-height={narrow.current ? undefined : `${height}px`}>
     {#key index}<Loaded code={replay} props={{ text, big: true }} failed="The history could not be loaded." />{/key}
   </div>
 </section>
@@ -59,5 +61,14 @@
   .replay {
     contain: size;
     min-height: 24rem;
+  }
+  /* The nodes' states are small print at a desk, but the back row must read them too. */
+  .replay :global(.details) {
+    font-size: 0.95em;
+  }
+  @media (max-width: 50rem) {
+    .replay {
+      contain: none;
+    }
   }
 </style>

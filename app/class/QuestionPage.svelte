@@ -26,8 +26,8 @@
     <div class="snug">
       {#each choices as words, i (i)}
         <button
-          class:primary={i === last}
-          class:right={i === right}
+          class:primary={i === (right ?? last)}
+          class:fault={i === last && right !== undefined && i !== right}
           aria-pressed={i === last}
           aria-disabled={isOver}
           data-choice={i}
@@ -72,10 +72,6 @@
   }
   bdi {
     flex: 1;
-  }
-  .right {
-    border-color: var(--act);
-    box-shadow: 0 0 0 2px var(--act);
   }
   [aria-disabled="true"] {
     cursor: default;

@@ -7,13 +7,20 @@
   let link = $state("");
   let isRefused = $state(false);
 
-  function onsubmit(event: SubmitEvent): void {
+  async function onsubmit(event: SubmitEvent): Promise<void> {
     event.preventDefault();
     const place = labPlaceIn(link.replace(/^[^#]*|[\s>]/g, ""));
     isRefused = place?.page !== "replay";
     if (place?.page !== "replay") return;
     link = "";
-    show(place.text);
+    show(await inCurrentFormat(place.text).catch(() => place.text));
+  }
+
+  /** A link of release 0.3.0 has to be played first. `Replay` reports any text that it cannot read. */
+  async function inCurrentFormat(text: string): Promise<string> {
+    if (!text.includes("~")) return text;
+    const story = (await import("../lab/exercises/story/story-of-run.ts")).storyOfOldLink(text);
+    return story === undefined ? text : (await import("../lab/exercises/story/replay-link.ts")).encodeReplay(story);
   }
 </script>
 

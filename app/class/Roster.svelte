@@ -87,6 +87,10 @@
     font-size: max(0.6em, var(--small));
     line-height: 1.15;
   }
+  /* If the strip cannot show everybody, it shows those for whom the class is waiting. */
+  .strip :is(.done, .away) {
+    order: 1;
+  }
   .away {
     border-style: dashed;
     background: none;

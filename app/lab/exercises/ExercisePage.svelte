@@ -54,7 +54,7 @@
         {seed}
         source={all.find(([name]) => name === id)?.[1]}
         onSource={(source: string) => void drafts.keep(id, source)}
-        onVerdict={({ outcome }) => desk.handIn(fragmentOfPlace(place), outcome === "passed" ? ["done"] : [])}
+        onVerdict={({ outcome, replay }) => desk.handInCheck(fragmentOfPlace(place), outcome, replay)}
       />
     {/await}
     {#if delivery !== undefined}<p class="card" class:heed={delivery !== "arrived"}>{DELIVERY_WORDS[delivery]}</p>{/if}
