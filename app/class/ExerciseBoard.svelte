@@ -53,7 +53,9 @@
       {@const names = pupils.filter((pupil) => outcomeOf(pupil) === outcome).map(({ name }) => name)}
       <div class="outcome {outcome}" data-testid="teach-{outcome}">
         <p class="spread"><b>{words}</b> <b class="numbers">{names.length}</b></p>
-        <p>{#each names as name, i (name)}{i > 0 ? ", " : ""}<bdi>{name}</bdi>{/each}</p>
+        <p>
+          {#each names as name, i (name)}{i > 0 ? ", " : ""}<bdi>{name}</bdi>{/each}
+        </p>
       </div>
     {/each}
     <p class="soft">Self-reported by each page.</p>

@@ -56,7 +56,11 @@
     stop.abort();
   });
   // Preload, so that the next task opens even if the server is down. The lab reports load errors when it opens.
-  void Promise.allSettled([import("../lab/Lab.svelte"), import("../lab/LearnPages.svelte"), import("./QuestionPage.svelte")]);
+  void Promise.allSettled([
+    import("../lab/Lab.svelte"),
+    import("../lab/LearnPages.svelte"),
+    import("./QuestionPage.svelte"),
+  ]);
 
   function keep(change: Partial<Seat>): void {
     const before = seat;

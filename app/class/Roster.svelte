@@ -29,7 +29,14 @@
   const done = $derived(rows.filter(({ isDone }) => isDone).length);
 </script>
 
-<section class="snug" class:strip={isStrip} aria-label="Students" data-testid="teach-roster" data-here={here} data-answered={done}>
+<section
+  class="snug"
+  class:strip={isStrip}
+  aria-label="Students"
+  data-testid="teach-roster"
+  data-here={here}
+  data-answered={done}
+>
   <div class="row spread numbers" role="status">
     <h2>{here} here{rows.length > here ? `, ${rows.length - here} away` : ""}</h2>
     {#if asked !== undefined}<h2>{done} of {rows.length} {verb}</h2>{/if}

@@ -65,7 +65,9 @@
   const marking = $derived(markingOf(place ?? "", room?.questions));
   const rounds = $derived(marking.questions.length);
   const round = $derived(Math.max(0, Math.min(room?.round ?? 0, rounds - 1)));
-  const asked = $derived(place === undefined || rounds === 0 ? undefined : { place, round, question: marking.questions[round]! });
+  const asked = $derived(
+    place === undefined || rounds === 0 ? undefined : { place, round, question: marking.questions[round]! },
+  );
   const accessError = $derived(access?.failure ?? access?.fault);
   const plans = $derived(new Map([...READY_PLANS, ...saved.all]));
   const planId = $derived(own.plan !== undefined && plans.has(own.plan) ? own.plan : `${own.minutes}`);
@@ -156,7 +158,11 @@
 {/snippet}
 
 <main data-testid="teach-panel">
-  <div class="wall" class:filled={histories !== undefined || (place !== undefined && place !== "#/lab/room")} data-testid="teach-wall">
+  <div
+    class="wall"
+    class:filled={histories !== undefined || (place !== undefined && place !== "#/lab/room")}
+    data-testid="teach-wall"
+  >
     <header class="row">
       <h1 class="breaks">
         Your class{#if room !== undefined}: <bdi>{room.groups[0].name}</bdi>{/if}
@@ -185,7 +191,7 @@
       {#if histories !== undefined}
         {#key histories}<HistoryBoard {histories} close={() => project(undefined)} />{/key}
       {:else}
-      <TaskBar {room} {next} {set} {shop} isLocked={access.isLocked} />
+        <TaskBar {room} {next} {set} {shop} isLocked={access.isLocked} />
       {/if}
       {#if accessError !== undefined}
         <p class="card fault" role="alert" data-testid="teach-access-error">

@@ -171,7 +171,9 @@ test("a teacher's question outlasts the page, and phones get its answer only whe
   await teacher.give(task);
   await until(teacher, () => ada.hold?.place === task.place);
   expect(ada.hold?.question).toEqual(poll);
-  expect((await phone.bucket("class").get("now")).value).toMatchObject({ on: { title: "Reload this page for: Which?" } });
+  expect((await phone.bucket("class").get("now")).value).toMatchObject({
+    on: { title: "Reload this page for: Which?" },
+  });
   const tomorrow = teach();
   await until(tomorrow, () => tomorrow.questions.has(task.place) && tomorrow.now.n > 0);
   await tomorrow.reveal(0);

@@ -10,16 +10,20 @@ import { TASK_GROUPS, taskNamed, taskOfQuestion, usualSeed } from "./tasks.ts";
 
 const guide = readFileSync(new URL("../../docs/teaching.md", import.meta.url), "utf8");
 
-test.each(Object.entries(TIMED_PLANS))("the guide's plan for %s minutes adds up and matches the page", (minutes, ids) => {
-  const section = guide.split("\n#").find((part) => new RegExp(`^## .*\\b${minutes}\\b.* minutes`).test(part))!;
-  const [head, , ...rows] = [...section.matchAll(/^\|(.*)\|$/gm)].map((row) => row[1]!.split("|"));
-  const column = Math.max(0, head!.indexOf(` of ${minutes} `));
-  const planned = rows.filter((row) => Number(row[column]) > 0);
-  expect(planned.reduce((sum, row) => sum + Number(row[column]), 0)).toBe(Number(minutes));
-  const links = planned.flatMap((row) => /\[.+\)/.exec(row.at(-2)!)?.[0] ?? []);
-  const linkTo = (id: string) => (id === "room" ? "#the-room-is-the-ring" : `http://localhost:8787/${taskNamed(id)!.place}`);
-  expect(links).toEqual(ids.map((id) => `[${taskNamed(id, 1)!.title}](${linkTo(id)})`));
-});
+test.each(Object.entries(TIMED_PLANS))(
+  "the guide's plan for %s minutes adds up and matches the page",
+  (minutes, ids) => {
+    const section = guide.split("\n#").find((part) => new RegExp(`^## .*\\b${minutes}\\b.* minutes`).test(part))!;
+    const [head, , ...rows] = [...section.matchAll(/^\|(.*)\|$/gm)].map((row) => row[1]!.split("|"));
+    const column = Math.max(0, head!.indexOf(` of ${minutes} `));
+    const planned = rows.filter((row) => Number(row[column]) > 0);
+    expect(planned.reduce((sum, row) => sum + Number(row[column]), 0)).toBe(Number(minutes));
+    const links = planned.flatMap((row) => /\[.+\)/.exec(row.at(-2)!)?.[0] ?? []);
+    const linkTo = (id: string) =>
+      id === "room" ? "#the-room-is-the-ring" : `http://localhost:8787/${taskNamed(id)!.place}`;
+    expect(links).toEqual(ids.map((id) => `[${taskNamed(id, 1)!.title}](${linkTo(id)})`));
+  },
+);
 
 const offered = TASK_GROUPS.flatMap(({ tasks }) => tasks.map(({ name }) => taskNamed(name, 1)!));
 

@@ -97,7 +97,7 @@ test("a class votes twice before the result is revealed, and the next group star
   // Ada is in the middle of the animation, and Ben has not left the introduction.
   const allAreAt = async (round: number): Promise<void> => {
     for (const phone of [ada, ben]) {
-      await expect(phone.getByTestId("lesson")).toContainText(rounds[round]!.question.slice(0, 40));
+      await expect(phone.getByTestId("lesson")).toContainText(rounds[round]!.question);
       await expect(phone.getByTestId("lesson")).toHaveAttribute("data-step", "predict");
     }
   };
@@ -105,13 +105,13 @@ test("a class votes twice before the result is revealed, and the next group star
   await allAreAt(1);
   await teacher.getByRole("button", { name: "Question 1" }).click();
   await allAreAt(0);
-  await teacher.getByRole("button", { name: "Question 2" }).click();
-  await allAreAt(1);
+  await teacher.getByRole("button", { name: "Question 3" }).click();
+  await allAreAt(2);
   await Promise.all([ben.reload(), teacher.reload()]);
-  await allAreAt(1);
+  await allAreAt(2);
   await ben.locator("[data-choice]").first().click();
   await hasArrived(ben);
-  await expect(teacher.getByTestId("teach-question")).toHaveText(rounds[1]!.question);
+  await expect(teacher.getByTestId("teach-question")).toHaveText(rounds[2]!.question);
   await expect(teacher.getByTestId("teach-tally")).toBeHidden();
   await teacher.getByRole("button", { name: "Reveal the answer" }).click();
   await expect(teacher.getByTestId("teach-discuss")).toContainText(discuss!);
@@ -135,8 +135,8 @@ test("a class votes twice before the result is revealed, and the next group star
   const [download] = await Promise.all([teacher.waitForEvent("download"), earlier.getByTestId("teach-export").click()]);
   const lines = (await readFile(await download.path(), "utf8")).trim().split("\r\n");
   expect(lines.slice(1)).toEqual([
-    expect.stringMatching(/^Group 1,[\d-]{10},'=1\+1,,[\d :-]{16},2,1,\d,\d,,,,,\w/),
-    expect.stringMatching(/^Group 1,[\d-]{10},Ada,"=""007""",[\d :-]{16},2,1,0,1,/),
+    expect.stringMatching(/^Group 1,[\d-]{10},'=1\+1,,[\d :-]{16},3,1,\d,\d,{9}[^,]/),
+    expect.stringMatching(/^Group 1,[\d-]{10},Ada,"=""007""",[\d :-]{16},3,1,0,1,/),
   ]);
 });
 

@@ -21,7 +21,9 @@
 
 <main class="article stack">
   <p class="brand"><a href="#/">Tabring</a></p>
-  <h1 class="breaks">A plan for a class{#if "plan" in read}: <bdi>{read.plan.name}</bdi>{/if}</h1>
+  <h1 class="breaks">
+    A plan for a class{#if "plan" in read}: <bdi>{read.plan.name}</bdi>{/if}
+  </h1>
   {#if "plan" in read}
     <ol class="card snug">
       {#each read.plan.steps as each, i (i)}<li class="breaks"><bdi>{stepTitle(each)}</bdi></li>{/each}

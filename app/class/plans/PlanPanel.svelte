@@ -106,7 +106,7 @@
         <label>
           Plan
           <select value={id} data-testid="plan-which" onchange={({ currentTarget }) => choose(currentTarget.value)}>
-            {#each [["Saved in this browser", saved.all], ["Ready-made", READY_PLANS]] as const as [label, plans] (label)}
+            {#each Object.entries({ "Your own": saved.all, "Ready-made": READY_PLANS }) as [label, plans] (label)}
               {#if plans.size > 0}
                 <optgroup {label}>
                   {#each plans as [value, { name }] (value)}<option {value}>{name}</option>{/each}
@@ -142,14 +142,18 @@
                 aria-label="Move {by < 0 ? 'up' : 'down'}: {title}"
                 data-by={by}
                 disabled={plan.steps[i + by] === undefined}
-                onclick={() => move(i, by)}>{by < 0 ? "↑" : "↓"}</button
+                onclick={() => move(i, by)}
               >
+                {by < 0 ? "↑" : "↓"}
+              </button>
             {/each}
             <button
               class="plain"
               aria-label="Remove: {title}"
-              onclick={(event) => event.detail < 2 && change({ steps: plan.steps.toSpliced(i, 1) })}>✕</button
+              onclick={(event) => event.detail < 2 && change({ steps: plan.steps.toSpliced(i, 1) })}
             >
+              ✕
+            </button>
           </li>
         {/each}
       </ol>

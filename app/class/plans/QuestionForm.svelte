@@ -35,7 +35,13 @@
 <form class="card snug" aria-label="Your question" data-testid="question-form" {onsubmit}>
   <label>
     Question
-    <input type="text" dir="auto" maxlength={QUESTION_LENGTH_MAX} bind:value={text} {@attach (field) => field.focus()} />
+    <input
+      type="text"
+      dir="auto"
+      maxlength={QUESTION_LENGTH_MAX}
+      bind:value={text}
+      {@attach (field) => field.focus()}
+    />
   </label>
   {#each choices.keys() as i (i)}
     <label class="check">

@@ -6,7 +6,8 @@ const plan: Plan = { name: "Week 3", steps: ["#/lab/lesson/quorums", question, "
 
 test("a plan survives its file, and its link when a mail has wrapped and quoted it", () => {
   const link = `https://example.org/${planFragment(plan)}`;
-  for (const text of [planFile(plan), link, link.replace(/.{70}/g, "$&\r\n> ")]) expect(readPlan(text)).toEqual({ plan });
+  for (const text of [planFile(plan), link, link.replace(/.{70}/g, "$&\r\n> ")])
+    expect(readPlan(text)).toEqual({ plan });
 });
 
 test("a step that is no task of this release is kept, labelled, and never given", () => {

@@ -47,7 +47,16 @@ const planOf = (name: string, tasks: readonly string[]): Plan => ({
 /** By id. The id of a timed plan is its length in minutes. */
 export const READY_PLANS: ReadonlyMap<string, Plan> = new Map([
   ...Object.entries(TIMED_PLANS).map(([minutes, tasks]) => [minutes, planOf(`${minutes} minutes`, tasks)] as const),
-  ...UNIT_TASKS.map(({ id, title, tasks }) => [id, planOf(`Unit ${title}`, tasks.map(({ name }) => name))] as const),
+  ...UNIT_TASKS.map(
+    ({ id, title, tasks }) =>
+      [
+        id,
+        planOf(
+          `Unit ${title}`,
+          tasks.map(({ name }) => name),
+        ),
+      ] as const,
+  ),
 ]);
 
 /** Undefined for a task that this release does not have. */
