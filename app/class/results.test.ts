@@ -96,6 +96,6 @@ test("the export has a row for each student, with totals, and marks self-reporte
     [`${lesson.title}, question 1: first right`]: 0,
     [`${exercise.title} (self-reported): last answer`]: "done",
   });
-  expect(second).toMatchObject({ Student: "Ben", Questions: 3, Answered: 0, "Right at last": 0 });
+  expect(second).toMatchObject({ Student: "Ben", Questions: 4, Answered: 0, "Right at last": 0 });
   expect(resultsFileName(GROUP)).toBe("tabring-Mon-Tue-李-2026-03-09.csv");
 });
