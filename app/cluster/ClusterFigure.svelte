@@ -29,6 +29,8 @@
   const DIAMOND = "M0 -6.5L6.5 0L0 6.5L-6.5 0Z";
   /** In em: a node with its margin, a line of labels, a character of a label, and the widest cell. */
   const [NODE, LINE, CHARACTER, CELL_MAX] = [3.5, 1.5, 0.52, 9];
+  /** More named nodes are listed, with their labels beside them in a cell of this size, which allows larger type. */
+  const [STACKED_MAX, LIST_CELL] = [12, { width: 11, height: 2.8 }];
 
   let width = $state(0);
   let height = $state(0);
@@ -45,18 +47,20 @@
     ),
   );
   const labelHeight = $derived(LINE * Math.max(lines, ...nodes.map(linesOf)));
+  const isList = $derived(nodes.length > STACKED_MAX && nodes[0]!.name !== undefined);
   // A string, so that the layout is not computed again for every frame of an animation.
   const groups = $derived(nodes.map(({ group = 0 }) => group).join());
   const { em, places, cuts } = $derived(
     clusterLayout(
       groups === "" ? [] : groups.split(",").map(Number),
       { width, height },
-      { width: cellWidth, height: NODE + labelHeight },
+      isList ? LIST_CELL : { width: cellWidth, height: NODE + labelHeight },
       Math.max(15, Math.sqrt(width * height) / 22),
     ),
   );
+  const shift = $derived(isList ? { x: LIST_CELL.width / 2 - 1.3, y: 0 } : { x: 0, y: labelHeight / 2 });
   const centres = $derived(
-    new Map(nodes.map(({ id }, i) => [id, { x: places[i]!.x, y: places[i]!.y - (em * labelHeight) / 2 }])),
+    new Map(nodes.map(({ id }, i) => [id, { x: places[i]!.x - em * shift.x, y: places[i]!.y - em * shift.y }])),
   );
 
   function linesOf({ name, tags = [] }: FigureNode): number {
@@ -144,7 +148,7 @@
       </svg>
       <!-- Nodes appear once the box is measured. They would otherwise slide in from its corner. -->
       {#each width > 0 ? nodes : [] as node (node.id)}
-        <ClusterNode {node} at={centres.get(node.id)!} {cellWidth} isApart={node.group !== undefined && node.group > 0} />
+        <ClusterNode {node} at={centres.get(node.id)!} {isList} labelWidth={isList ? LIST_CELL.width - 2.7 : cellWidth} />
       {/each}
       {#each onLink ? links : [] as link (`${link.from} ${link.to}`)}
         {@const { x, y } = between(centres.get(link.from)!, centres.get(link.to)!, 0.5)}
@@ -162,7 +166,7 @@
     width: 100%;
     height: var(--cluster-height, auto);
     max-height: var(--ring);
-    aspect-ratio: 4 / 3;
+    aspect-ratio: var(--cluster-ratio, 4 / 3);
     user-select: none;
   }
   .hasRing {
@@ -173,6 +177,9 @@
     flex-direction: column;
     align-items: center;
     height: 100%;
+  }
+  :not(.hasRing) > .parts {
+    padding-top: var(--cluster-top, 0);
   }
   .keys {
     flex: none;
@@ -188,7 +195,7 @@
       flex-direction: row;
     }
     .keys {
-      width: min(100cqh, 45cqw);
+      width: min(100cqh, 46cqw);
     }
   }
   svg {

@@ -2,13 +2,20 @@
 <script lang="ts">
   import type { Point } from "./cluster-layout.ts";
   import type { FigureNode } from "./cluster-picture.ts";
+  import NodeTag from "./NodeTag.svelte";
 
-  type Props = { node: FigureNode; at: Point; cellWidth: number; isApart: boolean };
-  let { node, at, cellWidth, isApart }: Props = $props();
+  type Props = { node: FigureNode; at: Point; labelWidth: number; isList: boolean };
+  let { node, at, labelWidth, isList }: Props = $props();
 
   const { letter, name, state, rank, tags = [] } = $derived(node);
   const description = $derived(
-    [`Node ${letter}`, name, state === "down" ? "crashed" : state, isApart && "cut off", rank?.role]
+    [
+      `Node ${letter}`,
+      name,
+      state === "down" ? "crashed" : state,
+      (node.group ?? 0) > 0 && "cut off",
+      rank && `${rank.role}, number ${rank.number} of the walk`,
+    ]
       .concat(tags.map(({ words }) => words))
       .filter(Boolean)
       .join(", "),
@@ -17,6 +24,8 @@
 
 <div
   class="node {node.shape} {state}"
+  class:isList
+  class:isButton={node.attributes?.role === "button"}
   class:chosen={node.isChosen}
   role="img"
   aria-label={description}
@@ -28,10 +37,10 @@
   <span class="body" style:--letters={letter.length}>{letter}</span>
   {#if state === "down"}<svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>{/if}
   {#if rank}<span class="badge {rank.role}">{rank.number}</span>{/if}
-  <span class="labels" style:width="{cellWidth}em">
+  <span class="labels" style:width="{labelWidth}em">
     {#if name !== undefined}<bdi>{name}</bdi>{/if}
     <span class="tags" data-tags={node.id}>
-      {#each tags as { kind, words, colour }, i (i)}<span data-tag={kind} style:color={colour}>{words}</span>{/each}
+      {#each tags as tag, i (i)}<NodeTag {...tag} />{/each}
     </span>
   </span>
 </div>
@@ -47,7 +56,8 @@
     font: 700 var(--em) / 1.2 var(--sans);
     text-align: center;
   }
-  .server {
+  .server,
+  .square {
     border-radius: 18%;
   }
   .client {
@@ -55,11 +65,11 @@
     margin-inline: -0.95em;
     border-radius: 0.45em;
   }
-  .node[role="button"] {
+  .isButton {
     cursor: pointer;
   }
   /* The touch target keeps its size when the drawing is small. */
-  .node[role="button"]::before {
+  .isButton::before {
     content: "";
     position: absolute;
     inset: min(0px, 50% - var(--touch) / 2);
@@ -70,7 +80,7 @@
       0 0 0 0.28em var(--act);
   }
   .node:focus-visible {
-    outline-offset: 0.3em;
+    outline-offset: 0.1em;
   }
   .body {
     display: grid;
@@ -126,6 +136,26 @@
     font-weight: 600;
     pointer-events: none;
   }
+  .isList {
+    width: 2.1em;
+    height: 2.1em;
+    margin: -1.05em;
+  }
+  .isList .body {
+    font-size: 1em;
+  }
+  .isList .labels {
+    top: 50%;
+    left: calc(100% + 0.3em);
+    text-align: left;
+    translate: 0 -50%;
+  }
+  .isList .tags {
+    flex-wrap: nowrap;
+    justify-content: start;
+    font-size: 0.8em;
+    white-space: nowrap;
+  }
   bdi {
     display: block;
     overflow: clip visible;
@@ -137,35 +167,6 @@
     flex-wrap: wrap;
     gap: 0.12em;
     justify-content: center;
-  }
-  [data-tag] {
-    padding: 0 0.35em;
-    border: 0.1em solid;
-    border-radius: 0.35em;
-    background: var(--card);
-    font-size: 0.92em;
-    overflow-wrap: anywhere;
-  }
-  [data-tag="sibling"] {
-    border-style: dashed;
-  }
-  [data-tag="hint"] {
-    background: var(--heed-paper);
-    color: var(--heed);
-  }
-  [data-tag="seat"] {
-    border-radius: 0.8em;
-    color: var(--act);
-  }
-  [data-tag="fault"] {
-    background: var(--fault-paper);
-    color: var(--fault);
-  }
-  [data-tag="note"] {
-    border-color: var(--ink);
-    border-radius: 0.8em;
-    background: var(--ink);
-    color: var(--card);
   }
   @media (prefers-reduced-motion: no-preference) {
     .node {

@@ -35,12 +35,18 @@
         <text
           transform="translate({text(pointAt((begins + ends) / 2, (INNER + OUTER) / 2 - 7))})"
           font-size={Math.min(38, (1500 * (ends - begins)) / Math.max(1, 0.75 * node.letter.length))}
-          data-arc-name={from}>{node.letter}</text
+          data-arc-name={from}
         >
+          {node.letter}
+        </text>
       {/if}
     {/each}
     {#each marked as each (each)}
-      <path d={sector(each / firsts.length, (each + 1) / firsts.length, INNER, OUTER)} class="line" data-marked={each} />
+      <path
+        d={sector(each / firsts.length, (each + 1) / firsts.length, INNER, OUTER)}
+        class="line"
+        data-marked={each}
+      />
     {/each}
     {#if key}
       <g data-testid="lab-ring-walk" data-partition={key.partition}>

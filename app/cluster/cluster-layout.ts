@@ -27,8 +27,10 @@ type Pattern = readonly Point[];
 
 /** A circle keeps messages clear of other nodes, so a grid has to allow type this much larger. */
 const GRID_GAIN_MIN = 1.3;
-/** The width of a cut, and the furthest that cells spread along each axis beyond one cell for each node, in em. */
+/** In em: the width of a cut, and the furthest that a group spreads beyond one cell for each node. */
 const [CUT_WIDTH, SPREAD_MAX] = [1.4, 8];
+/** How much higher than wide a circle may be, where the labels leave a choice. */
+const STRETCH_MAX = 1.3;
 
 function stretched(points: readonly Point[]): Pattern {
   const along = (values: number[]): number[] => {
@@ -67,8 +69,9 @@ function bestPattern(count: number, room: Size, cell: Size, emMax: number): { pa
     return { pattern, em, score: em / handicap };
   };
   return [
-    rated(circle(count, count % 2 === 0 ? 0.5 : 0), 1),
-    rated(circle(count, count % 2 === 0 ? 0 : 0.5), 1.1),
+    // Two nodes stand above each other, along a cut. Three read from left to right.
+    rated(circle(count, count <= 3 ? 1 : count % 2 === 0 ? 0.5 : 0), 1),
+    rated(circle(count, count <= 3 || count % 2 === 1 ? 0.5 : 0), 1.2),
     ...Array.from({ length: Math.min(count, 16) }, (_, i) => rated(grid(count, i + 1), GRID_GAIN_MIN)),
   ].reduce((best, each) => (each.score > best.score ? each : best));
 }
@@ -89,13 +92,17 @@ export function clusterLayout(groups: readonly number[], box: Size, cell: Size, 
   let left = 0;
   sides.forEach((side, i) => {
     const width = unit * weights[i]!;
+    const { pattern } = fits[i]!;
     const free = (room: number, length: number): number =>
       Math.min(room - length * em, ((side.length - 1) * length + SPREAD_MAX) * em);
-    fits[i]!.pattern.forEach(({ x, y }, member) => {
-      places[side[member]!] = {
-        x: left + width / 2 + (x - 0.5) * free(width, cell.width),
-        y: box.height / 2 + (y - 0.5) * free(box.height, cell.height),
-      };
+    const across = free(width, cell.width);
+    let down = free(box.height, cell.height);
+    const rounder = { width: across + cell.width * em, height: STRETCH_MAX * across + cell.height * em };
+    if (side.length > 2 && largestEm(pattern, rounder, cell) >= em - 1e-6) down = Math.min(down, STRETCH_MAX * across);
+    pattern.forEach(({ x, y }, member) => {
+      // Single nodes alternate between low and high, so that no line between two sides runs through a third.
+      const level = side.length === 1 && sides.length > 2 ? (i + 1) % 2 : y;
+      places[side[member]!] = { x: left + width / 2 + (x - 0.5) * across, y: box.height / 2 + (level - 0.5) * down };
     });
     if (i > 0) cuts.push(left - gap / 2);
     left += width + gap;

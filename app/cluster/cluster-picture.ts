@@ -16,7 +16,7 @@ export interface FigureNode {
   readonly colour: string;
   /** Shown below the node, above its tags. */
   readonly name?: string | undefined;
-  readonly shape?: "server" | "client" | undefined;
+  readonly shape?: "server" | "client" | "square" | undefined;
   /** "away" is for a node that does not answer, when the reason is unknown. */
   readonly state?: "down" | "frozen" | "away" | undefined;
   /** Nodes with different numbers are on different sides of a network partition. The lowest is on the left. */

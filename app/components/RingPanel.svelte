@@ -1,9 +1,9 @@
-<!-- The part of the shop that stays in sight: the state of the network, the ring, and Open, Cut and Heal. -->
+<!-- The part of the shop that stays in sight: the state of the network, the nodes, and Open, Cut and Heal. -->
 <script lang="ts">
   import { count, isServer } from "../shared/words.ts";
   import type { CartTraffic } from "../state/cart-traffic.svelte.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
-  import CartRing from "./CartRing.svelte";
+  import CartFigure from "./CartFigure.svelte";
   import { goTo } from "./focus.ts";
   import { newTabFragment } from "./new-tab.ts";
   import NodeName from "./NodeName.svelte";
@@ -29,6 +29,12 @@
   const tone = $derived(cuts !== "none" || cutTabs.length > 0 ? "cut" : away.length > 0 ? "away" : "calm");
   const tabs = $derived(cluster.nodes.filter((node) => !isServer(node)).length);
   const servers = $derived(cluster.nodes.length - tabs);
+  const ownerHasHint = $derived(
+    cartKey !== undefined &&
+      cluster
+        .preferenceList(cartKey)
+        .some(({ node, role }) => role !== "fallback" && traffic.hints.some(({ holder }) => holder === node)),
+  );
 
   // Conflicting versions appear at the top of the page. Take the user there if they are still at "Heal".
   $effect(() => {
@@ -36,7 +42,7 @@
   });
 </script>
 
-<section id="ring-panel" tabindex="-1" aria-label="The ring" data-testid="ring-panel" data-tone={tone}>
+<section id="ring-panel" tabindex="-1" aria-label="The cluster" data-testid="ring-panel" data-tone={tone}>
   <p class="headline" role="status" data-testid="ring-headline">
     {#if tone === "cut"}<span aria-hidden="true">✂&#xfe0e;</span>{/if}
     {#if cuts !== "none"}
@@ -52,15 +58,16 @@
     {:else if away.length > 1}
       Cannot reach {away.length} nodes
     {:else if usable}
-      The ring: {count(tabs, "tab")}{servers > 0 ? `, ${count(servers, "server")}` : ""}
+      The cluster: {count(tabs, "tab")}{servers > 0 ? `, ${count(servers, "server")}` : ""}
     {:else}
-      {cluster.stopped ? "This tab is stopped" : "Looking for the ring…"}
+      {cluster.stopped ? "This tab is stopped" : "Looking for the cluster…"}
     {/if}
   </p>
-  <div class="ring"><CartRing {cluster} {cartKey} {traffic} /></div>
-  <p class="legend soft" aria-hidden="true">
-    <span><i></i> owner (keeps a copy)</span>
-    <span><i class="hint"></i> hint (for an absent owner)</span>
+  <div class="ring"><CartFigure {cluster} {cartKey} {traffic} /></div>
+  <p class="legend soft">
+    {#if traffic.hints.length === 0}An owner keeps a copy of your cart.
+    {:else if ownerHasHint}A hint is a write kept for an absent owner. With no fallback in reach, an owner keeps it.
+    {:else}A hint is a write that a fallback keeps for an absent owner.{/if}
   </p>
   <div class="controls">
     <a
@@ -104,7 +111,6 @@
     border: 1px solid var(--line);
     border-radius: var(--round);
     background: var(--card);
-    --ring-caption: 11px;
   }
   section:focus-visible {
     outline-offset: -3px;
@@ -128,27 +134,14 @@
     color: var(--card);
   }
   .ring {
-    width: min(100% - 1rem, 38vh);
-    margin: 0 auto;
+    --cluster-height: min(15rem, 36vh);
+    padding: var(--gap-s) 0.25rem 0;
   }
   .legend {
-    display: flex;
-    flex-wrap: wrap;
-    gap: 0 0.75rem;
     padding: 0 var(--gap);
     font-size: 0.75rem;
-  }
-  i {
-    display: inline-block;
-    width: 0.6rem;
-    height: 0.8rem;
-    border-radius: 2px;
-    background: var(--act);
-    vertical-align: -0.1rem;
-  }
-  i.hint {
-    border: 1.5px solid var(--heed);
-    background: var(--heed-paper);
+    line-height: 1.3;
+    text-align: center;
   }
   .controls {
     display: grid;
@@ -174,13 +167,12 @@
       position: sticky;
       top: 0;
       z-index: 2;
-      grid-template: "headline headline" "ring controls" "legend legend" / 10rem minmax(0, 1fr);
+      grid-template: "headline headline" "ring controls" "legend legend" / minmax(0, 1fr) 8.75rem;
       align-items: center;
       margin: 0 calc(-1 * var(--gap));
       border-width: 0 0 1px;
       border-radius: 0;
       box-shadow: 0 2px 6px rgb(0 0 0 / 12%);
-      --ring-caption: 14px;
     }
     .headline {
       grid-area: headline;
@@ -188,8 +180,8 @@
     }
     .ring {
       grid-area: ring;
-      width: 9.25rem;
-      margin: 0 0 0 0.75rem;
+      --cluster-height: 9rem;
+      padding: 0.25rem 0 0 0.25rem;
     }
     .legend {
       grid-area: legend;
@@ -198,7 +190,8 @@
     .controls {
       grid-area: controls;
       gap: 0.25rem;
-      padding: 0.375rem var(--gap) 0.25rem 0.75rem;
+      padding: 0.375rem var(--gap-s) 0.25rem 0.25rem;
+      font-size: 0.875rem;
     }
     .controls > * {
       padding: 0 0.25rem;

@@ -1,9 +1,9 @@
-<!-- A conflict: the versions side by side, and how each of three strategies would merge them. -->
+<!-- A conflict: the versions side by side, and how each strategy would merge them. -->
 <script lang="ts">
   import { tick } from "svelte";
   import type { Difference } from "../../src/reconcile/cart-comparison.ts";
   import { defaultCartStrategy, type CartStrategy } from "../../src/reconcile/cart-names.ts";
-  import type { Quantities } from "../../src/reconcile/quantities.ts";
+  import { type Quantities, quantitiesEqual } from "../../src/reconcile/quantities.ts";
   import { nodeLabel } from "../lab/node-label.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import type { Version } from "../state/cart-versions.ts";
@@ -12,7 +12,7 @@
   import { MERGE_CHOICES } from "./merge-choices.ts";
   import { tabName } from "./tab-marks.ts";
   import TabNames from "./TabNames.svelte";
-  import { count, listed, timeOfDay, versionName } from "../shared/words.ts";
+  import { count, listed, timeOfDay } from "../shared/words.ts";
   import { namedAmong, outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES, isHarm } from "./strategy-words.ts";
 
   let { cart, cluster, titleOf }: { cart: CartState; cluster: ClusterState; titleOf: (id: string) => string } =
@@ -25,6 +25,14 @@
 
   const readable = $derived(cart.versions.flatMap((version, i) => (version.cart === undefined ? [] : [i])));
   const nameOf = $derived(namedAmong(readable));
+  // Yjs is a third choice only where it gives a third result.
+  const outcomes = $derived(
+    (cart.comparison?.outcomes ?? []).filter(
+      ({ strategy, quantities }, _, all) =>
+        strategy !== "yjs" ||
+        all.every((other) => other.strategy === "yjs" || !quantitiesEqual(other.quantities, quantities)),
+    ),
+  );
 
   /** Moves the focus to the cart, because this panel disappears with the conflict. */
   function use(strategy: CartStrategy): void {
@@ -80,7 +88,7 @@
   data-count={cart.versions.length}
 >
   <div>
-    <h2 id="siblings-title">Which cart is right?</h2>
+    <h2 id="siblings-title">{readable.length > 0 ? "Which cart is right?" : "This cart cannot be read"}</h2>
     {#if cart.versions.length > 1}
       <p>
         This cart was changed in tabs that had not heard from each other. So there are {cart.versions.length} versions (siblings).
@@ -89,8 +97,9 @@
     {/if}
     {#if readable.length < cart.versions.length}
       <p data-testid="siblings-unreadable">
-        {count(cart.versions.length - readable.length, "version")} cannot be read by this page: perhaps a newer one wrote
-        it. Reload to get the newest page. Whatever you choose below replaces what cannot be read.
+        This page cannot read {count(cart.versions.length - readable.length, "version")}. Another program may have
+        written something else under the cart’s key, or a newer page wrote it: reload to find out. Your choice below
+        replaces what cannot be read.
       </p>
     {/if}
   </div>
@@ -104,7 +113,7 @@
         data-nodes={nodesOf(version).join(" ")}
       >
         <div>
-          <h3>Version {versionName(i)}</h3>
+          <h3>Version {i + 1}</h3>
           <p class="small">
             {#if version.cart !== undefined}Saved by <strong>{version.cart.by}</strong>{:else}Saved{/if}
             {#if version.dots.length > 0}
@@ -150,14 +159,14 @@
 
   {#if cart.comparison !== undefined}
     {@const comparison = cart.comparison}
-    <h3>Three ways to merge them (reconciliation)</h3>
+    <h3>{outcomes.length === 2 ? "Two" : "Three"} ways to merge them (reconciliation)</h3>
     <p class="small">
       Choose “{MERGE_CHOICES[SUGGESTED]}” to see what Amazon’s carts did. If you keep shopping instead, the shop uses “{MERGE_CHOICES[
         defaultCartStrategy
       ]}”.
     </p>
     <ul class="tiles" style:--tile="15rem">
-      {#each comparison.outcomes as outcome (outcome.strategy)}
+      {#each outcomes as outcome (outcome.strategy)}
         <li
           class="card stack outcome"
           class:suggested={outcome.strategy === SUGGESTED}

@@ -87,7 +87,7 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
     key === undefined
       ? "Stopped while some writes were only in its memory. They may be missing here."
       : `Could not store ${key} on disk, after confirming it from memory.`,
-  "stand-in": ({ key }) => `No owner of ${key} can be reached: this node stands in.`,
+  "stand-in": ({ key }) => `No owner of ${key} can be reached: this node is a fallback.`,
   "many-siblings": ({ key, siblings }) => `${key} has ${siblings} versions side by side.`,
   "clocks-differ": ({ key, byMs }) =>
     `Replaced a version of ${key} dated ${Math.round(byMs / 1_000)} seconds later: a clock is wrong.`,

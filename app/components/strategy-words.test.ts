@@ -20,19 +20,19 @@ test("the text names a removed book that returns, and the version that removed i
   const [ada, bob] = [hand(), hand()];
   const base = setCopies(EMPTY_CART, "walden", 1, ada, "ada");
   const carts = [setCopies(base, "emma", 1, ada, "ada"), setCopies(base, "walden", 0, bob, "bob")];
-  expect(words(carts, "union")).toBe("Brings back Walden (removed in version B).");
-  expect(words(carts, "observed-remove")).toBe("Leaves out Walden, as version B did. Loses nothing that was added.");
-  expect(words(carts, "yjs")).toBe("Leaves out Walden, as version B did. Loses nothing that was added.");
+  expect(words(carts, "union")).toBe("Brings back Walden (removed in version 2).");
+  expect(words(carts, "observed-remove")).toBe("Leaves out Walden, as version 2 did. Loses nothing that was added.");
+  expect(words(carts, "yjs")).toBe("Leaves out Walden, as version 2 did. Loses nothing that was added.");
 });
 
 test("the text says how many copies are lost when both versions added some", () => {
   const [ada, bob] = [hand(), hand()];
   const base = setCopies(EMPTY_CART, "emma", 1, ada, "ada");
   const carts = [setCopies(base, "emma", 3, ada, "ada"), setCopies(base, "emma", 4, bob, "bob")];
-  expect(words(carts, "union")).toBe("Loses 2 copies of Emma (added in version A and version B).");
+  expect(words(carts, "union")).toBe("Loses 2 copies of Emma (added in version 1 and version 2).");
   expect(words(carts, "observed-remove")).toBe("Loses nothing.");
 });
 
 test("an unreadable version keeps its letter", () => {
-  expect(namedAmong([0, 2])(1)).toBe("version C");
+  expect(namedAmong([0, 2])(1)).toBe("version 3");
 });

@@ -3,7 +3,7 @@
 import type { Comparison, Difference, Outcome } from "../../src/reconcile/cart-comparison.ts";
 import type { Quantities } from "../../src/reconcile/quantities.ts";
 import type { CartStrategy } from "../../src/reconcile/cart-names.ts";
-import { listed, versionName, count } from "../shared/words.ts";
+import { listed, count } from "../shared/words.ts";
 
 export const STRATEGY_NAMES: Readonly<Record<CartStrategy, string>> = {
   union: "union of all versions",
@@ -18,7 +18,7 @@ export const STRATEGY_IDEAS: Readonly<Record<CartStrategy, string>> = {
 };
 
 /**
- * Describes one outcome in at least one sentence, such as "Brings back Walden (removed in version B)."
+ * Describes one outcome in at least one sentence, such as "Brings back Walden (removed in version 2)."
  * @param nameOf names a readable sibling by its index
  */
 export function outcomeWords(
@@ -46,7 +46,7 @@ export function outcomeWords(
 /** Whether a sentence of `outcomeWords` reports harm. */
 export const isHarm = (sentence: string): boolean => /^(Brings back|Loses (?!nothing))/.test(sentence);
 
-/** Returns a function that names a readable sibling by its index, such as "version B". */
+/** Returns a function that names a readable sibling by its index, such as "version 2". */
 export function namedAmong(readable: readonly number[]): (index: number) => string {
-  return (index) => `version ${versionName(readable[index] ?? index)}`;
+  return (index) => `version ${(readable[index] ?? index) + 1}`;
 }

@@ -6,7 +6,7 @@ import type { Fate, NodeState, Role } from "../../src/lab/worlds/world.ts";
 export const STATE_WORDS: Readonly<Record<NodeState, string>> = {
   running: "running",
   frozen: "frozen: it cannot run",
-  down: "down, its disk is intact",
+  down: "crashed, its disk is intact",
   wiped: "lost with its disk",
   gone: "gone for good",
 };
@@ -25,7 +25,7 @@ export const ROLE_WORDS: Readonly<Record<Role, string>> = {
   coordinator: "to coordinate",
   counted: "for its copy",
   joining: "as a future owner",
-  fallback: "in reserve",
+  fallback: "as a fallback",
   hint: "to keep a hint",
   repair: "to repair",
   handoff: "delivers a hint",

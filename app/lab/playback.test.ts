@@ -88,14 +88,14 @@ test("each action is told in everyday words", () => {
     [wait(500), /^The write at A is saved: \w and \w confirmed/],
     [get("b", KEY), /^B reads/],
     [wait(500), /^B has read “milk”/],
-    [{ do: "crash", node: "e" }, /^E is switched off/],
-    [{ do: "restart", node: "e" }, /^E is switched on/],
+    [{ do: "crash", node: "e" }, /^E has crashed/],
+    [{ do: "restart", node: "e" }, /^E has restarted/],
     [{ do: "slow", node: "e", factor: 20 }, /20 times as long/],
     [{ do: "gray", node: "e", byMs: undefined }, /^E answers only/],
     [{ do: "cut", side: ["a"], other: ["b", "c", "d", "e"] }, /^The network is cut, separating A from B, C, D and E/],
     [get("a", KEY), /^A reads/],
     [wait(9_000), /too few nodes answered/],
-    [{ do: "heal" }, /whole again/],
+    [{ do: "heal" }, /healed/],
   ];
   for (const [move, words] of told) {
     perform([move]);

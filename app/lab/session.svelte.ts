@@ -101,6 +101,8 @@ export class LabSession {
   /** Whether the user has acted in this run or changed its time, apart from a lesson's own moves. */
   touched = $state(false);
   drawing = $state.raw<Drawing>({});
+  /** Whether the ring of partitions is drawn beside the nodes. A real cluster has too many partitions to read. */
+  drawsRing = $state(false);
   /** The node whose view of the ring is shown: the selected node if it is running, otherwise the first running node. */
   readonly seenBy = $derived.by(() => {
     const { nodes, world } = this.scene;
@@ -123,6 +125,7 @@ export class LabSession {
       const acts = of.run.acts.map(({ act }) => act);
       this.key = acts.findLast((act) => isRequest(act) || act.do === "call")?.key ?? this.key;
       this.#run.seek(of.position);
+      this.drawsRing = true;
     } else if ("seedTime" in of) {
       this.seeded = of;
       this.key = of.key;
@@ -142,12 +145,14 @@ export class LabSession {
 
   /** Starts at the beginning of a round, after all moves before it. */
   static forLesson(
-    lesson: Pick<Lesson, "options" | "key" | "before" | "rounds">,
+    lesson: Pick<Lesson, "options" | "key" | "before" | "rounds"> & Pick<Drawing, "without">,
     roundsDone: number,
     WithCalls?: typeof Calls,
   ): LabSession {
     const session = new LabSession({ run: { options: lesson.options, acts: [] }, position: 0 }, WithCalls);
     session.prepare(lesson, roundsDone);
+    // A task that hides the owners is solved by finding them on the ring.
+    session.drawsRing = lesson.without === "owners";
     return session;
   }
 

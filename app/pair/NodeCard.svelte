@@ -1,8 +1,8 @@
-<!-- What one node holds: its copy of the cart or its conflicting versions, the version vector, and any hints. -->
+<!-- What one node holds: its copy of the cart or its conflicting versions, their vector clocks, and any hints. -->
 <script lang="ts">
   import { count } from "../shared/words.ts";
-  import { BOOKS, type ClusterState, TITLES, booksIn, returningBooks, versionsAt } from "./cluster-state.ts";
-  import { type NodeName, isCutOff, nameOf } from "./network.ts";
+  import { BOOKS, type ClusterState, TITLES, booksIn, clocksAt, returningBooks, versionsAt } from "./cluster-state.ts";
+  import { type NodeName, isCutOff } from "./network.ts";
   import NodeBadge from "./NodeBadge.svelte";
   import type { Action } from "./page-cluster.ts";
 
@@ -11,7 +11,7 @@
   const versions = $derived(versionsAt(cluster, [node]));
   const isAlone = $derived(isCutOff(node, cluster.cuts));
   const hints = $derived(cluster.hints[node]);
-  const vector = $derived(cluster.records[node].clock.map(({ actor, counter }) => `${nameOf(actor)}:${counter}`));
+  const clocks = $derived(clocksAt(cluster, node));
   const returned = $derived(cluster.merge?.rule === "union" ? returningBooks(cluster.merge.versions) : []);
 </script>
 
@@ -28,9 +28,9 @@
   </header>
   {#if versions.length > 1}
     <ul class="versions" aria-label={count(versions.length, "version")}>
-      {#each versions as cart (cart)}
+      {#each versions as cart, i (cart)}
         <li class="heed" data-version>
-          <span class="small">Written at {cart.by}</span>
+          <span class="small"><span class="word">Written at {cart.by}</span> <code>{clocks[i]}</code></span>
           <b>
             {booksIn(cart)
               .map((book) => TITLES[book])
@@ -65,9 +65,9 @@
     </ul>
   {/if}
   <footer class="soft">
-    <span><span class="word">Version vector</span> <code>[{vector.join(" ")}]</code></span>
+    {#if clocks.length === 1}<span><span class="word">Vector clock</span> <code>{clocks[0]}</code></span>{/if}
     {#if hints.length > 0}<span class="conflict">
-        {hints.length === 1 ? "Hint" : "Hints"} for {hints.join(", ")}
+        {hints.length === 1 ? "Hint" : "Hints"} for {hints.join(", ")}<span class="word">&nbsp;(no fallback)</span>
       </span>{/if}
   </footer>
 </section>

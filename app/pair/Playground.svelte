@@ -1,4 +1,4 @@
-<!-- One run of the three nodes, with the guide, the ring and a card for each node. The nodes stop when it unmounts. -->
+<!-- One run of the three nodes, with the guide, the network and a card for each node. The nodes stop when it unmounts. -->
 <script lang="ts">
   import { onDestroy } from "svelte";
   import { STARTING } from "./cluster-state.ts";
@@ -7,7 +7,7 @@
   import { NODES } from "./network.ts";
   import NodeCard from "./NodeCard.svelte";
   import { type Action, PageCluster } from "./page-cluster.ts";
-  import RingFigure from "./RingFigure.svelte";
+  import NetworkFigure from "./NetworkFigure.svelte";
   import { SkippingClock } from "./skipping-clock.ts";
 
   let { ending }: { ending: { readonly label: string; readonly go: () => void } } = $props();
@@ -55,15 +55,16 @@
 {/if}
 <div class="playground" aria-busy={!cluster.isReady && failure === undefined}>
   <div class="guide"><GuideCard step={stepOf(cluster)} {isWaiting} {follow} {ending} /></div>
-  <div class="figure"><RingFigure {cluster} {act} /></div>
+  <div class="figure"><NetworkFigure {cluster} {act} /></div>
   <div class="nodes">
     {#each NODES as node (node)}<NodeCard {node} {cluster} {act} />{/each}
   </div>
   <div class="legend small soft snug">
-    <p><b>You can also act freely.</b> Press a link to cut or heal it, and add or remove books at any node.</p>
+    <p><b>You can also act freely.</b> Cut or heal any link, and add or remove books at any node.</p>
     <p>
-      The ring shows which node comes first for each range of keys. All three store the cart (N = 3), and one is enough
-      to read or write it (R = W = 1). A hint is a write that a node keeps for a node that it cannot reach.
+      All three nodes own the cart (N = 3), and one is enough to read or write it (R = W = 1). A hint is a write that is
+      kept for an owner that cannot be reached. It normally goes to a fallback, a node that is not an owner. Here there
+      is none, so an owner keeps it.
     </p>
     <p>The nodes run the same code as real tabs, over a network that is slowed down so that you can see the writes.</p>
   </div>
@@ -71,7 +72,7 @@
 
 <style>
   .playground {
-    --ring-size: clamp(16rem, 100svh - 23rem, 30rem);
+    --cluster-height: clamp(16rem, 100svh - 23.5rem, 30rem);
     display: grid;
     grid-template: "guide figure" auto "legend nodes" auto / 24rem minmax(0, 1fr);
     gap: var(--gap) var(--gap-l);
@@ -82,6 +83,7 @@
   .figure {
     grid-area: figure;
     place-self: center;
+    width: min(100%, 1.5 * var(--cluster-height));
   }
   .nodes {
     grid-area: nodes;
@@ -95,7 +97,7 @@
   }
   @media (max-width: 60rem) {
     .playground {
-      --ring-size: clamp(14rem, 100svh - 34.5rem, min(100vw - 2rem, 26rem));
+      --cluster-height: clamp(13rem, 100svh - 35.5rem, 26rem);
       grid-template: "guide" "figure" "nodes" "legend" / minmax(0, 1fr);
       gap: var(--gap-s);
     }

@@ -1,8 +1,8 @@
 /** What the page `#/try` knows about its three nodes at one moment, and what follows from it. */
 
-import { type DvvSet, EMPTY, equal, sync } from "../../src/core/replica/dvvset.ts";
+import { type Clock, type DvvSet, EMPTY, equal, sync } from "../../src/core/replica/dvvset.ts";
 import { type Cart, decodeCart, reconciledQuantities } from "../../src/reconcile/cart.ts";
-import { type Flight, type Link, NODES, type NodeName, sidesOf } from "./network.ts";
+import { type Flight, type Link, NODES, type NodeName, nameOf, sidesOf } from "./network.ts";
 
 export const CART_KEY = "carts/demo";
 
@@ -27,8 +27,8 @@ export interface ClusterState {
   readonly records: Readonly<Record<NodeName, DvvSet>>;
   /** For each node, the nodes for which it stores a hint. */
   readonly hints: Readonly<Record<NodeName, readonly NodeName[]>>;
-  /** The first owner of each partition of the ring. */
-  readonly owners: readonly NodeName[];
+  /** The vector clock of each version, by operation. A record keeps only the join of its versions' clocks. */
+  readonly clocks: ReadonlyMap<string, Clock>;
   readonly cuts: readonly Link[];
   readonly flights: readonly Flight[];
   /** Set if the visitor's last action was a merge. */
@@ -39,7 +39,7 @@ export const STARTING: ClusterState = {
   isReady: false,
   records: { A: EMPTY, B: EMPTY, C: EMPTY },
   hints: { A: [], B: [], C: [] },
-  owners: [],
+  clocks: new Map(),
   cuts: [],
   flights: [],
   merge: undefined,
@@ -49,6 +49,24 @@ export const STARTING: ClusterState = {
 export function versionsAt({ records }: ClusterState, nodes: readonly NodeName[] = NODES): Cart[] {
   const { siblings } = nodes.map((node) => records[node]).reduce(sync);
   return [...siblings].sort((a, b) => a.at - b.at).map(({ value }) => decodeCart(value!));
+}
+
+/** The vector clocks of a node's versions, in the order of `versionsAt`, such as "[A:2 C:1]". */
+export function clocksAt({ records, clocks }: ClusterState, node: NodeName): string[] {
+  return [...records[node].siblings]
+    .sort((a, b) => a.at - b.at)
+    .map(({ operation, dots }) => clocks.get(operation) ?? dots)
+    .map((clock) => `[${clock.map(({ actor, counter }) => `${nameOf(actor)}:${counter}`).join(" ")}]`);
+}
+
+/** Adds the clock of a new version. Every write here follows a read, so its node first stores it without siblings. */
+export function withClockOf({ clocks, records }: ClusterState, { clock, siblings }: DvvSet): ClusterState["clocks"] {
+  const held = new Set(Object.values(records).flatMap((set) => set.siblings.map(({ operation }) => operation)));
+  const kept = new Map([...clocks].filter(([operation]) => held.has(operation)));
+  const [only, second] = siblings;
+  return only === undefined || second !== undefined || kept.has(only.operation)
+    ? kept
+    : kept.set(only.operation, clock);
 }
 
 /** Whether all nodes that can exchange writes hold the same record. */

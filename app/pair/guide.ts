@@ -120,7 +120,7 @@ function conflictStep(node: NodeName, versions: readonly Cart[], hasArrived: boo
   return {
     stage: "Merge",
     title: hasArrived ? `${versions.length === 2 ? "Two" : "Several"} versions of one cart` : "The writes are crossing",
-    text: "Version vectors show that the writes were concurrent, so Dynamo keeps each version for the shop to merge.",
+    text: "Each vector clock has a write that the other lacks, so Dynamo keeps the versions as siblings to be merged.",
     next: { label: "Merge as the paper does", action: { kind: "merge", node, rule: "union" } },
     alternative: { label: "Merge, respecting removals", action: { kind: "merge", node, rule: "observed-remove" } },
   };

@@ -11,9 +11,17 @@ import type { Clock } from "../../src/driver/ports.ts";
 import { type Cart, CartWriter, EMPTY_CART } from "../../src/reconcile/cart.ts";
 import { decodeCart, encodeCart, reconcileCarts, setCopies } from "../../src/reconcile/cart.ts";
 import { TabringStore } from "../../src/store.ts";
-import { type Book, CART_KEY, type ClusterState, type Merge, type MergeRule, STARTING } from "./cluster-state.ts";
+import {
+  type Book,
+  CART_KEY,
+  type ClusterState,
+  type Merge,
+  type MergeRule,
+  STARTING,
+  withClockOf,
+} from "./cluster-state.ts";
 import { isSettled, returningBooks } from "./cluster-state.ts";
-import { type Link, NODES, Network, type NodeName, idOf, nameOf, sidesOf } from "./network.ts";
+import { type Link, NODES, Network, type NodeName, idOf, sidesOf } from "./network.ts";
 
 const CLUSTER = "try";
 /** Few partitions, so that each is large enough to see on the ring. */
@@ -66,7 +74,6 @@ export class PageCluster {
     await Promise.all(stores.map((store, index) => store.open(index === 0 ? PARAMETERS : undefined)));
     this.#network.setCuts([]);
     await this.#until(() => stores.every(hasJoined));
-    this.#update({ owners: stores[0]!.ring().owners.map(nameOf) });
     await this.act({ kind: "add", node: "A", book: "emma" });
     void this.#repairUntilClosed();
     await this.settled();
@@ -108,7 +115,9 @@ export class PageCluster {
       stepped: () => undefined,
       stored: (kind, address, record) => {
         const { records, hints } = this.state;
-        if (kind === "records") return this.#update({ records: { ...records, [node]: record?.set ?? EMPTY } });
+        const set = record?.set ?? EMPTY;
+        if (kind === "records")
+          return this.#update({ records: { ...records, [node]: set }, clocks: withClockOf(this.state, set) });
         // The address of a hint ends with the id of its target.
         const targets = NODES.filter((to) => (address.endsWith(idOf(to)) ? record !== null : hints[node].includes(to)));
         this.#update({ hints: { ...hints, [node]: targets } });

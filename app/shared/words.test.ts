@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { QuorumError, StorageError, RtcRefusedError, WrongSecretError } from "../../src/base/errors.ts";
 import { refusalWords } from "../components/status-words.ts";
-import { count, errorCode, errorWords, listed, openingWords, versionName } from "./words.ts";
+import { count, errorCode, errorWords, listed, openingWords } from "./words.ts";
 
 test("counts and lists read as people write them", () => {
   expect(count(1, "hint")).toBe("1 hint");
@@ -9,7 +9,6 @@ test("counts and lists read as people write them", () => {
   expect(listed([])).toBe("");
   expect(listed(["a"])).toBe("a");
   expect(listed(["a", "b", "c"])).toBe("a, b and c");
-  expect([0, 25, 26].map(versionName)).toEqual(["A", "Z", "27"]);
 });
 
 test("an error text says what is safe, and an unknown error keeps its own text", () => {

@@ -32,11 +32,6 @@ export function listed(parts: readonly string[]): string {
   return parts.length < 2 ? (parts[0] ?? "") : `${parts.slice(0, -1).join(", ")} and ${parts.at(-1) ?? ""}`;
 }
 
-/** Names the versions of a conflict: A, B and so on. */
-export function versionName(index: number): string {
-  return index < 26 ? String.fromCharCode(65 + index) : String(index + 1);
-}
-
 const BY_CODE: Readonly<Record<string, string>> = {
   "wrong-secret":
     "This link does not belong to the cluster: the secret in it is wrong. Nothing was exchanged. " +

@@ -93,6 +93,7 @@
       cut,
       hasChanged: contents !== atCut?.contents,
       conflicted: cart?.conflicted ?? false,
+      isUnreadable: cart?.comparison === undefined,
       cameBack: cart?.notice?.kind === "reconciled" && cart.notice.broughtBack.length > 0,
     }),
   );
@@ -134,7 +135,7 @@
     if (running !== undefined && cluster.ready && cartKey !== undefined) return traffic.followHints(running, cartKey);
     return undefined;
   });
-  // Observing slows the node down, so skip it while nobody can see the ring or the whole catalogue is being written.
+  // Observing slows the node down, so skip it while nobody can see the nodes or the whole catalogue is being written.
   $effect(() => {
     if (running === undefined || cartKey === undefined || visibility === "hidden" || isStocking) return undefined;
     return traffic.followWrites(running, cartKey);

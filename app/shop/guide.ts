@@ -11,6 +11,8 @@ export interface Situation {
   /** True if this tab has changed the cart since the cut began. */
   readonly hasChanged: boolean;
   readonly conflicted: boolean;
+  /** True if the conflict has no version that this page can read, so that there is nothing to merge. */
+  readonly isUnreadable?: boolean;
   readonly cameBack: boolean;
 }
 
@@ -23,7 +25,8 @@ export interface Step {
 
 export const STEP_COUNT = 5;
 
-export function nextStep({ books, hasOtherTab, cut, hasChanged, conflicted, cameBack }: Situation): Step {
+export function nextStep({ books, hasOtherTab, cut, hasChanged, conflicted, isUnreadable, cameBack }: Situation): Step {
+  if (conflicted && isUnreadable) return { number: 1, text: "Start over with an empty cart." };
   if (conflicted) return { number: 5, text: `Choose “${MERGE_CHOICES.union}”.` };
   if (cut !== "none" && books === 0)
     return { number: 1, text: "Press “Heal” first: both sides need a book that one can remove.", control: "heal" };

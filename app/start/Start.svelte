@@ -31,7 +31,11 @@
   let hasServer = $state(true);
 
   void listKnown();
-  void serverAnswers().then((answers) => (hasServer = answers));
+  const serverCheck = serverAnswers().then((answers) => (hasServer = answers));
+
+  async function openShop(): Promise<void> {
+    open(foundCluster((await serverCheck) ? {} : { sameBrowser: true }));
+  }
 
   function mayTeach({ cluster, grant }: Invite): boolean {
     const isPupil = seats.some((seat) => seat.invite.cluster === cluster);
@@ -127,26 +131,15 @@
         </p>
       {:else}
         <div class="row">
-          {#if hasServer}
-            <button data-testid="start-cluster" onclick={() => open(foundCluster({}))}>Start a new cluster</button>
-          {/if}
-          <button
-            data-testid="start-same-browser"
-            aria-describedby="near-words"
-            onclick={() => open(foundCluster({ sameBrowser: true }))}
-          >
-            Start in this browser only
+          <button data-testid={hasServer ? "start-cluster" : "start-same-browser"} onclick={openShop}>
+            Open a shop
           </button>
         </div>
-        <p class="small soft" id="near-words">
-          {#if hasServer}
-            The second kind needs no server, but other devices cannot join it.
-          {:else}
-            <span role="status" data-testid="no-server">
-              No server answers here, so only tabs of this browser can join.
-            </span>
-          {/if}
-        </p>
+        {#if !hasServer}
+          <p class="small soft" role="status" data-testid="no-server">
+            No server answers here, so only tabs of this browser can join.
+          </p>
+        {/if}
       {/if}
     </section>
 

@@ -1,4 +1,4 @@
-<!-- Decoration for the start page: three browser tabs on a ring, one of which is cut off and has lost a book. -->
+<!-- Decoration for the start page: three browser tabs, one of which is cut off and has lost a book. -->
 <script lang="ts">
   import { NODE_COLOURS } from "../components/node-marks.ts";
 
@@ -10,7 +10,6 @@
 </script>
 
 <svg viewBox="0 0 340 290" aria-hidden="true">
-  <circle class="ring" cx="170" cy="158" r="120" />
   <path class="link" d="M62 212L170 44" />
   <path class="link cut" d="M170 44L278 212H62" />
   <circle cx="116" cy="128" r="8" fill={NODE_COLOURS[0]} />
@@ -34,11 +33,6 @@
 <style>
   svg {
     width: min(100%, 22rem);
-  }
-  .ring {
-    fill: none;
-    stroke: var(--line);
-    stroke-width: 10;
   }
   .link,
   .cross {

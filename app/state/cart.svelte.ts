@@ -90,7 +90,7 @@ export class CartState {
   /** Why the last read failed; undefined if it succeeded. */
   readFault: unknown = $state.raw(undefined);
   versions: readonly Version[] = $state.raw([]);
-  /** The version vector of the record that was read last. */
+  /** The vector clock of the record that was read last. */
   clock: GetResult["clock"] = $state.raw([]);
   /** The replication progress of the last change made on this device. */
   progress: Progress | undefined = $state.raw(undefined);

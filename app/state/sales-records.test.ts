@@ -20,7 +20,7 @@ test("concurrent sales of two pages add up, a repeated one counts once, and the 
   expect((await cluster.stores[0]!.get("sales/emma")).siblings).toHaveLength(1);
 });
 
-test("a stand-in's partial sales are not shown as the total, and counting continues", async () => {
+test("a fallback's partial sales are not shown as the total, and counting continues", async () => {
   const { cluster, all } = await pages(4);
   const owners = cluster.stores[0]!.preferenceList("sales/emma").filter(({ role }) => role === "owner");
   const at = cluster.stores.findIndex(({ status }) => !owners.some(({ node }) => node === status.node));

@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import type { NodeInfo } from "../../src/api.ts";
+import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { fragmentOf, newInvite, parseInvite } from "../shared/invite.ts";
-import { voterShortage, votingZoneIn, withVotingZone } from "./voting-tab.ts";
+import { replacement, spareShortage, voterShortage, votingZoneIn, withVotingZone } from "./voting-tab.ts";
 
 const node = (zone: string, reachability = "up"): NodeInfo => ({ zone, capacity: 1, reachability }) as NodeInfo;
 const [SERVER, TAB] = [node("keeper:a"), node("browser")];
@@ -14,6 +15,21 @@ test("without a server, a majority needs three open tabs in any zone", () => {
 test("next to a server, the tabs of one browser need one tab in another zone, however many they are", () => {
   expect(voterShortage([SERVER, TAB, TAB, TAB, TAB], "shared")).toEqual({ tabs: 1, zone: "voter-5" });
   expect(voterShortage([SERVER, TAB, node("voter-2")], "shared")).toEqual({ tabs: 1, zone: undefined });
+});
+
+test("a spare tab is asked for until the loss of any one tab leaves three that can vote", () => {
+  const tabs = (...zones: string[]) => zones.map((zone) => node(zone));
+  expect(spareShortage(tabs("a", "a", "a"), "shared")).toEqual({ tabs: 1, zone: undefined });
+  expect(spareShortage(tabs("a", "a", "a", "a"), "shared")).toBeUndefined();
+  expect(spareShortage([SERVER, ...tabs("a", "a", "a", "b")], "shared")).toEqual({ tabs: 1, zone: "voter-5" });
+  expect(spareShortage([SERVER, ...tabs("a", "b", "a", "c")], "shared")).toBeUndefined();
+});
+
+test("a change of voters is credited to a majority only if those that stayed were one", () => {
+  const seats = (names: string) => names.split("").map((id) => ({ node: id as NodeId, votes: id === "s" ? 2 : 1 }));
+  expect(replacement(seats("sabc"), seats("s"), (id) => id === "c")).toEqual({ lost: ["c"], majority: 4, total: 5 });
+  expect(replacement(seats("sabc"), seats("sabd"), () => false)).toBeUndefined();
+  expect(replacement(seats("abc"), seats("a"), (id) => id !== "a")).toBeUndefined();
 });
 
 test("no tabs are asked for if only servers vote", () => {

@@ -7,6 +7,7 @@
  */
 
 import type { NodeInfo, TableVotes } from "../../src/api.ts";
+import type { Seat } from "../../src/core/tables/table-request.ts";
 import { isServer } from "../shared/words.ts";
 
 const VOTING_TABS = 3;
@@ -28,6 +29,34 @@ export function voterShortage(nodes: readonly NodeInfo[], rule: TableVotes | und
     tabs: Math.max(VOTING_TABS - tabs.length, Number(lacksZone)),
     zone: lacksZone ? `voter-${tabs.length + 1}` : undefined,
   };
+}
+
+/**
+ * The leader replaces a voter that it cannot reach. If no tab can take the seat, it gives all votes to one node. This
+ * returns the tab that prevents that, or undefined if any one tab can already be spared.
+ */
+export function spareShortage(nodes: readonly NodeInfo[], rule: TableVotes | undefined): VoterShortage | undefined {
+  const tabs = nodes.filter((node) => !isServer(node) && node.reachability !== "down");
+  const isNeeded = (tab: NodeInfo): boolean =>
+    (voterShortage(
+      nodes.filter((node) => node !== tab),
+      rule,
+    )?.tabs ?? 0) > 0;
+  if (!tabs.some(isNeeded)) return undefined;
+  return { tabs: 1, zone: nodes.some(isServer) ? `voter-${tabs.length + 1}` : undefined };
+}
+
+export const votesOf = (seats: readonly Seat[]): number => seats.reduce((sum, { votes }) => sum + votes, 0);
+
+/**
+ * The unreachable voters that lost their seats between two configurations, and the votes of the majority that decided
+ * so. Undefined if there are none, or if the rest was no majority, as after a recovery.
+ */
+export function replacement(before: readonly Seat[], now: readonly Seat[], isAway: (node: string) => boolean) {
+  const lost = before.filter(({ node }) => isAway(node) && !now.some((seat) => seat.node === node));
+  const total = votesOf(before);
+  const majority = total - votesOf(lost);
+  return lost.length > 0 && 2 * majority > total ? { lost: lost.map(({ node }) => node), majority, total } : undefined;
 }
 
 /** Adds the zone to the fragment of a shop link. It goes first, because a link must end with its credential. */

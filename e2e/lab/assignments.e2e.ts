@@ -56,7 +56,7 @@ test("an owner and a fallback that are cut off together return a stale read", as
   await expect(state).toContainText("up to date");
   await check(page, false, "fallback nodes may reply too");
   await press(page, owners[1]!, "Cut off");
-  await press(page, fallbacks[0]!, "Cut off");
+  await press(page, fallbacks[0]!, `Move to ${owners[1]!.toUpperCase()}’s side`);
   await press(page, owners[0]!, "Write here");
   await press(page, owners[1]!, "Read here");
   await expect(state).toContainText("had been acknowledged");
@@ -66,7 +66,7 @@ test("an owner and a fallback that are cut off together return a stale read", as
 test("a write is lost with two faults, and starting again resets the count", async ({ openPage }) => {
   const { page, posed, state } = await open(openPage, "lose-write");
   const side = posed.before.find((move) => move.do === "cut")!.side;
-  await press(page, side[0]!, "Write here", "Switch off");
+  await press(page, side[0]!, "Write here", "Crash");
   await expect(state).toContainText("Faults: 1 (the proven minimum is 2)");
   await check(page, false, "too many disks");
   await page.getByTestId("assignment-again").click();
@@ -86,12 +86,11 @@ test("a write is lost with two faults, and starting again resets the count", asy
 test("three clients that take turns leave three siblings, and an idle clock stops", async ({ openPage }) => {
   const { page, state, owners } = await open(openPage, "three-siblings");
   const [a, b, c] = owners as [string, string, string];
-  await press(page, a, "Cut off", "Read here", "Write here", "Switch off");
+  await press(page, a, "Cut off", "Read here", "Write here");
   await press(page, b, "Cut off", "Read here", "Write here");
   await press(page, c, "Read here", "Write here");
   await expect(state).toContainText("holds 3 versions");
-  await press(page, b, "Reconnect");
-  await press(page, a, "Reconnect", "Switch on");
+  await press(page, a, "Heal the network");
   await skip(page, 15);
   await expect(page.getByTestId("lab-paused")).toBeVisible();
   await press(page, c, "Read here");

@@ -1,9 +1,6 @@
-/**
- * Tests creating network partitions by dragging. A node dragged out of the ring is cut off, a node dragged back is
- * reconnected, and the drawing matches the state of the simulated network.
- */
+/** Tests network partitions that are made with the menu or the keyboard: the drawing must match the simulated network. */
 
-import { type Page, devices, expect } from "@playwright/test";
+import { type Page, expect } from "@playwright/test";
 import { test } from "../support/lab-page.ts";
 
 /**
@@ -30,52 +27,24 @@ async function picture(page: Page): Promise<Record<string, string>> {
   return drawn;
 }
 
-/** The screen coordinates of the two drop targets: the shelf for cut-off nodes, and the centre of the ring. */
-async function spots(page: Page) {
-  const box = (await page.getByTestId("lab-ring").boundingBox())!;
-  const scale = Math.min(box.width / 620, box.height / 740);
-  const left = box.x + (box.width - 620 * scale) / 2;
-  const top = box.y + (box.height - 740 * scale) / 2;
-  return {
-    shelf: { x: left + 310 * scale, y: top + 690 * scale },
-    ring: { x: left + 310 * scale, y: top + 310 * scale },
+test("nodes are cut off alone, move to each other's side, and are drawn beyond the cut", async ({ openLab }) => {
+  const page = await openLab();
+  const choose = async (node: string, name: string) => {
+    await page.locator(`[data-node=${node}]`).click();
+    await page.getByRole("dialog").getByRole("button", { name }).click();
   };
-}
-
-async function middleOf(page: Page, node: string) {
-  const box = (await page.locator(`[data-node="${node}"]`).boundingBox())!;
-  return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
-}
-
-async function drag(page: Page, node: string, where: "shelf" | "ring"): Promise<void> {
-  await page.getByTestId("lab-ring").scrollIntoViewIfNeeded();
-  const [from, to] = [await middleOf(page, node), (await spots(page))[where]];
-  await page.mouse.move(from.x, from.y);
-  await page.mouse.down();
-  await page.mouse.move((from.x + to.x) / 2, (from.y + to.y) / 2, { steps: 4 });
-  await page.mouse.move(to.x, to.y, { steps: 4 });
-  await page.mouse.up();
-}
-
-test("two nodes dragged out of the ring form a group, and hear all others again when dragged back", async ({
-  openLab,
-}) => {
-  const page = await openLab({ viewport: { width: 1280, height: 1000 } });
-  expect(new Set(Object.values(await picture(page)))).toEqual(new Set(["0"]));
-  await drag(page, "b", "shelf");
-  expect(await picture(page)).toEqual({ a: "0", b: "1", c: "0", d: "0", e: "0" });
-  await drag(page, "d", "shelf");
+  await choose("b", "Cut off");
+  await choose("d", "Cut off");
+  expect(await picture(page)).toEqual({ a: "0", b: "1", c: "0", d: "2", e: "0" });
+  await choose("d", "Move to B’s side");
   expect(await picture(page)).toEqual({ a: "0", b: "1", c: "0", d: "1", e: "0" });
-  await expect(page.locator('[data-node="d"]')).toHaveAccessibleName(/cut off from the ring/);
-  // Dragging a node does not select it.
-  expect(await page.locator('[data-node="d"]').getAttribute("aria-pressed")).toBe("false");
-  await drag(page, "b", "ring");
+  await expect(page.locator("[data-node=d]")).toHaveAccessibleName(/cut off/);
+  const xOf = async (selector: string) => (await page.getByTestId("lab-ring").locator(selector).boundingBox())!.x;
+  await expect.poll(async () => (await xOf("[data-node=b]")) - (await xOf("polyline"))).toBeGreaterThan(0);
+  await choose("b", "Move to A’s side");
   expect(await picture(page)).toEqual({ a: "0", b: "0", c: "0", d: "1", e: "0" });
-  await drag(page, "d", "ring");
-  expect(await page.evaluate(() => window.tabringLab!.scene.cuts.length)).toBe(0);
-  // Clicking a node still selects it.
-  await page.locator('[data-node="c"]').click();
-  await expect(page.locator('[data-node="c"]')).toHaveAttribute("aria-pressed", "true");
+  await choose("a", "Heal the network");
+  expect(new Set(Object.values(await picture(page)))).toEqual(new Set(["0"]));
 });
 
 test("the key x on a node cuts it off and brings it back", async ({ openLab }) => {
@@ -86,19 +55,4 @@ test("the key x on a node cuts it off and brings it back", async ({ openLab }) =
   await expect(page.locator("#ring-node-c")).toBeFocused();
   await page.keyboard.press("x");
   expect(await picture(page)).toEqual({ a: "0", b: "0", c: "0", d: "0", e: "0" });
-});
-
-test("a finger on a phone drags a node out of the ring", async ({ openLab }) => {
-  const { defaultBrowserType: _, ...phone } = devices["Pixel 7"];
-  const page = await openLab({ ...phone, viewport: { width: 360, height: 740 } });
-  await page.getByTestId("lab-ring").scrollIntoViewIfNeeded();
-  const client = await page.context().newCDPSession(page);
-  const [from, to] = [await middleOf(page, "e"), (await spots(page)).shelf];
-  const touch = (type: "touchStart" | "touchMove" | "touchEnd", at?: { x: number; y: number }) =>
-    client.send("Input.dispatchTouchEvent", { type, touchPoints: at === undefined ? [] : [at] });
-  await touch("touchStart", from);
-  for (const share of [0.25, 0.5, 0.75, 1])
-    await touch("touchMove", { x: from.x + share * (to.x - from.x), y: from.y + share * (to.y - from.y) });
-  await touch("touchEnd");
-  await expect.poll(async () => (await picture(page))["e"]).toBe("1");
 });

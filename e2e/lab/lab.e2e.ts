@@ -64,7 +64,7 @@ test("each token is drawn for its owner, and the walk of a key is its preference
     const arcs = await page
       .locator("[data-testid=lab-ring] [data-owner]")
       .evaluateAll((all) => all.map((arc) => arc.getAttribute("data-owner")));
-    expect(arcs).toEqual(owners.filter((owner, i) => owner !== owners[i - 1]));
+    expect(arcs).toEqual(owners.filter((owner, i) => owner !== owners[i - 1]).map((owner) => names.get(owner)));
     const walk = await page.locator("[data-testid=lab-walk] tbody tr td:nth-child(2)").allInnerTexts();
     expect(walk).toEqual([...list.owners, ...list.fallbacks].map((node) => names.get(node)!.toUpperCase()));
     for (const [place, node] of [...list.owners, ...list.fallbacks].entries())
@@ -340,10 +340,10 @@ test("the free lab runs from the start, and each action in the menu of a node sh
   for (const [node, action, told, drawn] of [
     ["c", "Cut off", "separating C from A, B, D and E", '[data-node=c][data-group="1"]'],
     ["a", "Write here", "is saved", "[data-tags=e] [data-tag=hint]"],
-    ["c", "Reconnect", "whole again", "[data-tags=c] [data-tag=copy]"],
-    ["d", "Switch off", "D is switched off", "[data-node=d] .cross"],
+    ["c", "Heal the network", "healed", "[data-tags=c] [data-tag=copy]"],
+    ["d", "Crash", "D has crashed", "[data-node=d] .cross"],
     ["b", "Read here", "B has read “book 1”", "[data-node=b].chosen"],
-    ["d", "Switch on", "D is switched on", "[data-node=d].running"],
+    ["d", "Restart", "D has restarted", "[data-node=d][data-state=running]"],
   ] as const) {
     await stateOf(node).click();
     await page.getByRole("dialog").getByText(action).click();

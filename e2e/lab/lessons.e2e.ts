@@ -162,13 +162,13 @@ test("a lesson with motion pauses at its event, and Back returns to the same wor
   expect(await hash()).toBe(begun);
 });
 
-test("the tour goes back, and goes on after the visitor has switched its only node off", async ({ openLab }) => {
+test("the tour goes back, and goes on after the visitor has crashed its only node", async ({ openLab }) => {
   const page = await openLab({ reducedMotion: "reduce" });
   await page.goto("/#/lab");
   await expect(page.getByTestId("tour")).toBeVisible();
   await page.locator("[data-node=a]").click();
-  await page.getByText("Switch off").click();
-  await expect(page.getByTestId("lab-narration")).toContainText("A is switched off");
+  await page.getByRole("button", { name: "Crash", exact: true }).click();
+  await expect(page.getByTestId("lab-narration")).toContainText("A has crashed");
   await page.getByTestId("lab-next").click();
   await expect(page.locator("[data-tags=a]")).toHaveText("2 books");
   await page.getByTestId("lab-back").click();

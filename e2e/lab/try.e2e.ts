@@ -95,9 +95,7 @@ test("a visitor who ignores the guide is followed by it, and axe finds nothing @
   await flight;
   await expectCarts(page, "emma walden", "emma walden", "emma walden");
 
-  // Click the line beside the button.
-  const { x, y, width, height } = (await button(page, "Cut the link between A and C").boundingBox())!;
-  await page.mouse.click(x + width + 20, y + height / 2);
+  await button(page, "Cut the link between A and C").click();
   await expect(page.getByRole("region", { name: "Node A" })).toContainText("Cut off");
   await button(page, "Remove Walden at B").click();
   await expect(heading(page)).toHaveText("A still has Walden");
@@ -108,6 +106,7 @@ test("a visitor who ignores the guide is followed by it, and axe finds nothing @
 
   await button(page, "Heal the link between A and B").click();
   await expect(page.locator("[data-version]")).toHaveCount(6);
+  await expect(page.locator("[data-node=A] [data-version] code")).toHaveText([/B:1/, /^\[A:\d\]$/]);
   await assertNoViolations(page, "conflict");
   await button(page, "Merge, respecting removals").click();
   await expect(heading(page)).toHaveText("Walden stays removed");

@@ -95,7 +95,7 @@ test("a cart changed on both sides of a cut has two siblings in every tab, until
     emil.page.locator(`[data-testid=outcome][data-strategy=${strategy}] .items`);
   await expect(outcome("union").locator(`[data-book="${first}"]`)).toHaveCount(1);
   await expect(outcome("observed-remove").locator(`[data-book="${first}"]`)).toHaveCount(0);
-  await expect(outcome("yjs").locator(`[data-book="${second}"]`)).toHaveCount(1);
+  await expect(outcome("yjs")).toHaveCount(0);
 
   await click(emil, emil.page.getByTestId("reconcile-observed-remove"));
   const merged = { [second]: "1", [third]: "1" };

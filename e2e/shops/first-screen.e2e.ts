@@ -140,7 +140,7 @@ test("following the guide shows a cut in both tabs, writes on the ring, and the 
   await assertAccessible(second.page);
 
   await click(first, "Heal");
-  await expect(first.page.getByTestId("ring-headline")).toContainText("The ring: 2 tabs, 1 server", PATIENT);
+  await expect(first.page.getByTestId("ring-headline")).toContainText("The cluster: 2 tabs, 1 server", PATIENT);
   await expect(first.page.getByTestId("sibling-removed")).toHaveCount(1, PATIENT);
   const highlighted = first.page.getByTestId("siblings").locator("button.primary");
   await expect(guide(first)).toContainText(`Choose “${await highlighted.innerText()}”`);
@@ -151,7 +151,7 @@ test("following the guide shows a cut in both tabs, writes on the ring, and the 
 });
 
 /** Opens the voting tabs that the card asks for, then buys the book on both sides of a cut. */
-async function sellByMajority(tabs: Tabs, majority: string): Promise<void> {
+async function sellByMajority(tabs: Tabs, majority: string, hasSpare: boolean): Promise<void> {
   const [buyer] = tabs.tabs as [Tab];
   const card = ({ page }: Tab): Locator => page.getByTestId("rare-book");
   await click(buyer, "Open the glass case");
@@ -165,9 +165,19 @@ async function sellByMajority(tabs: Tabs, majority: string): Promise<void> {
     await expect(card(tab)).toContainText("Copy 1 is on the shelf", PATIENT);
   }
 
+  if (hasSpare) {
+    await expect(card(buyer)).toContainText("A spare tab takes the seat");
+    const spare = await follow(tabs, buyer, "Open a voting tab");
+    await expect(card(spare)).toContainText("Cut a tab off, and try", PATIENT);
+  }
+
   const isolated = tabs.tabs[2]!;
   await click(isolated, "Cut this tab off");
+  await expect(card(isolated)).toContainText(/This side has 1 of \d votes, so it cannot sell/);
   await click(isolated, "Buy the last copy");
+  await expect(card(buyer)).toContainText(/This side had the majority: (4 of 5|2 of 3) votes/, PATIENT);
+  await expect(card(buyer)).toContainText(hasSpare ? `A sale needs a majority: ${majority}` : "left the sales to");
+  await portray(buyer, "replaced", "rare-book");
   await click(buyer, "Buy the last copy");
   await expect(card(buyer)).toContainText("Copy 1 is yours", PATIENT);
   await expect(card(isolated)).toContainText("This tab cannot reach a majority", PATIENT);
@@ -178,7 +188,7 @@ async function sellByMajority(tabs: Tabs, majority: string): Promise<void> {
 }
 
 test("next to the server, the tabs of one browser sell the rare book by a majority", async () => {
-  await sellByMajority(cluster, "3 of 5");
+  await sellByMajority(cluster, "3 of 5", true);
   await first.page.bringToFront();
   await assertAccessible(first.page, "[data-testid=rare-book]");
 });
@@ -199,7 +209,7 @@ test("without a server, three tabs sell the rare book by a majority @long", asyn
     const founder = tabs.tabs[0]!;
     await founder.page.getByTestId("start-same-browser").click();
     await founder.stocked();
-    await sellByMajority(tabs, "2 of 3");
+    await sellByMajority(tabs, "2 of 3", false);
   } finally {
     await files.close();
   }

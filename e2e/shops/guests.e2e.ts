@@ -1,7 +1,7 @@
 /** Tests what the holder of a class link or a read-only cart link can and cannot do, on plain HTTP and on HTTPS. */
 
 import { type Page, expect as plainExpect, test } from "@playwright/test";
-import { fragmentOf, guestInvite, parseInvite } from "../../app/shared/invite.ts";
+import { fragmentOf, guestInvite, newInvite, parseInvite } from "../../app/shared/invite.ts";
 import { PUPIL, TO_PUPILS, TO_TEACHER } from "../../app/shared/roles.ts";
 import { FULL } from "../support/full.ts";
 import { Classroom, PHONE, WALL, give, hasArrived, inspect, join, linkOfCode } from "./classroom.ts";
@@ -327,7 +327,10 @@ if (FULL) {
 
   test("a class without a server admits a guest from the same browser @full", async () => {
     const teacher = await open(room.here, WALL);
-    await teacher.getByTestId("start-same-browser").click();
+    // The start page has a server here, so the test opens a link as earlier releases made it.
+    const invite = { ...newInvite(), sameBrowser: true };
+    await teacher.evaluate((cluster) => sessionStorage.setItem(`tabring-founding-${cluster}`, "yes"), invite.cluster);
+    await teacher.evaluate((fragment) => void (location.hash = fragment), fragmentOf(invite));
     await teacher.getByTestId("add-to-cart").first().waitFor();
     await teacher.getByTestId("home").click();
     await teacher.getByRole("button", { name: "Teach with" }).click();

@@ -104,8 +104,8 @@ test("added latency shows in the waterfall until the line at the top of the page
   await lab.getByTestId("lab-end-faults").click();
   await expect.poll(() => faultsOf(writer!.tab)).toEqual([]);
   await expect(lab.getByTestId("lab-faults-on")).toHaveCount(0);
-  await act(lab, { do: "put", node: writer!.name, key: "carts/prompt", value: "prompt", context: "none" });
-  await expect.poll(async () => (await lastAnswer("carts/prompt"))?.outcome).toBe("ok");
+  await act(lab, { do: "put", node: writer!.name, key: "notes/prompt", value: "prompt", context: "none" });
+  await expect.poll(async () => (await lastAnswer("notes/prompt"))?.outcome).toBe("ok");
 });
 
 test("while a tab is frozen another one keeps its writes, and it gets them when it runs again", async () => {

@@ -207,7 +207,7 @@ test("links lead from the shop to both worlds, and the lab notices tabs that ope
   await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "3", { timeout: 30_000 });
 });
 
-test("the shop's link opens the visitor's own cart with its versions, above the sheet of a phone", async () => {
+test("the shop's link opens the visitor's cart, to which the lab adds a book but writes no text", async () => {
   const shop = cluster.tabs[0] as Tab;
   const address = await shop.page.getByTestId("to-tabs-lab").evaluate(({ href }: HTMLAnchorElement) => href);
   const key = new URLSearchParams(address.split("?")[1]).get("key") ?? "";
@@ -218,6 +218,15 @@ test("the shop's link opens the visitor's own cart with its versions, above the 
   await opened.goto(address);
   await expect(opened.getByTestId("lab-key")).toHaveValue(key);
   await expect(opened.getByTestId("lab-walk")).toContainText("1 version");
+  await expect(opened.getByTestId("lab-walk").locator("cite").first()).toHaveText(/^[A-Z]/);
+  await expect(opened.getByTestId("lab-ring")).not.toContainText("a value");
+  const node = await tabsLab.nameOf(shop);
+  await act(opened, { do: "put", node, key, value: "one book", context: "none" });
+  await expect(opened.getByTestId("lab-refusal")).toContainText("Nothing was written");
+  await opened.locator(`[data-node="${node}"]`).click();
+  await opened.getByRole("button", { name: "Add a book here" }).click();
+  await expect(opened.locator(`[data-tags="${node}"]`)).toContainText("+1");
+  await expect(shop.page.getByTestId("cart-item")).toHaveCount(2);
   await opened.setViewportSize({ width: 390, height: 844 });
   const box = async (id: string) => (await opened.getByTestId(id).boundingBox())!;
   await expect

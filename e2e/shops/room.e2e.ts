@@ -29,7 +29,7 @@ test("a class writes on both sides of a cut, and a student finds and merges the 
   const phones = await Promise.all([arrive("Ada"), arrive("<b>Ben"), arrive("李小龙"), arrive("Ольга")]);
   const [ada, ben, li, olga] = phones;
   await give(teacher, "room");
-  await press(teacher, "Start the ring with 4 nodes");
+  await press(teacher, "Start the cluster with 4 nodes");
   await expect(teacher.getByTestId("room-node")).toHaveCount(4);
 
   for (const phone of phones) {
@@ -72,6 +72,6 @@ test("a class writes on both sides of a cut, and a student finds and merges the 
 
   await teacher.reload();
   await expect(teacher.getByTestId("room-lobby")).toContainText("The last run ended");
-  await press(teacher, "Start the ring with 4 nodes");
-  await isTold(ada, "restarted the ring");
+  await press(teacher, "Start the cluster with 4 nodes");
+  await isTold(ada, "restarted the cluster");
 });

@@ -116,12 +116,10 @@ test("two tabs that found a cluster at once form one, and a tab without a cluste
   for (const tab of browser.tabs) expect((await tab.get("carts/twins")).values).toEqual(["one cluster"]);
 });
 
-test("if there is a server it is the default, and a cluster without one can still be started", async ({ tabring }) => {
+test("if there is a server, the start page opens a shop that other devices can join", async ({ tabring }) => {
   const tab = (await openDevice(tabring, { link: tabring.server.address.href })).tabs[0]!;
-  await expect(tab.page.getByTestId("start-cluster")).toBeVisible();
-  await expect(tab.page.getByTestId("no-server")).toHaveCount(0);
-  await tab.page.getByTestId("start-same-browser").click();
+  await tab.page.getByTestId("start-cluster").click();
   await waitUntil(async () => (await tab.status())?.state === "online", { what: "the cluster is founded" });
-  await expect(tab.page.getByTestId("same-browser")).toBeVisible();
+  await expect(tab.page.getByTestId("same-browser")).toHaveCount(0);
   expect(parseInvite(tab.page.url())!.cluster).toMatch(/^shop-/);
 });

@@ -16,7 +16,7 @@ export class TabsLab {
   readonly cluster: Tabs;
   readonly lab: Page;
   /** A key that only this lab uses. */
-  readonly cart = `carts/lab-${++labs}`;
+  readonly cart = `notes/lab-${++labs}`;
   readonly #troubles: string[] = [];
 
   private constructor(cluster: Tabs, lab: Page) {

@@ -1,4 +1,4 @@
-<!-- The teacher's side of the shared ring, designed for a projector: the ring, the story so far, and the controls. -->
+<!-- The teacher's side of the shared cluster, designed for a projector: the cluster, the story so far, and the controls. -->
 <script lang="ts">
   import { untrack } from "svelte";
   import type { Store } from "../../../src/api.ts";
@@ -41,7 +41,7 @@
     try {
       hadRun = sessionStorage.getItem(STARTED) === ownGroup;
     } catch {
-      // Storage is blocked. The page still shows that the ring has to be started.
+      // Storage is blocked. The page still shows that the cluster has to be started.
     }
     return () => {
       clearInterval(timer);
@@ -67,22 +67,22 @@
   }
 </script>
 
-<section bind:this={section} tabindex="-1" aria-label="The shared ring" data-testid="room" data-phase={board?.phase}>
+<section bind:this={section} tabindex="-1" aria-label="The shared cluster" data-testid="room" data-phase={board?.phase}>
   {#if board === undefined}
     <div class="card stack">
       <p>Every student gets a node of one simulated cluster, which stores a cart for the whole class.</p>
       <p role="status" data-testid="room-lobby">
         {#if host?.runsElsewhere}
-          <strong>The ring is running in another tab.</strong> Starting it here ends that run.
+          <strong>The cluster is running in another tab.</strong> Starting it here ends that run.
         {:else if hadRun}
-          <strong>The last run ended when this page was reloaded or left the task.</strong> The ring starts again with an
-          empty cart.
+          <strong>The last run ended when this page was reloaded or left the task.</strong> The cluster starts again with
+          an empty cart.
         {/if}
-        {#if present.size < NODES_MIN}The ring needs at least {NODES_MIN} students.{/if}
+        {#if present.size < NODES_MIN}The cluster needs at least {NODES_MIN} students.{/if}
       </p>
       <div>
         <button class="primary" data-testid="room-start" disabled={present.size < NODES_MIN} onclick={start}>
-          Start the ring{present.size < NODES_MIN ? "" : ` with ${Math.min(present.size, NODES_MAX)} nodes`}
+          Start the cluster{present.size < NODES_MIN ? "" : ` with ${Math.min(present.size, NODES_MAX)} nodes`}
         </button>
       </div>
     </div>
@@ -116,7 +116,9 @@
           </p>
         {/if}
         {#if board.nodes.length === NODES_MAX && present.size > NODES_MAX}
-          <p class="card heed small">The ring is full with {NODES_MAX} nodes. The other students can work in pairs.</p>
+          <p class="card heed small">
+            The cluster is full with {NODES_MAX} nodes. The other students can work in pairs.
+          </p>
         {/if}
         <ol class="news" aria-label="The latest requests" data-testid="room-news">
           {#each board.news as { id, name, words } (id)}<li><bdi>{name}</bdi> <span>{words}</span></li>{/each}

@@ -1,4 +1,4 @@
-<!-- A student's controls for one node of the shared ring: the side of the room, the cart, and merging its siblings. -->
+<!-- A student's controls for one node of the shared cluster: the side of the room, the cart, and merging its siblings. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import type { Store } from "../../../src/api.ts";
@@ -33,13 +33,13 @@
 {#if node === undefined}
   <p class="card" role="status" data-testid="room-waiting">
     {#if remote.isTeacherAway && remote.node !== undefined}
-      The ring does not answer. Your teacher’s page was closed or reloaded, or this device is offline. Still trying…
+      The cluster does not answer. Your teacher’s page was closed or reloaded, or this device is offline. Still trying…
     {:else if remote.whyNoNode === "full"}
-      The ring is full with {NODES_MAX} nodes. Work with a neighbour who has one.
+      The cluster is full with {NODES_MAX} nodes. Work with a neighbour who has one.
     {:else if remote.whyNoNode === "unlisted"}
       You get a node as soon as your name is in your teacher’s list.
     {:else}
-      This device will control one node of the ring. Waiting for your teacher to start it…
+      This device will control one node of the cluster. Waiting for your teacher to start it…
     {/if}
   </p>
 {:else}
@@ -70,7 +70,7 @@
 
   <p class="card result" class:fault={!remote.isBusy && node.result?.isFailure} role="status" data-testid="room-result">
     {#if remote.isBusy}Waiting for your node…
-    {:else if remote.hasRestarted}Your teacher has restarted the ring with an empty cart.
+    {:else if remote.hasRestarted}Your teacher has restarted the cluster with an empty cart.
     {:else}{node.result?.words ?? "Tap a book to add it to the class’s cart, or to remove it."}{/if}
   </p>
 

@@ -1,4 +1,4 @@
-<!-- The page of the shared ring. A student controls a node here; anyone else learns how to start a class. -->
+<!-- The page of the shared cluster. A student controls a node here; anyone else learns how to start a class. -->
 <script lang="ts">
   import { desk } from "../desk.svelte.ts";
   import RoomNode from "./RoomNode.svelte";
@@ -21,7 +21,7 @@
     <h1>The room is the ring</h1>
     <p class="lead">An activity for a class: every student’s device controls one node of a cluster.</p>
     <ol class="snug">
-      <li>The projector shows the ring with everyone’s name, and one cart that the class shares.</li>
+      <li>The projector shows the cluster with everyone’s name, and one cart that the class shares.</li>
       <li>The teacher cuts the room in two. Both halves keep changing the cart.</li>
       <li>The teacher heals the network, and the class finds the conflict and merges it.</li>
     </ol>

@@ -1,4 +1,4 @@
-<!-- Tells the class what has happened on the shared ring, and what to do next. -->
+<!-- Tells the class what has happened on the shared cluster, and what to do next. -->
 <script lang="ts">
   import CartVersions from "./CartVersions.svelte";
   import type { Board } from "./shared-ring.ts";
@@ -8,7 +8,7 @@
 
 <div class="snug" role="status" data-testid="room-story">
   {#if board.phase === "whole"}
-    <h2>One ring, one cart</h2>
+    <h2>One cluster, one cart</h2>
     <p>Choose your side of the room, and add a book. The first three nodes clockwise from the cart are its owners.</p>
   {:else if board.phase === "cut"}
     <h2 class="bad">The room is cut in two</h2>

@@ -46,12 +46,11 @@ const owners = seeded(
         if (chosen.length !== right.length)
           return (
             `You chose ${count(chosen.length, "node")}, but a key has N = 3 owners. ` +
-            "Start at the pin and follow the outer ring clockwise."
+            "Start at the pin and follow the ring clockwise."
           );
         return chosen.includes(walkOf(options, key).owners[0]!)
-          ? "You have the first owner. Continue clockwise along the arcs of the outer ring, " +
-              "not along the circles inside it, and skip any node that you already have."
-          : "Start with the arc under the pin: the node with the same colour and pattern is the first owner.";
+          ? "You have the first owner. Continue clockwise along the ring, and skip any node that you already have."
+          : "Start with the arc under the pin: its letter names the first owner.";
       },
     },
     why:
@@ -85,7 +84,7 @@ const hintKeeper = seeded(
           const name = nodeLabel(chosen);
           if (chosen === "none") return "The write needs only W = 2 replies, and two owners are still running.";
           if (chosen === away)
-            return `Node ${name} is down, so it cannot store anything. Another node stands in for it.`;
+            return `Node ${name} has crashed, so it cannot store anything. A fallback takes its place.`;
           if (walk.owners.includes(chosen))
             return (
               `Node ${name} is an owner and stores its own copy. ` +
@@ -93,13 +92,12 @@ const hintKeeper = seeded(
             );
           const reason = chosen === caller ? `Receiving the request does not make ${name} the fallback. ` : "";
           return (
-            `${reason}Follow the outer ring clockwise from the pin. ` +
-            "Which new node comes first after the three owners?"
+            `${reason}Follow the ring clockwise from the pin. ` + "Which new node comes first after the three owners?"
           );
         },
       },
       why:
-        "The first node after the owners on the clockwise walk stands in for the one that is down. It stores the " +
+        "The first node after the owners on the clockwise walk is the fallback for the one that crashed. It stores the " +
         "write together with the name of that owner. It does not matter which node received the request.",
     };
   },
@@ -144,7 +142,7 @@ const lacking = seeded(
           return running.length > 0
             ? `${labels(running)} never stopped, and a write is sent to every reachable owner, not only to W of them.`
             : `Another node stored the second write as a hint for ${nodeLabel(away)}, ` +
-                "and deletes the hint once it is delivered. Is the hint still on the ring?";
+                "and deletes the hint once it is delivered. Does any node still hold the hint?";
         },
       },
       why:
@@ -195,7 +193,11 @@ const versions = seeded(
 );
 
 const quorum = seeded(
-  { id: "acknowledged", title: "Is it acknowledged?", discuss: "Can both sides of a split network accept a write?" },
+  {
+    id: "acknowledged",
+    title: "Is it acknowledged?",
+    discuss: "Can both sides of a network partition accept a write?",
+  },
   ({ draws, names, key }) => {
     const size = 1 + draws.below(3);
     const side = draws.some(names, size);
@@ -204,7 +206,7 @@ const quorum = seeded(
     return {
       panel: "request",
       question:
-        `A network fault cuts ${labels([...side].sort())} off from the other nodes. Once both sides have noticed, a ` +
+        `A network partition cuts ${labels([...side].sort())} off from the other nodes. Once both sides have noticed, a ` +
         `client at ${nodeLabel(caller)} writes ${key} with N = 3 and W = ${w}. What happens to the write?`,
       task: {
         by: "choosing",
@@ -225,7 +227,7 @@ const quorum = seeded(
             ? `Count the nodes that ${nodeLabel(caller)} can reach, ` +
               "including itself. Each of them can confirm the write only once."
             : "The replies need not come from owners: " +
-              `any node that ${nodeLabel(caller)} can reach may stand in, including itself.`,
+              `any node that ${nodeLabel(caller)} can reach can be a fallback, including itself.`,
       },
       why:
         "A sloppy quorum counts the first reachable nodes of the clockwise walk, whether or not they are owners. The " +
@@ -256,7 +258,7 @@ const makeVersions = seeded(
               most > wanted
                 ? "There are too many versions. A read followed by a write at the same node replaces them all with one."
                 : most === wanted
-                  ? "Some nodes have not received every version yet. Reconnect them if necessary, and let time pass."
+                  ? "Some nodes have not received every version yet. Heal the network if necessary, and let time pass."
                   : "A write replaces only what its writer has seen. " +
                     "Write at a node that has not read or written the key.",
           };

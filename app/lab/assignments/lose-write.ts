@@ -66,7 +66,7 @@ function isFault(act: LabAction): boolean {
   return !["put", "get", "delete", "restart", "thaw", "unhide", "heal"].includes(act.do);
 }
 
-/** Counts the faults. The ring reconnects one node by healing all links and cutting the others again, which is none. */
+/** Counts the faults. The menu moves a node back by healing all links and cutting the others again, which is none. */
 function faultsIn(acts: readonly DoneAct[]): number {
   let faults = 0;
   let cut = new Set<string>();
@@ -124,7 +124,7 @@ function judge(world: LabWorld, acts: readonly DoneAct[], key: string, w: number
       `${value} is on ${count(keepers.length, "disk")}: ${labels(keepers)}.`,
       faults + keepers.length > w
         ? "That leaves too many disks to destroy. Start again, and write where the value gets the fewest copies."
-        : "A copy that is switched off or cut off is not lost, and a hint is a copy too. Destroy the disks.",
+        : "A copy on a node that crashed or is cut off is not lost, nor is a hint. Destroy the disks.",
     );
   const isMoving =
     world.now < acts.at(-1)!.at + SETTLE_MS ||
@@ -137,6 +137,6 @@ function judge(world: LabWorld, acts: readonly DoneAct[], key: string, w: number
     );
   return report(
     `${value} was acknowledged and is lost.`,
-    faults > w ? "It can be done with fewer faults. Start again, and use the split that is already there." : undefined,
+    faults > w ? "It can be done with fewer faults. Start again, and use the cut that is already there." : undefined,
   );
 }

@@ -83,8 +83,8 @@ function judge(world: LabWorld, key: string): Progress {
     summary: `The cluster holds ${count(survivors, "version")} that no write has replaced.${last}`,
     hint:
       survivors >= WANTED
-        ? "Bring the versions together: reconnect and switch on every node, let some seconds pass, and read again."
+        ? "Bring the versions together: heal the network, restart any crashed node, wait, and read again."
         : "A write replaces what its read returned, so each read must miss the other two writes. " +
-          "Keep the three owners from talking to each other. Nodes that are cut off together still can.",
+          "Keep the three owners from talking to each other. Nodes on the same side of a cut still can.",
   };
 }

@@ -130,7 +130,7 @@
         {@render below?.()}
       </section>
       {#key anchor}
-        {#if anchor instanceof SVGElement}<Loaded code={menu()} props={{ session, anchor, close, more }} {failed} />
+        {#if anchor?.matches("[data-node]")}<Loaded code={menu()} props={{ session, anchor, close, more }} {failed} />
         {:else if anchor}<Loaded code={legend()} props={{ anchor, close }} {failed} />{/if}
       {/key}
       <div class="side stack">

@@ -1,10 +1,10 @@
 <!-- What each element of the drawing means: the everyday word first, then the paper's. -->
 <script lang="ts">
+  import NodeTag from "../../cluster/NodeTag.svelte";
   import { NODE_COLOURS } from "../../components/node-marks.ts";
   import NodeName from "../../components/NodeName.svelte";
   import { FAMILIES } from "./message-families.ts";
   import Popup from "./Popup.svelte";
-  import RingTag from "./RingTag.svelte";
 
   let { anchor, close }: { anchor: HTMLElement | SVGElement; close: () => void } = $props();
 
@@ -16,23 +16,27 @@
     ["fault", "slow", "What is wrong with it."],
   ] as const;
   const SIGNS = [
-    ["M-14 5Q0 -6 14 5", NODE_COLOURS[0], 7, "A partition, with the name and colour of its node (the paper’s token)."],
+    [
+      "M-14 5Q0 -6 14 5",
+      NODE_COLOURS[0],
+      7,
+      "A partition of the ring, with the letter of its node (the paper’s token).",
+    ],
     ["M-12 8V-3H12m-5 -4l5 4l-5 4", "var(--ink)", 2, "Starts where the key’s hash falls, and points clockwise."],
-    ["M-7 -7L7 7M7 -7L-7 7", "var(--fault)", 2, "Switched off. Its disk is intact."],
-    ["M-7 -3L-3 -7M3 -7L7 -3M7 3L3 7M-3 7L-7 3", "var(--heed)", 2, "Frozen, like a locked phone."],
-    ["M-15 0h7m4 0h7m4 0h7", "var(--fault)", 2, "Messages cannot pass here (network partition)."],
+    ["M-7 -7L7 7M7 -7L-7 7", "var(--fault)", 2, "Crashed. Its disk is intact."],
+    ["M-3 -9L3 -4L-3 0L3 4L-3 9", "var(--fault)", 2, "A cut: no message crosses it (network partition)."],
   ] as const;
 </script>
 
 <Popup {anchor} {close} label="Legend">
   <ul class="tight small">
-    <li><NodeName name="A" mark={0} /> A node. A square one keeps no data; a diamond is the server.</li>
+    <li><NodeName name="A" mark={0} /> A node. A square one is a server; a narrow one keeps no data.</li>
     <li>
-      <span class="lead" aria-hidden="true">❶④</span> The order in which the arrow meets new nodes (preference list). Filled:
-      an owner, which keeps a copy. Hollow: a fallback.
+      <span class="lead" aria-hidden="true">❶④</span> The node’s place in the key’s preference list. Filled: an owner, which
+      keeps a copy. Hollow: a fallback.
     </li>
     {#each TAGS as [kind, words, meaning] (kind)}
-      <li><svg viewBox="0 -18 80 36" aria-hidden="true"><RingTag {kind} {words} x={40} y={0} /></svg>{meaning}</li>
+      <li><span aria-hidden="true"><NodeTag {kind} {words} /></span>{meaning}</li>
     {/each}
     {#each SIGNS as [d, stroke, width, meaning] (d)}
       <li>

@@ -1,4 +1,4 @@
-<!-- The line below the ring: why an action was refused, or what happened last. -->
+<!-- The line below the nodes: why an action was refused, or what happened last. -->
 <script lang="ts">
   import { momentWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
@@ -22,7 +22,7 @@
   <p class="bad breaks" role="alert" data-testid="lab-refusal">{session.refusal}</p>
 {:else}
   <p class="breaks narration" data-testid="lab-narration">
-    {#if latest === undefined}Each large circle is a node. Press one to see what it can do.
+    {#if latest === undefined}Each circle is a node. Press one to see what it can do.
     {:else}{words} <span class="soft small numbers">({momentWords(latest.at)})</span>{/if}
   </p>
 {/if}

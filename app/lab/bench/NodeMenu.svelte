@@ -4,7 +4,8 @@
   import { isUp } from "../../../src/lab/worlds/world.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import { actsOfMove } from "./node-groups.ts";
+  import { ADD_A_BOOK, isCartKey, isShopKey } from "../tabs/shop-keys.ts";
+  import { actsOfCutOff, actsOfMove, groupsOf } from "./node-groups.ts";
   import Popup from "./Popup.svelte";
 
   interface Props {
@@ -18,32 +19,41 @@
 
   let popup: { leave(): void } | undefined = $state();
 
-  const offers = $derived.by((): readonly (readonly [words: string, acts: readonly LabAction[]])[] => {
+  type Offer = readonly [words: string, acts: readonly LabAction[]];
+
+  const offers = $derived.by((): readonly Offer[] => {
     const { key, scene } = session;
     const present = scene.nodes.filter((each) => isUp(each) || each.state === "down");
     const chosen = present.find(({ name }) => name === session.node);
     if (chosen === undefined) return [];
     const node = chosen.name;
-    const back = actsOfMove(present, scene.cuts, node, "ring");
-    const link =
-      back.length > 0
-        ? (["Reconnect", back] as const)
-        : (["Cut off", actsOfMove(present, scene.cuts, node, 0)] as const);
-    if (!isUp(chosen)) return [["Switch on", [{ do: "restart", node }]], link];
+    const network: Offer[] = [
+      ["Cut off", actsOfCutOff(present, scene.cuts, node)],
+      ...groupsOf(present, scene.cuts).map(([first], i): Offer => [
+        `Move to ${nodeLabel(first!.name)}’s side`,
+        actsOfMove(present, scene.cuts, node, i),
+      ]),
+      ["Heal the network", scene.cuts.length > 0 ? [{ do: "heal" }] : []],
+    ];
+    if (!isUp(chosen)) return [["Restart", [{ do: "restart", node }]], ...network];
     const asked = scene.world.trace.flatMap(({ event, key: of, node: by }) =>
       event.what === "asked" && of === key ? [{ by, isPut: event.operation === "put" }] : [],
     );
     // The write replaces what this node last wrote or read, whichever came later.
     const context = asked.findLast(({ by }) => by === chosen.id)?.isPut === true ? "own" : "seen";
     const value = `book ${asked.filter(({ isPut }) => isPut).length + 1}`;
+    const write: Offer =
+      session.live !== undefined && isShopKey(key)
+        ? ["Add a book here", isCartKey(key) ? [{ do: "put", node, key, value: ADD_A_BOOK, context }] : []]
+        : ["Write here", [{ do: "put", node, key, value, context }]];
     return [
-      ["Write here", [{ do: "put", node, key, value, context }]],
+      write,
       ["Read here", [{ do: "get", node, key }]],
-      ["Switch off", [{ do: "crash", node }]],
-      link,
+      ["Crash", [{ do: "crash", node }]],
       chosen.state === "frozen"
         ? ["Unfreeze", [{ do: "thaw", node }]]
         : ["Freeze", [{ do: "freeze", node, forMs: 3_600_000 }]],
+      ...network,
     ];
   });
 

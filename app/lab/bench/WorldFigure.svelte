@@ -26,6 +26,7 @@
     change?: (drawn: FigureNode, node: LabNode) => FigureNode;
     /** Called with the id of a message that was clicked. */
     pick?: (flight: number) => void;
+    style?: string;
     children?: Snippet;
   }
   let { session, ring = false, ranks = "owners", lines = 2, change, pick, ...rest }: Props = $props();

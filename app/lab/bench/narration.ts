@@ -8,14 +8,14 @@ import { shortValue } from "./node-tags.ts";
 
 /** Trace labels are part of a run's hash and cannot change, so terse ones are reworded here. The first match wins. */
 const PLAIN: readonly (readonly [label: RegExp, words: string])[] = [
-  [/^crash (\w+)$/, "$1 is switched off (a crash)"],
+  [/^crash (\w+)$/, "$1 has crashed"],
   [/^close (\w+)$/, "$1 is closed"],
-  [/^restart (\w+)$/, "$1 is switched on again"],
+  [/^restart (\w+)$/, "$1 has restarted"],
   [/^freeze (\w+) .*/, "$1 is frozen"],
   [/^thaw (\w+)$/, "$1 runs again"],
   [/^cut (.+) \| (.+)/, "The network is cut, separating $1 from $2"],
   [/^cut (.+) > (.+)/, "Messages from $1 no longer reach $2"],
-  [/^heal$/, "The network is whole again"],
+  [/^heal$/, "The network is healed"],
   [/^slow (\w+) 1x$/, "The messages of $1 have their usual speed"],
   [/^slow (\w+) (\d+)x$/, "The messages of $1 take $2 times as long"],
   [/^the disk of (\w+) 1x$/, "The disk of $1 has its usual speed"],

@@ -1,20 +1,16 @@
-/** The labels shown at a node on the ring: its copy of the selected key, its hints, its voter role and its faults. */
+/** The labels shown at a node: its copy of the selected key, its hints, its voter role and its faults. */
 
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { textOf } from "../../../src/lab/trace/tracer.ts";
 import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Tag } from "../../cluster/cluster-picture.ts";
 import { nodeLabel } from "../node-label.ts";
-
-export interface Tag {
-  readonly kind: "copy" | "sibling" | "hint" | "seat" | "fault" | "note";
-  readonly words: string;
-}
 
 /** What a lesson or the tour changes in the drawing. */
 export interface Drawing {
   /** Without "ring", no ring and no votes are drawn; without "owners", nothing names the owners of the key. */
   readonly without?: "ring" | "owners" | undefined;
-  /** Names a new element, with a line to it. `at` is the name of a node; without it, the line goes to the key. */
+  /** Labels a new element. `at` is the name of a node; without it, the label is for the key. */
   readonly pointer?: { readonly words: string; readonly at?: string } | undefined;
   readonly note?: ((node: LabNode, world: LabWorld) => string | undefined) | undefined;
   /** The partitions to highlight on the ring. */
@@ -51,6 +47,7 @@ export function tagsOf(node: LabNode, world: LabWorld, key: string, drawing: Dra
   const values = (record?.siblings ?? []).map(({ value }) => (value === null ? "deleted" : valueWords(textOf(value)!)));
   const targets = hints.map(({ target }) => nodeLabel(world.nodes.find(({ id }) => id === target)?.name ?? "?"));
   const faults = [
+    node.state === "frozen" && "frozen",
     damaged && "damaged",
     node.grayMs > 0 && "pings only",
     node.diskFull && "disk full",

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SIZE, arcsOf, onTheWay, pairsOf, pointAt, sector } from "./ring-geometry.ts";
+import { SIZE, arcsOf, pairsOf, pointAt, sector } from "./ring-geometry.ts";
 
 test("a turn begins at the top and goes clockwise", () => {
   const [top, right] = [pointAt(0, 100), pointAt(0.25, 100)];
@@ -18,14 +18,6 @@ test("neighbouring tokens of one owner form one arc, and every token is in an ar
 
 test("a full turn is not drawn as an empty piece", () => {
   expect(sector(0, 1, 10, 20)).not.toBe(sector(0, 0, 10, 20));
-});
-
-test("the ways there and back between two points are apart", () => {
-  const [a, b] = [pointAt(0.1, 200), pointAt(0.6, 200)];
-  expect(onTheWay(a, b, 0)).toEqual(a);
-  expect(onTheWay(a, b, 1)).toEqual(b);
-  const [there, back] = [onTheWay(a, b, 0.5), onTheWay(b, a, 0.5)];
-  expect(Math.hypot(there.x - back.x, there.y - back.y)).toBeGreaterThan(20);
 });
 
 test("a pair that is cut both ways is listed once, and marked as such", () => {

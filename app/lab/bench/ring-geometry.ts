@@ -3,19 +3,9 @@
  * part of a full turn, clockwise from the top.
  */
 
-export const SIZE = 620;
-/** The radius of the circle on which the nodes are drawn. */
-export const NODES_RADIUS = 182;
-/** The radii between which tokens are drawn as arcs. */
-export const TOKENS_INNER = 240;
-export const TOKENS_OUTER = 278;
-/** The radius of the arrow that walks from the key to its owners. */
-export const WALK_RADIUS = 295;
+import type { Point } from "../../cluster/cluster-layout.ts";
 
-export interface Point {
-  readonly x: number;
-  readonly y: number;
-}
+export const SIZE = 620;
 
 export interface Arc<Owner> {
   readonly owner: Owner;
@@ -60,17 +50,6 @@ export function sector(from: number, to: number, inner: number, outer: number): 
   const large = end - from > 0.5 ? 1 : 0;
   const [a, b, c, d] = [pointAt(from, outer), pointAt(end, outer), pointAt(end, inner), pointAt(from, inner)];
   return `M${text(a)}A${outer} ${outer} 0 ${large} 1 ${text(b)}L${text(c)}A${inner} ${inner} 0 ${large} 0 ${text(d)}Z`;
-}
-
-/** A point on the path between two points. The path curves slightly, so that the two directions do not overlap. */
-export function onTheWay(from: Point, to: Point, share: number): Point {
-  const bend = 0.12;
-  const middle = {
-    x: (from.x + to.x) / 2 + bend * (to.y - from.y),
-    y: (from.y + to.y) / 2 - bend * (to.x - from.x),
-  };
-  const [a, b, c] = [(1 - share) ** 2, 2 * share * (1 - share), share ** 2];
-  return { x: a * from.x + b * middle.x + c * to.x, y: a * from.y + b * middle.y + c * to.y };
 }
 
 export function text({ x, y }: Point): string {

@@ -62,8 +62,8 @@
 {/each}
 {#if owed.length > SHOWN}<p class="small soft">And {owed.length - SHOWN} more.</p>{/if}
 <p class="small soft">
-  When an owner is away, a stand-in keeps the write on its disk, and delivers it when it hears the owner again. An owner
-  and its stand-in count as one copy.
+  When an owner is away, a fallback keeps the write on its disk, and delivers it when it hears the owner again. An owner
+  and its fallback count as one copy.
 </p>
 
 <style>

@@ -1,12 +1,14 @@
 <!-- Reads and writes a key at the selected node, and shows the key's preference list and what each disk holds. -->
 <script lang="ts">
   import type { Key } from "../../../src/core/protocol/identifiers.ts";
+  import { textOf } from "../../../src/lab/trace/tracer.ts";
   import type { PutContext } from "../../../src/lab/worlds/actions.ts";
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
   import { count } from "../../shared/words.ts";
   import NodeName from "../../components/NodeName.svelte";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
+  import { ADD_A_BOOK, isCartKey, isShopKey } from "../tabs/shop-keys.ts";
   import Table from "../../components/Table.svelte";
 
   let { session, seenBy }: { session: LabSession; seenBy: LabNode | undefined } = $props();
@@ -34,13 +36,15 @@
   const asked = $derived(quorum === 0 ? {} : { w: quorum });
 
   const caller = $derived(session.node ?? scene.nodes[0]?.name ?? "");
+  /** In real tabs, text would destroy what the shop keeps under its keys. */
+  const isShops = $derived(session.live !== undefined && isShopKey(session.key));
 
   function get(): void {
     session.act({ do: "get", node: caller, key: session.key, ...(quorum === 0 ? {} : { r: quorum }) });
   }
   function put(event: SubmitEvent): void {
     event.preventDefault();
-    session.act({ do: "put", node: caller, key: session.key, value, context, ...asked });
+    session.act({ do: "put", node: caller, key: session.key, value: isShops ? ADD_A_BOOK : value, context, ...asked });
   }
   function remove(): void {
     session.act({ do: "delete", node: caller, key: session.key, context, ...asked });
@@ -63,7 +67,7 @@
       {#each session.traced?.trace.keys.slice(0, KEYS_OFFERED_MAX) ?? [] as key (key)}<option value={key}
         ></option>{/each}
     </datalist>
-    {#if session.traced === undefined}<label>
+    {#if session.traced === undefined && !isShops}<label>
         Value <input type="text" bind:value maxlength="200" data-testid="lab-value" />
       </label>
       <label>
@@ -73,8 +77,8 @@
           <option value="own">what it last wrote here</option>
           <option value="none">nothing: a blind write</option>
         </select>
-      </label>
-      <label>
+      </label>{/if}
+    {#if session.traced === undefined}<label>
         Answers to wait for
         <select bind:value={quorum} data-testid="lab-quorum">
           <option value={0}>as usual: R {parameters.r}, W {parameters.w}</option>
@@ -84,10 +88,15 @@
   </div>
   {#if scene.world.abilities.has("put")}
     <div class="row">
-      <button class="primary" data-testid="lab-put">Write (put) at {nodeLabel(caller)}</button>
+      {#if !isShops || isCartKey(session.key)}
+        <button class="primary" data-testid="lab-put">
+          {isShops ? "Add a book" : "Write (put)"} at {nodeLabel(caller)}
+        </button>
+      {/if}
       <button type="button" data-testid="lab-get" onclick={get}>Read (get) at {nodeLabel(caller)}</button>
-      <button type="button" class="danger" data-testid="lab-delete" onclick={remove}>Delete</button>
+      {#if !isShops}<button type="button" class="danger" data-testid="lab-delete" onclick={remove}>Delete</button>{/if}
     </div>
+    {#if isShops}<p class="small soft">This key is the shop’s. To write text, use a key such as notes/1.</p>{/if}
   {:else if session.traced === undefined}<p class="small soft">
       Only the callers of this simulator run read and write here.
     </p>{/if}
@@ -103,7 +112,7 @@
   <Table label="The walk of the key" columns={["Place", "Node", "Versions on its disk"]} data-testid="lab-walk">
     {#snippet caption()}
       The walk of <code>{session.key}</code> around the ring, as node {nodeLabel(seenBy?.name ?? "")}
-      sees it: first the nodes that keep a copy (owners), then those that stand in (fallbacks)
+      sees it: first the nodes that keep a copy (owners), then the fallbacks
     {/snippet}
     {#each rows as row (row.node)}
       <tr class:fallback={row.role === "fallback"}>
@@ -113,6 +122,10 @@
           {#if row.damaged}<span class="bad">damaged</span>
           {:else if row.record === undefined}<span class="soft">{row.isUnknown ? "not reported" : "none"}</span>
           {:else}{count(row.record.siblings.length, "version")}{/if}
+          {#each row.record?.siblings ?? [] as sibling (sibling.operation)}
+            {@const titles = session.live?.titlesIn(textOf(sibling.value) ?? "")}
+            {#if titles}<br /><cite class="small">{titles.join(", ") || "An empty cart"}</cite>{/if}
+          {/each}
           {#each row.hints as hint (hint.target)}
             <span class="hint">hint for {session.labelOf(hint.target)}</span>
           {/each}

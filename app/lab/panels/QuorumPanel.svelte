@@ -148,7 +148,7 @@
       {#if verdict.readsStand === 0}all owners of the key answer;
       {:else}up to {verdict.readsStand} of the {verdict.copies} owners of the key are down;{/if}
       puts while {verdict.writesStand === 0 ? "all of them answer" : `up to ${verdict.writesStand} of them are down`}.
-      Here other nodes stand in, so requests work until {count(verdict.sloppy.readsStand, "node")} (gets) or {verdict
+      Here fallbacks count too, so requests work until {count(verdict.sloppy.readsStand, "node")} (gets) or {verdict
         .sloppy.writesStand} (puts) of all {nodes.length} are down, as long as one node that knows the key is left.
     </li>
     <li>
@@ -165,9 +165,9 @@
   <summary>What R + W &gt; N does not promise</summary>
   <ul class="tight small">
     <li>
-      These quorums are sloppy: when an owner is down or slow, another node stands in and keeps a hint. A put may be
-      confirmed by stand-ins that a later get does not ask. Then the get misses it until the hint is delivered. A
-      request can insist on real owners (PR and PW); then it fails instead.
+      These quorums are sloppy: when an owner is down or slow, a fallback keeps a hint. A put may be confirmed by
+      fallbacks that a later get does not ask. Then the get misses it until the hint is delivered. A request can insist
+      on real owners (PR and PW); then it fails instead.
     </li>
     <li>Two puts that do not know of each other have no order. Both stay side by side, and the reader merges them.</li>
     <li>

@@ -59,8 +59,8 @@
   How we tell the cause: for every two versions we know when their writers had read, and when their writes were
   answered. <em>Written at once</em>: neither could know of the other. <em>Read missed it</em>: the later writer read
   after the earlier write was confirmed, but did not see it, for example because of a cut. <em>Never answered</em>: a
-  writer got no answer to its write. Nodes that fail cause no versions here: others stand in for them, and a read asks
-  the nodes that have the write.
+  writer got no answer to its write. Nodes that fail cause no versions here: fallbacks take their writes, and a read
+  asks the nodes that have the write.
 </p>
 <p class="small soft">
   What differs: we chose how many robots there are and how often something fails. The last row has four robots at one

@@ -37,7 +37,7 @@
     return votesOf([...(view?.reached ?? []), ...(view?.missing ?? [])].filter(({ node }) => node === id));
   }
   function stateWords(node: LabNode, view: TablesView | undefined): string {
-    if (view === undefined) return node.state === "running" ? "does not report to this page" : "is switched off";
+    if (view === undefined) return node.state === "running" ? "does not report to this page" : "has crashed";
     const { role, leader, term, hasLease, isDoubtful } = view;
     const does = role === "following" && leader !== undefined ? `follows ${session.labelOf(leader)}` : ROLES[role];
     // A frozen node has not checked its clock since it froze, so it cannot know whether its lease has expired.

@@ -8,7 +8,7 @@ import { shortValue } from "../bench/node-tags.ts";
 
 const REFUSALS: Readonly<Record<string, string>> = {
   quorum: "too few nodes answered",
-  ended: "the node was switched off",
+  ended: "the node crashed",
 };
 
 const PROOFS: Readonly<Record<TableReport["proof"], string>> = {

@@ -6,6 +6,7 @@
   import { fragmentOf, type Invite } from "../../shared/invite.ts";
   import { rememberedInvites } from "../../shared/remembered.ts";
   import { count, listed } from "../../shared/words.ts";
+  import { shortValue } from "../bench/node-tags.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { actsThatEnd, faultWords } from "./fault-words.ts";
@@ -35,6 +36,17 @@
       return words.length === 0 ? [] : [{ name, faults: last, words: `${nodeLabel(name)} ${listed(words)}` }];
     })),
   );
+
+  $effect.pre(() => {
+    session.drawing = { valueWords };
+  });
+
+  function valueWords(value: string): string {
+    const titles = tabs.titlesIn(value);
+    if (titles === undefined) return shortValue(value);
+    const [first = "empty cart", ...others] = titles;
+    return others.length === 0 ? first : `${first} +${others.length}`;
+  }
 
   function endFaults(): void {
     for (const act of actsThatEnd(faulty)) if (!session.act(act)) return;

@@ -26,6 +26,8 @@ import {
   viewBytes,
 } from "../../../src/lab/tabs/tab-reports.ts";
 import { commonNow } from "./shared-clock.ts";
+import { isShopKey } from "./shop-keys.ts";
+import { writeShopKey } from "./shop-writes.ts";
 
 const LISTENING_MS = 4_000;
 const SNAPSHOT_MS = 500;
@@ -188,6 +190,7 @@ export class TabReporter {
       case "put":
       case "delete": {
         const { w, key } = act;
+        if (isShopKey(key)) return writeShopKey(store, key, act.do === "put" ? act.value : undefined, w);
         const options = { context: this.#contextOf(act.context, key), ...(w && { w }) };
         const value = act.do === "put" ? new TextEncoder().encode(act.value) : undefined;
         const put = await (value === undefined ? store.delete(key, options) : store.put(key, value, options));

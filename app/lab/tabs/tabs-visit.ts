@@ -12,7 +12,9 @@ import { type LabCall, SpeechReader, sealCall } from "../../../src/lab/tabs/tab-
 import { TabRecording } from "../../../src/lab/tabs/tab-recording.ts";
 import type { Flight } from "../../../src/lab/worlds/world.ts";
 import { tabMark, tabName } from "../../components/tab-marks.ts";
+import { books } from "../../shop/books.ts";
 import { randomHex } from "../../state/hash.ts";
+import { plainCart } from "../carts/cart-text.ts";
 import { commonNow } from "./shared-clock.ts";
 import { openLabChannel } from "./lab-channel.ts";
 
@@ -69,6 +71,12 @@ export class TabsVisit {
 
   markOf(node: string): number {
     return tabMark(node).mark;
+  }
+
+  /** The titles in a cart of the shop; undefined if the value is not a cart. */
+  titlesIn(value: string): string[] | undefined {
+    const items = plainCart(value)?.items;
+    return items && [...items.keys()].map((item) => books.find(({ id }) => id === item)?.title ?? item);
   }
 
   get flightsShown(): readonly Flight[] {

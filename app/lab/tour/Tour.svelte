@@ -15,6 +15,7 @@
   });
 
   const session = LabSession.forLesson({ options: TOUR_OPTIONS, ...upTo(0) }, 0);
+  session.drawsRing = true;
   session.start();
 
   let at = $state(0);

@@ -34,7 +34,7 @@ export const STEPS: readonly Step[] = [
     button: "Add a book",
     moves: write("2 books"),
     title: "Saved, but only once",
-    says: "That was a write. There is only one copy, so if A goes down, nobody can reach the cart.",
+    says: "That was a write. There is only one copy, so if A crashes, nobody can reach the cart.",
     without: "ring",
     pointer: { words: "the only copy", at: "a" },
   },
@@ -61,8 +61,8 @@ export const STEPS: readonly Step[] = [
     moves: [...join("d"), ...join("e")],
     title: "Five nodes, still three copies",
     says:
-      "The nodes share the work. The ring is divided into partitions, coloured by node, and each key falls into " +
-      "one.",
+      "The nodes share the keys by consistent hashing. Each key falls into one partition of this ring, and each " +
+      "partition belongs to a node.",
     without: "owners",
     pointer: { words: "the cart’s key" },
   },
@@ -71,26 +71,26 @@ export const STEPS: readonly Step[] = [
     moves: [],
     title: "The first three, clockwise",
     says:
-      "Follow the ring’s colours clockwise from the key. The first three nodes that you meet are its owners, and " +
-      "the others can stand in. This order is the key’s preference list.",
+      "Follow the ring clockwise from the key. The first three nodes that you meet are its owners, and " +
+      "the others are fallbacks. This order is the key’s preference list.",
     pointer: { words: "first owner", at: "c" },
   },
   {
-    button: "Switch C off",
+    button: "Crash C",
     moves: settled({ do: "crash", node: "c" }, 15_000),
     title: "One owner is down",
     says: "C no longer answers. Can Ada still shop?",
-    pointer: { words: "switched off", at: "c" },
+    pointer: { words: "crashed", at: "c" },
   },
   {
     button: "Add a book",
     moves: write("4 books"),
-    title: "Another node stands in",
+    title: "A fallback takes the write",
     says: "The write succeeded. E keeps the new cart as a hint for C, and waits for C to return.",
-    pointer: { words: "stands in for C", at: "e" },
+    pointer: { words: "fallback", at: "e" },
   },
   {
-    button: "Switch C on",
+    button: "Restart C",
     moves: settled({ do: "restart", node: "c" }),
     title: "Nothing was lost",
     says:
