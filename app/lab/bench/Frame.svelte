@@ -57,7 +57,7 @@
 
   let big = $state(isBig(location.hash));
   /** The node whose menu is open, or the button of the open legend. */
-  let anchor = $state<HTMLElement | SVGElement>();
+  let anchor = $state<HTMLElement>();
   const close = (): void => (anchor = undefined);
   const toggle = (element: typeof anchor): void => void (anchor = anchor === element ? undefined : element);
 
@@ -124,7 +124,7 @@
               {session.playing ? "Pause" : "Play"}
             </button>
           {/if}
-          <RingStage {session} shelf={false} pressed={toggle} />
+          <RingStage {session} pressed={toggle} />
         {/if}
         {#if !subject}<div class="caption">{@render caption()}</div>{/if}
         {@render below?.()}

@@ -6,7 +6,7 @@
   import { FAMILIES } from "./message-families.ts";
   import Popup from "./Popup.svelte";
 
-  let { anchor, close }: { anchor: HTMLElement | SVGElement; close: () => void } = $props();
+  let { anchor, close }: { anchor: HTMLElement; close: () => void } = $props();
 
   const TAGS = [
     ["copy", "book", "Its copy of the key’s value (replica)."],

@@ -10,7 +10,7 @@
 
   interface Props {
     session: LabSession;
-    anchor: HTMLElement | SVGElement;
+    anchor: HTMLElement;
     close: () => void;
     /** Opens the panel with all actions, if the page has panels. */
     more: (() => void) | undefined;

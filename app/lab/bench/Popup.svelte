@@ -2,7 +2,7 @@
 <script lang="ts">
   import { type Snippet, onMount, untrack } from "svelte";
 
-  type Props = { anchor: HTMLElement | SVGElement; label: string; close: () => void; children: Snippet };
+  type Props = { anchor: HTMLElement; label: string; close: () => void; children: Snippet };
   let { anchor: opener, label, close, children }: Props = $props();
 
   // Keep a reference, because events can still arrive after the parent has cleared `opener`.

@@ -6,7 +6,7 @@
   import { actsOfCutOff, actsOfMove } from "./node-groups.ts";
   import WorldFigure from "./WorldFigure.svelte";
 
-  let { session, pressed }: { session: LabSession; shelf?: boolean; pressed: (node: HTMLElement) => void } = $props();
+  let { session, pressed }: { session: LabSession; pressed: (node: HTMLElement) => void } = $props();
 
   const STEPS: Readonly<Record<string, number>> = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 };
 
