@@ -29,9 +29,9 @@
   {:else}They see {count(digests.length, "different ring")}: the news is still spreading.{/if}
 </p>
 {#if spread !== undefined}
-  <p class="small" data-testid="lab-spread" data-rounds={spread.rounds} data-nodes={spread.nodes.length}>
+  <p class="small" data-testid="lab-spread" data-rounds={spread.rounds} data-nodes={spread.heard.length}>
     The latest news began at {session.labelOf(spread.from)}, {momentWords(spread.beganAt)} into the run. It
-    {digests.length === 1 ? "went" : "has gone so far"} to {count(spread.nodes.length, "node")} in
+    {digests.length === 1 ? "went" : "has gone so far"} to {count(spread.heard.length, "node")} in
     {spanWords(spread.endedAt - spread.beganAt)}:
     {count(spread.rounds, "round")} of gossip, {count(spread.messages, "message")}.
   </p>

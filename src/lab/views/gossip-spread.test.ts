@@ -24,12 +24,19 @@ test("news of a bucket spreads from the node that set it to the last one that le
       expect(heard.size).toBe(5);
       const spread = newsSpread(of.trace)!;
       expect(spread.from).toBe(of.idOf(asked));
-      expect(spread.nodes).toEqual([...heard.keys()]);
+      expect(spread.heard.map(({ node }) => node)).toEqual([...heard.keys()]);
       expect(spread.endedAt).toBe(Math.max(...heard.values()));
       // The trace contains the change before it is durable, and nodes see it only after that.
       expect(spread.beganAt).toBeLessThanOrEqual(heard.get(of.idOf(asked))!);
       expect(spread.beganAt).toBeGreaterThan(heard.get(of.idOf(asked))! - 100);
-      expect(spread.rounds).toBe(Math.ceil((spread.endedAt - spread.beganAt) / 1_000));
+      for (const { node, teller, round } of spread.heard.slice(1)) {
+        const told = of.flights.find(
+          ({ kind, to, endedAt }) =>
+            kind === "gossip-news" && to === node && endedAt! <= heard.get(node)! && endedAt! > heard.get(node)! - 10,
+        );
+        expect(teller).toBe(told!.from);
+        expect(round).toBe(spread.heard.find((each) => each.node === teller)!.round + 1);
+      }
       const between = ({ at, event }: TraceRecord): boolean =>
         at > spread.beganAt && at < spread.endedAt && event.what === "sent" && event.kind.startsWith("gossip-");
       expect(spread.messages).toBeGreaterThanOrEqual(of.trace.filter(between).length);
@@ -43,7 +50,7 @@ test("after a node joins, all nodes see it and agree on the ring", () => {
   const of = new SimulatedWorld(defaultLabOptions);
   of.act({ do: "join", name: "f", capacity: 1, zone: "f", via: "a", light: false });
   of.runUntil(of.now + 20_000);
-  expect(new Set(newsSpread(of.trace)!.nodes)).toEqual(new Set(of.nodes.map(({ id }) => id)));
+  expect(new Set(newsSpread(of.trace)!.heard.map(({ node }) => node))).toEqual(new Set(of.nodes.map(({ id }) => id)));
   expect(new Set(of.nodes.map(({ id }) => of.viewOf(id)?.ringDigest)).size).toBe(1);
 });
 
