@@ -59,7 +59,9 @@ export class Playback {
   }
 
   /** The real time in which this message should cross the ring; 0 if it is not watched. */
-  hopMs({ kind, key, request }: Flight): number {
+  hopMs(flight: Flight): number {
+    const { kind, key, request } = flight;
+    if (this.#wait?.follows) return this.#wait.follows(flight) ? (this.#wait.hopMs ?? KEY_HOP_MS) : 0;
     if (kind === "table-message") return this.#wait?.hopMs ?? TABLE_HOP_MS;
     const viewer = this.#viewer;
     const isOfKey = key === viewer.key || (request !== undefined && request === viewer.request);

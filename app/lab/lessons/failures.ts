@@ -1,28 +1,36 @@
-/** Lessons about failures: hints, repair, gossip, gray failures and lost disks. */
+/** Lessons about failure and repair: hinted handoff, read repair, anti-entropy with Merkle trees, and gossip. */
 
-import type { Millis } from "../../../src/core/protocol/identifiers.ts";
-import { nodeIdOf } from "../../../src/lab/worlds/simulated-world.ts";
-import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/protocol/identifiers.ts";
+import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
+import { lonelyWrites } from "../../../src/lab/views/tree-comparison.ts";
+import { treeDescent } from "../../../src/lab/views/tree-descent.ts";
+import type { Flight, LabWorld } from "../../../src/lab/worlds/world.ts";
+import { count } from "../../shared/words.ts";
+import { spanWords } from "../lab-words.ts";
+import { disksOf } from "../subjects/disks.ts";
+import { latestRequest } from "../subjects/latest-request.ts";
+import { spread } from "../subjects/spread.ts";
+import { treesOf } from "../subjects/trees.ts";
 import {
   type Lesson,
+  type Move,
+  type Stop,
   answers,
+  halfway,
   hintsKept,
   holdersOf,
+  labelsOf,
   lastFound,
   node,
   nodesNamed,
   optionsWith,
+  pauseAfter,
+  put,
+  quoted,
+  repliersTo,
   round,
   wait,
   watch,
-  pauseAfter,
-  halfway,
-  labelsOf,
-  quoted,
-  repliersTo,
-  byRead,
-  get,
-  put,
 } from "./lesson.ts";
 
 /** This key's owners are c, a and d, in that order. */
@@ -31,29 +39,30 @@ const five = optionsWith({ nodes: nodesNamed(5) });
 
 const hints: Lesson = {
   id: "hinted-handoff",
-  title: "An owner is down",
+  title: "Hinted handoff",
   idea:
-    "The three nodes that store a key are its owners. Sooner or later, a write arrives while one of them is " +
-    "switched off.",
+    "The three nodes that store a key are its owners. Sooner or later, a write arrives while one of them has " +
+    "crashed.",
   takeaway:
-    "When an owner is down, a stand-in stores the write as a hint, and delivers it when the owner returns. This is " +
+    "When an owner is down, a fallback stores the write as a hint, and delivers it when the owner restarts. This is " +
     "hinted handoff.",
   options: five,
   before: [{ do: "crash", node: "c" }, wait(15_000)],
   key: KEY,
+  subject: disksOf("c", "a", "d", "e", "b"),
   panel: "hints",
   rounds: [
     round({
       question:
-        "C, one of the key’s three owners, is down. A client writes with W = 3, so three nodes must confirm. Does " +
-        "the write succeed?",
+        "C, one of the key’s three owners, has crashed. A client writes with W = 3, so three nodes must confirm. " +
+        "Does the write succeed?",
       choices: { yes: "Yes", no: "No" },
       action: "A client writes at B.",
       moves: [
         put("b", KEY, "two books", "none", { w: 3 }),
         watch(3_000, {
           when: halfway(({ role }) => role === "hint"),
-          says: "The triangle is the copy that was meant for C. It goes to E instead.",
+          says: "The copy that was meant for C goes to E instead.",
         }),
       ],
       observe: (world) => {
@@ -64,13 +73,13 @@ const hints: Lesson = {
         };
       },
       why:
-        "The next node in the key’s preference list stands in for C, which is called a sloppy quorum. It stores the " +
-        "write apart from its own data, as a hint addressed to C.",
+        "The next node in the key’s preference list acts as a fallback for C, which makes this a sloppy quorum. It " +
+        "stores the write apart from its own data, as a hint addressed to C.",
     }),
     round({
-      question: "E holds a hint for C, and C starts again. What does E hold half a minute later?",
+      question: "E holds a hint for C, and C restarts. What does E hold half a minute later?",
       choices: { none: "Nothing for this key", same: "The hint, as a spare copy" },
-      action: "We start C, and wait.",
+      action: "We restart C, and wait.",
       moves: [
         { do: "restart", node: "c" },
         watch(30_000, {
@@ -93,7 +102,7 @@ const hints: Lesson = {
   ],
   discuss: "A neighbour accepts your parcel. What must be written on it? What if the neighbour is away, too?",
   simplified:
-    "The hint waits for seconds here. In practice it may wait for hours and the stand-in may restart, so hints are " +
+    "The hint waits for seconds here. In practice it may wait for hours and the fallback may restart, so hints are " +
     "stored on disk.",
   section: "4.6 Handling failures: hinted handoff",
   file: "src/core/handoff/hinted-handoff.ts",
@@ -101,11 +110,11 @@ const hints: Lesson = {
 
 const repair: Lesson = {
   id: "read-repair",
-  title: "A bit flips",
-  idea: "Disks are not perfect. Now and then, a stored value changes although nobody has written it.",
+  title: "Read repair",
+  idea: "A copy can go wrong in two ways: a disk corrupts it, or it misses a write. A read sees several copies.",
   takeaway:
-    "A checksum exposes a corrupt copy, and a read repairs it from the others. Keys that nobody reads are compared " +
-    "in the background, using Merkle trees.",
+    "A checksum exposes a corrupt copy, and vector clocks expose a stale one. The read’s coordinator repairs both " +
+    "from the other copies. Keys that nobody reads are left to anti-entropy.",
   options: five,
   before: [
     put("a", KEY, "two books", "none", { w: 3 }),
@@ -115,14 +124,15 @@ const repair: Lesson = {
     { do: "flip-bit", node: "d", key: KEY },
   ],
   key: KEY,
+  subject: disksOf("c", "a", "d", "e"),
   panel: "key",
   rounds: [
     round({
       question:
-        "While D was off, one bit of its copy flipped. D starts, and a client reads with R = 3. What does the " +
+        "While D was down, one bit of its copy flipped. D restarts, and a client reads with R = 3. What does the " +
         "client get?",
       choices: { right: "The correct value", wrong: "A corrupt value", error: "An error" },
-      action: "We start D, and a client reads at A.",
+      action: "We restart D, and a client reads at A.",
       moves: [
         { do: "restart", node: "d" },
         pauseAfter(100, "D is running again, with its corrupt copy. Now the client reads at A."),
@@ -136,7 +146,7 @@ const repair: Lesson = {
         const last = answers(world, KEY).at(-1);
         const found = lastFound(world, KEY);
         const id = node(world, "d").id;
-        const { damaged, record } = world.recordsOf(id, KEY as never);
+        const { damaged, record } = world.recordsOf(id, KEY as Key);
         return {
           answer: last?.event.outcome !== "ok" ? "error" : found[0] === "two books" ? "right" : "wrong",
           seen:
@@ -148,177 +158,216 @@ const repair: Lesson = {
         "Every record is stored with a checksum. D’s record no longer matches its checksum, so the value comes from " +
         "the other copies, and D is sent a good one.",
     }),
+    round({
+      setup: [
+        { do: "crash", node: "d" },
+        wait(15_000),
+        put("a", KEY, "three books", "seen", { w: 3 }),
+        wait(1_000),
+        { do: "crash", node: "e" },
+        wait(15_000),
+      ],
+      question:
+        "D missed a write, and the fallback with its hint has crashed. D restarts, and a client reads with R = 3. " +
+        "When is D’s stale copy replaced?",
+      choices: {
+        before: "Before the client gets its answer",
+        after: "Just after the client gets its answer",
+        later: "When E restarts",
+      },
+      action: "We restart D, and a client reads at A.",
+      moves: [
+        { do: "restart", node: "d" },
+        wait(100),
+        { do: "get", node: "a", key: KEY, r: 3 },
+        watch(
+          1_000,
+          {
+            when: (world) => halfway(({ role, from }) => role === "reply" && from === node(world, "d").id)(world),
+            says: "D replies with its stale version, and C with the same one as A.",
+          },
+          { when: halfway(({ role }) => role === "repair"), says: "The client has its answer. A now repairs D." },
+        ),
+      ],
+      observe: (world) => {
+        const answeredAt = answers(world, KEY).at(-1)!.at;
+        const { id } = node(world, "d");
+        const stored = world.trace.findLast((record) => record.node === id && record.event.what === "stored")!;
+        const returned = `The read returned ${quoted(lastFound(world, KEY))}`;
+        if (stored.at < latestRequest(world)!.at)
+          return { answer: "later", seen: `${returned}, and D is still stale.` };
+        const ms = stored.at - answeredAt;
+        const when = `${spanWords(Math.abs(ms))} ${ms > 0 ? "later" : "earlier"}`;
+        return { answer: ms > 0 ? "after" : "before", seen: `${returned}, and D stored that ${when}.` };
+      },
+      why:
+        "The vector clocks show that D’s version is an ancestor of the others. A answers with the newest version " +
+        "first, so read repair adds nothing to the client’s wait.",
+    }),
   ],
   discuss: "Who repairs a key that nobody reads?",
   simplified:
-    "Only one record is corrupt here. After losing many records, a node finds out which ones by comparing Merkle " +
-    "trees (trees of hashes) with the other owners.",
-  section: "4.7 Handling permanent failures: replica synchronization",
+    "The paper’s read repair is for stale copies only. The client reads right after D restarts, because D would " +
+    "otherwise catch up by itself within seconds.",
+  section: "5 Implementation",
   file: "src/core/requests/get-coordinator.ts",
 };
 
-function knowsNewcomer({ id }: LabNode, world: LabWorld): boolean {
-  const newcomer = nodeIdOf("m");
-  return id !== newcomer && world.viewOf(id)?.view?.members.some((member) => member.node === newcomer) === true;
+const KEYS = 500;
+const CHANGED = "carts/7" as Key;
+const descentIn = (world: LabWorld) =>
+  treeDescent(world, node(world, "a").id, node(world, "b").id, CHANGED, latestRequest(world)!.at);
+
+/** Waits, with the messages of A's comparison in slow motion. */
+const watchTrees = (forMs: number, ...stops: Stop[]): Move => ({
+  ...watch(forMs, ...stops),
+  follows: ({ kind }) => /^(tree|leaf|fetch)-|^replica-put$/.test(kind),
+});
+const hasReached = (level: number) => (world: LabWorld) =>
+  world.flightsUnderWay.some(isOfTrees) && descentIn(world).levels[level]![0]!.verdict !== undefined;
+const isOfTrees = ({ kind }: Flight): boolean => /^(tree|leaf)-/.test(kind);
+
+function hashesSent(world: LabWorld) {
+  const { hashesSent: hashes, recordsSent, keys } = descentIn(world);
+  const sent = `${count(hashes, "hash", "hashes")} and ${count(recordsSent, "record")}`;
+  const answer = hashes === 1 ? "one" : hashes < 100 ? "dozens" : hashes < 400 ? "half" : "all";
+  return { answer, seen: `For ${keys} keys, A and B sent ${sent}.` } as const;
 }
-const knownTo = (nodes: number) => (world: LabWorld) =>
-  world.nodes.filter((each) => knowsNewcomer(each, world)).length >= nodes;
+const HASHES = { one: "One", dozens: "About 30", half: `About ${KEYS / 2}`, all: `About ${KEYS}` };
+
+const merkleTrees: Lesson = {
+  id: "merkle-trees",
+  title: "Anti-entropy with Merkle trees",
+  idea:
+    "Owners also compare their copies in the background, which is called anti-entropy. Each keeps a Merkle tree: a " +
+    "leaf is the hash of a few keys and their versions, and every other hash covers its eight children.",
+  takeaway:
+    "A comparison descends only where hashes differ, so its cost grows with the differences and only with the " +
+    "logarithm of the keys. Anti-entropy repairs keys that nobody reads, which makes the copies eventually consistent.",
+  // With one partition, each node has one tree. Placement 3 would give that partition only one owner.
+  options: optionsWith({
+    nodes: nodesNamed(2),
+    parameters: { n: 2, r: 1, partitions: 1, placement: 2, tokensPerNode: 1 },
+  }),
+  before: [
+    ...Array.from({ length: KEYS }, (_, i) => [
+      put("a", `carts/${i + 1}`, "1 book", "none"),
+      ...(i % 50 === 49 ? [wait(200)] : []),
+    ]).flat(),
+    wait(5_000),
+  ],
+  key: CHANGED,
+  subject: treesOf("a", "b"),
+  panel: "trees",
+  rounds: [
+    round({
+      question:
+        `A and B have the same ${KEYS} keys, but cannot know that. Each colour is a hash of everything below it. How ` +
+        "many hashes must they send to be sure?",
+      choices: HASHES,
+      action: "We wait until A begins its next comparison with B.",
+      moves: [
+        watchTrees(3_000, {
+          when: (world) => halfway(({ kind, from }) => kind === "tree-request" && from === node(world, "a").id)(world),
+          says: "A sends the hash at the root of its tree.",
+        }),
+      ],
+      observe: hashesSent,
+      why: "The root covers every key, so equal roots mean equal copies. That would also hold for a billion keys.",
+    }),
+    round({
+      setup: lonelyWrites("a", ["b"], [CHANGED], "2 books"),
+      question:
+        `In a network partition, one write reached only A, and left no hint. After healing, how many hashes must A ` +
+        `and B send to find that key among ${KEYS}?`,
+      choices: HASHES,
+      action: "We heal the network, and wait for A’s next comparison.",
+      moves: [
+        { do: "heal" },
+        watchTrees(
+          7_000,
+          {
+            when: hasReached(1),
+            says: "The roots differ, so B has sent its 8 children. The 7 equal ones are skipped.",
+          },
+          { when: hasReached(3), says: "Two levels down, one leaf differs. B lists the hashes of its keys." },
+          {
+            when: halfway(({ kind }) => kind === "replica-put"),
+            says: "A has fetched B’s record and found it stale, so it sends its own.",
+          },
+        ),
+      ],
+      observe: hashesSent,
+      why:
+        "A write changes only the hashes on the path from its leaf to the root. Each of the three levels costs one " +
+        "hash from A and eight from B, and the leaf one for each of its keys.",
+    }),
+  ],
+  discuss: "How many levels does a tree over a billion keys need? What if every key differs?",
+  simplified:
+    "The ring has one partition here; nodes keep a tree for each. Tabring’s trees always have 512 leaves, and a parent " +
+    "is the sum of its children. Usually, a hint or a log of recent writes repairs a copy first.",
+  section: "4.7 Handling permanent failures: replica synchronization",
+  file: "src/core/repair/tree-exchange.ts",
+};
+
+const knownTo = (nodes: number) => (world: LabWorld) => (newsSpread(world.trace)?.heard.length ?? 0) >= nodes;
 
 const gossip: Lesson = {
   id: "gossip",
-  title: "How news spreads",
-  idea: "No node is in charge of the list of members, yet every node needs to know when a new one joins.",
+  title: "Gossip",
+  idea: "No node is in charge of the cluster’s members and settings, yet every node needs to know when they change.",
   takeaway:
     "Nodes pass news on to a few others, which is called gossip. The number of rounds grows only with the logarithm " +
     "of the cluster’s size.",
   options: optionsWith({ nodes: nodesNamed(12), parameters: { partitions: 64 } }),
   before: [],
   key: KEY,
+  subject: spread,
   panel: "beliefs",
   without: "owners",
-  note: (each, world) => (each.name === "m" ? "new" : knowsNewcomer(each, world) ? "knows" : undefined),
   rounds: [
     round({
-      question: "A thirteenth node, M, joins by contacting A. How long does it take until every node knows about M?",
+      question: "An operator changes a setting at A. How does the news reach the other eleven nodes?",
       choices: {
-        once: "No time: A tells all the others at once",
-        seconds: "A few rounds: each node tells some others",
-        minutes: "Twelve rounds: it travels around the ring",
+        once: "In one round: A tells them all",
+        seconds: "In a few rounds: each tells some others",
+        minutes: "In eleven rounds: one after another",
       },
-      action: "M joins. The moving dots carry the news from node to node.",
+      action: "The operator changes the setting. Each dot carries the news to another node.",
+      // A join would be a poor example, because the newcomer connects to every node and so tells many of them itself.
       moves: [
-        { do: "join", name: "m", capacity: 1, zone: "zm", via: "a", light: false },
+        { do: "bucket", node: "a", bucket: "carts", policy: "last-write-wins" },
         {
           ...watch(
-            1_000,
-            { when: knownTo(1), says: "A is the first to know about M." },
-            { when: knownTo(6), says: "Half of the nodes know, and each of them passes it on." },
+            3_000,
+            { when: knownTo(4), says: "A has told three nodes, chosen at random. Each of them does the same." },
+            {
+              when: knownTo(9),
+              says: "Most nodes know, so a random choice now often falls on one that knows already.",
+            },
           ),
-          hopMs: 450,
+          follows: ({ kind }) => kind === "gossip-news",
         },
-        wait(29_000),
       ],
       observe: (world) => {
-        const joined = world.trace.find(({ event, label }) => event.what === "world" && label.includes("joins"))!;
-        const id = node(world, "m").id;
-        // The join is the only change of membership, so a node's first new view is the one that contains M.
-        const heard = new Map<string, Millis>();
-        for (const { node: by, event, at, number } of world.trace) {
-          const isNews = number > joined.number && event.what === "note" && event.note === "view";
-          if (isNews && by !== undefined && by !== id && !heard.has(by)) heard.set(by, at);
-        }
-        const all = knownTo(world.nodes.length - 1)(world);
-        const last = Math.max(...[...heard.values()].map((at) => at - joined.at));
-        const answer = !all || last > 30_000 ? "minutes" : last < 300 ? "once" : "seconds";
-        const when = `The last node heard about M after ${(last / 1_000).toFixed(1)} seconds.`;
-        return { answer, seen: all ? when : "Some nodes have not heard about M yet." };
+        const { heard, rounds, beganAt, endedAt } = newsSpread(world.trace)!;
+        const answer = heard.length < world.nodes.length || rounds > 6 ? "minutes" : rounds === 1 ? "once" : "seconds";
+        const took = `${count(rounds, "round")} and ${spanWords(endedAt - beganAt)}`;
+        return { answer, seen: `${count(heard.length, "node")} knew after ${took}.` };
       },
       why:
-        "At first, the number of nodes that know roughly doubles in each round. Then it slows down, because most " +
-        "messages reach nodes that know already, and the last few take longest.",
+        "Every node that hears passes the news on, so at first the number that know multiplies with each round. " +
+        "Then it slows down, because most nodes that are called know already.",
     }),
   ],
   discuss:
     "Act it out: in each round, everyone who knows tells one person at random. How many rounds does this room need?",
   simplified:
-    "In the paper, a node gossips once a second. Tabring passes fresh news on sooner, so it spreads faster here.",
+    "In the paper, a node gossips with one other node each second. Tabring does that too, but it also passes fresh " +
+    "news on to three nodes at once. A round here is one step from node to node.",
   section: "4.8.1 Ring membership",
   file: "src/core/membership/gossip.ts",
 };
 
-const gray: Lesson = {
-  id: "gray-failure",
-  title: "It only looks healthy",
-  idea:
-    "An overloaded node may still answer pings (“are you there?”) while it ignores real requests. This is called a " +
-    "gray failure.",
-  takeaway:
-    "A node can look healthy and still be useless. A coordinator therefore asks another node as soon as a reply is " +
-    "unusually late.",
-  options: five,
-  before: [put("a", KEY, "two books", "none", { w: 3 }), wait(1_000), { do: "gray", node: "d", byMs: undefined }],
-  key: KEY,
-  panel: "request",
-  rounds: [
-    round({
-      question:
-        "D answers pings, but not requests. A client reads at A, which waits for three replies (R = 3). What " +
-        "happens?",
-      choices: {
-        never: "The read hangs, waiting for D",
-        stand: "The read succeeds after a short delay",
-        error: "The read fails with an error",
-      },
-      action: "A client reads at A.",
-      moves: [
-        { do: "get", node: "a", key: KEY, r: 3 },
-        watch(6_000, {
-          when: halfway(({ role }) => role === "fallback"),
-          says: "D’s reply is later than usual, so A asks the next node.",
-        }),
-      ],
-      observe: (world) => {
-        const last = answers(world, KEY).at(-1);
-        const asked = world.trace.findLast(({ event }) => event.what === "asked");
-        const ms = last !== undefined && asked !== undefined && last.at >= asked.at ? last.at - asked.at : Infinity;
-        const answer = last?.event.outcome === "ok" && ms < 6_000 ? "stand" : ms < 6_000 ? "error" : "never";
-        if (ms === Infinity) return { answer, seen: "The read did not finish." };
-        return { answer, seen: `The read ${answer === "stand" ? "succeeded" : "failed"} after ${Math.round(ms)} ms.` };
-      },
-      why:
-        "D answers pings, so it is never marked as down. The coordinator, A, does not rely on that: when a reply " +
-        "takes longer than usual, it asks the next node in the preference list.",
-    }),
-  ],
-  discuss: "How long should a coordinator wait before it asks another node? What does asking too early cost?",
-  simplified:
-    "D answers no requests at all here. In practice such a node answers some of them late, and the same rule helps.",
-  section: "4.6 Handling failures, which does not cover this case",
-  file: "src/core/requests/get-coordinator.ts",
-};
-
-const amnesia: Lesson = {
-  id: "amnesia",
-  title: "A disk that was lost",
-  idea:
-    "A computer can lose its whole disk and start again. For a node in a browser, clearing the site’s data has the " +
-    "same effect.",
-  takeaway:
-    "A node that has lost its disk returns as a new node, so its empty disk is never mistaken for “this key does " +
-    "not exist”.",
-  options: five,
-  before: [
-    put("a", KEY, "two books", "none", { w: 3 }),
-    wait(1_000),
-    { do: "wipe", node: "c", successor: "x" },
-    wait(2_000),
-  ],
-  key: KEY,
-  panel: "key",
-  rounds: [
-    round({
-      question:
-        "C, an owner of the cart, has lost its disk. The same computer starts again as node X. What does a read at " +
-        "X return?",
-      choices: { nothing: "Nothing", value: "The cart with two books" },
-      action: "A client reads at X.",
-      moves: [
-        get("x", KEY),
-        watch(5_000, {
-          when: halfway(({ key }) => key === KEY),
-          says: "X has no copy, so it forwards the read to an owner.",
-        }),
-      ],
-      observe: byRead(KEY, (found) => (found.length > 0 ? "value" : "nothing")),
-      why:
-        "A node’s identity is stored on its disk, so X is a new node that has to ask the owners. Under C’s " +
-        "identity, its “not found” would count as an owner’s reply, and its write counters would repeat.",
-    }),
-  ],
-  discuss: "What could go wrong if a node were restored from last week’s backup under its old identity?",
-  simplified: "C stays in the list of members until an operator removes it.",
-  section: "4.9 Adding and removing storage nodes, which does not cover this case",
-  file: "src/browser/identity.ts",
-};
-
-export const lessons = [hints, repair, gossip, gray, amnesia];
+export const lessons = [hints, repair, merkleTrees, gossip];

@@ -1,6 +1,7 @@
 /** All lessons, in the order of the course's units, followed by its appendix. */
 
 import { UNITS } from "../course/units.ts";
+import { lessons as appendix } from "./appendix.ts";
 import { lessons as failures } from "./failures.ts";
 import type { Lesson } from "./lesson.ts";
 import { lessons as placing, placements } from "./placing.ts";
@@ -15,7 +16,7 @@ const ORDER = [...UNITS.flatMap((unit) => unit.lessons), ...APPENDIX];
 /** These are now rounds of other lessons. Links, saved progress and class records of release 0.3.0 still name them. */
 const FOLDED = [placements, dots];
 
-const all = [...placing, ...quorums, ...versions, ...failures, ...tables, ...throughput];
+const all = [...placing, ...quorums, ...versions, ...failures, ...tables, ...appendix, ...throughput];
 
 export const lessons: readonly Lesson[] = ORDER.flatMap((id) => all.filter((lesson) => lesson.id === id));
 

@@ -14,7 +14,6 @@ import { listed } from "../../shared/words.ts";
 import type { Drawing } from "../bench/node-tags.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Phase, Subject, SubjectOf } from "../subjects/subject.ts";
-import type { Figure } from "./figure.ts";
 
 export type Move = LabAction | Wait;
 
@@ -25,6 +24,8 @@ export interface Wait {
   readonly stops?: readonly Stop[];
   /** How long a message takes to cross the ring in real time, overriding the default. 0 disables slow motion. */
   readonly hopMs?: number;
+  /** The messages to show in slow motion, instead of those about the key. */
+  readonly follows?: (flight: Flight) => boolean;
   /** How many times faster than real time the wait plays outside of slow motion, overriding the default. */
   readonly speed?: number;
 }
@@ -41,8 +42,6 @@ export interface Observation<Choice extends string = string> {
   readonly answer: Choice;
   /** What happened, including the measured numbers. */
   readonly seen: string;
-  /** Replaces the round's own figure. */
-  readonly figure?: Figure;
 }
 
 export interface Round<Choice extends string = string> {
@@ -51,8 +50,6 @@ export interface Round<Choice extends string = string> {
   readonly note?: Drawing["note"];
   /** Hides the key's owners until the student has predicted, because they would give the answer away. */
   readonly hidesOwners?: boolean;
-  /** Shown with the question, and kept up to date while the moves play. */
-  readonly figure?: (world: LabWorld) => Figure;
   /** Moves made unseen before the question. */
   readonly setup?: readonly Move[];
   /** Replaces the lesson's subject in this round. */

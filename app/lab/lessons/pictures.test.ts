@@ -11,38 +11,31 @@ import { groupsOf } from "../bench/node-groups.ts";
 import { tagsOf } from "../bench/node-tags.ts";
 import { nodeLabel } from "../node-label.ts";
 import { Playback } from "../playback.ts";
+import type { HeatSubject } from "../subjects/heat.ts";
+import type { Subject } from "../subjects/subject.ts";
 import { STEPS } from "../tour/steps.ts";
-import type { Figure } from "./figure.ts";
 import { lessons } from "./index.ts";
 import { type Lesson, type Move, pictureOf, setupOf, subjectOf } from "./lesson.ts";
 
-function figureFacts(figure: Figure | undefined): string[] {
-  if (figure === undefined) return [];
-  switch (figure.of) {
-    case "logs":
-      return figure.rows.flatMap((row) => [`${row.label} in term ${row.term}`, `${row.label} is ${row.role}`]);
-    case "heat": {
-      const { partitions, leaders, keys, recent, seconds } = figure;
-      const busy = partitions.filter(({ sent }) => sent > 0);
-      const rush = seconds.slice(seconds.findLastIndex(({ sent }) => sent === 0) + 1);
-      const burst = rush.findIndex(({ throttled }) => throttled > 0);
-      const limited = seconds.filter(({ throttled }) => throttled > 0).map(({ admitted }) => admitted);
-      const limit = limited.sort((a, b) => a - b)[limited.length >> 1] ?? Infinity;
-      /** Tokens arrive in batches, so a measurement also stands for the whole numbers next to it. */
-      const about = (value: number) => [-1, 0, 1].map((by) => Math.round(value) + by);
-      return [
-        `${busy.length} of ${partitions.length} busy`,
-        `${new Set(leaders.filter((label) => label !== "?")).size} leaders`,
-        `${keys.length} keys`,
-        recent.admitted === recent.sent ? `all ${recent.sent} admitted` : "throttling",
-        ...about(recent.admitted).map((rate) => `about ${rate} admitted`),
-        ...about(limit).map((rate) => `was limited to ${rate}`),
-        ...(seconds.at(-rush.length - 8)?.sent ? about(burst) : []).map((span) => `bursts ${span} s after a pause`),
-      ];
-    }
-    case "waits":
-      return [`${figure.ms.length} bars`, `${figure.ms.filter((ms) => ms > 200).length} long bars`];
-  }
+function heatFacts(subject: Subject | undefined): string[] {
+  if (subject?.of !== "Heat") return [];
+  const { partitions, leaders, keys, recent, seconds } = subject as HeatSubject;
+  const busy = partitions.filter(({ sent }) => sent > 0);
+  const rush = seconds.slice(seconds.findLastIndex(({ sent }) => sent === 0) + 1);
+  const burst = rush.findIndex(({ throttled }) => throttled > 0);
+  const limited = seconds.filter(({ throttled }) => throttled > 0).map(({ admitted }) => admitted);
+  const limit = limited.sort((a, b) => a - b)[limited.length >> 1] ?? Infinity;
+  /** Tokens arrive in batches, so a measurement also stands for the whole numbers next to it. */
+  const about = (value: number) => [-1, 0, 1].map((by) => Math.round(value) + by);
+  return [
+    `${busy.length} of ${partitions.length} busy`,
+    `${new Set(leaders.filter((label) => label !== "?")).size} leaders`,
+    `${keys.length} keys`,
+    recent.admitted === recent.sent ? `all ${recent.sent} admitted` : "throttling",
+    ...about(recent.admitted).map((rate) => `about ${rate} admitted`),
+    ...about(limit).map((rate) => `was limited to ${rate}`),
+    ...(seconds.at(-rush.length - 8)?.sent ? about(burst) : []).map((span) => `bursts ${span} s after a pause`),
+  ];
 }
 
 /** Plays a lesson, and describes each round's picture before the prediction and with the outcome. */
@@ -53,8 +46,9 @@ function picturesOf(lesson: Lesson) {
     playback.begin(moves);
     playback.finish();
   };
-  const facts = (index: number, isAsking: boolean, figure: Figure | undefined): string[] => {
+  const facts = (index: number, isAsking: boolean): string[] => {
     const { world } = time;
+    const subject = subjectOf(lesson, index, world, isAsking ? "asking" : "answered");
     const { key, drawing } = pictureOf(lesson, index, isAsking);
     const nodes = world.nodes.filter(({ state }) => state !== "gone" && state !== "wiped");
     const named = (ids: readonly string[]) =>
@@ -80,15 +74,15 @@ function picturesOf(lesson: Lesson) {
         );
         return [node.state, ...tags].map((words) => `${nodeLabel(node.name)}: ${words}`);
       }),
-      ...figureFacts(figure),
-      ...(subjectOf(lesson, index, world, isAsking ? "asking" : "answered")?.says.split(/\. |\.$/) ?? []),
+      ...heatFacts(subject),
+      ...(subject?.says.split(/\. |\.$/) ?? []),
     ];
   };
   return lesson.rounds.map((round, i) => {
     perform(setupOf(lesson, i));
-    const asked = facts(i, true, round.figure?.(time.world));
+    const asked = facts(i, true);
     perform(round.moves);
-    return { asked, answered: facts(i, false, round.observe(time.world).figure ?? round.figure?.(time.world)) };
+    return { asked, answered: facts(i, false) };
   });
 }
 
@@ -105,7 +99,7 @@ const CARTS = [
   "Laptop: Dune in cart, Emma in cart, Ulysses added",
   "Phone: Dune in cart, Emma removed, Ulysses never seen",
 ];
-const VOTERS = ["A: voter", "B: voter", "C: voter"];
+const PARTITIONED = "The network is partitioned";
 
 /** A round whose outcome is only a reply to a client reveals nothing in the picture. */
 const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
@@ -173,27 +167,66 @@ const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
     { given: CARTS, reveals: ["Merged by tags: Dune in cart, Emma removed, Ulysses in cart"] },
   ],
   "hinted-handoff": [
-    { given: ["owners C A D", "C: down"], reveals: ["A: two books", "D: two books", "E: hint"] },
-    { given: ["C: down", "E: hint"], reveals: ["C: two books"], ends: ["E: hint"] },
+    {
+      given: ["C: owner, crashed, no copy", "E: no copy"],
+      reveals: ["A: owner, “two books”", "E: fallback, no copy, hint for C", "Write “two books”: confirmed"],
+    },
+    { given: [], reveals: ["C: owner, “two books”", "E: no copy"], ends: ["E: fallback, no copy, hint for C"] },
   ],
-  "read-repair": [{ given: ["D: down", "D: fault"], reveals: ["D: two books"], ends: ["D: fault"] }],
-  gossip: [{ given: ["nodes A B C D E F G H I J K L"], reveals: ["M: new", "A: knows", "L: knows"] }],
-  "gray-failure": [{ given: ["owners C A D", "D: fault", "D: running"], reveals: [] }],
-  amnesia: [{ given: ["nodes A B D E X", "A: two books", "D: two books"], reveals: [] }],
+  "read-repair": [
+    { given: ["D: owner, crashed, corrupt"], reveals: ["D: owner, “two books”, repaired", "Read: “two books”"] },
+    {
+      given: ["D: owner, crashed, “two books”, stale", "E: fallback, crashed, no copy, hint for D"],
+      reveals: ["D: owner, “three books”, repaired", "Read: “three books”"],
+    },
+  ],
+  "merkle-trees": [
+    { given: ["Their roots are equal"], reveals: ["So far they have sent 1 hash and 0 records"] },
+    {
+      given: ["So far they have sent 0 hashes and 0 records"],
+      reveals: ["Their roots are equal", "So far they have sent 29 hashes and 2 records"],
+      ends: ["Their roots are different"],
+    },
+  ],
+  gossip: [
+    { given: ["0 of 12 nodes know the news"], reveals: ["12 of 12 nodes know the news", "Round 0: A"] },
+  ],
+  "gray-failure": [{ given: ["Before the fault: a read at A", "D: running"], reveals: ["D has not replied"] }],
+  amnesia: [
+    { given: ["C: disk lost, no copy", "X: no copy", "A: owner, “two books”"], reveals: ["Read: “two books”"] },
+  ],
   durability: [
-    { given: ["nodes A B C", "C: fault"], reveals: ["20 bars", "0 long bars"] },
-    { given: ["C: fault"], reveals: ["40 bars", "20 long bars"] },
+    { given: ["Before the fault: a write at A", "C: fault"], reveals: ["C has not replied"] },
+    { given: ["C: fault"], reveals: [], ends: ["C has not replied"] },
   ],
-  leaving: [{ given: ["owners C A D", "C: two books"], reveals: ["nodes A B D E", "B: two books"] }],
+  leaving: [{ given: ["C: owner, “two books”"], reveals: ["C: has left, no copy", "B: owner, “two books”"] }],
   "last-ticket": [
-    { given: ["cut off D E", "B: Ada is here", "D: Bob is here"], reveals: ["B: Ada: bought", "D: Bob: bought"] },
-    { given: ["cut off D E", ...VOTERS, "D: Bob is here"], reveals: ["B: Ada: bought", "D: Bob: refused"] },
-    { given: ["cut off D E", ...VOTERS], reveals: ["D: Bob: too late"], ends: ["cut off D E"] },
+    {
+      given: [PARTITIONED],
+      reveals: [
+        "At A, B and C: Ada bought it, the bucket’s ticket is sold to Ada",
+        "At D and E: Bob bought it, the bucket’s ticket is sold to Bob",
+      ],
+    },
+    {
+      given: [PARTITIONED, "At D and E: Bob wants the ticket"],
+      reveals: [
+        "At A, B and C: Ada bought it, the table’s ticket is sold to Ada",
+        "At D and E: Bob refused, no majority",
+      ],
+    },
+    { given: [], reveals: ["At D and E: Bob too late, the table’s ticket is sold to Ada"], ends: [PARTITIONED] },
   ],
   "sleeping-leader": [
-    { given: [...VOTERS, "A: lease 1.5 s", "B in term 1"], reveals: ["A: no lease", "B in term 2", "D: voter"] },
-    { given: ["cut off A", "A is leader, no lease", "A in term 1"], reveals: ["A is follower"] },
-    { given: ["cut off A", "A in term 1", "B in term 2"], reveals: [] },
+    {
+      given: ["A: leader in term 1, lease 1.5 s, log €10 1 1"],
+      reveals: ["A: leader in term 1, cut off, no lease, log €10 1 1", "C: follower in term 2, log €10 1 1 2 €20 2 2"],
+    },
+    {
+      given: ["A: leader in term 1, cut off, no lease, log €10 1 1"],
+      reveals: ["A: follower in term 1, cut off, log €10 1 1 1"],
+    },
+    { given: ["A: follower in term 1, cut off, log €10 1 1 1"], reveals: [] },
   ],
   "hot-partition": [
     { given: ["1 of 2 busy", "10 keys", "all 10 admitted"], reveals: ["1 of 4 busy", "about 6 admitted"] },
@@ -217,8 +250,9 @@ const SPOILERS: Readonly<Record<string, RegExp>> = {
   "vector-clocks": /replaces|siblings/,
   cart: /loses|back/,
   "last-write-wins": /highest timestamp|wrong clock/,
-  "hinted-handoff": /stand-in|hint/,
+  "hinted-handoff": /fallback|delivers/,
   "read-repair": /repairs|checksum/,
+  "merkle-trees": /descends|logarithm/,
   gossip: /a few others|rounds/,
   "gray-failure": /another node/,
   amnesia: /new node/,
@@ -253,7 +287,6 @@ describe.each(lessons)("$id", (lesson) => {
       expect(answered).toEqual(expect.arrayContaining([...reveals]));
       expect(asked.filter((fact) => reveals.includes(fact))).toEqual([]);
       expect(answered.filter((fact) => ends.includes(fact))).toEqual([]);
-      expect(lesson.id === "last-ticket" && i > 0 ? asked : []).not.toContainEqual(expect.stringMatching(/hint|ex-/));
     }
   });
 

@@ -19,7 +19,6 @@ import {
   repliersTo,
   lastFound,
   answers,
-  node,
   nodesNamed,
   optionsWith,
   round,
@@ -247,46 +246,4 @@ const zones: Lesson = {
   file: "src/core/ring/ring.ts",
 };
 
-const leaving: Lesson = {
-  id: "leaving",
-  title: "A node leaves for good",
-  idea: "Computers are replaced from time to time. An operator can tell a running node to leave the cluster.",
-  takeaway: "Leaving is not crashing: a node hands over its data before it goes, so no key is ever short of a copy.",
-  options: optionsWith({ nodes: nodesNamed(5) }),
-  before: [put("a", KEY, "two books", "none"), wait(500)],
-  key: KEY,
-  panel: "plan",
-  rounds: [
-    round({
-      question:
-        "C is one of the three owners of this key, and is told to leave. How many copies exist at the moment when C " +
-        "has gone?",
-      choices: { two: "Two, until a repair makes a third", three: "Three", four: "Four" },
-      action: "We tell C to leave, and wait until it has gone.",
-      moves: [
-        { do: "leave", node: "c" },
-        watch(60_000, {
-          when: (world) => holdersOf(world, KEY).length > 3,
-          says: "B has fetched a copy. C is still here, so for a moment there are four.",
-        }),
-      ],
-      observe: (world) => {
-        const holders = holdersOf(world, KEY);
-        const hasLeft = node(world, "c").state === "gone";
-        return {
-          answer: holders.length <= 2 ? "two" : holders.length === 3 ? "three" : "four",
-          seen: `C ${hasLeft ? "has gone" : "is still here"}, and the key is on ${labelsOf(holders)}.`,
-        };
-      },
-      why:
-        "A leaving node keeps serving its partitions until the new owners confirm that they have copied them. Only " +
-        "then does it clear its disk.",
-    }),
-  ],
-  discuss: "Why is removing a crashed node riskier than letting a running node leave?",
-  simplified: "The handover takes seconds here. With a lot of data, it takes as long as the copying.",
-  section: "4.9 Adding and removing storage nodes",
-  file: "src/core/membership/departure.ts",
-};
-
-export const lessons = [partitioning, zones, leaving];
+export const lessons = [partitioning, zones];

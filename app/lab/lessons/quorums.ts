@@ -1,11 +1,9 @@
-/** Lessons about quorums: a failed write, a stale read, and the cost of a high W. */
+/** Lessons about quorums: a failed write and a stale read. */
 
-import type { Millis } from "../../../src/core/protocol/identifiers.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import { quorumSets } from "../subjects/quorum-sets.ts";
 import {
   type Lesson,
-  type Move,
   type Observation,
   answers,
   byRead,
@@ -27,15 +25,6 @@ import {
 /** Among five nodes, this key's owners are C, A and D, and its fallbacks are E and B. */
 const KEY = "carts/ada";
 const strict = optionsWith({ nodes: nodesNamed(3) });
-
-/** How long callers waited for each successful put. */
-function putTimes(world: LabWorld): readonly Millis[] {
-  return answers(world).flatMap(({ event, request, at }) => {
-    const asked = world.trace.find((record) => record.request === request && record.event.what === "asked");
-    const isPut = asked?.event.what === "asked" && asked.event.operation === "put";
-    return event.outcome === "ok" && isPut ? [at - asked.at] : [];
-  });
-}
 
 const quorums: Lesson = {
   id: "quorums",
@@ -203,66 +192,4 @@ const staleRead: Lesson = {
   file: "src/core/requests/get-coordinator.ts",
 };
 
-/** Whether the callers of the last twenty puts noticed the slow disk. */
-function lastTwentyPuts(world: LabWorld): Observation<"little" | "much"> {
-  const spans = putTimes(world)
-    .slice(-20)
-    .sort((a, b) => a - b);
-  const [median, worst] = [spans[Math.floor(spans.length / 2)] ?? 0, spans.at(-1) ?? 0];
-  return {
-    answer: median < 200 ? "little" : "much",
-    seen: `The median write took ${Math.round(median)} ms, and the slowest ${Math.round(worst)} ms.`,
-    figure: { of: "waits", ms: putTimes(world) },
-  };
-}
-
-/** The first write is shown slowly, and the others at full speed. */
-function twentyPuts(first: number, w: number, everyMs: Millis, says: string): readonly Move[] {
-  return Array.from({ length: 20 }, (_, i): Move[] => [
-    put("a", KEY, `write ${first + i}`, "own", { w }),
-    ...(i === 0 ? [pauseAfter(200, says), wait(everyMs - 200)] : [{ ...watch(everyMs), hopMs: 0 }]),
-  ]).flat();
-}
-
-const durability: Lesson = {
-  id: "durability",
-  title: "One slow disk",
-  idea:
-    "A higher W puts a write on more disks before it is confirmed. What does that do to the time that a client " +
-    "waits?",
-  takeaway:
-    "A write is as slow as the slowest of the W nodes that it waits for. With W below N, one slow node goes " +
-    "unnoticed.",
-  options: strict,
-  before: [{ do: "disk-slow", node: "c", factor: 400 }, wait(500)],
-  key: KEY,
-  panel: "request",
-  rounds: [
-    round({
-      question:
-        "There are only three nodes, and C’s disk is 400 times slower than usual. How fast are writes that wait for " +
-        "two copies (W = 2)?",
-      choices: { little: "About as fast as usual", much: "Much slower than usual" },
-      action: "A client writes twenty times with W = 2.",
-      moves: twentyPuts(1, 2, 400, "A and B have stored the first write, while C is still busy. Nineteen more follow."),
-      observe: lastTwentyPuts,
-      why: "Two confirmations are enough, and the two fast nodes reply first.",
-    }),
-    round({
-      question: "C’s disk is still slow. How fast are writes that wait for all three copies (W = 3)?",
-      choices: { little: "About as fast as usual", much: "Much slower than usual" },
-      action: "The client writes twenty times with W = 3.",
-      moves: twentyPuts(21, 3, 1_500, "A and B have stored the write, but this time A must wait for C."),
-      observe: lastTwentyPuts,
-      why:
-        "Now every write waits for C’s disk. In a large cluster only a few requests would be this slow, and an " +
-        "average would hide them. That is why Amazon measures the 99.9th percentile.",
-    }),
-  ],
-  discuss: "For which data would you accept slower writes in return for W = 3?",
-  simplified: "Twenty writes are too few for a measurement. The command npm run paper:durability makes thousands.",
-  section: "6.1 Balancing performance and durability",
-  file: "src/core/requests/put-coordinator.ts",
-};
-
-export const lessons = [quorums, staleRead, durability];
+export const lessons = [quorums, staleRead];

@@ -8,7 +8,7 @@ import { versionsIn } from "../../../src/lab/views/version-graph.ts";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { Playback } from "../playback.ts";
 import { lessonNamed } from "./index.ts";
-import { leaseLeftMs } from "../../../src/lab/views/lease.ts";
+import { leaseLeftMs, leasesOf } from "../../../src/lab/views/lease.ts";
 import type { Move } from "./lesson.ts";
 
 function begin(id: string) {
@@ -109,4 +109,16 @@ test("the lease lasts two seconds: a leader that nobody hears answers alone befo
   expect(last().answer?.report?.proof).toBe("lease");
   play([read, { do: "wait", forMs: 9_000 }]);
   expect(last().verdict).toBe("refuses");
+});
+
+test("the drawn leases never overlap, and each ends when its countdown does", () => {
+  const { time, play, rounds } = begin("sleeping-leader");
+  const [a, b] = time.world.nodes;
+  const endOf = (leader = a!) => leasesOf(leader, time.world).at(-1)!.until;
+  const endsAt = time.now + leaseLeftMs(a!, time.world)!;
+  expect(endOf()).toBeCloseTo(endsAt);
+  play(rounds[0]!);
+  expect(endOf()).toBeCloseTo(endsAt);
+  expect(leasesOf(b!, time.world)[0]!.from).toBeGreaterThan(endsAt);
+  expect(endOf(b)).toBeCloseTo(time.now + leaseLeftMs(b!, time.world)!);
 });

@@ -1,11 +1,12 @@
-/** Lessons about tables: what a leader and a majority give, and what they cost. */
+/** Lessons about tables: the CAP theorem, and what Raft’s leader and majority give and cost. */
 
 import { type JudgedCall, callsIn } from "../../../src/lab/views/call-verdicts.ts";
+import { leaseLeftMs } from "../../../src/lab/views/lease.ts";
 import type { CallAction } from "../../../src/lab/worlds/actions.ts";
 import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
 import { nodeLabel } from "../node-label.ts";
-import { logsFigure } from "./figure.ts";
-import { leaseLeftMs, leaseWords } from "../../../src/lab/views/lease.ts";
+import { logsOf } from "../subjects/logs.ts";
+import { sidesOf } from "../subjects/sides.ts";
 import {
   type Lesson,
   type Move,
@@ -44,25 +45,15 @@ const outcomeFor = (buyer: Buyer, store: Store, world: LabWorld) =>
   lastAt(world, BUYER_AT[buyer], TICKETS[store])?.answer?.outcome;
 
 const OUTCOMES = {
-  written: { note: "bought", sentence: "was sold the ticket" },
-  taken: { note: "too late", sentence: "was told that the ticket is sold" },
-  refused: { note: "refused", sentence: "was refused" },
+  written: "was sold the ticket",
+  taken: "was told that the ticket is sold",
+  refused: "was refused",
 };
 
 function told(buyer: Buyer, store: Store, world: LabWorld): string {
   const outcome = outcomeFor(buyer, store, world);
-  return `${buyer} ${outcome === undefined || outcome === "read" ? "got no answer" : OUTCOMES[outcome].sentence}.`;
+  return `${buyer} ${outcome === undefined || outcome === "read" ? "got no answer" : OUTCOMES[outcome]}.`;
 }
-
-/** Labels a node with the buyer who uses it, and with the last answer that the buyer got. */
-const buyerNote =
-  (store: Store) =>
-  ({ name }: LabNode, world: LabWorld): string | undefined => {
-    const buyer = (["Ada", "Bob"] as const).find((each) => BUYER_AT[each] === name);
-    if (buyer === undefined) return undefined;
-    const outcome = outcomeFor(buyer, store, world);
-    return outcome === undefined || outcome === "read" ? `${buyer} is here` : `${buyer}: ${OUTCOMES[outcome].note}`;
-  };
 
 const buyers = (store: Store) => (world: LabWorld) => {
   const [adaHas, bobHas] = (["Ada", "Bob"] as const).map((buyer) => outcomeFor(buyer, store, world) === "written");
@@ -73,13 +64,13 @@ const BUYERS = { ada: "Only Ada", bob: "Only Bob", both: "Both", nobody: "Nobody
 
 const lastTicket: Lesson = {
   id: "last-ticket",
-  title: "The last ticket",
+  title: "The CAP theorem: the last ticket",
   idea:
-    "So far, all data was in buckets. Tabring also has tables, in which a few nodes are voters and a write needs a " +
-    "majority of them. Ada and Bob both want the last ticket for a play.",
+    "So far, all data was in buckets, which are eventually consistent. Tabring also has tables, whose voters reach " +
+    "consensus on each write by a majority. Ada and Bob both want the last ticket for a play.",
   takeaway:
-    "A bucket stays available on both sides of a cut, and can sell one ticket twice. A table sells it once, but " +
-    "refuses requests on the side without a majority.",
+    "In a network partition, a store cannot be both available and linearizable: that is the CAP theorem. A bucket " +
+    "stays available, and can sell one ticket twice. A table acts like a single copy, but refuses the minority.",
   options: five,
   before: [
     call("a", "table", "read", "tickets/macbeth"),
@@ -91,31 +82,36 @@ const lastTicket: Lesson = {
   key: TICKETS.table,
   panel: "tables",
   without: "owners",
-  note: buyerNote("table"),
+  subject: sidesOf(
+    [
+      { names: ["a", "b", "c"], buyer: "Ada", at: BUYER_AT.Ada },
+      { names: ["d", "e"], buyer: "Bob", at: BUYER_AT.Bob },
+    ],
+    TICKETS,
+  ),
   rounds: [
     round({
       key: TICKETS.bucket,
-      note: buyerNote("bucket"),
       question:
-        "The network is cut, and the ticket is in a bucket. Ada tries to buy it at B, and then Bob at D. " +
-        "Who gets it?",
+        "The network is partitioned, and the last ticket is in an eventually consistent bucket. Ada tries to buy it " +
+        "at B, and then Bob at D. Who gets it?",
       choices: BUYERS,
       action: "Each buyer checks that the ticket is unsold, and then writes their name.",
       moves: [
         buy("Ada", "bucket"),
-        pauseAfter(1_000, "Ada’s name is stored on her side of the cut. Now Bob tries."),
+        pauseAfter(1_000, "Ada’s name is stored on her side of the partition. Now Bob tries."),
         buy("Bob", "bucket"),
         wait(2_000),
       ],
       observe: buyers("bucket"),
       why:
-        "A bucket accepts requests on both sides, so both found the ticket unsold. The two names are kept as " +
-        "siblings, but no merge can put two people in one seat.",
+        "A bucket is available on both sides, so both found the ticket unsold. Eventual consistency keeps both " +
+        "names as siblings, but no merge can put two people in one seat.",
     }),
     round({
       question:
-        "Another last ticket is in a table, whose voters are A, B and C. Bob tries first at D, and then Ada at B. " +
-        "Who gets it?",
+        "Another last ticket is in a table, whose voters A, B and C decide by consensus. Bob tries first at D, and " +
+        "then Ada at B. Who gets it?",
       choices: BUYERS,
       action: "Each buyer asks the table to write their name, unless the ticket is sold.",
       moves: [
@@ -126,8 +122,8 @@ const lastTicket: Lesson = {
       ],
       observe: buyers("table"),
       why:
-        "Wherever the network is cut, at most one side has a majority of the voters, so at most one side can sell. " +
-        "The price is that Bob was refused while the ticket was still unsold.",
+        "At most one side of a partition has a majority of the voters, so at most one side can sell. The price is " +
+        "availability: Bob was refused while the ticket was still unsold.",
     }),
     round({
       question: "The network heals, and Bob asks the table again. What is he told?",
@@ -145,8 +141,8 @@ const lastTicket: Lesson = {
         return { answer, seen: told("Bob", "table", world) };
       },
       why:
-        "A table has a single history, its leader’s log, so there is nothing to merge. Use buckets for data that " +
-        "can be merged, and tables for what must happen only once.",
+        "Every request to a table sees all writes that were confirmed before it began. This is linearizability. The " +
+        "bucket has converged too, but on two buyers for one seat.",
     }),
   ],
   discuss: "Why can the two sides never both have a majority?",
@@ -156,6 +152,8 @@ const lastTicket: Lesson = {
 };
 
 const PRICE = "prices/hamlet";
+/** When a read makes the idle leader renew its lease. */
+const RENEWED_AT = 10_000;
 const [SLEEPER, WRITER] = ["a", "b"];
 const othersAre = (role: string) => (world: LabWorld) =>
   world.nodes.some((each) => each.name !== SLEEPER && roleOf(world, each) === role);
@@ -166,37 +164,35 @@ function sleepersRead(world: LabWorld) {
   const values = read?.answer?.values.filter((value) => value !== undefined) ?? [];
   return { answer, seen: answer === "refuses" ? "A refused the read." : `A returned ${quoted(values)}.` } as const;
 }
-const voterLogs = (world: LabWorld) => logsFigure(world, ["a", "b", "c"]);
 const READS = { old: "€10, the old price", fresh: "€20, the new price", refuses: "An error" };
 
 const sleepingLeader: Lesson = {
   id: "sleeping-leader",
-  title: "The leader fell asleep",
+  title: "Raft and leases: the leader fell asleep",
   idea:
-    "A table’s voters elect a leader for a numbered term. Each time a majority confirms the leader, it gets a " +
-    "two-second lease, during which it may answer reads alone.",
+    "A table’s voters reach consensus with Raft. They elect a leader for a numbered term, and an entry of its log is " +
+    "committed once a majority has it. A majority also grants the leader a two-second lease to answer reads alone.",
   takeaway:
-    "Two nodes can both believe that they lead, but at most one holds the lease. A strong read is refused rather " +
-    "than stale; an eventual read is answered, but may be stale.",
+    "Two nodes can both believe that they lead, but at most one holds the lease. A linearizable read is refused " +
+    "rather than stale; an eventually consistent read is answered, but may be stale.",
   options: five,
   before: [
     call(SLEEPER, "table", "write", PRICE, "€10"),
-    wait(10_000),
+    wait(RENEWED_AT),
     call(SLEEPER, "table", "read", PRICE),
     wait(500),
   ],
   key: PRICE,
   panel: "tables",
   without: "owners",
-  note: leaseWords,
+  subject: logsOf(["a", "b", "c"], RENEWED_AT),
   rounds: [
     round({
       question:
-        "The leader, A, is a laptop whose lid is about to close. A client at B then raises a price from €10 to €20. " +
-        "When is that write confirmed?",
+        "The leader, A, falls asleep and is cut off. A client at B then raises a price from €10 to €20. When is " +
+        "that write confirmed?",
       choices: { once: "At once", seconds: "After a few seconds", never: "Only when A wakes up" },
-      figure: voterLogs,
-      action: "A freezes and loses its network. A client writes €20 at B.",
+      action: "A freezes and is cut off. A client writes €20 at B.",
       moves: [
         { do: "freeze", node: SLEEPER, forMs: 3_600_000 },
         { do: "cut", side: [SLEEPER], other: ["a", "b", "c", "d", "e"].filter((name) => name !== SLEEPER) },
@@ -226,15 +222,12 @@ const sleepingLeader: Lesson = {
         return { answer: tookMs < 1_000 ? "once" : "seconds", seen };
       },
       why:
-        "B and C are a majority, so they can elect a leader. But the winner must wait until " +
-        "A’s lease has certainly expired, or A might still answer reads. B then makes D a voter in A’s place.",
+        "B and C are a majority, so they can elect a leader and commit entries. But the winner must wait until A’s " +
+        "lease has certainly expired, or A might still answer reads. The two leases never overlap.",
     }),
     round({
-      question:
-        "A wakes up without a network, and still believes that it is the leader. A client reads the price there. " +
-        "What does it get?",
+      question: "A wakes up, cut off, and still believes that it leads. What does a linearizable read at A return?",
       choices: READS,
-      figure: voterLogs,
       action: "A wakes up, and the read arrives at once.",
       moves: [
         call(SLEEPER, "table", "read", PRICE),
@@ -248,21 +241,20 @@ const sleepingLeader: Lesson = {
         "confirm a read, and it cannot reach one.",
     }),
     round({
-      question: "The client at A asks again, and this time accepts any copy (an eventual read). What does it get?",
+      question: "The client at A asks again, and now accepts an eventually consistent read. What does it get?",
       choices: READS,
-      figure: voterLogs,
-      action: "The client makes an eventual read at A.",
+      action: "The client reads again at A, and accepts any copy.",
       moves: [call(SLEEPER, "table", "read-any", PRICE), wait(9_000)],
       observe: sleepersRead,
       why:
-        "An eventual read needs no majority, so it works during a cut. But A’s log lacks the entries of the new " +
-        "term, so the price is stale.",
+        "An eventually consistent read needs no majority, so it works in a partition. But A’s log lacks the entries " +
+        "of the new term, so the price is stale.",
     }),
   ],
   discuss: "Why must the new leader wait? What would a longer lease change?",
   simplified:
-    "An idle leader lets its lease expire, and renews it with the next request. The clock keeps running here while " +
-    "A is frozen. In a sleeping laptop one clock may stop, so a node watches two.",
+    "Entries without a price are Raft’s own; one makes D, which is not drawn, a voter in A’s place. Dashed entries are " +
+    "not committed. An idle leader lets its lease expire. In a sleeping laptop one clock may stop, so a node watches two.",
   section: "3 Architecture, of the DynamoDB paper (2022)",
   file: "src/core/tables/group.ts",
 };

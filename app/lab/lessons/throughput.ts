@@ -2,9 +2,9 @@
 
 import { type Rates, tableHeat } from "../../../src/lab/views/table-heat.ts";
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import { count } from "../../shared/words.ts";
-import { heatFigure } from "./figure.ts";
+import { heat } from "../subjects/heat.ts";
 import { type Lesson, type Move, type Stop, optionsWith, round, wait } from "./lesson.ts";
 
 type Settings = Extract<LabAction, { do: "table-settings" }>;
@@ -40,10 +40,6 @@ const hasSplitInto = (wanted: number) => (world: LabWorld) =>
 const isThrottling = ({ throttled }: Rates): boolean => throttled > 0;
 const busiestIn = (world: LabWorld): number => Math.max(...tableHeat(world, 0).partitions.map(({ sent }) => sent));
 
-function leaderNote({ id }: LabNode, world: LabWorld): string | undefined {
-  return partitionsIn(world).some(({ leaders }) => leaders.includes(id)) ? "leader" : undefined;
-}
-
 /** Chooses the rate that is nearest to the measured one. */
 const byRate =
   <Choice extends string>(rates: Record<Choice, number>) =>
@@ -73,7 +69,7 @@ const shared = {
   key: "sales",
   panel: "node",
   without: "ring",
-  note: leaderNote,
+  subject: heat,
 } as const;
 
 const hotPartition: Lesson = {
@@ -99,7 +95,6 @@ const hotPartition: Lesson = {
   ],
   rounds: [
     round({
-      figure: heatFigure,
       question:
         "Two partitions share 24 writes a second, and one gets 10. Both split by size. How many of " +
         "the 10 are admitted?",
@@ -115,7 +110,6 @@ const hotPartition: Lesson = {
         "dilution.",
     }),
     round({
-      figure: heatFigure,
       question:
         "With bursting, a partition saves up to 5 seconds of its unused share. The rush pauses, and returns. When is " +
         "it throttled?",
@@ -132,7 +126,6 @@ const hotPartition: Lesson = {
       why: "The rush needs 4 writes a second more than the share, which uses up the savings. Bursting only buys time.",
     }),
     round({
-      figure: heatFigure,
       question: "Bursting is off again, but busy partitions may now split. Where does the hot one split?",
       choices: { beside: "Beside the popular books", among: "Among the popular books" },
       action: `A partition now splits after 10 seconds with ${BUSY_WRITES} or more writes a second.`,
@@ -151,7 +144,6 @@ const hotPartition: Lesson = {
         "consumption. The books now have two shares of 24 ÷ 5.",
     }),
     round({
-      figure: heatFigure,
       question:
         "The rush doubles to 20 writes a second. Then all partitions get one common budget of 24. " +
         "How many are admitted?",
@@ -166,14 +158,15 @@ const hotPartition: Lesson = {
       ],
       observe: byRate({ five: 5, ten: 10, twenty: 20 }),
       why:
-        "Each leader draws from the table’s budget as much as it needs, so idle partitions waste nothing. " +
-        "This is global admission control, and Tabring’s default.",
+        "One budget serves whichever partition is busy, so idle ones waste nothing. This is global admission control. " +
+        "In Tabring the leaders draw on the budget; in DynamoDB the request routers do.",
     }),
   ],
   discuss: "With fixed shares and 100 partitions, how much would the shop have to buy for these 10 writes a second?",
   simplified:
     "Sizes and rates are tiny, and clients do not retry. Bursting normally saves 300 seconds, and one second when it " +
-    "is off here. The popular books were chosen to have neighbouring hashes.",
+    "is off here. The popular books were chosen to have neighbouring hashes. In DynamoDB, the request routers draw on " +
+    "the global budget, not the partitions’ leaders.",
   section: "4 of the DynamoDB paper (2022)",
   file: "src/core/tables/capacity/token-buckets.ts",
 };
@@ -181,7 +174,7 @@ const hotPartition: Lesson = {
 const hotKey: Lesson = {
   ...shared,
   id: "hot-key",
-  title: "The bestseller",
+  title: "A hot key: the bestseller",
   idea:
     "Every sale of a bestseller writes the same key. The table has enough capacity, but one leader has to handle all " +
     "the writes.",
@@ -191,8 +184,7 @@ const hotKey: Lesson = {
   before: [table({ mode: "global" }), wait(3_000), load(10, "one"), wait(6_000)],
   rounds: [
     round({
-      figure: heatFigure,
-      question: `Partitions split at ${BUSY_WRITES} writes a second, and this one gets 10. How often will it split?`,
+      question: `Partitions split at ${BUSY_WRITES} writes a second. This one gets 10, all for one key. How often will it split?`,
       choices: { never: "Never", once: "Once", often: "Repeatedly" },
       action: "We allow splits for consumption. The leader examines its load every 10 seconds.",
       moves: [table({ mode: "global", splitAtWrites: BUSY_WRITES }), run(14)],
@@ -206,7 +198,6 @@ const hotKey: Lesson = {
         "leader does not try.",
     }),
     round({
-      figure: heatFigure,
       question:
         "The shop now adds a suffix from #0 to #9 to the key. How many writes a second does the busiest partition " +
         "get in the end?",
@@ -229,7 +220,6 @@ const hotKey: Lesson = {
         "Its price is that a reader has to fetch all ten keys.",
     }),
     round({
-      figure: heatFigure,
       question:
         "An on-demand table allows twice its previous peak, which is 10 writes a second. Sales jump to 30. When are " +
         "they throttled?",

@@ -47,6 +47,7 @@ function outcomeOf(result: TableResult | undefined): TableWrite["outcome"] {
 
 export class TableTraffic implements TrafficStatus {
   readonly writes: TableWrite[] = [];
+  settings: Settings | undefined;
   readonly #watch: SimulationObserver;
   readonly #prng = Prng.fromNumber(1);
   /** The number of the current load. Each load ends the one before it. */
@@ -71,6 +72,7 @@ export class TableTraffic implements TrafficStatus {
   }
 
   configure(node: NodeId, act: Settings): void {
+    this.settings = act;
     const partitions = { splitAtBytes: act.splitAtBytes, splitAtWrites: act.splitAtWrites };
     const settings = { partition: "book", partitions, capacity: capacityOf(act) };
     const ask: TableAsk = { kind: "define", table: TABLE, settings, operation: this.#prng.hex(16) };

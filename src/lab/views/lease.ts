@@ -5,13 +5,18 @@
 
 import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { VoteCount } from "../../core/tables/table-request.ts";
 import type { Flight, LabNode, LabWorld } from "../worlds/world.ts";
 
-/** When the leader sent the last heartbeat that this follower has acknowledged. */
-function confirmedAt(leader: NodeId, follower: NodeId, { flights }: LabWorld): Millis {
-  const newestFirst = [...flights].reverse();
+export interface Lease {
+  readonly from: Millis;
+  readonly until: Millis;
+}
+
+/** When the leader sent the last heartbeat that this follower had acknowledged `by` that time. */
+function confirmedAt(leader: NodeId, follower: NodeId, flights: readonly Flight[], by: Millis): Millis {
   const last = (topic: Flight["topic"], from: NodeId, to: NodeId, arrivedBy: Millis) =>
-    newestFirst.find(
+    flights.findLast(
       (flight) =>
         flight.topic === topic &&
         flight.from === from &&
@@ -19,21 +24,41 @@ function confirmedAt(leader: NodeId, follower: NodeId, { flights }: LabWorld): M
         (flight.fate === "arrived" || flight.fate === "late") &&
         flight.endedAt! <= arrivedBy,
     );
-  const reply = last("append-reply", follower, leader, Infinity);
+  const reply = last("append-reply", follower, leader, by);
   return (reply && last("append", leader, follower, reply.sentAt)?.sentAt) ?? -Infinity;
 }
 
 /**
- * A lease runs from the last heartbeat that a majority has acknowledged (Raft thesis, 6.4.1). Undefined if the node
- * does not believe that it is the leader. Assumes one vote per voter, as in the lessons.
+ * A lease runs from the last heartbeat that a majority has acknowledged (Raft thesis, 6.4.1). Assumes one vote per
+ * voter, as in the lessons, and the voters that the node knows now.
  */
+function leaseEnd(id: NodeId, view: VoteCount, flights: readonly Flight[], at: Millis): Millis {
+  const confirmed = [...view.reached, ...view.missing]
+    .map(({ node }) => (node === id ? at : confirmedAt(id, node, flights, at)))
+    .sort((a, b) => b - a);
+  return (confirmed[view.needed - 1] ?? -Infinity) + defaultConfig.tableLeaseMs;
+}
+
+/** The spans of time in which the node has held a lease since it last began to lead. The last may end in the future. */
+export function leasesOf({ id }: LabNode, world: LabWorld): Lease[] {
+  const view = world.viewOf(id)?.tables;
+  const began = world.trace.findLast(({ node, label }) => node === id && label.startsWith("* table leading"));
+  if (view === undefined || began === undefined) return [];
+  const flights = world.flights.filter(({ topic }) => topic === "append" || topic === "append-reply");
+  const renewals = flights.flatMap(({ to, endedAt = 0 }) => (to === id && endedAt > began.at ? [endedAt] : []));
+  const leases: Lease[] = [];
+  for (const at of [began.at, ...renewals]) {
+    const until = leaseEnd(id, view, flights, at);
+    if (until > at) leases.push({ from: at <= (leases.at(-1)?.until ?? -1) ? leases.pop()!.from : at, until });
+  }
+  return leases;
+}
+
+/** Undefined if the node does not believe that it is the leader. */
 export function leaseLeftMs({ id }: LabNode, world: LabWorld): Millis | undefined {
   const view = world.viewOf(id)?.tables;
   if (view?.role !== "leading") return undefined;
-  const confirmed = [...view.reached, ...view.missing]
-    .map(({ node }) => (node === id ? world.now : confirmedAt(id, node, world)))
-    .sort((a, b) => b - a);
-  return Math.max(0, confirmed[view.needed - 1]! + defaultConfig.tableLeaseMs - world.now);
+  return Math.max(0, leaseEnd(id, view, world.flights, world.now) - world.now);
 }
 
 export function leaseWords(node: LabNode, world: LabWorld): string | undefined {

@@ -128,7 +128,7 @@ export function compareTrees(left: PartitionTree, right: PartitionTree): TreeCom
 type LeafRecords = ReadonlyMap<Key, DvvSet | undefined>;
 const NO_RECORDS: LeafRecords = new Map();
 
-function forestOf({ leaves }: PartitionTree): MerkleForest {
+export function forestOf({ leaves }: PartitionTree): MerkleForest {
   const forest = new MerkleForest();
   for (const { leaf, digest } of leaves) forest.set(leaf, digest);
   return forest;

@@ -148,6 +148,8 @@ export interface LoadStatus {
 }
 
 export interface TrafficStatus {
+  /** What the table was last told to be. */
+  readonly settings: Extract<LabAction, { do: "table-settings" }> | undefined;
   readonly partitions: readonly TablePartition[];
   readonly writes: readonly Readonly<TableWrite>[];
 }

@@ -1,0 +1,32 @@
+/** The writes to a partitioned table: by partition, against the share that each may use, and over time. */
+
+import { type TableHeat, tableHeat } from "../../../src/lab/views/table-heat.ts";
+import { count } from "../../shared/words.ts";
+import { nodeLabel } from "../node-label.ts";
+import { nameOf } from "./latest-request.ts";
+import type { Subject, SubjectOf } from "./subject.ts";
+
+export interface HeatSubject extends Subject, TableHeat {
+  /** The label of each partition's leader. */
+  readonly leaders: readonly string[];
+  /** The writes a second that each partition may use. Undefined if all partitions have one budget. */
+  readonly share: number | undefined;
+  readonly budget: string;
+}
+
+const CHART_SECONDS = 30;
+
+export const heat: SubjectOf = (world): HeatSubject => {
+  const measured = tableHeat(world, CHART_SECONDS);
+  const { partitions, recent } = measured;
+  const { mode, writes = 0 } = world.traffic?.settings ?? {};
+  const share = mode === "per-partition" ? writes / Math.max(1, partitions.length) : undefined;
+  const common = mode === "on-demand" ? "on demand" : `one budget: ${writes}`;
+  const budget = share === undefined ? common : `share: ${Number(share.toFixed(1))}`;
+  const says =
+    `The table has ${count(partitions.length, "partition")} (${budget}). Writes a second in each: ` +
+    `${partitions.map(({ sent }) => Math.round(sent)).join(", ")}. In all, ${Math.round(recent.admitted)} are ` +
+    `admitted and ${Math.round(recent.throttled)} throttled.`;
+  const leaders = partitions.map((each) => each.leaders.map((id) => nodeLabel(nameOf(world, id))).join("/") || "?");
+  return { of: "Heat", says, ...measured, leaders, share, budget };
+};
