@@ -190,7 +190,7 @@
     flex: 1;
     align-self: stretch;
   }
-  @container (min-aspect-ratio: 11 / 10) {
+  @container (min-aspect-ratio: 5 / 4) {
     .parts {
       flex-direction: row;
     }

@@ -10,7 +10,7 @@
 
   const STEPS: Readonly<Record<string, number>> = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 };
 
-  const { scene, drawing } = $derived(session);
+  const scene = $derived(session.scene);
   const shown = $derived(scene.nodes.filter(({ state }) => state !== "gone" && state !== "wiped"));
 
   function choose(element: HTMLElement, node: LabNode): void {
@@ -61,7 +61,6 @@
 
 <WorldFigure
   {session}
-  ring={session.drawsRing && drawing.without !== "ring"}
   ranks="all"
   style="--cluster-ratio: 1; --cluster-top: 2rem"
   change={asButton}

@@ -1,4 +1,4 @@
-<!-- Draws the world of a lab session with `ClusterFigure`. It has no controls, and no ring unless asked for. -->
+<!-- Draws the world of a lab session with `ClusterFigure`. It has no controls, and no ring unless the session asks for it. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import { firstOwners } from "../../../src/lab/views/first-owners.ts";
@@ -16,8 +16,6 @@
 
   interface Props {
     session: LabSession;
-    /** Adds the ring of partitions, with the key and the walk to its owners. */
-    ring?: boolean;
     /** Which nodes carry their number in the key's preference list. */
     ranks?: "all" | "owners" | "none";
     /** The lines of tags to leave room for. */
@@ -29,7 +27,7 @@
     style?: string;
     children?: Snippet;
   }
-  let { session, ring = false, ranks = "owners", lines = 2, change, pick, ...rest }: Props = $props();
+  let { session, ranks = "owners", lines = 2, change, pick, ...rest }: Props = $props();
 
   /** With more nodes, tags would leave no room for legible letters. */
   const TAGGED_MAX = 16;
@@ -42,7 +40,7 @@
   const list = $derived(drawing.without ? undefined : lists[partition]);
   const nodes = $derived(shown.map((node) => change?.(drawnNode(node), node) ?? drawnNode(node)));
   const keyRing = $derived.by(() => {
-    if (!ring || lists.length === 0) return undefined;
+    if (!session.drawsRing || drawing.without === "ring" || lists.length === 0) return undefined;
     const firsts = firstOwners(lists, scene.nodes);
     return {
       firsts: firsts.map((id) => id && session.nameOf(id)),
