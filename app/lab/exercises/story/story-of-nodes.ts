@@ -30,8 +30,8 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
       else if (kind === "timer") marks.push({ is: "timer", node, label: `timer ${label}` });
       else if (kind === "crash") marks.push({ is: "crash", node, label: "crashes" });
       else if (kind === "restart") marks.push({ is: "restart", node, label: "restarts" });
-      else if (kind === "timeout")
-        marks.push({ is: "answer", node, request: step.request!, label: `${requests[step.request!]!.label}: timeout` });
+      else if (kind === "timeout" && step.request !== undefined)
+        marks.push({ is: "answer", node, request: step.request, label: `${requests[step.request]!.label}: timeout` });
       else marks.push({ is: "act", node, label: "" });
       const before = new Map(disks.get(name));
       const changed = step.disk.filter(([key, value]) => before.get(key) !== value);
