@@ -47,6 +47,56 @@ test("a wrong merge gets a counterexample that replays in the lab, and a right o
   await expect(page.getByTestId("exercise-check")).toBeFocused();
 });
 
+test("a node's failure can be stepped through and opened by a link, and a right node passes", async ({ openPage }) => {
+  const page = await openPage("#/lab/exercise/broadcast?seed=1", { reducedMotion: "reduce" });
+  await page.setViewportSize({ width: 1280, height: 800 });
+  await check(
+    page,
+    `const values = [];
+    function onRequest(request) {
+      if (request.type === "read") return reply(request, values);
+      console.log("got", request.value);
+      values.push(request.value);
+      for (const peer of peers) send(peer, { type: "<b>news</b>" });
+      reply(request);
+    }
+    function onMessage() {}`,
+  );
+  const story = page.getByTestId("story");
+  await expect(story).toBeInViewport({ ratio: 1 });
+  await expect(page.getByTestId("story-failure")).toContainText("Every node must get every value");
+  await page.getByTestId("story-diagram").getByText("<b>news</b>").click();
+  await expect(page.getByTestId("story-step")).toContainText("broadcast");
+  await expect(story).toContainText("console: got");
+  await expect(story.locator(".changed")).toContainText(/values\s+\["\w+"\]\s+was \[\]/);
+  const slider = page.getByRole("slider", { name: "Step" });
+  const step = Number(await slider.inputValue());
+  await page.keyboard.press("ArrowLeft");
+  await expect(slider).toHaveValue(String(step - 1));
+  await assertAccessible(page);
+
+  const href = (await page.getByTestId("exercise-replay").getAttribute("href"))!;
+  const linked = await openPage(`${href}&big`);
+  await expect(linked.getByRole("button", { name: "Big type" })).toHaveAttribute("aria-pressed", "true");
+  await linked.getByRole("button", { name: "All steps as text" }).click();
+  await expect(linked.getByTestId("story-text")).toContainText("<b>news</b>");
+  await assertAccessible(linked);
+  await linked.evaluate((hash) => (location.hash = hash), href.slice(0, -20));
+  await expect(linked.getByRole("alert")).toContainText("truncated or modified");
+  await linked.close();
+
+  await editorOf(page).fill(SOLUTIONS.broadcast.right(1));
+  await page.getByTestId("exercise-check").click();
+  await page.getByRole("button", { name: "Cancel" }).click();
+  await expect(page.getByTestId("exercise-trouble")).toContainText("cancelled");
+  await page.getByTestId("exercise-check").click();
+  // A pass plays the whole search, which takes seconds on an idle computer.
+  await expect(page.getByTestId("exercise-costs")).toContainText(/Messages per request\s*\d/, { timeout: 90_000 });
+  await assertAccessible(page, "[data-testid=exercise-verdict]");
+  await page.getByRole("link", { name: `Next: ${EXERCISE_TITLES["count-once"]}` }).click();
+  await expect(page.getByTestId("exercise")).toHaveAttribute("data-exercise", "count-once");
+});
+
 test("an endless loop is stopped, and the next check works under the server's security policy", async ({
   borrow,
   browser,

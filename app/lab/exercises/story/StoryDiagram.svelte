@@ -1,7 +1,7 @@
 <!-- The space-time diagram of a story. Steps after the current one are faint, and a press on any mark chooses its step. -->
 <script lang="ts">
   import { NODE_COLOURS } from "../../../components/node-marks.ts";
-  import { type Arrow, type Fitted, HEAD, LINE } from "./story-layout.ts";
+  import { type Arrow, type Fitted, HEAD, LINE, type Label } from "./story-layout.ts";
   import type { Story } from "./story.ts";
 
   type Props = { story: Story; drawing: Fitted; current: number; choose: (step: number) => void };
@@ -13,6 +13,7 @@
 
   const when = (step: number) => (step > current ? "later" : step === current ? "now" : "past");
   const isBlamed = (step: number | undefined) => step !== undefined && story.steps[step]!.isBlamed === true;
+  const isMarkable = ({ is }: Label) => is !== "send" && is !== "store" && is !== "pause";
 
   /** A message that is still in flight stops short of its receiver, at the end of the history. */
   function pathOf({ node, to, fromY, end }: Arrow) {
@@ -94,7 +95,7 @@
     <g
       transform="translate({layout.x(node)} {y * stretch})"
       class="dot"
-      class:blamed={isBlamed(step) && story.run === undefined}
+      class:blamed={isBlamed(step) && !layout.labels.some((label) => label.step === step && isMarkable(label))}
       color={NODE_COLOURS[node]}
       data-step={step}
       data-when={when(step)}
@@ -103,20 +104,24 @@
       <circle r="3.5" />
     </g>
   {/each}
-  {#each layout.labels as { is, step, x, y, lines, ...size }, i (i)}
+  {#each layout.labels as label, i (i)}
+    {@const { is, step, x, y, lines, side, ...size } = label}
     <!-- A message's label stays on its arrow when the diagram is stretched, and any other stays centred. -->
+    {@const textX = is === "send" ? (side > 0 ? 3 : size.width - 3) : size.width / 2}
+    {@const textAnchor = is === "send" ? (side > 0 ? "start" : "end") : "middle"}
     {@const anchor = is === "send" ? size.height : size.height / 2}
     <g
       transform="translate({x} {(y + anchor) * stretch - anchor})"
       class="label"
-      class:blamed={isBlamed(step) && is !== "send" && is !== "store"}
+      color={NODE_COLOURS[label.node ?? 0]}
+      class:blamed={isBlamed(step) && isMarkable(label)}
       data-is={is}
       data-step={step}
       data-when={when(step)}
     >
       <rect width={size.width} height={size.height} rx={is === "send" || is === "store" ? 3 : 9} />
       {#each lines as line, row (row)}
-        <text x={size.width / 2} y={size.height / 2 + (row - (lines.length - 1) / 2) * LINE} dy="0.35em">{line}</text>
+        <text x={textX} text-anchor={textAnchor} y={size.height / 2 + (row - (lines.length - 1) / 2) * LINE} dy="0.35em">{line}</text>
       {/each}
     </g>
   {/each}
@@ -134,7 +139,6 @@
       "SF Mono",
       "DejaVu Sans Mono",
       monospace;
-    text-anchor: middle;
   }
   .head {
     position: sticky;
@@ -149,6 +153,7 @@
   }
   .head text {
     font: 700 14px var(--sans);
+    text-anchor: middle;
   }
   .lane {
     stroke: currentColor;
@@ -245,10 +250,8 @@
     fill: var(--card);
   }
   [data-is="store"] rect {
-    stroke: var(--act);
-  }
-  [data-is="store"] text {
-    fill: var(--act);
+    fill: color-mix(in srgb, currentColor 14%, var(--card));
+    stroke: currentColor;
   }
   .label:is([data-is="timer"], [data-is="duplicate"]) rect {
     fill: var(--heed-paper);
@@ -260,6 +263,13 @@
   }
   .label[data-is="heal"] rect {
     stroke: var(--act);
+  }
+  [data-is="pause"] rect {
+    stroke: none;
+    fill: var(--paper);
+  }
+  [data-is="pause"] text {
+    fill: var(--soft);
   }
   [data-is="caption"] rect {
     stroke-dasharray: 3 3;

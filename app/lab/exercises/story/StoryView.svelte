@@ -5,6 +5,7 @@
 <script lang="ts">
   import { type Snippet, tick, untrack } from "svelte";
   import { MediaQuery } from "svelte/reactivity";
+  import Prose from "../Prose.svelte";
   import NodeStates from "./NodeStates.svelte";
   import { HEAD, Layout, fitted } from "./story-layout.ts";
   import type { Story } from "./story.ts";
@@ -73,7 +74,7 @@
           <li>
             <button class="plain breaks" aria-current={i === current && "step"} onclick={() => choose(i)}>
               <span class:bad={step.isBlamed}>
-                {i + 1}. {step.words}{step.isBlamed ? " (Part of the failure.)" : ""}
+                {i + 1}. {step.words.replaceAll("`", "")}{step.isBlamed ? " (Part of the failure.)" : ""}
               </span>
               {#each step.effects ?? [] as effect, j (j)}<code class="soft">{effect}</code>{/each}
             </button>
@@ -96,12 +97,12 @@
       />
       <button aria-label="Next step" aria-keyshortcuts="ArrowRight" onclick={() => choose(current + 1)}>→</button>
     </div>
-    <p class="words breaks" aria-live="polite" data-testid="story-step">
+    <div class="words breaks" aria-live="polite" data-testid="story-step">
       <span class="soft small numbers">
         Step {current + 1} of {steps.length}{atMs === undefined ? "" : `, at ${atMs} ms`}
       </span>
-      {words}
-    </p>
+      <Prose text={words} />
+    </div>
   </div>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div class="details small" role="group" aria-label="The nodes after this step" tabindex="0" bind:this={details}>
@@ -115,7 +116,7 @@
   </div>
   <div class="foot row small">
     <p class="soft legend">
-      Time runs down. Green box: on disk.
+      Time runs down. Tinted box: on disk.
       {#if story.run === undefined}Bar: a client waits. ✕: lost. Dotted: still in flight.
       {:else}Arrow: a version is copied.{/if}
     </p>
@@ -190,6 +191,9 @@
     max-height: 9.5em;
     overflow: hidden;
     line-height: 1.35;
+  }
+  .words :global(code) {
+    font-size: var(--small);
   }
   .words span {
     display: block;

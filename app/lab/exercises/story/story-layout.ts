@@ -14,6 +14,8 @@ const CHARACTER = 7.25;
 /** The least that an arrow drops. */
 const SLOPE = 10;
 const BAR = 10;
+/** A pause of at least this length is labelled. */
+const PAUSE_MS = 1_000;
 
 interface Drawn {
   /** The index of the step that adds this to the diagram. */
@@ -21,12 +23,14 @@ interface Drawn {
 }
 
 export interface Label extends Drawn {
-  readonly is: Exclude<Mark["is"], "arrive" | "lose" | "bounce"> | "duplicate" | "heal";
+  readonly is: Exclude<Mark["is"], "arrive" | "lose" | "bounce"> | "duplicate" | "heal" | "pause";
   readonly x: number;
   readonly y: number;
   readonly width: number;
   readonly height: number;
   readonly lines: readonly string[];
+  /** -1 if the label is on the left of what it belongs to, 1 on the right, and 0 if it is centred. */
+  readonly side: number;
   readonly node: number | undefined;
 }
 
@@ -42,6 +46,7 @@ export interface Span extends Drawn {
   readonly is: "request" | "down" | "partition";
   /** For a partition, the middles of the gaps between neighbours that cannot reach each other. */
   readonly xs: readonly number[];
+  readonly node?: number | undefined;
   readonly fromY: number;
   toY?: number;
   /** The step that answers the request. */
@@ -62,16 +67,22 @@ export class Layout {
   readonly #taken: { readonly from: number; readonly to: number; readonly bottom: number }[] = [];
   readonly #messages = new Map<number, Arrow>();
   readonly #open = new Map<string, Span>();
+  #cuts: readonly (readonly [number, number])[] = [];
   #step = 0;
   #y = 4;
   /** Where the latest answer ends. A later request begins below, because linearizability depends on that order. */
   #answeredY = 0;
 
-  /** `linesMax` limits the label of a message. */
+  /** `linesMax` limits the label of a message. If it is 1, what is written to a disk gets less room too. */
   constructor({ nodes, steps }: Story, width: number, linesMax: number) {
     [this.width, this.gap, this.#nodes, this.#linesMax] = [width, width / nodes.length, nodes.length, linesMax];
-    for (const [step, { marks }] of steps.entries()) {
+    for (const [step, { marks, atMs = 0 }] of steps.entries()) {
       this.#step = step;
+      const pauseMs = atMs - (steps[step - 1]?.atMs ?? atMs);
+      if (pauseMs >= PAUSE_MS) {
+        const label = `+${(pauseMs / 1_000).toFixed(1)} s`;
+        this.#y = this.#label({ is: "pause", label }, 0, 0, this.#free(0, width) + 2, width, 1).y;
+      }
       for (const [i, mark] of marks.entries()) {
         this.#add(mark, marks, i);
         this.stepYs[step] ??= this.#y;
@@ -91,15 +102,10 @@ export class Layout {
     if (mark.is === "send") return this.#send(mark, marks, index);
     if ("message" in mark) return this.#receive(mark.is, mark.message);
     if ("request" in mark) return this.#request(mark);
-    if (!("node" in mark)) {
-      const is = mark.is === "network" && mark.cuts.length === 0 ? "heal" : mark.is;
-      const { y, height } = this.#label({ ...mark, is }, this.width / 2, 0, this.#free(0, this.width) + 3, this.width, 4);
+    if (mark.is === "network") return this.#network(mark);
+    if (mark.is === "caption") {
+      const { y, height } = this.#label(mark, this.width / 2, 0, this.#free(0, this.width) + 3, this.width, 4);
       this.#y = y + height + 3;
-      if (mark.is === "caption") return;
-      this.#end("partition", y + height / 2);
-      const isCut = (a: number): boolean => mark.cuts.some((link) => link.includes(a) && link.includes(a + 1));
-      const xs = [...Array(this.#nodes).keys()].filter(isCut).map((node) => (node + 1) * this.gap);
-      if (mark.cuts.length > 0) this.#begin("partition", "partition", xs, y + height / 2);
       return;
     }
     const x = this.x(mark.node);
@@ -110,9 +116,9 @@ export class Layout {
       const came = this.arrows.findLast(({ to, end }) => to === mark.node && end?.step === this.#step)?.node;
       const busy = sent === undefined ? (came ?? (mark.node === 0 ? -1 : 0)) - mark.node : sideOf(marks, mark.node);
       const isSlim = sent !== undefined || came !== undefined;
-      const side = isSlim ? (busy > 0 ? -1 : 1) : 0;
+      const side = isSlim ? (busy > 0 || came === mark.node ? -1 : 1) : 0;
       const outer = side < 0 ? x - 8 : this.width - x - 8;
-      const room = isSlim ? Math.max(9 * CHARACTER, Math.min(outer, this.gap * 0.7)) : Math.max(this.gap * 1.4, 260);
+      const room = isSlim ? Math.max(this.#linesMax > 1 && this.gap > 200 ? 200 : 130, Math.min(outer, this.gap * 0.7)) : Math.max(this.gap * 1.4, 260);
       const { y, height } = this.#label(mark, x, side, this.#y - (isSlim ? LINE / 2 : 0), room, 1);
       if (!isSlim) this.#y = y + height / 2;
       return;
@@ -120,8 +126,28 @@ export class Layout {
     const top = mark.is === "say" ? this.#free(0, this.width) + 3 : this.#y + 2;
     const { y, height } = this.#label(mark, x, 0, top, mark.is === "say" ? this.width : this.gap, 4);
     this.#y = mark.is === "say" ? y + height : y;
-    if (mark.is === "crash") this.#begin(`down ${mark.node}`, "down", [x], y);
+    if (mark.is === "crash") {
+      // The clients of a node give up when it crashes.
+      for (const span of this.spans) if (span.node === mark.node) span.toY ??= y;
+      this.#begin(`down ${mark.node}`, "down", [x], y);
+    }
     if (mark.is === "restart") this.#end(`down ${mark.node}`, y);
+  }
+
+  /** The label is between the nodes concerned. Links that change one after another share a row. */
+  #network({ cuts, label }: Extract<Mark, { is: "network" }>): void {
+    const isHeal = cuts.length < this.#cuts.length;
+    const [more, fewer] = isHeal ? [this.#cuts, cuts] : [cuts, this.#cuts];
+    const xs = more.flatMap((link) => (fewer.some((other) => String(other) === String(link)) ? [] : link.map((node) => this.x(node))));
+    const middle = xs.length === 0 ? this.width / 2 : (Math.min(...xs) + Math.max(...xs)) / 2;
+    const [is, previous] = [isHeal ? "heal" : "network", this.labels.at(-1)] as const;
+    const top = previous?.is === is && previous.step === this.#step - 1 ? previous.y : this.#free(0, this.width) + 3;
+    const { y, height } = this.#label({ is, label }, middle, 0, top, this.width, 4);
+    [this.#y, this.#cuts] = [y + height + 3, cuts];
+    this.#end("partition", y + height / 2);
+    const isCut = (a: number): boolean => cuts.some((link) => link.includes(a) && link.includes(a + 1));
+    const walls = [...Array(this.#nodes).keys()].filter(isCut).map((node) => (node + 1) * this.gap);
+    if (cuts.length > 0) this.#begin("partition", "partition", walls, y + height / 2);
   }
 
   #request(mark: Extract<Mark, { request: number }>): void {
@@ -133,7 +159,7 @@ export class Layout {
     const top = Math.max(this.#y + 2, mark.is === "ask" ? this.#answeredY : 0);
     const { y, height } = this.#label(mark, x, 0, top, Math.max(this.gap * 1.2, 230), 2);
     this.#y = y;
-    if (mark.is === "ask") return this.#begin(name, "request", [x], y + height / 2);
+    if (mark.is === "ask") return this.#begin(name, "request", [x], y + height / 2, mark.node);
     this.#answeredY = y + height + 2;
     const span = this.#open.get(name);
     if (span !== undefined) [span.toY, span.lastStep] = [y + height / 2, this.#step];
@@ -150,7 +176,7 @@ export class Layout {
       fromY = Math.max(this.#y, this.#free(x - 1, x + 1) - 4);
       if (label !== "") {
         const side = sideOf(marks.filter(isAlike), node);
-        const room = Math.max(this.gap - 16, Math.min(300, (side > 0 ? this.width - x : x) - 8));
+        const room = Math.max(this.gap - 16, Math.min(this.#nodes > 3 ? 280 : 220, (side > 0 ? this.width - x : x) - 8));
         const { y, height } = this.#label(mark, x, side, fromY + 3, room, this.#linesMax);
         [this.#y, fromY] = [y, y + height + 1];
       }
@@ -167,7 +193,7 @@ export class Layout {
     const { node, to, fromY } = sent;
     const [step, side] = [this.#step, Math.sign(node - to) || 1];
     if (how !== "arrive") {
-      const x = this.x(to) + side * (how === "lose" ? this.gap * 0.4 : 9);
+      const x = this.x(to) + side * (how === "lose" ? this.gap * 0.5 + 8 : 9);
       const y = Math.max(this.#y, fromY + SLOPE - 2, this.#free(x - 6, x + 6) + 5);
       this.#taken.push({ from: x - 6, to: x + 6, bottom: y + 5 });
       sent.end = { step, x, y, fate: "lost" };
@@ -187,15 +213,16 @@ export class Layout {
     return y;
   }
 
-  /** `side` is -1 for the left of `at`, 1 for its right, and 0 for a label that is centred on it. */
-  #label(of: Pick<Label, "is"> & Words, at: number, side: number, top: number, room: number, linesMax: number): Label {
+  #label(of: Words, at: number, side: number, top: number, room: number, linesMax: number): Label {
     const padding = of.is === "send" ? 6 : 12;
-    const lines = wrapped(of.label, Math.floor((Math.min(room, this.width - 2) - padding) / CHARACTER), linesMax);
+    const columns = Math.floor((Math.min(room, this.width - 2) - padding) / CHARACTER);
+    const isData = of.is === "send" || of.is === "store";
+    const lines = wrapped(isData && of.label.length > columns ? valuesOf(of.label) : of.label, columns, linesMax);
     const width = Math.max(...lines.map(columnsOf)) * CHARACTER + padding;
-    const height = lines.length * LINE + (of.is === "send" || of.is === "store" ? 0 : 3);
+    const height = lines.length * LINE + (isData ? 0 : 3);
     const x = Math.max(1, Math.min(this.width - width - 1, at + side * 7 + ((side - 1) * width) / 2));
     const y = Math.max(top, this.#free(x, x + width) + 1);
-    const label = { step: this.#step, is: of.is, node: of.node, x, y, width, height, lines };
+    const label = { step: this.#step, is: of.is, node: of.node, side, x, y, width, height, lines };
     this.#taken.push({ from: x - 1, to: x + width + 1, bottom: y + height });
     this.labels.push(label);
     return label;
@@ -205,8 +232,8 @@ export class Layout {
     return this.#taken.reduce((y, box) => (box.from < to && box.to > from ? Math.max(y, box.bottom) : y), 0);
   }
 
-  #begin(name: string, is: Span["is"], xs: readonly number[], fromY: number): void {
-    const span = { step: this.#step, is, xs, fromY };
+  #begin(name: string, is: Span["is"], xs: readonly number[], fromY: number, node?: number): void {
+    const span = { step: this.#step, is, xs, fromY, node };
     this.spans.push(span);
     this.#open.set(name, span);
   }
@@ -218,8 +245,9 @@ export class Layout {
 }
 
 interface Words {
-  readonly label: string;
+  readonly is: Label["is"];
   readonly node?: number;
+  readonly label: string;
 }
 
 export interface Fitted {
@@ -246,6 +274,11 @@ function sideOf(marks: readonly Mark[], node: number): number {
   return first?.is === "send" && first.to < node ? -1 : 1;
 }
 
+/** Where room is short, values say more than the names of their fields. The entries of a clock or a set keep theirs. */
+function valuesOf(label: string): string {
+  return label.replaceAll(/"(?:[^"\\]|\\.)*"|\b[a-z][A-Za-z_]*:(?!true|false)/g, (text) => (text.endsWith(":") ? "" : text));
+}
+
 /** East Asian characters and emoji are twice as wide. */
 function columnsOf(text: string): number {
   return text.length + (text.match(/[\u2e80-\ud7ff]/g)?.length ?? 0);
@@ -253,7 +286,7 @@ function columnsOf(text: string): number {
 
 function wrapped(text: string, columns: number, linesMax: number): string[] {
   if (text.length <= columns || linesMax === 1) return [clipped(text, Math.max(2, columns))];
-  const space = text.lastIndexOf(" ", columns);
+  const space = Math.max(text.lastIndexOf(" ", columns), text.lastIndexOf(",", columns - 1) + 1);
   const end = space > columns / 2 ? space : columns;
   return [text.slice(0, end), ...wrapped(text.slice(end).trimStart(), columns, linesMax - 1)];
 }

@@ -3,10 +3,13 @@
 import type { Entries, NodeHistory } from "../nodes/history.ts";
 import { LIST_MAX, type Mark, type Story, type StoryStep } from "./story.ts";
 
+const RECORD_LENGTH_MAX = 34;
+
 export function storyOfNodes(exercise: string, history: NodeHistory): Story {
   const { nodes, steps, messages, requests, failure, blamed } = history;
   const lane = (name: string): number => nodes.indexOf(name);
   const isSame = (link: readonly string[], a: string, b: string): boolean => link.includes(a) && link.includes(b);
+  const written = [...new Set(requests.map(({ label }) => label.split(" ").at(-1)!))];
   const disks = new Map<string, Entries>();
   const down = new Set<string>();
   let cuts: readonly (readonly [string, string])[] = [];
@@ -19,14 +22,17 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
     const states: StoryStep["states"] = [];
     if (kind === "cut" || kind === "heal") {
       cuts = cuts.filter(([a, b]) => !links.some((link) => isSame(link, a, b))).concat(kind === "cut" ? links : []);
-      marks.push({ is: "network", cuts: cuts.map(([a, b]) => [lane(a), lane(b)]), label: step.says });
+      const words = links.length > 2 ? step.says : `${kind} ${links.map((link) => link.toSorted().join("–")).join(", ")}`;
+      marks.push({ is: "network", cuts: cuts.map(([a, b]) => [lane(a), lane(b)]), label: words });
     } else if (name === undefined) marks.push({ is: "caption", label: step.says });
     else {
       const node = lane(name);
+      const id = requests[step.request ?? -1]?.id;
+      const again = requests.some((other) => other.id === id && other.sentIn < index) ? " (retry)" : "";
       if (kind === "crash") down.add(name);
       if (kind === "restart") down.delete(name);
       if (step.message !== undefined) marks.push({ is: "arrive", message: step.message });
-      else if (kind === "request") marks.push({ is: "ask", node, request: step.request!, label });
+      else if (kind === "request") marks.push({ is: "ask", node, request: step.request!, label: label + again });
       else if (kind === "timer") marks.push({ is: "timer", node, label: `timer ${label}` });
       else if (kind === "crash") marks.push({ is: "crash", node, label: "crashes" });
       else if (kind === "restart") marks.push({ is: "restart", node, label: "restarts" });
@@ -35,8 +41,7 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
       else marks.push({ is: "act", node, label: "" });
       const before = new Map(disks.get(name));
       const changed = step.disk.filter(([key, value]) => before.get(key) !== value);
-      if (changed.length > 0)
-        marks.push({ is: "store", node, label: changed.map(([key, value]) => `${key}=${compact(value)}`).join(" ") });
+      if (changed.length > 0) marks.push({ is: "store", node, label: storedWords(changed, written) });
       disks.set(name, step.disk);
       states.push({ node, variables: copied(step.variables), disk: copied(step.disk) });
     }
@@ -56,8 +61,9 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
       const answer = `${label} → ${compact(reply.text) || "ok"}${reply.isLost ? " (reply lost)" : ""}`;
       marks.push({ is: "answer", node: lane(node), request, label: answer });
     }
+    const received = messages[step.message ?? -1]?.text;
     return {
-      words: step.says,
+      words: received === undefined ? step.says : step.says.replace(received, () => `\`${received}\``),
       atMs: Math.round(step.atMs),
       isBlamed: blamed.includes(index),
       marks: marks.slice(0, LIST_MAX),
@@ -66,7 +72,27 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
       printed: step.printed.slice(-LIST_MAX),
     };
   });
+  // Nodes that do nothing at their start share one step.
+  const starts = told.slice(0, nodes.length);
+  const isIdle = ({ isBlamed, effects = [], printed = [] }: StoryStep) => !isBlamed && effects.length + printed.length === 0;
+  if (starts.every((each, i) => steps[i]!.kind === "start" && isIdle(each))) {
+      const [marks, states] = [starts.flatMap((each) => each.marks), starts.flatMap((each) => each.states)];
+      told.splice(0, starts.length, { words: "The nodes start.", atMs: 0, marks, states });
+    }
   return { exercise, failure, nodes: [...nodes], steps: told };
+}
+
+/** Of a long record, only the values that clients have written are named. Records with such values come first. */
+function storedWords(changed: Entries, written: readonly string[]): string {
+  const records = changed.map(([key, json]) => {
+    const values = written.filter((value) => json.includes(`"${value}"`) && !key.includes(value));
+    const whole = `${key}=${compact(json)}`;
+    return { values, words: whole.length > RECORD_LENGTH_MAX && values.length > 0 ? `${key}: ${values.join(", ")}` : whole };
+  });
+  return records
+    .sort((a, b) => Math.sign(b.values.length) - Math.sign(a.values.length))
+    .map(({ words }) => words)
+    .join("; ");
 }
 
 function copied(entries: Entries): [string, string][] {
@@ -76,7 +102,7 @@ function copied(entries: Entries): [string, string][] {
 /** Shortens `{"type":"put","at":[1,"A"]}` to `put at:[1,A]`. The text may have been cut, so it is not parsed. */
 function compact(json: string): string {
   const bare = json.replaceAll(/"(?:[^"\\]|\\.)*"|([,:]) /g, (text, sign?: string) => {
-    return sign ?? (/^"[a-z][\w-]*"$/i.test(text) ? text.slice(1, -1) : text);
+    return sign ?? (/^"\d*[a-z][\w-]*"$/i.test(text) ? text.slice(1, -1) : text);
   });
   const typed = /^\{(?:type|kind|op|t):([\w-]+)(?:,(.*?))?\}?$/.exec(bare);
   return (typed === null ? bare : `${typed[1]} ${typed[2] ?? ""}`).replaceAll(/,(?=[a-z]\w*:)/gi, " ").trim();

@@ -32,6 +32,7 @@ const markSchema = v.variant("is", [
 ]);
 
 const stepSchema = v.object({
+  /** Text between backticks is code. */
   words: text,
   atMs: v.optional(whole),
   /** Whether the failure is about this step. */
