@@ -168,6 +168,12 @@ test("thirty hand-ins, among them forged and damaged ones, are marked and export
   expect(parse(await download(page, "Export this list"), { bom: true })).toEqual([header, ...apart]);
   await assertAccessible(page);
 
+  await press(page, "Wrong");
+  const opening = page.context().waitForEvent("page");
+  await follow(page, "Open the failing history");
+  await expect((await opening).getByTestId("story-failure")).toContainText("equal");
+  await press(page, "Close");
+
   await press(page, "李明");
   await expect(page.getByRole("dialog").locator("pre")).toHaveText(RIGHT_CODE);
   await assertAccessible(page, "dialog");
