@@ -121,7 +121,14 @@
     >
       <rect width={size.width} height={size.height} rx={is === "send" || is === "store" ? 3 : 9} />
       {#each lines as line, row (row)}
-        <text x={textX} text-anchor={textAnchor} y={size.height / 2 + (row - (lines.length - 1) / 2) * LINE} dy="0.35em">{line}</text>
+        <text
+          x={textX}
+          text-anchor={textAnchor}
+          y={size.height / 2 + (row - (lines.length - 1) / 2) * LINE}
+          dy="0.35em"
+        >
+          {line}
+        </text>
       {/each}
     </g>
   {/each}

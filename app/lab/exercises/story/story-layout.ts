@@ -118,7 +118,9 @@ export class Layout {
       const isSlim = sent !== undefined || came !== undefined;
       const side = isSlim ? (busy > 0 || came === mark.node ? -1 : 1) : 0;
       const outer = side < 0 ? x - 8 : this.width - x - 8;
-      const room = isSlim ? Math.max(this.#linesMax > 1 && this.gap > 200 ? 200 : 130, Math.min(outer, this.gap * 0.7)) : Math.max(this.gap * 1.4, 260);
+      const room = isSlim
+        ? Math.max(this.#linesMax > 1 && this.gap > 200 ? 200 : 130, Math.min(outer, this.gap * 0.7))
+        : Math.max(this.gap * 1.4, 260);
       const { y, height } = this.#label(mark, x, side, this.#y - (isSlim ? LINE / 2 : 0), room, 1);
       if (!isSlim) this.#y = y + height / 2;
       return;
@@ -138,7 +140,9 @@ export class Layout {
   #network({ cuts, label }: Extract<Mark, { is: "network" }>): void {
     const isHeal = cuts.length < this.#cuts.length;
     const [more, fewer] = isHeal ? [this.#cuts, cuts] : [cuts, this.#cuts];
-    const xs = more.flatMap((link) => (fewer.some((other) => String(other) === String(link)) ? [] : link.map((node) => this.x(node))));
+    const xs = more.flatMap((link) =>
+      fewer.some((other) => String(other) === String(link)) ? [] : link.map((node) => this.x(node)),
+    );
     const middle = xs.length === 0 ? this.width / 2 : (Math.min(...xs) + Math.max(...xs)) / 2;
     const [is, previous] = [isHeal ? "heal" : "network", this.labels.at(-1)] as const;
     const top = previous?.is === is && previous.step === this.#step - 1 ? previous.y : this.#free(0, this.width) + 3;
@@ -176,7 +180,10 @@ export class Layout {
       fromY = Math.max(this.#y, this.#free(x - 1, x + 1) - 4);
       if (label !== "") {
         const side = sideOf(marks.filter(isAlike), node);
-        const room = Math.max(this.gap - 16, Math.min(this.#nodes > 3 ? 280 : 220, (side > 0 ? this.width - x : x) - 8));
+        const room = Math.max(
+          this.gap - 16,
+          Math.min(this.#nodes > 3 ? 280 : 220, (side > 0 ? this.width - x : x) - 8),
+        );
         const { y, height } = this.#label(mark, x, side, fromY + 3, room, this.#linesMax);
         [this.#y, fromY] = [y, y + height + 1];
       }
@@ -276,7 +283,9 @@ function sideOf(marks: readonly Mark[], node: number): number {
 
 /** Where room is short, values say more than the names of their fields. The entries of a clock or a set keep theirs. */
 function valuesOf(label: string): string {
-  return label.replaceAll(/"(?:[^"\\]|\\.)*"|\b[a-z][A-Za-z_]*:(?!true|false)/g, (text) => (text.endsWith(":") ? "" : text));
+  return label.replaceAll(/"(?:[^"\\]|\\.)*"|\b[a-z][A-Za-z_]*:(?!true|false)/g, (text) =>
+    text.endsWith(":") ? "" : text,
+  );
 }
 
 /** East Asian characters and emoji are twice as wide. */

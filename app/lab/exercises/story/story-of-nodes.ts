@@ -22,7 +22,8 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
     const states: StoryStep["states"] = [];
     if (kind === "cut" || kind === "heal") {
       cuts = cuts.filter(([a, b]) => !links.some((link) => isSame(link, a, b))).concat(kind === "cut" ? links : []);
-      const words = links.length > 2 ? step.says : `${kind} ${links.map((link) => link.toSorted().join("–")).join(", ")}`;
+      const words =
+        links.length > 2 ? step.says : `${kind} ${links.map((link) => link.toSorted().join("–")).join(", ")}`;
       marks.push({ is: "network", cuts: cuts.map(([a, b]) => [lane(a), lane(b)]), label: words });
     } else if (name === undefined) marks.push({ is: "caption", label: step.says });
     else {
@@ -74,11 +75,12 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
   });
   // Nodes that do nothing at their start share one step.
   const starts = told.slice(0, nodes.length);
-  const isIdle = ({ isBlamed, effects = [], printed = [] }: StoryStep) => !isBlamed && effects.length + printed.length === 0;
+  const isIdle = ({ isBlamed, effects = [], printed = [] }: StoryStep) =>
+    !isBlamed && effects.length + printed.length === 0;
   if (starts.every((each, i) => steps[i]!.kind === "start" && isIdle(each))) {
-      const [marks, states] = [starts.flatMap((each) => each.marks), starts.flatMap((each) => each.states)];
-      told.splice(0, starts.length, { words: "The nodes start.", atMs: 0, marks, states });
-    }
+    const [marks, states] = [starts.flatMap((each) => each.marks), starts.flatMap((each) => each.states)];
+    told.splice(0, starts.length, { words: "The nodes start.", atMs: 0, marks, states });
+  }
   return { exercise, failure, nodes: [...nodes], steps: told };
 }
 
@@ -87,7 +89,10 @@ function storedWords(changed: Entries, written: readonly string[]): string {
   const records = changed.map(([key, json]) => {
     const values = written.filter((value) => json.includes(`"${value}"`) && !key.includes(value));
     const whole = `${key}=${compact(json)}`;
-    return { values, words: whole.length > RECORD_LENGTH_MAX && values.length > 0 ? `${key}: ${values.join(", ")}` : whole };
+    return {
+      values,
+      words: whole.length > RECORD_LENGTH_MAX && values.length > 0 ? `${key}: ${values.join(", ")}` : whole,
+    };
   });
   return records
     .sort((a, b) => Math.sign(b.values.length) - Math.sign(a.values.length))
