@@ -6,11 +6,13 @@ import { shorterLists } from "./search.ts";
 
 /** Short histories find most mistakes quickly. Long ones reach ids and counts with two digits, and long lists. */
 const ROUNDS = [
-  { histories: 300, steps: [5, 9] },
-  { histories: 1_500, steps: [8, 16] },
-  { histories: 170, steps: [17, 40] },
-  { histories: 30, steps: [60, 100] },
+  { histories: 200, steps: [5, 9] },
+  { histories: 700, steps: [8, 16] },
+  { histories: 80, steps: [17, 40] },
+  { histories: 16, steps: [60, 100] },
 ] as const;
+/** How many variants of a history end with a straggler. They share its calls, and so cost little. */
+const STRAGGLERS = 6;
 
 export type Step<What> =
   | { readonly do: "network"; readonly groups: Groups }
@@ -43,7 +45,9 @@ export function network(...groups: Groups): Extract<Step<never>, { do: "network"
  * some kind of step is absent or frequent (Groce et al., "Swarm Testing", 2012).
  */
 function randomHistory<What>(random: Prng, changes: readonly What[], length: number): History<What> {
-  const names = NODE_NAMES.slice(0, random.pick(length < 8 ? [3] : [3, 3, 3, 3, 4, 4, 5]));
+  // In a fan, all nodes work apart until the end, so that one merge gets many siblings.
+  const isFan = length >= 8 && length <= 16 && random.chance(0.35);
+  const names = NODE_NAMES.slice(0, random.pick(isFan ? [3, 3, 3, 4, 5, 6] : length < 8 ? [3] : [3, 3, 3, 4]));
   const nodes = names.join("");
   const networkChance = random.pick([0.15, 0.3, 0.3, 0.45])!;
   const changeChance = random.pick([0.6, 0.8, 0.8, 1])!;
@@ -66,9 +70,10 @@ function randomHistory<What>(random: Prng, changes: readonly What[], length: num
 
   for (let i = random.below(length / 3); i > 0; i--) anyTurn(favourite ?? random.pick(names)!);
   const first = random.pick(names)!;
-  if (random.chance(0.6)) regroup(...names);
+  if (isFan || random.chance(0.6)) regroup(...names);
   else regroup(first, ...without(first));
-  while (steps.length < length - 2) {
+  for (const node of isFan ? names : []) for (let i = random.pick([0, 1, 1, 1, 2, 2, 2, 3])!; i > 0; i--) anyTurn(node);
+  while (!isFan && steps.length < length - 2) {
     const [node, other] = random.shuffled(names) as [string, string];
     if (!random.chance(networkChance)) anyTurn(favourite !== undefined && random.chance(0.6) ? favourite : node);
     else if (groups.some((group) => group.includes(node) && group.includes(other))) regroup(node, ...without(node));
@@ -87,6 +92,39 @@ function randomHistory<What>(random: Prng, changes: readonly What[], length: num
   return { nodes, steps };
 }
 
+/**
+ * Ends the history early, with an extra node that was cut off after some turn and returns with the version of that time.
+ * This merges a late version with an early one, which shows what a value has forgotten meanwhile. In a random history,
+ * a third node usually still remembers it.
+ */
+function withStraggler<What>(random: Prng, { nodes, steps }: History<What>): History<What> {
+  const straggler = NODE_NAMES[nodes.length]!;
+  const turns = steps.flatMap((step, at) => (step.do === "network" ? [] : [{ at, node: step.node }]));
+  // Values forget most in a merge, and a turn that follows a change of the network is the likeliest to merge.
+  const merges = turns.filter(({ at }, i) => i > 2 && steps[at - 1]!.do === "network");
+  const late = random.pick(random.chance(0.6) ? merges.slice(-2) : turns.slice(1));
+  const early = random.pick(turns.filter(({ at }) => at < (late?.at ?? 0)));
+  if (early === undefined || late === undefined) return { nodes, steps };
+  const groupsAt = (at: number): Groups =>
+    steps.slice(0, at + 1).findLast((step) => step.do === "network")?.groups ?? [nodes];
+  const beside = (node: string, at: number) =>
+    network(...groupsAt(at).map((group) => (group.includes(node) ? group + straggler : group)));
+  const away = (at: number) => network(straggler, ...groupsAt(at));
+  const order = random.chance(0.5) ? nodes + straggler : straggler + nodes;
+  return {
+    nodes: nodes + straggler,
+    steps: [
+      ...steps.slice(0, late.at + 1).flatMap((step, at) => {
+        if (step.do === "network") return [at < early.at ? beside(early.node, at) : away(at)];
+        return at === early.at ? [step, away(at)] : [step];
+      }),
+      { do: "save", node: straggler, order },
+      beside(late.node, late.at),
+      { do: "read", node: late.node, order },
+    ],
+  };
+}
+
 /** `changesFor` returns the changes that one history of that length chooses from. */
 export function* randomHistories<What>(
   random: Prng,
@@ -95,9 +133,14 @@ export function* randomHistories<What>(
   const [shortest, ...others] = ROUNDS.map(({ histories, steps: [min, max] }) =>
     Array.from({ length: histories }, () => random.between(min, max)),
   );
+  const historyOf = (length: number) => randomHistory(random, changesFor(random, length), length);
+  for (const length of shortest!) yield historyOf(length);
   // The others are mixed, so that slow code, whose search ends early, also meets long histories.
-  for (const length of [...shortest!, ...random.shuffled(others.flat())])
-    yield randomHistory(random, changesFor(random, length), length);
+  for (const length of random.shuffled(others.flat())) {
+    const history = historyOf(length);
+    yield history;
+    for (let i = 0; i < STRAGGLERS; i++) yield withStraggler(random, history);
+  }
 }
 
 /** `heir` takes over the turns of the node that is gone. */

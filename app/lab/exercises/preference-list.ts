@@ -1,4 +1,4 @@
-/** The exercise on preference lists. A ring that the code walks wrongly is then built from real nodes. */
+/** The exercise on preference lists. A walk that the code gets wrong is then played on real nodes. */
 
 import * as v from "valibot";
 import type { Prng } from "../../../src/base/prng.ts";
@@ -13,11 +13,12 @@ import { search, shorterLists } from "./search.ts";
 
 const NAMES = { schema: v.array(v.string()), words: 'an array of node names, such as ["A", "B"]' };
 const NODES = NODE_NAMES.map(nodeLabel);
+const PARTITIONS = 64;
 /** The rings of each round have at most this many partitions and nodes. */
 const ROUNDS = [
   { rings: 60, partitions: 8, nodes: 4 },
   { rings: 50, partitions: 20, nodes: 8 },
-  { rings: 40, partitions: 64, nodes: NODES.length },
+  { rings: 40, partitions: PARTITIONS, nodes: NODES.length },
 ] as const;
 
 type Walk = readonly [ring: readonly string[], start: number, n: number];
@@ -57,39 +58,38 @@ function* simplerWalks([ring, start, n]: Walk): Generator<Walk> {
   if (n > 1) yield [ring, start, n - 1];
 }
 
-function keyIn(partition: number, partitions: number): string {
-  for (let i = 1; ; i++) if (tokenOf(`carts/${i}`, partitions) === partition) return `carts/${i}`;
+function keyIn(partition: number): string {
+  for (let i = 1; ; i++) if (tokenOf(`carts/${i}`, PARTITIONS) === partition) return `carts/${i}`;
 }
 
-/** Gives each node as many partitions as it has in the ring, and then swaps them into place. */
-function clusterWith(ring: readonly string[], n: number, seed: number): Recording {
-  const shares = NODES.map((node) => ring.filter((each) => each === node).length).filter((share) => share > 0);
-  const recording = new Recording(clusterOf(seed, shares, { n, r: 1, w: 1, partitions: ring.length }), "");
+/**
+ * Real nodes even out their shares, so they cannot form every ring. Swapping partitions gives them a ring on which the
+ * walk meets the same nodes in the same order.
+ */
+function clusterFor(walk: Walk, seed: number): Recording {
+  const [ring, start, n] = walk;
+  const capacities = Array.from(new Set(ring), () => 1);
+  const recording = new Recording(clusterOf(seed, capacities, { n, r: 1, w: 1, partitions: PARTITIONS }), keyIn(start));
   const { world } = recording.timeline;
   const ringAt = ({ id } = world.nodes[0]!): string[] =>
     world.listsAt(id).map(({ owners }) => nodeLabel(recording.nameOf(owners[0]!)));
-  const actual = ringAt();
-  const swaps: TokenSwap[] = [];
-  for (const [at, node] of ring.entries()) {
-    const from = actual.indexOf(node, at);
-    if (from > at) swaps.push([at, from]);
-    [actual[at], actual[from]] = [node, actual[at]!];
-  }
+  const real = ringAt();
+  const swaps = ownersOf(walk).map((node, i): TokenSwap => {
+    const [from, to] = [real.indexOf(node), (start + i) % PARTITIONS];
+    [real[from], real[to]] = [real[to]!, node];
+    return [from, to];
+  });
   const { planned } = world.planAt(world.nodes[0]!.id, { kind: "move", swaps })!;
-  if (swaps.length > 0) recording.timeline.act({ do: "move", node: "a", swaps, planned });
+  recording.timeline.act({ do: "move", node: "a", swaps, planned });
   recording.wait(SPREAD_MS);
-  recording.waitUntil(() => world.nodes.every((node) => ringAt(node).join() === ring.join()), SPREAD_MS);
+  recording.waitUntil(() => world.nodes.every((node) => ringAt(node).join() === real.join()), SPREAD_MS);
   return recording;
 }
 
 function play(walk: Walk, given: readonly string[], seed: number): Counterexample {
   const [ring, start, n] = walk;
-  // A real ring has a power of two of partitions. Splitting the last one changes no walk.
-  const real = Array.from({ length: 2 ** Math.ceil(Math.log2(ring.length)) }, (_, at) => ring[at] ?? ring.at(-1)!);
-  const recording = clusterWith(real, n, seed);
-  const split = real.length > ring.length ? ` The lab splits its last partition to get ${real.length}.` : "";
-  recording.note(`The ring is ${ring.join(" ")}, with N = ${n}.${split}`);
-  recording.key = keyIn(start, real.length);
+  const recording = clusterFor(walk, seed);
+  recording.note(`The ring is ${ring.join(" ")}, with N = ${n}. The replay uses a larger ring with the same walk.`);
   const owners = recording.owners.map(nodeLabel);
   if (owners.join() !== ownersOf(walk).join()) throw new Error("The nodes disagree with the checker's model.");
   recording.put(recording.owners[0]!, "one book", "none");

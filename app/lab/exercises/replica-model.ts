@@ -75,14 +75,21 @@ function depthOf(value: unknown): number {
   return 1 + Object.values(value).reduce((deepest: number, part) => Math.max(deepest, depthOf(part)), 0);
 }
 
-const isLarge = (values: readonly unknown[]): boolean =>
-  JSON.stringify(values).length > LARGE.characters || depthOf(values) > LARGE.depth;
+/** Histories share their values, so each is measured once. */
+const sizes = new WeakMap<object, number>();
+
+/** The characters of a value, or infinity if it is nested too deeply. */
+function sizeOf(value: unknown): number {
+  if (typeof value !== "object" || value === null) return JSON.stringify(value).length;
+  if (!sizes.has(value)) sizes.set(value, depthOf(value) > LARGE.depth ? Infinity : JSON.stringify(value).length);
+  return sizes.get(value)!;
+}
 
 /** The versions that no other one replaces. */
 function latest<What>(versions: readonly Version<What>[]): Version<What>[] {
   const distinct = [...new Set(versions)];
   return distinct.filter(({ writer, clock }, i) =>
-    distinct.every((other, j) => i === j || (other.clock[writer] ?? 0) < clock[writer]!),
+    distinct.every((other, j) => i === j || other.clock[writer]! < clock[writer]!),
   );
 }
 
@@ -110,10 +117,11 @@ export function runModel<What, Meaning>(
       continue;
     }
     const values = found.map(({ value }) => value);
-    if (written >= LARGE.versions && isLarge(values)) return undefined;
+    if (written >= LARGE.versions && values.reduce((sum: number, each) => sum + sizeOf(each), 0) > LARGE.characters)
+      return undefined;
 
     const name = `V${++written}`;
-    const seen = new Set(found.flatMap(({ changes }) => [...changes]));
+    const seen = found.length === 1 ? found[0]!.changes : new Set(found.flatMap(({ changes }) => [...changes]));
     let value = found.length === 0 ? type.empty(code) : found.length === 1 ? values[0] : type.merge(code, values);
     let fault = found.length === 1 ? undefined : type.fault(type.meaning(code, value), [...seen]);
     const change = what === undefined || fault !== undefined ? undefined : { what, node: nodeLabel(node), seen };
@@ -122,9 +130,9 @@ export function runModel<What, Meaning>(
       value = type.apply(code, value, change, name);
       fault = type.fault(type.meaning(code, value), [...changes]);
     }
-    const countOf = (writer: string): number =>
-      Math.max(0, ...found.map(({ clock }) => clock[writer] ?? 0)) + Number(writer === node);
-    const clock = Object.fromEntries(nodes.split("").map((writer) => [writer, countOf(writer)]));
+    const clock: Record<string, number> = {};
+    for (const writer of nodes) clock[writer] = found.reduce((most, each) => Math.max(most, each.clock[writer]!), 0);
+    clock[node]!++;
     const wrote = { name, writer: node, value, parents: found, clock, change, changes };
     sideOf(node).versions = [wrote];
     turns.push({ step, found, wrote });

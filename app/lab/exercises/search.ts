@@ -7,7 +7,7 @@ import type { Counterexample, Finding, Judging } from "./exercise.ts";
 import { PureFunctions } from "./pure-functions.ts";
 
 /** Even slow code gets this many cases, so that wasting time cannot shorten its check. */
-const CASES_MIN = 1_000;
+const CASES_MIN = 2_000;
 const SHRINK_TRIES_MAX = 3_000;
 const PROGRESS_EVERY = 50;
 
