@@ -3,8 +3,9 @@
  * so most schedules choose which nodes each round trip reaches. They go by timing, never by a message's content.
  */
 
-import type { Prng } from "../../../../src/base/prng.ts";
+import { Prng } from "../../../../src/base/prng.ts";
 import type { Access } from "./linearizability.ts";
+import { nodeNames } from "./plan.ts";
 import { DELAY_MS, type FaultKind, type Outage, type PlannedRequest, type Slowdown, type Workload } from "./problem.ts";
 
 const ROUND_MS = 2 * DELAY_MS;
@@ -70,6 +71,12 @@ class Schedule {
     this.ask(this.random.pick(rest)!, type, [rest, rest]);
   }
 
+  cut(side: readonly string[], atMs: number, forMs: number): void {
+    const rest = this.nodes.filter((node) => !side.includes(node));
+    const links = side.flatMap((one) => rest.map((other) => [one, other] as const));
+    this.outages.push({ kind: "cut", links, atMs, forMs });
+  }
+
   /** Crashes and restarts the node just before the next turn. */
   bounce(node: string): void {
     this.outages.push({ kind: "crash", node, atMs: this.nowMs - 4, forMs: 2 });
@@ -128,18 +135,6 @@ function missedWrite(schedule: Schedule): void {
   schedule.askQuorum(schedule.anyNode(), "read");
 }
 
-/** A write reaches a single peer, which answers so slowly that it answers the retries too. */
-function echo(schedule: Schedule): void {
-  const [writer, peer, ...rest] = schedule.random.shuffled(schedule.nodes) as [string, string, ...string[]];
-  const atMs = schedule.nowMs + (schedule.random.chance(0.15) ? 0 : ROUND_MS) - 1;
-  const links = rest.flatMap((other) => [[writer, other] as const, [peer, other] as const]);
-  schedule.outages.push({ kind: "cut", links, atMs, forMs: 700 });
-  if (schedule.random.chance(0.3)) schedule.faults = ["duplicate"];
-  else schedule.outages.push({ kind: "slow", from: peer, to: writer, atMs: atMs + 5, forMs: 400, delayMs: 220 });
-  schedule.ask(writer, "write", undefined, 650);
-  schedule.ask(rest[0]!, "read");
-}
-
 /** A writer crashes while its value is on the way, and then writes again without hearing of that value. */
 function forgottenWrite(schedule: Schedule): void {
   const { random, nodes } = schedule;
@@ -188,19 +183,24 @@ function lateMessages(schedule: Schedule): void {
   schedule.askWithout(node, "read");
 }
 
-/** A partition outlasts many retries, and both sides get requests. Sometimes the minority has crashed for good. */
+/** A partition outlasts many retries, and both sides get requests. */
 function split(schedule: Schedule): void {
   const { random } = schedule;
   const nodes = random.shuffled(schedule.nodes);
-  const isFatal = random.chance(0.3);
-  const minority = nodes.splice(0, Math.floor((nodes.length - Number(isFatal)) / 2));
-  const links = minority.flatMap((one) => nodes.map((other) => [one, other] as const));
-  const atMs = schedule.nowMs - 1;
-  if (isFatal) for (const node of minority) schedule.outages.push({ kind: "crash", node, atMs, forMs: Infinity });
-  else schedule.outages.push({ kind: "cut", links, atMs, forMs: random.pick([400, 400, 400, 2_500])! });
+  const minority = nodes.splice(0, Math.floor(nodes.length / 2));
+  schedule.cut(minority, schedule.nowMs - 1, random.pick([400, 400, 400, 2_500])!);
   const [first, second] = random.shuffled([minority, nodes]);
   schedule.ask(random.pick(first!)!, "write", undefined, random.pick([TURN_MS, 300]));
   schedule.ask(random.pick(second!)!, "read");
+  schedule.faults = ["duplicate"];
+}
+
+/** A minority has crashed for good. */
+function deadMinority(schedule: Schedule): void {
+  const nodes = schedule.random.shuffled(schedule.nodes);
+  for (const node of nodes.splice(0, Math.floor((nodes.length - 1) / 2)))
+    schedule.outages.push({ kind: "crash", node, atMs: 1, forMs: Infinity });
+  for (const type of ["write", "read"] as const) schedule.ask(schedule.random.pick(nodes)!, type);
 }
 
 /** Requests at any time, for the simulator's random faults. */
@@ -213,33 +213,54 @@ function scattered(schedule: Schedule, size: number): void {
   schedule.faults = undefined;
 }
 
-/** A count with two digits, which is less than 9 if it is compared as a string. */
-function manyWrites(schedule: Schedule): void {
-  for (let turn = 0; turn < 11; turn++) schedule.ask(schedule.anyNode(), "write");
-  schedule.ask(schedule.anyNode(), "read");
-}
-
 const SCENES = [
-  turns,
-  unfinishedWrite,
-  singleWitness,
-  singleWitness,
-  missedWrite,
-  forgottenWrite,
-  race,
-  race,
-  lateMessages,
-  lateMessages,
-  split,
+  ...[turns, unfinishedWrite, missedWrite, forgottenWrite, split, deadMinority, scattered],
+  ...[singleWitness, race, lateMessages].flatMap((scene) => [scene, scene]),
 ];
 
 export function registerWorkload(random: Prng, nodes: readonly string[], size: number): Workload<Access> {
   const schedule = new Schedule(random, nodes);
-  // Half of four nodes are no majority, and one peer that counts twice is a majority only among five.
-  const special = { 3: [], 4: [split, split, split], 5: Array.from({ length: 9 }, () => echo) }[nodes.length] ?? [];
-  const isLong = nodes.length === 3 && size > 2 && random.chance(0.06);
-  const scene = isLong ? manyWrites : random.pick([...SCENES, scattered, ...special])!;
-  scene(schedule, size);
+  random.pick(SCENES)!(schedule, size);
   const { requests, outages, faults } = schedule;
   return faults === undefined || random.chance(0.1) ? { requests, outages } : { requests, outages, faults };
 }
+
+function classic(nodeCount: number, play: (schedule: Schedule) => void) {
+  const schedule = new Schedule(Prng.fromNumber(nodeCount), nodeNames(nodeCount));
+  play(schedule);
+  return { nodeCount, workload: { requests: schedule.requests, outages: schedule.outages } };
+}
+
+/** A write at A and a read at the last node, while the given nodes are cut off from the others. */
+function acrossCut(nodeCount: number, side: readonly string[], forMs: number) {
+  return classic(nodeCount, (schedule) => {
+    schedule.cut(side, 0, forMs);
+    schedule.ask("A", "write");
+    schedule.ask(schedule.nodes.at(-1)!, "read");
+  });
+}
+
+export const REGISTER_CLASSICS = [
+  // A node must not give up while its client still waits.
+  acrossCut(3, ["A"], 950),
+  // Half of the nodes are no majority.
+  acrossCut(4, ["A", "B"], 300),
+  // Any majority must do, and no more.
+  ...[["B"], ["C"]].map((side) => acrossCut(3, side, 2_500)),
+  ...["BC", "CD", "DE"].map((side) => acrossCut(5, side.split(""), 2_500)),
+  // A single peer answers so slowly that it answers the retries too. Counted twice, it makes a majority of five.
+  ...[0, ROUND_MS].map((afterMs) =>
+    classic(5, (schedule) => {
+      const atMs = schedule.nowMs + afterMs - 1;
+      schedule.cut(["A", "B"], atMs, 950);
+      schedule.outages.push({ kind: "slow", from: "B", to: "A", atMs: atMs + 5, forMs: 550, delayMs: 320 });
+      schedule.ask("A", "write", undefined, 900);
+      schedule.ask("C", "read");
+    }),
+  ),
+  // As a string, a count of 10 is less than 9.
+  classic(3, (schedule) => {
+    for (let turn = 0; turn < 11; turn++) schedule.ask("A", "write");
+    schedule.ask("B", "read");
+  }),
+];

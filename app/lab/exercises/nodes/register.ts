@@ -5,7 +5,7 @@ import type { Exercise } from "../exercise.ts";
 import { judgeNodes } from "./judge.ts";
 import { type Access, unexplainedRead } from "./linearizability.ts";
 import type { Observed, Problem, Violation } from "./problem.ts";
-import { registerWorkload } from "./register-workload.ts";
+import { REGISTER_CLASSICS, registerWorkload } from "./register-workload.ts";
 
 const TIMEOUT_MS = 2_000;
 /** How long a node may need to answer once it has a majority. */
@@ -49,6 +49,7 @@ const problem: Problem<Access> = {
   timeoutMs: TIMEOUT_MS,
   settleMs: 0,
   workload: registerWorkload,
+  classics: REGISTER_CLASSICS,
   // Each schedule ends with its own reads.
   finalRequests: () => [],
   expected: ({ type }) =>

@@ -74,6 +74,23 @@ function partitioned(random: Prng, nodes: readonly string[], size: number): Work
   return random.chance(0.5) ? { requests, outages } : { requests, outages, faults: [] };
 }
 
+function putAt(node: string, atMs: number, value: number): PlannedRequest<KeyAccess> {
+  return { client: NODES.indexOf(node), node, atMs, body: { type: "put", key: "ada", value: VALUES[value]! } };
+}
+
+function cutOff(node: string, atMs: number, forMs: number): Outage {
+  return { kind: "cut", links: NODES.filter((other) => other !== node).map((other) => [node, other]), atMs, forMs };
+}
+
+const CLASSICS: readonly Workload<KeyAccess>[] = [
+  // Five siblings.
+  { requests: NODES.map((node, i) => putAt(node, 10, i)) },
+  // A hint must outlast a long partition.
+  { requests: [putAt("D", 10, 0)], outages: [cutOff("D", 0, 20_000)] },
+  // The confirmation of one put arrives after the next put, whose own messages were lost.
+  ...["A", "D"].map((node) => ({ requests: [putAt(node, 10, 0), putAt(node, 15, 1)], outages: [cutOff(node, 14, 3)] })),
+];
+
 const isOwner = ({ node, body }: { node: string; body: KeyAccess }): boolean => ownersOf(body.key).includes(node);
 
 const label = (body: KeyAccess): string => (body.type === "get" ? `get ${body.key}` : `put ${body.key}: ${body.value}`);
@@ -91,6 +108,7 @@ const problem: Problem<KeyAccess> = {
   timeoutMs: 1_000,
   settleMs: 3_000,
   workload: (random, nodes, size) => (random.chance(0.12) ? conflict(random, nodes) : partitioned(random, nodes, size)),
+  classics: CLASSICS.map((workload) => ({ nodeCount: NODES.length, workload })),
   prepare({ node, body }, earlier) {
     const found = body.type === "put" ? latestFound(earlier, node, body.key) : undefined;
     return found === undefined ? body : { ...body, context: found.context };

@@ -180,6 +180,30 @@ export const registerSolutions: SolutionSet = {
       OLDER,
     ],
     "does not break ties": [edited(AWAITING, " || (a.count === b.count && a.id > b.id)", ""), OLDER],
+    "lets the later arrival win a tie": [
+      edited(AWAITING, "a.count > b.count || (a.count === b.count && a.id > b.id)", "a.count >= b.count"),
+      OLDER,
+    ],
+    "breaks ties on its disk, but not among replies": [
+      edited(AWAITING, "(isNewer(b, a) ? b : a)", "(b.count > a.count ? b : a)"),
+      OLDER,
+    ],
+    "skips the write-back if its own copy is the newest": [
+      edited(AWAITING, STORE, `if (isNewer(copy, stored())) ${STORE}`),
+      OLDER,
+    ],
+    "skips the write-back if two replies agree": [
+      edited(AWAITING, STORE, `if (copies.filter(({ id }) => id === copy.id).length < 2) ${STORE}`),
+      OLDER,
+    ],
+    "replies with its own copy after the write-back": [
+      edited(AWAITING, "reply(request, copy.value)", "reply(request, stored().value)"),
+      OLDER,
+    ],
+    "stores the timestamp and the value in two steps": [
+      edited(AWAITING, 'disk.set("copy", question.copy);', '{ disk.set("copy", { ...question.copy, value: stored().value }); disk.set("copy", question.copy); }'),
+      OLDER,
+    ],
     "takes timestamps from the clock": [edited(AWAITING, "copy.count + 1", "Date.now()"), OLDER],
     "counts on from its own copy": [edited(AWAITING, "copy.count + 1", "stored().count + 1"), OLDER],
     "gives two concurrent writes of a node one timestamp": [edited(AWAITING, "id: request.id", "id: me"), OLDER],
@@ -229,6 +253,10 @@ export const registerSolutions: SolutionSet = {
       OLDER,
     ],
     "never retries": [edited(AWAITING, "setTimer(id, 100);", ""), SILENT],
+    "gives up after five retries": [
+      edited(AWAITING, "setTimer(id, 100);", "if ((question.tries = (question.tries ?? 0) + 1) <= 5) setTimer(id, 100);"),
+      SILENT,
+    ],
     "waits for all nodes": [edited(AWAITING, "Math.floor(nodes.length / 2) + 1", "nodes.length"), SILENT],
   },
   survivors: {},

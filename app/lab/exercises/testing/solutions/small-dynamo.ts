@@ -198,6 +198,7 @@ function onMessage(from, { type, id, key, state }) {
 const wrong = (piece: string, replacement: string): string => edited(VECTOR_CLOCKS, piece, replacement);
 const INCLUDES = "Object.keys(b).every((node) => (a[node] ?? 0) >= b[node])";
 const CONFIRMED = "hint.id !== id || hint.owner !== from";
+const CONFIRM = 'send(from, { type: "stored", id });';
 const LOST = /acknowledged "\w+", but/;
 const RETURNS = /had read "\w+" and replaced it with/;
 const EITHER = new RegExp(`${LOST.source}|${RETURNS.source}|must agree`);
@@ -240,6 +241,31 @@ export const smallDynamoSolutions: SolutionSet = {
     "never deletes a hint": [wrong(CONFIRMED, "true"), /is no owner/],
     "drops all hints at the first confirmation": [wrong(CONFIRMED, "hint.id !== id"), EITHER],
     "takes a confirmation for all hints of that owner": [wrong(CONFIRMED, "hint.owner !== from"), EITHER],
+    "takes the confirmation of an older put for that of a newer": [
+      edited(wrong(CONFIRMED, "hint.key !== key || hint.owner !== from"), '"stored", id }', '"stored", key }'),
+      EITHER,
+    ],
+    "keeps one hint for each owner, whatever the key": [
+      wrong("[...hints(), ...added]", "[...hints().filter((h) => !added.some((a) => a.owner === h.owner)), ...added]"),
+      EITHER,
+    ],
+    "gives up on a hint after thirty tries": [
+      wrong("if (due.length > 0)", "if (due.length > 0 && ++tries < 30)").concat("\nlet tries = 0;"),
+      EITHER,
+    ],
+    "keeps at most three siblings": [wrong("[...siblings, version]", "[...siblings, version].slice(-3)"), EITHER],
+    "replies before it saves its hints": [
+      edited(wrong("  reply(request);\n}", "}"), "const added = [];", "const added = [];\n  reply(request);"),
+      EITHER,
+    ],
+    "saves its counter last": [
+      edited(wrong('disk.set("count", count);', ""), "handOff(added);", 'handOff(added);\n  disk.set("count", count);'),
+      EITHER,
+    ],
+    "confirms before it stores": [
+      wrong(`store(key, version);\n    ${CONFIRM}`, `${CONFIRM}\n    store(key, version);`),
+      EITHER,
+    ],
     "keeps hints in memory": [
       VECTOR_CLOCKS.replaceAll(/disk(?=\.[gs]et\("hints")/g, "memory").concat("\nconst memory = new Map();"),
       EITHER,
