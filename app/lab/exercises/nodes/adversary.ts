@@ -53,6 +53,7 @@ export function randomAdversary(
   const [victim, side] = [pick(...nodes), pick("all", "all", "all", "from", "to")];
   const eagerness = pick(0.1, 0.25, 0.5);
   const slowdowns = workload.outages?.filter((each) => each.kind === "slow") ?? [];
+  let { fragile } = workload;
   let strikesLeft = pick(1, 1, 2, 3, 5);
 
   function cut(atMs: number, near: string): Outage {
@@ -80,10 +81,14 @@ export function randomAdversary(
     },
     losesReply: (_, nowMs) => nowMs <= untilMs && kinds.has("lost reply") && random.chance(0.4),
     strike(id, node, effects, nowMs) {
-      if (nowMs > untilMs || strikesLeft === 0) return undefined;
       // The worst moment for a crash is between a promise and the write that keeps it, or between two writes.
       const first = effects.findIndex(({ kind }) => kind !== "timer");
       const write = effects.findLastIndex(({ kind }) => kind === "disk");
+      if (write > first && node === fragile && nowMs > 0) {
+        fragile = undefined;
+        return { kind: "torn", id, effects: write, forMs: 1 };
+      }
+      if (nowMs > untilMs || strikesLeft === 0) return undefined;
       if (write > first && kinds.has("torn") && random.chance(0.4)) {
         strikesLeft--;
         return { kind: "torn", id, effects: write, forMs: pick(1, 5) };

@@ -56,6 +56,8 @@ export interface Workload<Request extends Body> {
   readonly outages?: readonly (Outage | Slowdown)[];
   /** Replaces the problem's kinds of random faults for this history. */
   readonly faults?: readonly FaultKind[];
+  /** This node crashes once: in its first handler that does something before a disk write, just before that write. */
+  readonly fragile?: string | undefined;
 }
 
 export interface FinalRequest<Request extends Body> {

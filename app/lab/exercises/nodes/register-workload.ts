@@ -24,6 +24,7 @@ class Schedule {
   nowMs = DELAY_MS;
   /** The kinds of random faults. Undefined allows all. */
   faults: readonly FaultKind[] | undefined = [];
+  fragile: string | undefined;
   readonly #values: string[];
 
   constructor(random: Prng, nodes: readonly string[]) {
@@ -121,10 +122,10 @@ function singleWitness(schedule: Schedule): void {
   const quorum = schedule.quorumOf(writer);
   schedule.ask(writer, "write", [quorum, quorum]);
   const witness = random.chance(0.2) ? writer : quorum[0]!;
-  if (random.chance(0.5)) schedule.bounce(witness);
+  if (random.chance(0.6)) schedule.bounce(witness);
+  else schedule.fragile = witness;
   const rest = nodes.filter((node) => node === witness || (node !== writer && !quorum.includes(node)));
   schedule.ask(random.pick(rest)!, "read", [rest, rest]);
-  schedule.faults = ["torn"];
 }
 
 /** A node writes after it has missed other writes. */
@@ -144,6 +145,25 @@ function forgottenWrite(schedule: Schedule): void {
   schedule.outages.push({ kind: "crash", node: writer, atMs: schedule.nowMs - TURN_MS + ROUND_MS + 2, forMs: 15 });
   if (random.chance(0.3)) schedule.askQuorum(schedule.anyNode(), "read");
   schedule.ask(writer, "write", [quorum, quorum]);
+  schedule.probe();
+}
+
+/** A node begins a write during its own read, and that write gets no further. */
+function overtakenRead(schedule: Schedule): void {
+  const { nodes } = schedule;
+  const from = schedule.anyNode();
+  schedule.ask(from, "read", undefined, 5);
+  const atMs = schedule.nowMs + schedule.random.pick([0, ROUND_MS, ROUND_MS])!;
+  for (const to of nodes) schedule.outages.push({ kind: "slow", from, to, atMs, forMs: 1, delayMs: Infinity });
+  schedule.ask(from, "write");
+  schedule.askWithout(from, "read");
+}
+
+/** Two writes begin at once, and so find the same timestamp. */
+function tie(schedule: Schedule): void {
+  const [first, second] = schedule.random.shuffled(schedule.nodes) as [string, string];
+  schedule.ask(first, "write", undefined, 0);
+  schedule.ask(second, "write");
   schedule.probe();
 }
 
@@ -214,21 +234,22 @@ function scattered(schedule: Schedule, size: number): void {
 }
 
 const SCENES = [
-  ...[turns, unfinishedWrite, missedWrite, forgottenWrite, split, deadMinority, scattered],
-  ...[singleWitness, race, lateMessages].flatMap((scene) => [scene, scene]),
+  ...[turns, singleWitness, missedWrite, overtakenRead, tie, forgottenWrite, split, deadMinority, scattered],
+  ...[unfinishedWrite, race, lateMessages].flatMap((scene) => [scene, scene]),
 ];
 
 export function registerWorkload(random: Prng, nodes: readonly string[], size: number): Workload<Access> {
   const schedule = new Schedule(random, nodes);
   random.pick(SCENES)!(schedule, size);
-  const { requests, outages, faults } = schedule;
-  return faults === undefined || random.chance(0.1) ? { requests, outages } : { requests, outages, faults };
+  const { requests, outages, faults, fragile } = schedule;
+  return { requests, outages, fragile, ...(faults === undefined || random.chance(0.1) ? {} : { faults }) };
 }
 
 function classic(nodeCount: number, play: (schedule: Schedule) => void) {
   const schedule = new Schedule(Prng.fromNumber(nodeCount), nodeNames(nodeCount));
   play(schedule);
-  return { nodeCount, workload: { requests: schedule.requests, outages: schedule.outages } };
+  const { requests, outages, fragile } = schedule;
+  return { nodeCount, workload: { requests, outages, fragile } };
 }
 
 /** A write at A and a read at the last node, while the given nodes are cut off from the others. */
@@ -238,6 +259,11 @@ function acrossCut(nodeCount: number, side: readonly string[], forMs: number) {
     schedule.ask("A", "write");
     schedule.ask(schedule.nodes.at(-1)!, "read");
   });
+}
+
+/** Reads through every pair of three nodes, in both directions. */
+function sweep(schedule: Schedule): void {
+  for (const [node, peer] of ["BC", "CB", "AB", "BA", "AC", "CA"]) schedule.ask(node!, "read", [[peer!], [peer!]]);
 }
 
 export const REGISTER_CLASSICS = [
@@ -258,6 +284,39 @@ export const REGISTER_CLASSICS = [
       schedule.ask("C", "read");
     }),
   ),
+  // Two replies that agree are no majority of five.
+  classic(5, (schedule) => {
+    schedule.ask("A", "write", [schedule.nodes, ["B"]]);
+    schedule.bounce("A");
+    schedule.ask("A", "read", [["B", "C"], []]);
+    schedule.ask("C", "read", [["D", "E"], schedule.nodes]);
+  }),
+  // The only peer that a write reaches crashes while it stores the value.
+  classic(3, (schedule) => {
+    schedule.fragile = "B";
+    schedule.outages.push({ kind: "cut", links: [["A", "C"]], atMs: 0, forMs: 700 });
+    schedule.ask("A", "write", undefined, 600);
+    schedule.ask("C", "read");
+  }),
+  // Two writes get the same count: at two nodes, or at one node before and after its crash.
+  classic(3, (schedule) => {
+    schedule.ask("A", "write", undefined, 0);
+    schedule.ask("B", "write");
+    sweep(schedule);
+  }),
+  classic(3, (schedule) => {
+    schedule.outages.push({ kind: "crash", node: "A", atMs: schedule.nowMs + ROUND_MS + 2, forMs: 15 });
+    schedule.ask("A", "write", [schedule.nodes, ["B"]]);
+    schedule.ask("A", "write", [["C"], ["C"]]);
+    sweep(schedule);
+  }),
+  // An old value arrives after a newer one.
+  classic(3, (schedule) => {
+    schedule.outages.push({ kind: "slow", from: "A", to: "B", atMs: 0, forMs: TURN_MS, delayMs: 70 });
+    schedule.ask("A", "write");
+    schedule.askWithout("A", "write");
+    schedule.ask("A", "read", [["B"], ["B"]]);
+  }),
   // As a string, a count of 10 is less than 9.
   classic(3, (schedule) => {
     for (let turn = 0; turn < 11; turn++) schedule.ask("A", "write");

@@ -85,6 +85,9 @@ function cutOff(node: string, atMs: number, forMs: number): Outage {
 const CLASSICS: readonly Workload<KeyAccess>[] = [
   // Five siblings.
   { requests: NODES.map((node, i) => putAt(node, 10, i)) },
+  // An owner crashes while it stores a value, or the coordinator between the steps of a put.
+  { requests: [putAt("A", 10, 0)], fragile: "B" },
+  { requests: [putAt("A", 10, 0), putAt("A", 60, 1)], fragile: "A" },
   // A hint must outlast a long partition.
   { requests: [putAt("D", 10, 0)], outages: [cutOff("D", 0, 20_000)] },
   // The confirmation of one put arrives after the next put, whose own messages were lost.

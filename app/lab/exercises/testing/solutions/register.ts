@@ -201,7 +201,11 @@ export const registerSolutions: SolutionSet = {
       OLDER,
     ],
     "stores the timestamp and the value in two steps": [
-      edited(AWAITING, 'disk.set("copy", question.copy);', '{ disk.set("copy", { ...question.copy, value: stored().value }); disk.set("copy", question.copy); }'),
+      edited(
+        AWAITING,
+        'disk.set("copy", question.copy);',
+        '{ disk.set("copy", { ...question.copy, value: stored().value }); disk.set("copy", question.copy); }',
+      ),
       OLDER,
     ],
     "takes timestamps from the clock": [edited(AWAITING, "copy.count + 1", "Date.now()"), OLDER],
@@ -254,7 +258,11 @@ export const registerSolutions: SolutionSet = {
     ],
     "never retries": [edited(AWAITING, "setTimer(id, 100);", ""), SILENT],
     "gives up after five retries": [
-      edited(AWAITING, "setTimer(id, 100);", "if ((question.tries = (question.tries ?? 0) + 1) <= 5) setTimer(id, 100);"),
+      edited(
+        AWAITING,
+        "setTimer(id, 100);",
+        "if ((question.tries = (question.tries ?? 0) + 1) <= 5) setTimer(id, 100);",
+      ),
       SILENT,
     ],
     "waits for all nodes": [edited(AWAITING, "Math.floor(nodes.length / 2) + 1", "nodes.length"), SILENT],
