@@ -109,6 +109,7 @@ test("a whole lesson can be done by keyboard alone", async ({ openLab }) => {
   await expect(page.locator("#lesson-title")).toBeFocused();
 
   // Keyboard shortcuts: skip a second, switch panels, show the list of shortcuts, and move between nodes with arrows.
+  await page.keyboard.press("e");
   const clock = () => page.getByTestId("lab-clock").innerText();
   const before = await clock();
   await page.keyboard.press("f");

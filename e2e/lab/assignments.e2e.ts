@@ -76,7 +76,7 @@ test("a write is lost with two faults, and starting again resets the count", asy
   for (const node of side) {
     await press(page, node, "More…");
     await page.locator("[data-act=wipe]").click();
-    await page.getByRole("button", { name: "Panels" }).click();
+    await page.getByRole("button", { name: "Node", exact: true }).click();
   }
   await expect(state).toContainText("is lost. Faults: 2");
   await check(page, true, "W copies");

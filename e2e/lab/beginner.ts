@@ -28,7 +28,7 @@ export async function nextSight(page: Page, before: Sight | undefined): Promise<
 
 /** Runs in the page. Controls are ranked by the contrast between their background and the page, then by area. */
 function see(textBefore: string | undefined): Sight | undefined {
-  const card = document.querySelector<HTMLElement>(".task, [data-testid=lessons]");
+  const card = document.querySelector<HTMLElement>(".task, [data-testid=unit]");
   if (card === null || card.innerText === textBefore) return undefined;
   const brightness = (element: Element): number | undefined => {
     const [r = 0, g = 0, b = 0, alpha] = getComputedStyle(element)
@@ -47,7 +47,7 @@ function see(textBefore: string | undefined): Sight | undefined {
     .filter(({ control, x, y }) => control.contains(document.elementFromPoint(x, y)))
     .sort((a, b) => b.contrast - a.contrast || b.area - a.area);
   if (best === undefined || getComputedStyle(best.control).opacity !== "1") return undefined;
-  const drawn = [...document.querySelectorAll("[data-testid=lab-ring] > :not(.paused, defs), .task figure")];
+  const drawn = [...document.querySelectorAll("[data-testid=lab-ring] > :not(.paused, defs), [data-testid=subject]")];
   return {
     words: best.control.innerText,
     x: best.x,

@@ -1,66 +1,48 @@
 /**
- * Runs the tour and all lessons the way a beginner would. `npm run test:rest` uses a phone viewport with reduced
- * motion, in which lessons jump from event to event. The full run plays them at normal speed, at both widths, and
- * prints the durations.
+ * Runs the tour and the first unit the way a beginner would. `npm run test:rest` uses a phone viewport with reduced
+ * motion, in which lessons jump from event to event. The full run plays them at normal speed, at both widths.
  */
 
-import { type Page, expect } from "@playwright/test";
+import { expect } from "@playwright/test";
 import { assignments } from "../../app/lab/assignments/index.ts";
+import { UNITS } from "../../app/lab/course/units.ts";
 import { EXERCISE_TITLES } from "../../app/lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../../app/lab/lessons/index.ts";
 import { unbroken } from "../../app/lab/lessons/lesson.ts";
 import { STEPS } from "../../app/lab/tour/steps.ts";
 import { type Sight, nextSight } from "./beginner.ts";
 import { FULL } from "../support/full.ts";
-import { assertAccessible, test } from "../support/lab-page.ts";
+import { assertAccessible, pass, test } from "../support/lab-page.ts";
 
 /** The viewports of a phone and a laptop, excluding the browser's own toolbars. */
 const [PHONE, DESK] = [
   { width: 390, height: 664 },
   { width: 1280, height: 720 },
 ];
-/** A laptop's window at 200% zoom. */
-const ZOOMED = { width: 640, height: 400 };
-const PRESSES_MAX = 200;
-
-/** Asserts that the ring's nodes, the figure, the question and its choices are all in the window and not covered. */
-async function assertInSight(page: Page, what: string): Promise<void> {
-  const hidden = () =>
-    page.evaluate(() =>
-      [...document.querySelectorAll("[data-node], .task figure, .task legend, [data-choice]")].flatMap((part) => {
-        const { left, top, bottom, width, height } = part.getBoundingClientRect();
-        const isOnTop = part.contains(document.elementFromPoint(left + width / 2, top + height / 2));
-        const fits = top >= 0 && bottom <= innerHeight && (part instanceof SVGElement || part.scrollWidth <= width + 1);
-        return isOnTop && fits ? [] : [part.textContent];
-      }),
-    );
-  await expect.poll(hidden, { message: `out of sight at ${page.viewportSize()!.width} px: ${what}` }).toEqual([]);
-}
+const PRESSES_MAX = 100;
 
 for (const viewport of FULL ? [PHONE, DESK] : [PHONE])
-  test(`at ${viewport.width} px, the most prominent button leads through all lessons @full`, async ({ openLab }) => {
+  test(`at ${viewport.width} px, the most prominent button leads through the first unit @full`, async ({ openLab }) => {
     test.slow(FULL);
     const page = await openLab({ viewport, reducedMotion: FULL ? "no-preference" : "reduce" });
     await page.goto("/#/lab");
     const sights: Sight[] = [];
-    const seconds = new Map<string, number>();
     let sight = await nextSight(page, undefined);
     await expect(page.locator("[data-node]")).toHaveCount(1);
     await expect(page.getByTestId("lab-paused")).toHaveCount(0);
-    while (sight.place !== "lessons") {
-      const [before, pressedAt] = [sight, performance.now()];
+    while (sight.place !== "unit") {
+      const before = sight;
       expect(sights.push(before)).toBeLessThan(PRESSES_MAX);
-      if (before.step === "predict") await assertInSight(page, before.text);
       await page.mouse.click(before.x, before.y);
       sight = await nextSight(page, before);
-      seconds.set(before.place, (seconds.get(before.place) ?? 0) + (performance.now() - pressedAt) / 1_000);
       // `nextSight` has already seen the text change. A press that advances the simulation must change the picture too.
       if (before.place === "tour" || ["predict", "do"].includes(before.step))
         expect(sight.picture !== before.picture, `the picture changes after: ${before.text}`).toBe(true);
     }
 
     expect(sights.filter(({ place }) => place === "tour")).toHaveLength(STEPS.length);
-    for (const { id, rounds } of lessons) {
+    const taken = UNITS[0]!.lessons.map((id) => lessonNamed(id)!);
+    for (const { id, rounds } of taken) {
       const at = (wanted: string) => sights.filter(({ place, step }) => place === id && step === wanted);
       for (const [i, { question, choices }] of rounds.entries()) {
         const [asked, { outcome }] = [at("predict")[i]!, at("compare")[i]!];
@@ -71,65 +53,83 @@ for (const viewport of FULL ? [PHONE, DESK] : [PHONE])
         expect(outcome.right).toBe(String(choices[outcome.answer!] === asked.words));
       }
     }
-    await expect(page.locator("[data-state=done]")).toHaveCount(lessons.length);
+    await expect(page.locator("[data-state=done]")).toHaveCount(taken.length);
     await page.goto(`/#/lab/lesson/${lessons[0]!.id}`);
     await page.reload();
     await expect(page.getByTestId("lesson")).toHaveAttribute("data-step", "over");
-    if (!FULL) return;
-    const total = [...seconds.values()].reduce((sum, each) => sum + each);
-    const each = [...seconds].map(([place, spent]) => `${place} ${spent.toFixed(0)}`).join(", ");
-    console.log(`${viewport.width} px: ${sights.length} presses in ${total.toFixed(0)} s (${each})`);
   });
 
-test("questions stay in sight with their ring and figure, on a laptop and at 200% zoom @full", async ({ openLab }) => {
-  test.slow(FULL);
-  const page = await openLab({ viewport: ZOOMED, reducedMotion: "reduce" });
-  for (const { id, rounds } of lessons.filter((lesson) => FULL || lesson.rounds.some(({ figure }) => figure))) {
-    await page.goto(`/#/lab/lesson/${id}`);
-    await page.locator(`[data-lesson=${id}]`).getByTestId("lab-next").click();
-    for (const { question, moves } of rounds) {
-      await expect(page.getByText(question)).toBeVisible();
-      for (const viewport of [ZOOMED, DESK]) {
-        await page.setViewportSize(viewport);
-        await assertInSight(page, question);
-      }
-      await page.setViewportSize(ZOOMED);
-      await page.getByTestId("lab-next").click();
-      if (moves.some((move) => move.do === "wait" && move.stops?.length)) await page.getByTestId("lab-finish").click();
-      await expect(page.getByTestId("lesson-outcome")).toBeVisible();
-      await page.getByTestId("lab-next").click();
-    }
-    await expect(page.getByTestId("lesson-takeaway")).toBeVisible();
+test("Explore opens the bench on the same world, and the way back undoes the experiments", async ({ openLab }) => {
+  const page = await openLab({ reducedMotion: "reduce" });
+  await page.goto("/#/lab/lesson/stale-read");
+  const hash = () => page.evaluate(() => window.tabringLab!.hash);
+  await page.getByTestId("lab-next").click();
+  for (const [step, panel] of [
+    ["predict", "Node"],
+    ["compare", "Request"],
+  ] as const) {
+    await expect(page.getByTestId("lesson")).toHaveAttribute("data-step", step);
+    const [begun, drawn] = [await hash(), await page.getByTestId("subject").getAttribute("aria-label")];
+    await page.getByTestId("lab-explore").click();
+    await expect(page.getByRole("tab", { selected: true })).toHaveText(panel);
+    expect(await hash()).toBe(begun);
+    await page.locator("[data-node=a]").press("x");
+    await pass(page, 2);
+    expect(await hash()).not.toBe(begun);
+    await page.getByTestId("lab-explore").click();
+    await expect(page.getByTestId("subject")).toHaveAttribute("aria-label", drawn!);
+    await expect(page.getByTestId("lesson")).toHaveAttribute("data-step", step);
+    expect(await hash()).toBe(begun);
+    if (step === "compare") break;
+    await page.locator("[data-choice=stale]").click();
+    await page.getByTestId("lab-finish").click();
   }
+  await page.getByRole("link", { name: "Quorums" }).click();
+  await expect(page).toHaveURL(/unit\/quorums$/);
+});
+
+test("a task keeps its card in sight beside its one panel, which cannot play the solution", async ({ openLab }) => {
+  const page = await openLab();
+  for (const [id, last] of [
+    ["returning-book", "lab-carts-found"],
+    ["table-offline", "lab-seats"],
+  ] as const) {
+    await page.goto(`/#/lab/assignment/${id}?seed=1`);
+    await page.getByTestId(last).scrollIntoViewIfNeeded();
+    await expect(page.locator(`[data-assignment=${id}]`)).toBeInViewport({ ratio: 1 });
+    await expect(page.getByRole("tab")).toHaveCount(0);
+    await expect(page.getByText("Play the story")).toHaveCount(0);
+  }
+  await assertAccessible(page);
 });
 
 test("the first prediction counts after going back, after a reload and when a lesson is repeated", async ({
   openLab,
 }) => {
   const page = await openLab({ reducedMotion: "reduce" });
-  const { choices } = lessonNamed("partitioning")!.rounds[0]!;
+  const { choices } = lessonNamed("last-write-wins")!.rounds[0]!;
   const predict = async (choice: string): Promise<void> => {
     await page.locator(`[data-choice=${choice}]`).click();
     await page.getByTestId("lab-finish").click();
     await expect(page.getByTestId("lesson-outcome")).toHaveAttribute("data-right", "false");
-    await expect(page.getByTestId("lesson-first")).toContainText(choices["all"]!);
-    if (choice !== "all") await expect(page.getByTestId("lesson-last")).toContainText(choices[choice]!);
+    await expect(page.getByTestId("lesson-first")).toContainText(choices["fresh"]!);
+    if (choice !== "fresh") await expect(page.getByTestId("lesson-last")).toContainText(choices[choice]!);
   };
-  await page.goto("/#/lab/lesson/partitioning");
+  await page.goto("/#/lab/lesson/last-write-wins");
   await page.getByTestId("lab-next").click();
-  await predict("all");
+  await predict("fresh");
   await page.getByTestId("lab-back").click();
-  await predict("share");
+  await predict("stale");
   await page.reload();
   await page.getByTestId("lab-next").click();
-  await predict("none");
+  await predict("both");
   await assertAccessible(page, ".task");
   await expect(page.getByTestId("lesson-takeaway")).toHaveCount(0);
   await page.getByTestId("lab-next").click();
   await expect(page.getByTestId("lesson-takeaway")).toBeVisible();
   await assertAccessible(page, ".task");
   await page.getByText("Repeat this lesson").click();
-  await predict("share");
+  await predict("stale");
 });
 
 test("the list links to every lesson, assignment and exercise, and to the homework", async ({ openLab }) => {
@@ -155,8 +155,7 @@ test("a lesson with motion pauses at its event, and Back returns to the same wor
   const begun = await hash();
   await page.locator("[data-choice=value]").click();
   await expect(page.getByTestId("lesson-stop")).toContainText("X has no copy");
-  await expect(page.getByTestId("lab-paused")).toBeVisible();
-  await expect(page.locator("[data-family=request]")).toBeVisible();
+  expect(await page.evaluate(() => window.tabringLab!.playing)).toBe(false);
   await page.getByTestId("lab-back").click();
   await expect(page.getByText(lessonNamed("amnesia")!.rounds[0]!.question)).toBeVisible();
   expect(await hash()).toBe(begun);

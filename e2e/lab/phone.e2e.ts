@@ -184,22 +184,22 @@ test("a node of the ring has room for a finger", async ({ openLab }) => {
   }
 });
 
-test("a lesson is below the ring, goes back by touch, and has the panels in a sheet", async ({ openLab }) => {
+test("a lesson is below its subject, goes back by touch, and has the panels in a sheet", async ({ openLab }) => {
   const page = await openLab(PHONE);
   await page.goto("/#/lab/lesson/hinted-handoff");
   await page.getByTestId("lab-next").tap();
   await assertPhone(page, "question");
   await page.locator("[data-choice=yes]").tap();
   await page.getByTestId("lab-finish").tap();
-  await expect(page.locator("[data-tags=e]")).toHaveText("hint for C");
   await assertPhone(page, "outcome");
-  await page.getByRole("button", { name: "Panels" }).tap();
+  await page.getByTestId("lab-explore").tap();
+  await expect(page.locator("[data-tags=e]")).toHaveText("hint for C");
   await expect(page.getByTestId("lab-hints")).toHaveAttribute("data-count", "1");
   await assertPhone(page, "panels");
   await page.getByText("Back to the lesson").tap();
   await page.getByTestId("lab-back").tap();
   await expect(page.locator("[data-choice=yes]")).toBeInViewport();
-  await expect(page.locator("[data-tag=hint]")).toHaveCount(0);
+  await expect(page.getByTestId("subject")).toBeInViewport();
 });
 
 test("the start page and the other pages of the lab have room for a finger at every control", async ({ openLab }) => {

@@ -73,9 +73,9 @@ test("in the lesson about the sleeping leader, two nodes believe that they lead"
   await page.getByTestId("lab-next").click();
   await page.locator("[data-choice=seconds]").click();
   await expect(page.getByTestId("lesson-stop")).toContainText("asks for votes");
-  await expect(page.locator("[data-family=table]").first()).toBeVisible();
   await page.getByTestId("lab-finish").click();
   await expect(page.getByTestId("lesson-outcome")).toHaveAttribute("data-right", "true");
+  await page.getByTestId("lab-explore").click();
   await expect(page.locator("[data-seat][data-role=leading]")).toHaveCount(2);
   await expect(page.getByTestId("lab-seats")).toContainText("is frozen, and believes that it leads");
   await assertAccessible(page);

@@ -34,14 +34,11 @@ test.describe("in the lab, without a server", () => {
     await expect(page.getByTestId("lesson")).toBeVisible();
     const sizeOf = () =>
       page.locator("#lesson-title + p").evaluate((part) => parseFloat(getComputedStyle(part).fontSize));
-    const nodeSize = async () => (await page.locator("[data-node=a] .body").boundingBox())!.width;
-    const [small, smallNode] = [await sizeOf(), await nodeSize()];
+    const small = await sizeOf();
     await page.keyboard.press("b");
     await expect(page.getByTestId("lab-page")).toHaveAttribute("data-big", "true");
     expect(await sizeOf()).toBeGreaterThan(small * 1.3);
-    expect(await nodeSize()).toBeGreaterThan(smallNode * 1.3);
     expect(new URL(page.url()).hash).toContain("big");
-    await expect(page.getByRole("tablist")).toBeHidden();
     await page.reload();
     await expect(page.getByTestId("lab-page")).toHaveAttribute("data-big", "true");
     await assertAccessible(page);
@@ -73,13 +70,13 @@ test.describe("in the lab, without a server", () => {
     await step("over");
     await page.keyboard.press("b");
     await expect(page.getByTestId("lab-page")).toHaveAttribute("data-big", "false");
-    await expect(page.getByRole("tablist")).toBeVisible();
   });
 
   test("an assignment is right once its task is done, and only a teacher sees the table of answers", async ({
     openPage,
   }) => {
     const page = await openPage("#/lab/assignment/make-versions?seed=2");
+    await page.getByTestId("lab-explore").click();
     await page.getByTestId("assignment-check").click();
     await expect(page.getByTestId("assignment-outcome")).toHaveAttribute("data-right", "false");
     const posed = assignmentNamed("make-versions")!.pose(2);
