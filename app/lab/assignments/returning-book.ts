@@ -2,8 +2,9 @@
 
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import { count, listed } from "../../shared/words.ts";
+import { shortValue } from "../bench/node-tags.ts";
 import { BOTH_HAVE, LAPTOP_HAS, PHONE_HAS } from "../carts/cart-story.ts";
-import { observedOf, titleOf, unionOf } from "../carts/cart-text.ts";
+import { observedOf, plainCart, quantitiesWords, titleOf, unionOf } from "../carts/cart-text.ts";
 import { get, put, wait } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Progress } from "./assignment.ts";
@@ -21,6 +22,10 @@ export const returningBook = seeded(
     return {
       before: [put(laptop, key, BOTH_HAVE, "none"), wait(1_000)],
       panel: "carts",
+      valueWords: (text) => {
+        const cart = plainCart(text);
+        return cart === undefined ? shortValue(text) : quantitiesWords(cart.items);
+      },
       question:
         "The cart has Dune and Emma, and the shop merges siblings by their union. Shop on the phone and the laptop " +
         "until a read finds siblings whose union has a book that was removed.",

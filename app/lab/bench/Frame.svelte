@@ -267,6 +267,20 @@
     .page :global(.desk) {
       display: none;
     }
+    /* One row has room for the way back or for the brand, not for both. */
+    header:has(h1 a) .brand,
+    h1:has(a)::before {
+      display: none;
+    }
+    header:has(h1 a) {
+      gap: 0 0.25rem;
+    }
+    h1 a {
+      font-size: var(--text);
+    }
+    h1 a::before {
+      content: "‹\a0" / "";
+    }
     .caption {
       font-size: 0.875em;
     }
@@ -379,7 +393,7 @@
       grid-template: minmax(0, 1fr) / minmax(0, 1fr);
     }
     /* A task stays in sight above its panel. */
-    .calm:has(:global([data-covers="true"])) .stage {
+    .calm:has(:global([data-covers="true"])) :global(:is(.stage, .task .heading)) {
       display: none;
     }
     .guided .side {

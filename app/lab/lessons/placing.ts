@@ -165,6 +165,7 @@ const partitioning: Lesson = {
   key: KEY,
   panel: "plan",
   without: "owners",
+  marks: (world) => ownersIn(world).flatMap((owner, partition) => (owner === 5 ? [partition] : [])),
   rounds: [join, virtualNodes, strategies],
   discuss: "Equal shares of the ring do not guarantee equal load. What could still overload one node?",
   simplified:
@@ -183,6 +184,7 @@ export const placements: Lesson = {
     "Random tokens leave some nodes with more than their share. Equal partitions, dealt out evenly, balance the " +
     "ring best.",
   options: STRATEGIES[0]!,
+  marks: undefined,
   rounds: [strategies],
 };
 

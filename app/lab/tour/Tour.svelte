@@ -48,7 +48,7 @@
 
 <Frame {session}>
   {#snippet links()}
-    <a class="alone" href="#/lab/lessons">Lessons</a>
+    <a class="alone" href="#/lab/lessons">The course</a>
     <a class="alone" href="#/lab/free">Free lab</a>
   {/snippet}
   {#snippet caption()}
