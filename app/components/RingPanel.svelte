@@ -135,6 +135,7 @@
   }
   .ring {
     --cluster-height: min(15rem, 36vh);
+    min-width: 0;
     padding: var(--gap-s) 0.25rem 0;
   }
   .legend {
