@@ -102,7 +102,7 @@ function turns(schedule: Schedule, size: number): void {
   schedule.probe();
 }
 
-/** A write gets no further than its own node. A read finds it there, and loses its majority halfway. */
+/** A write gets no further than its own node. A read finds it there, and may lose its majority halfway. */
 function unfinishedWrite(schedule: Schedule): void {
   const { random, nodes } = schedule;
   const writer = schedule.anyNode();
@@ -111,7 +111,11 @@ function unfinishedWrite(schedule: Schedule): void {
   // The crash ends the writer's retries.
   schedule.bounce(writer);
   // A second read meets whatever the first has left behind.
-  for (let turn = random.pick([1, 1, 2])!; turn > 0; turn--) schedule.ask(writer, "read", [nodes, []]);
+  for (let turn = random.pick([1, 1, 2])!; turn > 0; turn--) {
+    const reader = random.chance(0.7) ? writer : schedule.anyNode();
+    const quorum = reader === writer ? schedule.quorumOf(writer) : [writer, ...schedule.quorumOf(reader, -1)];
+    schedule.ask(reader, "read", random.chance(0.5) ? [nodes, []] : [quorum, quorum]);
+  }
   schedule.askWithout(writer, "read");
 }
 
@@ -161,9 +165,12 @@ function overtakenRead(schedule: Schedule): void {
 
 /** Two writes begin at once, and so find the same timestamp. */
 function tie(schedule: Schedule): void {
-  const [first, second] = schedule.random.shuffled(schedule.nodes) as [string, string];
-  schedule.ask(first, "write", undefined, 0);
-  schedule.ask(second, "write");
+  const { random, nodes } = schedule;
+  for (let round = random.between(1, 2); round > 0; round--) {
+    const [first, second] = random.shuffled(nodes) as [string, string];
+    schedule.ask(first, "write", [nodes, random.pick([nodes, schedule.quorumOf(first)])!], 0);
+    schedule.ask(second, "write", [nodes, random.pick([nodes, schedule.quorumOf(second)])!]);
+  }
   schedule.probe();
 }
 
@@ -223,6 +230,15 @@ function deadMinority(schedule: Schedule): void {
   for (const type of ["write", "read"] as const) schedule.ask(schedule.random.pick(nodes)!, type);
 }
 
+/** One client writes at node after node, and reads each value back. It waits for replies, however slow they are. */
+function sequence(schedule: Schedule): void {
+  for (const node of schedule.random.shuffled(schedule.nodes).slice(0, 3)) {
+    schedule.ask(node, "write");
+    schedule.ask(schedule.anyNode(), "read");
+  }
+  for (const [i, request] of schedule.requests.entries()) schedule.requests[i] = { ...request, client: 0 };
+}
+
 /** Requests at any time, for the simulator's random faults. */
 function scattered(schedule: Schedule, size: number): void {
   for (let turn = 0; turn <= size; turn++) {
@@ -234,14 +250,22 @@ function scattered(schedule: Schedule, size: number): void {
 }
 
 const SCENES = [
-  ...[turns, singleWitness, missedWrite, overtakenRead, tie, forgottenWrite, split, deadMinority, scattered],
-  ...[unfinishedWrite, race, lateMessages].flatMap((scene) => [scene, scene]),
+  ...[turns, singleWitness, missedWrite, overtakenRead, tie, forgottenWrite, split, deadMinority, sequence, scattered],
+  ...[unfinishedWrite, unfinishedWrite, race, race, lateMessages, lateMessages, lateMessages],
 ];
 
 export function registerWorkload(random: Prng, nodes: readonly string[], size: number): Workload<Access> {
   const schedule = new Schedule(random, nodes);
   random.pick(SCENES)!(schedule, size);
-  const { requests, outages, faults, fragile } = schedule;
+  // A solution that acts on a periodic timer, or needs more round trips, would be too slow for the usual pace.
+  const pace = random.chance(0.25) ? random.pick([2, 4, 6])! : 1;
+  const requests = schedule.requests.map((request) => ({ ...request, atMs: pace * request.atMs }));
+  const outages = schedule.outages.map((outage) => ({
+    ...outage,
+    atMs: pace * outage.atMs,
+    forMs: outage.forMs > 10 * TURN_MS ? outage.forMs : pace * outage.forMs,
+  }));
+  const { faults, fragile } = schedule;
   return { requests, outages, fragile, ...(faults === undefined || random.chance(0.1) ? {} : { faults }) };
 }
 
@@ -256,21 +280,27 @@ function classic(nodeCount: number, play: (schedule: Schedule) => void) {
 function acrossCut(nodeCount: number, side: readonly string[], forMs: number) {
   return classic(nodeCount, (schedule) => {
     schedule.cut(side, 0, forMs);
-    schedule.ask("A", "write");
+    schedule.ask("A", "write", undefined, 450);
     schedule.ask(schedule.nodes.at(-1)!, "read");
   });
 }
 
 /** Reads through every pair of three nodes, in both directions. */
 function sweep(schedule: Schedule): void {
-  for (const [node, peer] of ["BC", "CB", "AB", "BA", "AC", "CA"]) schedule.ask(node!, "read", [[peer!], [peer!]]);
+  for (const [node, peer] of ["CB", "CA", "BC", "AB", "BA", "AC"]) schedule.ask(node!, "read", [[peer!], [peer!]]);
 }
 
 export const REGISTER_CLASSICS = [
   // A node must not give up while its client still waits.
   acrossCut(3, ["A"], 950),
+  // A request that was abandoned in a long partition must not block the next one.
+  classic(3, (schedule) => {
+    schedule.cut(["A"], 0, 8_000);
+    schedule.ask("A", "write", undefined, 8_000);
+    schedule.ask("A", "read");
+  }),
   // Half of the nodes are no majority.
-  acrossCut(4, ["A", "B"], 300),
+  acrossCut(4, ["A", "B"], 950),
   // Any majority must do, and no more.
   ...[["B"], ["C"]].map((side) => acrossCut(3, side, 2_500)),
   ...["BC", "CD", "DE"].map((side) => acrossCut(5, side.split(""), 2_500)),
@@ -299,11 +329,13 @@ export const REGISTER_CLASSICS = [
     schedule.ask("C", "read");
   }),
   // Two writes get the same count: at two nodes, or at one node before and after its crash.
-  classic(3, (schedule) => {
-    schedule.ask("A", "write", undefined, 0);
-    schedule.ask("B", "write");
-    sweep(schedule);
-  }),
+  ...[["A", "B", "C"], ["C"]].map((reached) =>
+    classic(3, (schedule) => {
+      schedule.ask("A", "write", [schedule.nodes, reached], 0);
+      schedule.ask("B", "write");
+      sweep(schedule);
+    }),
+  ),
   classic(3, (schedule) => {
     schedule.outages.push({ kind: "crash", node: "A", atMs: schedule.nowMs + ROUND_MS + 2, forMs: 15 });
     schedule.ask("A", "write", [schedule.nodes, ["B"]]);
@@ -321,5 +353,9 @@ export const REGISTER_CLASSICS = [
   classic(3, (schedule) => {
     for (let turn = 0; turn < 11; turn++) schedule.ask("A", "write");
     schedule.ask("B", "read");
+    // A timestamp that grows too fast has lost the digits for its tie-break by now.
+    schedule.ask("A", "write", [schedule.nodes, ["C"]], 0);
+    schedule.ask("B", "write");
+    sweep(schedule);
   }),
 ];

@@ -74,8 +74,8 @@ function partitioned(random: Prng, nodes: readonly string[], size: number): Work
   return random.chance(0.5) ? { requests, outages } : { requests, outages, faults: [] };
 }
 
-function putAt(node: string, atMs: number, value: number): PlannedRequest<KeyAccess> {
-  return { client: NODES.indexOf(node), node, atMs, body: { type: "put", key: "ada", value: VALUES[value]! } };
+function putAt(node: string, atMs: number, value: number, key = "ada"): PlannedRequest<KeyAccess> {
+  return { client: NODES.indexOf(node), node, atMs, body: { type: "put", key, value: VALUES[value]! } };
 }
 
 function cutOff(node: string, atMs: number, forMs: number): Outage {
@@ -88,6 +88,11 @@ const CLASSICS: readonly Workload<KeyAccess>[] = [
   // An owner crashes while it stores a value, or the coordinator between the steps of a put.
   { requests: [putAt("A", 10, 0)], fragile: "B" },
   { requests: [putAt("A", 10, 0), putAt("A", 60, 1)], fragile: "A" },
+  // One node holds hints for all keys.
+  ...["A", "C"].map((node) => ({
+    requests: [...OWNERS.keys()].map((key, i) => putAt(node, 10, i, key)),
+    outages: [cutOff(node, 0, 100)],
+  })),
   // A hint must outlast a long partition.
   { requests: [putAt("D", 10, 0)], outages: [cutOff("D", 0, 20_000)] },
   // The confirmation of one put arrives after the next put, whose own messages were lost.
