@@ -335,8 +335,14 @@
     }
     .calm:not(:has(:global(#panel))) :global(.task) {
       padding: 1.5rem;
-      font-size: calc(1.125 * var(--text));
-      line-height: 1.4;
+      font-size: clamp(var(--text), min(2.5dvh, 1.6vw), 1.5 * var(--text));
+      line-height: 1.35;
+    }
+    .calm:not(:has(:global(#panel))) :global(.task h2) {
+      font-size: 1.4em;
+    }
+    .calm:not(:has(:global(#panel))) :global(.task .small) {
+      font-size: 0.8em;
     }
   }
   /* In a low window, such as at 200% zoom, the ring stays in sight beside the card. */
