@@ -341,7 +341,10 @@ const gossip: Lesson = {
         {
           ...watch(
             3_000,
-            { when: knownTo(4), says: "A has told three nodes, chosen at random. Each of them does the same." },
+            {
+              when: knownTo(4),
+              says: "The first three nodes have heard it from A. Each of them now calls three others at random.",
+            },
             {
               when: knownTo(9),
               says: "Most nodes know, so a random choice now often falls on one that knows already.",

@@ -4,7 +4,7 @@ import { type Rates, tableHeat } from "../../../src/lab/views/table-heat.ts";
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import { count } from "../../shared/words.ts";
-import { heat } from "../subjects/heat.ts";
+import { heat, rateWords } from "../subjects/heat.ts";
 import { type Lesson, type Move, type Stop, optionsWith, round, wait } from "./lesson.ts";
 
 type Settings = Extract<LabAction, { do: "table-settings" }>;
@@ -47,7 +47,7 @@ const byRate =
     const { admitted, sent } = tableHeat(world, 0).recent;
     const error = (choice: Choice): number => Math.abs(rates[choice] - admitted);
     const [answer] = (Object.keys(rates) as Choice[]).sort((a, b) => error(a) - error(b));
-    return { answer: answer!, seen: `${Math.round(admitted)} of ${Math.round(sent)} writes a second were admitted.` };
+    return { answer: answer!, seen: `${rateWords(admitted)} of ${rateWords(sent)} writes a second were admitted.` };
   };
 
 const WHEN = { never: "Never", first: "At first", later: "Later on", always: "Always" };
@@ -136,7 +136,7 @@ const hotPartition: Lesson = {
       observe: (world) => {
         const { partitions, recent } = tableHeat(world, 0);
         const busy = partitions.filter(({ sent }) => sent > 0).length;
-        const seen = `They are in ${count(busy, "partition")}, which admit ${Math.round(recent.admitted)} a second.`;
+        const seen = `They are in ${count(busy, "partition")}, which admit ${rateWords(recent.admitted)} a second.`;
         return { answer: busy > 1 ? "among" : "beside", seen };
       },
       why:

@@ -92,10 +92,11 @@ export function cargoOf(flight: Flight, world: LabWorld, key: string): string | 
     const record = message.records.find((each) => each.key === key);
     return record && valueOf(record.set);
   }
+  if (message?.kind === "replica-put" && flight.role === "handoff") return `hint: ${valueOf(message.set)}`;
   if (message?.kind === "replica-put" && message.key === key)
     return valueOf(message.set) + (message.hintFor ? `, for ${nodeLabel(nameOf(world, message.hintFor))}` : "");
   if (flight.request === undefined) return undefined;
   if (message?.kind !== "replica-get-reply") return "";
   if (message.outcome === "found" && message.set) return valueOf(message.set);
-  return message.outcome === "same" ? "same" : "no copy";
+  return message.outcome === "same" ? "same" : message.outcome === "failed" ? "corrupt" : "no copy";
 }

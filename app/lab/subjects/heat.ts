@@ -16,17 +16,20 @@ export interface HeatSubject extends Subject, TableHeat {
 
 const CHART_SECONDS = 30;
 
+/** Whole numbers would not add up: 9.5 admitted and 0.5 throttled writes are 10, not 11. */
+export const rateWords = (rate: number): string => String(Number(rate.toFixed(1)));
+
 export const heat: SubjectOf = (world): HeatSubject => {
   const measured = tableHeat(world, CHART_SECONDS);
   const { partitions, recent } = measured;
   const { mode, writes = 0 } = world.traffic?.settings ?? {};
   const share = mode === "per-partition" ? writes / Math.max(1, partitions.length) : undefined;
   const common = mode === "on-demand" ? "on demand" : `one budget: ${writes}`;
-  const budget = share === undefined ? common : `share: ${Number(share.toFixed(1))}`;
+  const budget = share === undefined ? common : `share: ${rateWords(share)}`;
   const says =
     `The table has ${count(partitions.length, "partition")} (${budget}). Writes a second in each: ` +
-    `${partitions.map(({ sent }) => Math.round(sent)).join(", ")}. In all, ${Math.round(recent.admitted)} are ` +
-    `admitted and ${Math.round(recent.throttled)} throttled.`;
+    `${partitions.map(({ sent }) => Math.round(sent)).join(", ")}. In all, ${rateWords(recent.admitted)} are ` +
+    `admitted and ${rateWords(recent.throttled)} throttled.`;
   const leaders = partitions.map((each) => each.leaders.map((id) => nodeLabel(nameOf(world, id))).join("/") || "?");
   return { of: "Heat", says, ...measured, leaders, share, budget };
 };

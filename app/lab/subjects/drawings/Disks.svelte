@@ -34,7 +34,7 @@
   {#if client}
     <Chip x={clientX} y={24} tone="ink" staysInside>{client.words}</Chip>
   {:else}
-    <Chip x={300} y={80}>Copies of <b>{key}</b></Chip>
+    <Chip x={300} y={24}>Copies of <b>{key}</b></Chip>
   {/if}
   <ol>
     {#each copies as { name, role, value, condition, hint, counted } (name)}
@@ -46,7 +46,7 @@
           {/if}
           {#if hint}<p class="value hint"><b>hint for&nbsp;{hint.target}</b> {hint.value}</p>{/if}
         </div>
-        <b class={role}>{role ?? ""}</b>
+        <b class:fallback={role === "fallback"}>{role ?? ""}</b>
         <span>{counted ? "✓ replied" : ""}</span>
       </li>
     {/each}

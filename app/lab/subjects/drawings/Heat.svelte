@@ -1,7 +1,7 @@
 <!-- A table's hash range as a band of partitions, with the load of each above it, and below it the writes over time. -->
 <script lang="ts">
   import type { Rates } from "../../../../src/lab/views/table-heat.ts";
-  import type { HeatSubject } from "../heat.ts";
+  import { type HeatSubject, rateWords } from "../heat.ts";
 
   let { subject }: { subject: HeatSubject } = $props();
 
@@ -30,13 +30,8 @@
     {@const { from, to, sent } = partition}
     {@const [x, width] = [xOf(from), xOf(to) - xOf(from)]}
     {@render bar(partition, x + 3, Math.max(1, width - 6), BAND_Y - 2, BARS_HEIGHT / busiest)}
-    {#if sent > 0}
-      <text class="middle strong" x={x + width / 2} y={BAND_Y - 9 - (BARS_HEIGHT * sent) / busiest}>
-        {Math.round(sent)}
-      </text>
-    {/if}
     <rect class="partition" class:hot={sent > 0} {x} {width} y={BAND_Y} height="36" rx="5" />
-    <text class="middle" x={x + width / 2} y={BAND_Y + 25}>{width > 200 ? "leader " : ""}{leaders[i]}</text>
+    <text class="middle" x={x + width / 2} y={BAND_Y + 25}>{leaders[i]}</text>
   {/each}
   {#if share === undefined}
     <text class="end" x={LEFT + WIDTH} y="20">{budget}</text>
@@ -45,8 +40,13 @@
     <path class="share" d="M{LEFT} {y}h{WIDTH}" />
     <text class="end" x={LEFT + WIDTH} y={y - 8}>{budget}</text>
   {/if}
+  {#each partitions.filter(({ sent }) => sent > 0) as { from, to, sent } (from)}
+    <text class="middle strong load" x={xOf((from + to) / 2)} y={BAND_Y - 9 - (BARS_HEIGHT * sent) / busiest}>
+      {Math.round(sent)}
+    </text>
+  {/each}
   {#each keys as position (position)}<path d="M{xOf(position)} {BAND_Y + 39}l-4 12h8z" />{/each}
-  <text class="end soft" x={LEFT + WIDTH} y={BAND_Y + 74}>▲ busy key</text>
+  <text class="end soft" x={LEFT + WIDTH} y={BAND_Y + 74}>letter: leader · ▲ busy key</text>
 
   <text class="strong" x={LEFT} y={FLOOR - CHART_HEIGHT - 12}>The last {seconds.length} seconds</text>
   {#each seconds as second, i (i)}
@@ -54,8 +54,8 @@
   {/each}
   <path class="axis" d="M{LEFT} {FLOOR}h{WIDTH}" />
   {#each ["admitted", "throttled"] as const as outcome, i (outcome)}
-    <rect class={outcome} fill="url(#throttled)" x={270 + 170 * i} y={FLOOR + 12} width="18" height="18" />
-    <text x={295 + 170 * i} y={FLOOR + 28} data-rate={outcome}>{Math.round(recent[outcome])} {outcome}</text>
+    <rect class={outcome} fill="url(#throttled)" x={210 + 200 * i} y={FLOOR + 12} width="18" height="18" />
+    <text x={235 + 200 * i} y={FLOOR + 28} data-rate={outcome}>{rateWords(recent[outcome])} {outcome}</text>
   {/each}
 </svg>
 
@@ -67,6 +67,11 @@
   }
   .strong {
     font-weight: 700;
+  }
+  .load {
+    paint-order: stroke;
+    stroke: var(--card);
+    stroke-width: 10;
   }
   .middle {
     text-anchor: middle;

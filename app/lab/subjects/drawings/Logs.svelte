@@ -26,19 +26,19 @@
     const x = from.x - 30;
     return [
       { x, y: from.y },
-      { x: x - 20 - Math.abs(to.y - from.y) / 4, y: (from.y + to.y) / 2 },
+      { x: x - 10 - Math.abs(to.y - from.y) / 4, y: (from.y + to.y) / 2 },
       { x, y: to.y },
     ];
   }
 </script>
 
-<Board {session} {wordsOf} {curveOf} size={0.9} nodes={logs.map(({ name }, row) => ({ name, x: 76, y: yOf(row) }))}>
+<Board {session} {wordsOf} {curveOf} size={0.9} nodes={logs.map(({ name }, row) => ({ name, x: 62, y: yOf(row) }))}>
   {#snippet lines()}
     <text class="soft" x={LOG_X} y="18">Log, with each entry’s term</text>
     {#each logs as { name, role, term, isCutOff, entries }, row (name)}
       {@const y = yOf(row)}
-      <text class:strong={role === "leader"} x="112" y={y - 4} data-role={role}>{role}</text>
-      <text class="term{term % 2} strong" x="112" y={y + 20}>term {term}</text>
+      <text class:strong={role === "leader"} x="96" y={y - 4} data-role={role}>{role}</text>
+      <text class="term{term % 2} strong" x="96" y={y + 20}>term {term}</text>
       {#each entries as { term: ofTerm, value, isCommitted }, i (i)}
         <g class="entry term{ofTerm % 2}" class:committed={isCommitted} transform="translate({LOG_X + CELL * i} {y})">
           <rect y="-26" width={CELL - 5} height="52" rx="6" />

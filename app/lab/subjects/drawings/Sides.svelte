@@ -14,7 +14,7 @@
   /** Each side's centre, and the x of the nodes that stand below the buyer's. */
   const COLUMNS = [
     { centre: 230, top: 190, others: [85, 295] },
-    { centre: 490, top: 460, others: [540] },
+    { centre: 490, top: 490, others: [555] },
   ];
 
   const { store, isCut, voters, sides } = $derived(subject);
@@ -76,7 +76,7 @@
   }
   .store,
   .name {
-    font-size: 23px;
+    font-size: 21px;
     font-weight: 600;
   }
   .name {

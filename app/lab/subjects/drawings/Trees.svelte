@@ -15,6 +15,10 @@
   const xOf = (side: number, level: number, i: number): number => CENTRES[side]! + (level === 0 ? 0 : CELL * (i - 3.5));
   const colourOf = (digest: number): string =>
     digest === 0 ? "var(--card)" : `oklch(${76 + (digest % 7) * 2}% 0.11 ${digest % 360})`;
+  /** A hash that differed gets a tick once the repair has made it equal. */
+  const signOf = (verdict: string, [left, right]: readonly number[]): string =>
+    verdict === "equal" ? "=" : left === right ? "✓" : "≠";
+  const root = $derived(levels[0]![0]!);
   const messageOf = (flight: Flight) => messages.find(({ id }) => id === flight.id);
 
   function wordsOf(flight: Flight): string | undefined {
@@ -27,7 +31,7 @@
   function curveOf(from: Point, to: Point, flight: Flight): [Point, Point, Point] {
     const level = messageOf(flight)?.level ?? 0;
     const y = level < levels.length ? yOf(level) - (level === 0 ? 0 : 34) : RECORDS_Y + 20;
-    const reach = from.x < to.x ? 90 : -90;
+    const reach = from.x < to.x ? 55 : -55;
     return [
       { x: 300 - reach, y },
       { x: 300, y },
@@ -57,7 +61,7 @@
           {#if level === 0}
             <text class="hash" {x} y={y + 7}>{digest.toString(16).slice(-4)}</text>
           {:else if verdict}
-            <text class="hash" class:empty={digest === 0} {x} y={y + 7}>{verdict === "equal" ? "=" : "≠"}</text>
+            <text class="hash" class:empty={digest === 0} {x} y={y + 7}>{signOf(verdict, digests)}</text>
           {/if}
         {/each}
       {/each}
@@ -66,6 +70,7 @@
         <text x={centre} y={RECORDS_Y + 14 + 25 * i} class:bad={values[0] !== values[1]}>{key}: {values[side]}</text>
       {/each}
     {/each}
+    {#if root.verdict}<text class="sign" x="300" y={yOf(0) + 13}>{signOf(root.verdict, root.digests)}</text>{/if}
     <text x="300" y="388">
       <tspan class="strong">{keys} keys</tspan>
       {#if messages.length > 0}
@@ -100,6 +105,10 @@
   /* The colours of hashes are light in both themes. */
   .hash {
     fill: #2b2420;
+    font-weight: 700;
+  }
+  .sign {
+    font-size: 40px;
     font-weight: 700;
   }
   .empty {

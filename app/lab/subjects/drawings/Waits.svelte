@@ -7,7 +7,7 @@
 
   let { subject, session }: { subject: WaitsSubject; session: LabSession } = $props();
 
-  const [LEFT, RIGHT, FLOOR, CHART_HEIGHT, BAR] = [170, 590, 410, 100, 11.5];
+  const [LEFT, RIGHT, FLOOR, CHART_HEIGHT, BAR] = [180, 590, 410, 100, 11.5];
   const { title, beganAt, spanMs, lanes, answeredMs, writes } = $derived(subject);
   const step = $derived(writes.length > 0 ? 56 : 80);
   const yOf = (lane: number): number => 88 + step * (lane + 0.4);
@@ -24,7 +24,7 @@
     <text x={RIGHT} y={bottom + 22} class="end soft">{spanMs} ms</text>
     {#each lanes as { name, fault, askedMs, repliedMs, answersPings }, i (name)}
       {@const y = yOf(i)}
-      {#if answersPings !== undefined}<text x="70" y={y + (fault ? -4 : 7)}>ping {answersPings ? "✓" : "✗"}</text>{/if}
+      {#if answersPings !== undefined}<text x="66" y={y + (fault ? -4 : 7)}>ping {answersPings ? "✓" : "✗"}</text>{/if}
       {#if fault}<text x="66" y={y + (answersPings === undefined ? 7 : 20)} class="bad">{fault}</text>{/if}
       {#if askedMs !== undefined}
         {@const [from, to] = [xOf(askedMs), xOf(repliedMs ?? session.frame.now - beganAt)]}

@@ -75,8 +75,8 @@
           attributes: { "data-node": name },
         }}
         at={{ x: 0, y: 0 }}
-        cellWidth={6}
-        isApart={false}
+        labelWidth={6}
+        isList={false}
       />
     </div>
   {/each}
