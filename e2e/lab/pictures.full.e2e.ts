@@ -1,6 +1,6 @@
 /**
  * Checks the start page, `#/try` and every page of the lab with axe, in both themes and at both widths, and saves
- * screenshots in test-results/lab. To update the README's picture, copy conflict.webp from there to docs.
+ * screenshots in test-results/lab. To update the manual's pictures, copy the two .webp files from there to docs.
  */
 
 import { writeFile } from "node:fs/promises";
@@ -41,6 +41,7 @@ for (const viewport of [
     await page.getByText("Write here").click();
     await pass(page, 2);
     await take("free");
+    if (viewport.width === 1280) await saveWebp(page, "test-results/lab/lab.webp");
     await page.getByText("Legend").click();
     await page.getByRole("dialog").waitFor();
     await take("legend");
