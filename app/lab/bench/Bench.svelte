@@ -90,7 +90,7 @@
   );
 
   const VIEWS = [
-    ["ring", "Ring"],
+    ["ring", "Cluster"],
     ["diagram", "Diagram"],
     ["list", "List"],
   ] as const;
@@ -101,7 +101,7 @@
     ["s", "step to the next event"],
     ["f", "let a second pass"],
     ["1 to 0", "open Key, Request, Versions, Node, Messages, Hints, Gossip, Plan, Trace or World"],
-    ["arrows", "on the ring: go from node to node"],
+    ["arrows", "on a node: go to the next one"],
     ["Enter", "on a node: choose it and show its actions"],
     ["x", "on a node: cut it off, or bring it back"],
     ["e", "in a lesson or a task: explore, or go back"],
@@ -264,7 +264,7 @@
         {word}
       </button>
     {/each}
-    {#if view === "ring"}<span class="soft">The ring as {viewer} sees it.</span>{/if}
+    {#if view === "ring"}<span class="soft">Owners as {viewer} sees them.</span>{/if}
   </div>
 {/snippet}
 
