@@ -146,7 +146,8 @@
     text-align: left;
   }
   .big:not(.narrow) {
-    --small: 0.75em;
+    --small: 0.875em;
+    grid-template-columns: minmax(0, 1fr) minmax(0, 33%);
     max-height: none;
   }
   .failure {
@@ -218,6 +219,9 @@
   .foot {
     grid-area: foot;
     gap: 0 var(--gap);
+  }
+  .big .foot {
+    font-size: 0.7em;
   }
   .legend {
     margin-right: auto;

@@ -136,7 +136,7 @@ export class Layout {
     if (mark.is === "restart") this.#end(`down ${mark.node}`, y);
   }
 
-  /** The label is between the nodes concerned. Links that change one after another share a row. */
+  /** The label is between the nodes concerned. */
   #network({ cuts, label }: Extract<Mark, { is: "network" }>): void {
     const isHeal = cuts.length < this.#cuts.length;
     const [more, fewer] = isHeal ? [this.#cuts, cuts] : [cuts, this.#cuts];
@@ -144,9 +144,8 @@ export class Layout {
       fewer.some((other) => String(other) === String(link)) ? [] : link.map((node) => this.x(node)),
     );
     const middle = xs.length === 0 ? this.width / 2 : (Math.min(...xs) + Math.max(...xs)) / 2;
-    const [is, previous] = [isHeal ? "heal" : "network", this.labels.at(-1)] as const;
-    const top = previous?.is === is && previous.step === this.#step - 1 ? previous.y : this.#free(0, this.width) + 3;
-    const { y, height } = this.#label({ is, label }, middle, 0, top, this.width, 4);
+    const top = this.#free(0, this.width) + 3;
+    const { y, height } = this.#label({ is: isHeal ? "heal" : "network", label }, middle, 0, top, this.width, 4);
     [this.#y, this.#cuts] = [y + height + 3, cuts];
     this.#end("partition", y + height / 2);
     const isCut = (a: number): boolean => cuts.some((link) => link.includes(a) && link.includes(a + 1));
@@ -224,7 +223,7 @@ export class Layout {
     const padding = of.is === "send" ? 6 : 12;
     const columns = Math.floor((Math.min(room, this.width - 2) - padding) / CHARACTER);
     const isData = of.is === "send" || of.is === "store";
-    const lines = wrapped(isData && of.label.length > columns ? valuesOf(of.label) : of.label, columns, linesMax);
+    const lines = wrapped(isData ? abridged(of.label, columns) : of.label, columns, linesMax);
     const width = Math.max(...lines.map(columnsOf)) * CHARACTER + padding;
     const height = lines.length * LINE + (isData ? 0 : 3);
     const x = Math.max(1, Math.min(this.width - width - 1, at + side * 7 + ((side - 1) * width) / 2));
@@ -281,11 +280,15 @@ function sideOf(marks: readonly Mark[], node: number): number {
   return first?.is === "send" && first.to < node ? -1 : 1;
 }
 
-/** Where room is short, values say more than the names of their fields. The entries of a clock or a set keep theirs. */
-function valuesOf(label: string): string {
-  return label.replaceAll(/"(?:[^"\\]|\\.)*"|\b[a-z][A-Za-z_]*:(?!true|false)/g, (text) =>
-    text.endsWith(":") ? "" : text,
-  );
+/** Where room is short, data first loses the names of its fields, and then what looks like a random id. */
+function abridged(label: string, columns: number): string {
+  if (label.length <= columns) return label;
+  // The entries of a clock or a set keep their names, and so does whatever is in a string.
+  const names = /"(?:[^"\\]|\\.)*"|\b[a-z][A-Za-z_]*:(?!true|false)/g;
+  const values = label.replaceAll(names, (text) => (text.endsWith(":") ? "" : text));
+  if (values.length <= columns) return values;
+  // A word with a number at its end, such as "book12", is no id.
+  return values.replaceAll(/[\w-]{4,}/g, (word) => (/\d-?[a-z]/i.test(word) ? `${word.slice(0, 2)}…` : word));
 }
 
 /** East Asian characters and emoji are twice as wide. */

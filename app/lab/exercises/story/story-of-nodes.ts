@@ -1,30 +1,38 @@
 /** Tells a history of a student's own nodes. */
 
+import { listed } from "../../../shared/words.ts";
 import type { Entries, NodeHistory } from "../nodes/history.ts";
 import { LIST_MAX, type Mark, type Story, type StoryStep } from "./story.ts";
 
 const RECORD_LENGTH_MAX = 34;
 
+type Link = readonly [string, string];
+
 export function storyOfNodes(exercise: string, history: NodeHistory): Story {
   const { nodes, steps, messages, requests, failure, blamed } = history;
   const lane = (name: string): number => nodes.indexOf(name);
-  const isSame = (link: readonly string[], a: string, b: string): boolean => link.includes(a) && link.includes(b);
   const written = [...new Set(requests.map(({ label }) => label.split(" ").at(-1)!))];
   const disks = new Map<string, Entries>();
   const down = new Set<string>();
-  let cuts: readonly (readonly [string, string])[] = [];
+  let cuts: readonly Link[] = [];
+  /** Links that are cut or healed one after another make one step. */
+  const together: Link[] = [];
   /** The messages that will never arrive, until the fault that destroys them has been told. */
   const doomed = new Set<number>();
 
-  const told = steps.map((step, index): StoryStep => {
+  const told = steps.flatMap((step, index): StoryStep | [] => {
     const { kind, node: name, label = "", links = [] } = step;
+    const received = messages[step.message ?? -1]?.text;
+    let words = received === undefined ? step.says : step.says.replace(received, () => `\`${received}\``);
     const marks: Mark[] = [];
     const states: StoryStep["states"] = [];
     if (kind === "cut" || kind === "heal") {
       cuts = cuts.filter(([a, b]) => !links.some((link) => isSame(link, a, b))).concat(kind === "cut" ? links : []);
-      const words =
-        links.length > 2 ? step.says : `${kind} ${links.map((link) => link.toSorted().join("–")).join(", ")}`;
-      marks.push({ is: "network", cuts: cuts.map(([a, b]) => [lane(a), lane(b)]), label: words });
+      together.push(...links);
+      if (steps[index + 1]?.kind === kind) return [];
+      const change = networkWords(kind, together.splice(0), cuts, nodes);
+      words = `${change}.`;
+      marks.push({ is: "network", cuts: cuts.map(([a, b]) => [lane(a), lane(b)]), label: change });
     } else if (name === undefined) marks.push({ is: "caption", label: step.says });
     else {
       const node = lane(name);
@@ -62,9 +70,8 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
       const answer = `${label} → ${compact(reply.text) || "ok"}${reply.isLost ? " (reply lost)" : ""}`;
       marks.push({ is: "answer", node: lane(node), request, label: answer });
     }
-    const received = messages[step.message ?? -1]?.text;
     return {
-      words: received === undefined ? step.says : step.says.replace(received, () => `\`${received}\``),
+      words,
       atMs: Math.round(step.atMs),
       isBlamed: blamed.includes(index),
       marks: marks.slice(0, LIST_MAX),
@@ -82,6 +89,21 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
     told.splice(0, starts.length, { words: "The nodes start.", atMs: 0, marks, states });
   }
   return { exercise, failure, nodes: [...nodes], steps: told };
+}
+
+function isSame(link: Link, a: string, b: string): boolean {
+  return link.includes(a) && link.includes(b);
+}
+
+/** `cuts` has all links that are cut after the change. */
+function networkWords(kind: "cut" | "heal", links: readonly Link[], cuts: readonly Link[], nodes: readonly string[]) {
+  if (cuts.length === 0) return "The network heals";
+  const isCutOff = (node: string) => nodes.every((peer) => peer === node || cuts.some((cut) => isSame(cut, node, peer)));
+  const alone = nodes.find((node) => isCutOff(node) && links.every((link) => link.includes(node)));
+  if (kind === "cut" && alone !== undefined && nodes.length > 2) return `${alone} is cut off`;
+  const names = [...new Set(links.map((link) => [...link].sort().join("–")))];
+  const [one, several] = kind === "cut" ? ["is cut", "are cut"] : ["heals", "heal"];
+  return names.length === 1 ? `Link ${names[0]!} ${one}` : `Links ${listed(names)} ${several}`;
 }
 
 /** Of a long record, only the values that clients have written are named. Records with such values come first. */

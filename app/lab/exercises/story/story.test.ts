@@ -67,6 +67,21 @@ test("a diagram labels equal messages once, and tells duplicated, lost and unfin
   expect(read!.fromY).toBeGreaterThan(write!.toY!);
 });
 
+test("links that are cut or healed together make one step", () => {
+  const links = (kind: "cut" | "heal") => ["A", "B"].map((node) => step(kind, undefined, { links: [["C", node]] }));
+  const history = { ...HISTORY, steps: [...links("cut"), ...links("heal")], messages: [], requests: [] };
+  const story = storyOfNodes("register", history);
+  expect(story.steps.map(({ words }) => words)).toEqual(["C is cut off.", "The network heals."]);
+  expect(new Layout(story, 900, 2).spans).toMatchObject([{ is: "partition", xs: [600] }]);
+});
+
+test("a label that is too long loses the names of fields and most of an id, and keeps the value", () => {
+  const text = JSON.stringify({ type: "store", round: "3b241101-e2bb-4255-8caf-4136c566a962", copy: { value: "red" } });
+  const history = { ...HISTORY, messages: [{ ...HISTORY.messages[0]!, text }] };
+  const { labels } = new Layout(storyOfNodes("register", history), 860, 1);
+  expect(labels.find(({ is }) => is === "send")!.lines).toEqual(["store 3b… {red}"]);
+});
+
 test("a node's state at a step says what that step changed", () => {
   expect(stateAt(STORY, 2, 1)).toEqual({
     isDown: false,
