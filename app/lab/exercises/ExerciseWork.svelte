@@ -89,7 +89,7 @@
   <div class="snug">
     {#each exercise.task(seed) as text (text)}<Prose {text} />{/each}
     <div>
-      {#if LADDER.includes(id)}<NodeApi />{/if}
+      {#if LADDER.includes(id)}<NodeApi {id} />{/if}
       <details>
         <summary>Show a hint</summary>
         <Prose text={exercise.hint} />

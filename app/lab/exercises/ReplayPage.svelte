@@ -82,4 +82,9 @@
   .big .replay {
     font-size: clamp(1rem, 1.6vw, 2rem);
   }
+  @media (max-width: 40rem) {
+    button {
+      display: none;
+    }
+  }
 </style>

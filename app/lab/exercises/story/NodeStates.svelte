@@ -1,6 +1,7 @@
 <!-- The variables and the disk of each node after a step, with what the step changed. -->
 <script lang="ts">
   import NodeName from "../../../components/NodeName.svelte";
+  import { NODE_MARKS } from "../../../components/node-marks.ts";
   import { type Entry, type Story, stateAt } from "./story.ts";
 
   let { story, current }: { story: Story; current: number } = $props();
@@ -22,7 +23,7 @@
 {#each story.nodes as name, node (node)}
   {@const { isDown, variables, disk } = stateAt(story, current, node)}
   <div class="node" data-node={name} data-acts={story.steps[current]!.states.some((state) => state.node === node)}>
-    <NodeName {name} mark={node} />
+    <NodeName {name} mark={node % NODE_MARKS} />
     <ul class="breaks">
       {#if isDown}<li class="bad">Crashed</li>{/if}
       {@render entries(variables, false)}

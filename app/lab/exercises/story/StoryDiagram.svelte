@@ -1,6 +1,6 @@
 <!-- The space-time diagram of a story. Steps after the current one are faint, and a press on any mark chooses its step. -->
 <script lang="ts">
-  import { NODE_COLOURS } from "../../../components/node-marks.ts";
+  import { NODE_COLOURS, NODE_MARKS } from "../../../components/node-marks.ts";
   import { type Arrow, type Fitted, HEAD, LINE, type Label } from "./story-layout.ts";
   import type { Story } from "./story.ts";
 
@@ -11,6 +11,7 @@
   const { width } = $derived(layout);
   const height = $derived(layout.height * stretch);
 
+  const colourOf = (node: number) => NODE_COLOURS[node % NODE_MARKS];
   const when = (step: number) => (step > current ? "later" : step === current ? "now" : "past");
   const isBlamed = (step: number | undefined) => step !== undefined && story.steps[step]!.isBlamed === true;
   const isMarkable = ({ is }: Label) => is !== "send" && is !== "store" && is !== "pause";
@@ -46,7 +47,7 @@
 
 <svg class="head" viewBox="0 0 {width} {HEAD}" width={width * scale} height={HEAD * scale} aria-hidden="true">
   {#each story.nodes as name, node (node)}
-    <g transform="translate({layout.x(node)} {HEAD / 2})" color={NODE_COLOURS[node]}>
+    <g transform="translate({layout.x(node)} {HEAD / 2})" color={colourOf(node)}>
       <path d="M0 0V{HEAD / 2}" class="lane" />
       <circle r="12" />
       <text dy="0.35em">{name}</text>
@@ -70,7 +71,7 @@
     </g>
   {/each}
   {#each story.nodes.keys() as node (node)}
-    <path d="M{layout.x(node)} 0V{height}" class="lane" color={NODE_COLOURS[node]} />
+    <path d="M{layout.x(node)} 0V{height}" class="lane" color={colourOf(node)} />
   {/each}
   {#each layout.spans.filter(({ is }) => is === "down") as { xs, fromY, toY }, i (i)}
     <path d="M{xs[0]} {fromY * stretch}V{toY === undefined ? height : toY * stretch}" class="gaps" />
@@ -80,7 +81,7 @@
     {@const { step, fate } = arrow.end ?? { step: arrow.step, fate: "in-flight" }}
     <g
       class="arrow"
-      color={NODE_COLOURS[arrow.node]}
+      color={colourOf(arrow.node)}
       data-fate={fate}
       data-step={step}
       data-when={step === current ? "now" : when(arrow.step)}
@@ -96,7 +97,7 @@
       transform="translate({layout.x(node)} {y * stretch})"
       class="dot"
       class:blamed={isBlamed(step) && !layout.labels.some((label) => label.step === step && isMarkable(label))}
-      color={NODE_COLOURS[node]}
+      color={colourOf(node)}
       data-step={step}
       data-when={when(step)}
     >
@@ -113,7 +114,7 @@
     <g
       transform="translate({x} {(y + anchor) * stretch - anchor})"
       class="label"
-      color={NODE_COLOURS[label.node ?? 0]}
+      color={colourOf(label.node ?? 0)}
       class:blamed={isBlamed(step) && isMarkable(label)}
       data-is={is}
       data-step={step}

@@ -110,17 +110,18 @@ export class Layout {
     }
     const x = this.x(mark.node);
     if (mark.is === "act") return void this.#dot(mark.node, 0);
-    if (mark.is === "store") {
+    if (mark.is === "timer") this.#dot(mark.node, 0);
+    if (mark.is === "store" || mark.is === "timer") {
       // The labels of the step's messages take one side of the line, or else the arrow that has just arrived does.
       const sent = marks.slice(index).find((each) => each.is === "send" && each.label !== "");
       const came = this.arrows.findLast(({ to, end }) => to === mark.node && end?.step === this.#step)?.node;
       const busy = sent === undefined ? (came ?? (mark.node === 0 ? -1 : 0)) - mark.node : sideOf(marks, mark.node);
-      const isSlim = sent !== undefined || came !== undefined;
+      const isSlim = sent !== undefined || came !== undefined || mark.is === "timer";
       const side = isSlim ? (busy > 0 || came === mark.node ? -1 : 1) : 0;
       const outer = side < 0 ? x - 8 : this.width - x - 8;
       const room = isSlim
-        ? Math.max(this.#linesMax > 1 && this.gap > 200 ? 200 : 130, Math.min(outer, this.gap * 0.7))
-        : Math.max(this.gap * 1.4, 260);
+        ? Math.max(this.#linesMax > 1 && this.gap > 200 ? 200 : 145, Math.min(outer, this.gap * 0.7))
+        : Math.max(this.gap * 2, 340);
       const { y, height } = this.#label(mark, x, side, this.#y - (isSlim ? LINE / 2 : 0), room, 1);
       if (!isSlim) this.#y = y + height / 2;
       return;
@@ -159,7 +160,7 @@ export class Layout {
     let x = this.x(mark.node);
     while (others.some(({ xs }) => xs[0] === x)) x -= BAR + 2;
     x = this.#open.get(name)?.xs[0] ?? x;
-    const top = Math.max(this.#y + 2, mark.is === "ask" ? this.#answeredY : 0);
+    const top = Math.max(this.#y + 2, this.#open.has(name) ? 0 : this.#answeredY);
     const { y, height } = this.#label(mark, x, 0, top, Math.max(this.gap * 1.2, 230), 2);
     this.#y = y;
     if (mark.is === "ask") return this.#begin(name, "request", [x], y + height / 2, mark.node);
@@ -284,7 +285,7 @@ function sideOf(marks: readonly Mark[], node: number): number {
 function abridged(label: string, columns: number): string {
   if (label.length <= columns) return label;
   // The entries of a clock or a set keep their names, and so does whatever is in a string.
-  const names = /"(?:[^"\\]|\\.)*"|\b[a-z][A-Za-z_]*:(?!true|false)/g;
+  const names = /"(?:[^"\\]|\\.)*"|\b[a-z][A-Za-z_]*:(?!true|false| )/g;
   const values = label.replaceAll(names, (text) => (text.endsWith(":") ? "" : text));
   if (values.length <= columns) return values;
   // A word with a number at its end, such as "book12", is no id.

@@ -2,7 +2,7 @@
 
 import { listed } from "../../../shared/words.ts";
 import type { Entries, NodeHistory } from "../nodes/history.ts";
-import { LIST_MAX, type Mark, type Story, type StoryStep } from "./story.ts";
+import { LIST_MAX, type Mark, type Story, type StoryStep, compact } from "./story.ts";
 
 const RECORD_LENGTH_MAX = 34;
 
@@ -20,6 +20,14 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
   /** The messages that will never arrive, until the fault that destroys them has been told. */
   const doomed = new Set<number>();
 
+  function requestMark(request: number, index: number): Mark {
+    const { id, node, label, sentIn, reply } = requests[request]!;
+    const asked = requests.some((other) => other.id === id && other.sentIn < sentIn) ? `${label} (retry)` : label;
+    if (reply?.step !== index) return { is: "ask", node: lane(node), request, label: asked };
+    const answer = `${asked} → ${compact(reply.text) || "ok"}${reply.isLost ? " (reply lost)" : ""}`;
+    return { is: "answer", node: lane(node), request, label: answer };
+  }
+
   const told = steps.flatMap((step, index): StoryStep | [] => {
     const { kind, node: name, label = "", links = [] } = step;
     const received = messages[step.message ?? -1]?.text;
@@ -36,12 +44,10 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
     } else if (name === undefined) marks.push({ is: "caption", label: step.says });
     else {
       const node = lane(name);
-      const id = requests[step.request ?? -1]?.id;
-      const again = requests.some((other) => other.id === id && other.sentIn < index) ? " (retry)" : "";
       if (kind === "crash") down.add(name);
       if (kind === "restart") down.delete(name);
       if (step.message !== undefined) marks.push({ is: "arrive", message: step.message });
-      else if (kind === "request") marks.push({ is: "ask", node, request: step.request!, label: label + again });
+      else if (kind === "request") marks.push(requestMark(step.request!, index));
       else if (kind === "timer") marks.push({ is: "timer", node, label: `timer ${label}` });
       else if (kind === "crash") marks.push({ is: "crash", node, label: "crashes" });
       else if (kind === "restart") marks.push({ is: "restart", node, label: "restarts" });
@@ -65,16 +71,13 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
       marks.push({ is: fate === "down" ? "bounce" : "lose", message });
       doomed.delete(message);
     }
-    for (const [request, { node, label, reply }] of requests.entries()) {
-      if (reply?.step !== index) continue;
-      const answer = `${label} → ${compact(reply.text) || "ok"}${reply.isLost ? " (reply lost)" : ""}`;
-      marks.push({ is: "answer", node: lane(node), request, label: answer });
-    }
+    for (const [request, { sentIn, reply }] of requests.entries())
+      if (reply?.step === index && sentIn !== index) marks.push(requestMark(request, index));
     return {
       words,
       atMs: Math.round(step.atMs),
       isBlamed: blamed.includes(index),
-      marks: marks.slice(0, LIST_MAX),
+      marks,
       states,
       effects: step.effects.slice(0, LIST_MAX),
       printed: step.printed.slice(-LIST_MAX),
@@ -98,7 +101,8 @@ function isSame(link: Link, a: string, b: string): boolean {
 /** `cuts` has all links that are cut after the change. */
 function networkWords(kind: "cut" | "heal", links: readonly Link[], cuts: readonly Link[], nodes: readonly string[]) {
   if (cuts.length === 0) return "The network heals";
-  const isCutOff = (node: string) => nodes.every((peer) => peer === node || cuts.some((cut) => isSame(cut, node, peer)));
+  const isCutOff = (node: string) =>
+    nodes.every((peer) => peer === node || cuts.some((cut) => isSame(cut, node, peer)));
   const alone = nodes.find((node) => isCutOff(node) && links.every((link) => link.includes(node)));
   if (kind === "cut" && alone !== undefined && nodes.length > 2) return `${alone} is cut off`;
   const names = [...new Set(links.map((link) => [...link].sort().join("–")))];
@@ -124,13 +128,4 @@ function storedWords(changed: Entries, written: readonly string[]): string {
 
 function copied(entries: Entries): [string, string][] {
   return entries.slice(0, LIST_MAX).map(([name, value]) => [name, value]);
-}
-
-/** Shortens `{"type":"put","at":[1,"A"]}` to `put at:[1,A]`. The text may have been cut, so it is not parsed. */
-function compact(json: string): string {
-  const bare = json.replaceAll(/"(?:[^"\\]|\\.)*"|([,:]) /g, (text, sign?: string) => {
-    return sign ?? (/^"\d*[a-z][\w-]*"$/i.test(text) ? text.slice(1, -1) : text);
-  });
-  const typed = /^\{(?:type|kind|op|t):([\w-]+)(?:,(.*?))?\}?$/.exec(bare);
-  return (typed === null ? bare : `${typed[1]} ${typed[2] ?? ""}`).replaceAll(/,(?=[a-z]\w*:)/gi, " ").trim();
 }

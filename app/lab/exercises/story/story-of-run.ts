@@ -11,7 +11,7 @@ import { RUN_MS_MAX, TICKS_PER_MS, Timeline } from "../../../../src/lab/time/tim
 import { historyOf } from "../../diagram/key-history.ts";
 import { nodeLabel } from "../../node-label.ts";
 import type { Counterexample } from "../exercise.ts";
-import { type Mark, type Story, type StoryStep, storySchema } from "./story.ts";
+import { type Mark, type Story, type StoryStep, compact, storySchema } from "./story.ts";
 
 /** The families of messages that can carry a version to a disk. */
 const CARRIERS: ReadonlySet<string> = new Set(["write", "hint", "repair", "tree", "copy"]);
@@ -57,7 +57,7 @@ export function storyOfRun(exercise: string, { run, key, steps, failure }: Count
         marks.splice(Math.max(0, stored) + 1, 0, { is: "send", node: from, to: node, message, label: "" });
         marks.push({ is: "arrive", message });
       }
-      const names = versions.map((name) => (name === fresh ? `${name} ${valueOf(name)}`.trim() : name));
+      const names = versions.map((name) => (name === fresh ? `${name} ${compact(valueOf(name))}`.trim() : name));
       marks.push({ is: "store", node, label: names.join(" + ") });
       disks.set(
         node,

@@ -47,7 +47,7 @@ const HISTORY: NodeHistory = {
     { from: "B", to: "A", text: '"ok"', sentIn: 2, fate: "in flight" },
   ],
   requests: [
-    { id: "1", node: "A", label: "write 1", sentIn: 0, reply: { step: 0, text: "", isLost: false } },
+    { id: "1", node: "A", label: "write 1", sentIn: 0, reply: { step: 2, text: "", isLost: false } },
     { id: "2", node: "B", label: "read", sentIn: 4, reply: { step: 4, text: "null", isLost: false } },
   ],
   failure: "The read missed the write.",
@@ -58,13 +58,13 @@ const STORY = storyOfNodes("register", HISTORY);
 test("a diagram labels equal messages once, and tells duplicated, lost and unfinished ones apart", () => {
   const { labels, arrows, spans } = new Layout(STORY, 860, 2);
   expect(labels.map(({ lines }) => lines.join(" "))).toEqual([
-    ...["write 1", "value=1", 'put at:[1,A] value:"1"', "write 1 → ok"],
-    ...["duplicate", "value=1", "ok", "crashes", "read", "read → null"],
+    ...["write 1", "value=1", 'put at:[1,A] value:"1"'],
+    ...["duplicate", "value=1", "ok", "write 1 → ok", "crashes", "read → null"],
   ]);
   expect(arrows.map(({ end }) => end?.fate)).toEqual(["arrived", "lost", "duplicate", undefined]);
-  const [write, down, read] = spans;
+  const [write, down] = spans;
   expect(arrows[1]!.end!.y, "C loses the message after its crash").toBeGreaterThanOrEqual(down!.fromY);
-  expect(read!.fromY).toBeGreaterThan(write!.toY!);
+  expect(labels.at(-1)!.y).toBeGreaterThan(write!.toY!);
 });
 
 test("links that are cut or healed together make one step", () => {
@@ -147,7 +147,7 @@ describe("a replay link", () => {
     const { labels, arrows, spans } = new Layout(story, 860, 2);
     const written = labels.map(({ lines }) => lines.join(" "));
     expect(written.filter((label) => /^\d\./.test(label))).toHaveLength(6);
-    expect(written).toEqual(expect.arrayContaining(['V1 ["Dune"]', "V2 []", "V2 + V3", 'V4 ["Dune","Emma"]']));
+    expect(written).toEqual(expect.arrayContaining(["V1 [Dune]", "V2 []", "V2 + V3", "V4 [Dune,Emma]"]));
     expect(arrows.length).toBeLessThan(10);
     expect(spans).toMatchObject([{ is: "partition", step: 1, toY: expect.any(Number) as unknown }]);
     expect(storyOfOldLink(OLD_LINK.slice(0, -9))).toBeUndefined();

@@ -11,7 +11,7 @@ import * as v from "valibot";
 const STEPS_MAX = 300;
 const TEXT_MAX = 2_000;
 export const LIST_MAX = 100;
-const NODES_MAX = 8;
+const NODES_MAX = 16;
 const MARKS_MAX = 5_000;
 
 const text = v.pipe(v.string(), v.maxLength(TEXT_MAX));
@@ -20,6 +20,7 @@ const list = <Item extends v.GenericSchema>(item: Item, max = LIST_MAX) => v.pip
 const entries = list(v.tuple([text, text]));
 
 const markSchema = v.variant("is", [
+  // A request that is answered at once has only its answer.
   v.object({ is: v.picklist(["ask", "answer"]), node: whole, request: whole, label: text }),
   v.object({ is: v.literal("send"), node: whole, to: whole, message: whole, label: text }),
   // A message that "bounces" reaches a node that is down. One that arrives twice was duplicated.
@@ -27,7 +28,7 @@ const markSchema = v.variant("is", [
   // "act" is a bare point on the node's line.
   v.object({ is: v.picklist(["act", "say", "timer", "store", "crash", "restart"]), node: whole, label: text }),
   // All links that are cut from here on.
-  v.object({ is: v.literal("network"), cuts: list(v.tuple([whole, whole])), label: text }),
+  v.object({ is: v.literal("network"), cuts: list(v.tuple([whole, whole]), NODES_MAX ** 2), label: text }),
   v.object({ is: v.literal("caption"), label: text }),
 ]);
 
@@ -37,7 +38,7 @@ const stepSchema = v.object({
   atMs: v.optional(whole),
   /** Whether the failure is about this step. */
   isBlamed: v.optional(v.boolean()),
-  marks: list(markSchema),
+  marks: list(markSchema, MARKS_MAX),
   /** The state after the step. What is omitted has not changed. */
   states: list(v.object({ node: whole, variables: v.optional(entries), disk: v.optional(entries) }), NODES_MAX),
   /** The calls that the code made, and its console output. */
@@ -72,6 +73,15 @@ function nodesIn(mark: Mark): number[] {
 
 export function clipped(words: string, lengthMax = TEXT_MAX): string {
   return words.length <= lengthMax ? words : `${words.slice(0, lengthMax - 1)}…`;
+}
+
+/** Shortens `{"type":"put","at":[1,"A"]}` to `put at:[1,A]`. The text may have been cut, so it is not parsed. */
+export function compact(json: string): string {
+  const bare = json.replaceAll(/"(?:[^"\\]|\\.)*"|([,:]) /g, (text, sign?: string) => {
+    return sign ?? (/^"\d*[a-z][\w-]*"$/i.test(text) ? text.slice(1, -1) : text);
+  });
+  const typed = /^\{(?:type|kind|op|t):([\w-]+)(?:,(.*?))?\}?$/.exec(bare);
+  return (typed === null ? bare : `${typed[1]} ${typed[2] ?? ""}`).replaceAll(/,(?=[a-z]\w*:)/gi, " ").trim();
 }
 
 export interface Entry {
