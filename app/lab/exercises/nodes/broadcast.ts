@@ -5,7 +5,7 @@ import { listed } from "../../../shared/words.ts";
 import type { Exercise } from "../exercise.ts";
 import { judgeNodes } from "./judge.ts";
 import { DELAY_MS, type Problem } from "./problem.ts";
-import { longCut, spreadBenchmark, timesOf } from "./spread.ts";
+import { longCuts, spreadBenchmark, timesOf } from "./spread.ts";
 
 type Request = { readonly type: "broadcast"; readonly value: string } | { readonly type: "read" };
 
@@ -49,8 +49,7 @@ const problem: Problem<Request> = {
     return { requests };
   },
   classics: [
-    // A node must not give up, nor let its pauses grow without limit.
-    longCut(broadcastOf(0), 30_000),
+    ...longCuts(broadcastOf(0)),
     // Lost acknowledgements can start retries that never end, which shows only if there are many values.
     oneWay(14, "B", "A", 100),
     oneWay(56, "B", "A", 100),
@@ -61,7 +60,11 @@ const problem: Problem<Request> = {
   expected: ({ type }) => (type === "read" ? VALUES : ANYTHING),
   label: (request) => (request.type === "read" ? "read" : `broadcast ${request.value}`),
   check({ operations, ended }) {
-    if (ended.body.type !== "read" || ended.reply === undefined) return undefined;
+    if (ended.reply === undefined) {
+      const says = `${ended.node} did not reply within a second, which it must even if it cannot reach other nodes.`;
+      return { promise: "available", says, about: [ended] };
+    }
+    if (ended.body.type !== "read") return undefined;
     const read = ended.reply.result as string[];
     const sent = new Map(operations.flatMap((each) => (each.body.type === "read" ? [] : [[each.body.value, each]])));
     const odd = read.find((value, i) => !sent.has(value) || read.indexOf(value) < i);
@@ -69,8 +72,7 @@ const problem: Problem<Request> = {
       const [promise, why] = sent.has(odd) ? ["once", " twice"] : ["no invention", ", which nobody has broadcast"];
       return { promise, says: `${ended.node} lists ${JSON.stringify(odd.slice(0, 40))}${why}.`, about: [ended] };
     }
-    // A value whose request got no reply is promised to nobody.
-    const missing = [...sent].filter(([value, { reply }]) => ended.isFinal && reply && !read.includes(value));
+    const missing = [...sent].filter(([value]) => ended.isFinal && !read.includes(value));
     if (missing.length === 0) return undefined;
     const values = listed(missing.slice(0, 3).map(([value]) => `"${value}"`));
     const lack = `${ended.node} still lacks ${values}`;

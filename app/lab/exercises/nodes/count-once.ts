@@ -4,7 +4,7 @@ import * as v from "valibot";
 import type { Exercise } from "../exercise.ts";
 import { judgeNodes } from "./judge.ts";
 import { DELAY_MS, type Problem } from "./problem.ts";
-import { longCut, spreadBenchmark, timesOf } from "./spread.ts";
+import { longCuts, spreadBenchmark, timesOf } from "./spread.ts";
 
 type Request = { readonly type: "add"; readonly amount: number } | { readonly type: "read" };
 
@@ -29,7 +29,7 @@ const problem: Problem<Request> = {
     });
     return { requests };
   },
-  classics: [longCut({ type: "add", amount: 1 }, 30_000)],
+  classics: longCuts<Request>({ type: "add", amount: 1 }),
   finalRequests: (nodes) => nodes.map((node) => ({ node, body: READ })),
   expected: ({ type }) => (type === "read" ? NUMBER : ANYTHING),
   label: (request) => (request.type === "read" ? "read" : `add ${request.amount}`),

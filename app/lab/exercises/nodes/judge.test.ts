@@ -72,7 +72,7 @@ test.each([
   ["reply(request, []); reply(request, [])", "reply was called a second time"],
   [`reply({ id: "other" })`, "reply needs a request that this node received"],
   ["reply(request, 3)", "reply needs an array of the values for this request, but was given 3 (line 2)"],
-  ["", "did not reply to “broadcast plum” within 1000 ms"],
+  ["", "did not reply"],
   [`setTimer("now", 0)`, "needs a delay of at least 1 ms, but was given 0 (line 2)"],
   ["setTimer(() => {}, 5)", "setTimer was given a function"],
   [`setTimer("spin", 1)`, "handlers within a second. Use longer timers"],

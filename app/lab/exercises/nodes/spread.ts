@@ -15,10 +15,15 @@ export function timesOf(random: Prng, count: number): number[] {
   return Array.from({ length: count }, () => (atMs += random.pick([1, 1, 4, 12, 25, 25, 60, 150, 400])!));
 }
 
-/** One update at A, while B is cut off. */
-export function longCut<Request extends Body>(body: Request, forMs: number) {
-  const outages = [{ kind: "cut", links: [["A", "B"]], atMs: 1, forMs } as const];
-  return { nodeCount: 2, workload: { requests: [{ client: 0, node: "A", atMs: 5, body }], outages } };
+/**
+ * One update at A while B is cut off, which refutes a node that gives up or lets its pauses grow without limit. There
+ * are two lengths, because one retry may by luck come just after a cut heals.
+ */
+export function longCuts<Request extends Body>(body: Request) {
+  return [24_000, 30_000].map((forMs) => {
+    const outages = [{ kind: "cut", links: [["A", "B"]], atMs: 1, forMs } as const];
+    return { nodeCount: 2, workload: { requests: [{ client: 0, node: "A", atMs: 5, body }], outages } };
+  });
 }
 
 /** Sends updates to node A, and reads all nodes again and again to see how long each update takes to reach them. */

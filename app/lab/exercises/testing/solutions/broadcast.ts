@@ -115,6 +115,7 @@ export const broadcastSolutions: SolutionSet = {
       edited(RELAY, "let ms = 50; !acked", "let ms = 50, tries = 0; tries++ < 10 && !acked"),
       LACKS,
     ],
+    "doubles its pause without limit": [edited(RELAY, "Math.min", "Math.max"), LACKS],
     "stops at the first acknowledgement": [edited(ACKS, ".delete(from)", ".clear()"), LACKS],
     "takes an acknowledgement for the whole batch": [
       edited(
@@ -133,6 +134,18 @@ export const broadcastSolutions: SolutionSet = {
       LACKS,
     ],
     "gossips only the latest ten values": [edited(GOSSIP, "send(peer, known)", "send(peer, known.slice(-10))"), LACKS],
+    "replies only when all peers have confirmed": [
+      edited(
+        edited(
+          ACKS,
+          "onTimer(request.value);\n  reply(request);",
+          "waiting.set(`? ${request.value}`, request);\n  onTimer(request.value);",
+        ),
+        "setTimer(value, 200);",
+        "setTimer(value, 200);\n  else reply(waiting.get(`? ${value}`));",
+      ),
+      /even if it cannot reach other nodes/,
+    ],
     "lists a duplicate twice": [edited(BATCHES, ".filter((value) => !log.includes(value))", ""), /lists "\w+" twice/],
     "acknowledges only new values": [
       edited(ACKS, `values.add(value);\n  ${ACK}`, `if (!values.has(value)) ${ACK}\n  values.add(value);`),
@@ -144,5 +157,93 @@ export const broadcastSolutions: SolutionSet = {
       /flood|handlers|more than 50/,
     ],
   },
-  survivors: {},
+  survivors: {
+    acknowledgements: [
+      {
+        why: "The other peers get their turn once the first two have confirmed.",
+        mutants: ["onTimer: (const peer of [waiting.get(value) → [...waiting….slice(0, 2)]) send(peer, { t"],
+      },
+      { why: "Nothing depends on this name.", mutants: ["onTimer: d(peer, { type: ['value' → ''], value });"] },
+      {
+        why: "The timer goes on, but sends nothing.",
+        mutants: [
+          "onTimer: if ([waiting.get…ue).size > 0 → true]) setTimer(value",
+          "onTimer: get(value).size [> → >=] 0) setTimer(val",
+          "onTimer: t(value).size > [0 → (-1)]) setTimer(value",
+        ],
+      },
+      {
+        why: "The pauses change, but stay far below five seconds.",
+        mutants: ["onTimer: setTimer(value, [200 → (201)]);", "onTimer: setTimer(value, [200 → (199)]);"],
+      },
+    ],
+    gossip: [
+      {
+        why: "Nothing depends on this name.",
+        mutants: ["onStart: setTimer(['gossip' → ''], 250);", "onTimer: setTimer(['gossip' → ''], 250);"],
+      },
+      {
+        why: "The pauses change, but stay far below five seconds.",
+        mutants: [
+          "onStart: Timer('gossip', [250 → (251)]);",
+          "onStart: Timer('gossip', [250 → (249)]);",
+          "onTimer: Timer('gossip', [250 → (251)]);",
+          "onTimer: Timer('gossip', [250 → (249)]);",
+        ],
+      },
+      {
+        why: "A read may list the values in any order.",
+        mutants: ["onRequest: oadcast') known.[push → unshift](request.value);"],
+      },
+    ],
+    "batches with classes": [
+      {
+        why: "An empty batch is harmless, and within the budget.",
+        mutants: [
+          "Link: if ([this.unconf…med.size > 0 → true]) send(this.peer",
+          "Link: nconfirmed.size [> → >=] 0) send(this.pe",
+          "Link: onfirmed.size > [0 → (-1)]) send(this.peer",
+        ],
+      },
+      {
+        why: "Nothing depends on this name.",
+        mutants: [
+          "Link: s.peer, { type: ['batch' → ''], values: [...th",
+          "onStart: () => setTimer(['flush' → ''], 300);",
+        ],
+      },
+      {
+        why: "The pauses change, but stay far below five seconds.",
+        mutants: ["onStart: tTimer('flush', [300 → (301)]);", "onStart: tTimer('flush', [300 → (299)]);"],
+      },
+      {
+        why: "A read may list the values in any order.",
+        mutants: ["onRequest: log.[push → unshift](request.value);", "onMessage: log.[push → unshift](...values.filte"],
+      },
+      {
+        why: "Without acknowledgements the batches become gossip, which is within the budget.",
+        mutants: ["onMessage: [send(from, …, values }); → ;]"],
+      },
+    ],
+    "relays with async": [
+      {
+        why: "The pauses change, but stay far below five seconds.",
+        mutants: [
+          "deliver: for (let ms = [50 → (51)]; !acked.has(pee",
+          "deliver: for (let ms = [50 → (49)]; !acked.has(pee",
+          "deliver: ; ms = Math.min([2 * ms, 2000 → 2000, 2 * ms])) {",
+          "deliver: + value); ms = [Math.min(2 * ms, 2000) → (2000)]) {",
+          "deliver: ms = Math.min(2 [* → +] ms, 2000)) {",
+          "deliver: ; ms = Math.min([2 → (3)] * ms, 2000)) {",
+          "deliver: ; ms = Math.min([2 → (1)] * ms, 2000)) {",
+          "deliver: ath.min(2 * ms, [2000 → (2001)])) {",
+          "deliver: ath.min(2 * ms, [2000 → (1999)])) {",
+        ],
+      },
+      {
+        why: "Sending a value back to its sender is harmless, and within the budget.",
+        mutants: ["learn: r of peers) if ([peer !== from → true]) deliver(peer,"],
+      },
+    ],
+  },
 };

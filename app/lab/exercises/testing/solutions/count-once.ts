@@ -131,5 +131,56 @@ export const countOnceSolutions: SolutionSet = {
     "stops spreading after a restart": [edited(ACKS, "disk.keys().forEach(spread);", ""), LOST],
     "recognizes a request by its amount": [edited(GOSSIP, "adds[request.id]", "adds[request.amount]"), LOST],
   },
-  survivors: {},
+  survivors: {
+    acknowledgements: [
+      {
+        why: "The other peers get their turn once the first two have confirmed.",
+        mutants: ["onTimer: (const peer of [waiting.get(id) → [...waiting….slice(0, 2)]) send(peer, { t"],
+      },
+      { why: "Nothing depends on this name.", mutants: ["onTimer: d(peer, { type: ['add' → ''], id, amount: di"] },
+      {
+        why: "The timer goes on, but sends nothing.",
+        mutants: [
+          "onTimer: if ([waiting.get(id).size > 0 → true]) setTimer(id, 2",
+          "onTimer: ng.get(id).size [> → >=] 0) setTimer(id,",
+          "onTimer: .get(id).size > [0 → (-1)]) setTimer(id, 2",
+        ],
+      },
+      {
+        why: "The pauses change, but stay far below five seconds.",
+        mutants: ["onTimer: 0) setTimer(id, [200 → (201)]);", "onTimer: 0) setTimer(id, [200 → (199)]);"],
+      },
+      {
+        why: "Repeating an add for ever is wasteful but right, and this exercise has no budget.",
+        mutants: ["onMessage: [send(from, …ack', id }); → ;]"],
+      },
+    ],
+    gossip: [
+      {
+        why: "Nothing depends on this name.",
+        mutants: ["top level: setTimer(['gossip' → ''], 300);", "onTimer: setTimer(['gossip' → ''], 300);"],
+      },
+      {
+        why: "The pauses change, but stay far below five seconds.",
+        mutants: [
+          "top level: Timer('gossip', [300 → (301)]);",
+          "top level: Timer('gossip', [300 → (299)]);",
+          "onTimer: Timer('gossip', [300 → (301)]);",
+          "onTimer: Timer('gossip', [300 → (299)]);",
+        ],
+      },
+    ],
+    "a leader with classes and async": [
+      {
+        why: "Repeating a request for ever is wasteful but right, and this exercise has no budget.",
+        mutants: ["onRequest: [calls.delet…request.id); → ;]"],
+      },
+      { why: "Any fixed node can be the leader.", mutants: ["onTimer: send(nodes[[0 → (1)]], { request: ca"] },
+      { why: "The client's own retries replace the node's.", mutants: ["onTimer: [setTimer(id, 200); → ;]"] },
+      {
+        why: "The pauses change, but stay far below five seconds.",
+        mutants: ["onTimer: setTimer(id, [200 → (201)]);", "onTimer: setTimer(id, [200 → (199)]);"],
+      },
+    ],
+  },
 };
