@@ -5,7 +5,7 @@ import { listed } from "../../../shared/words.ts";
 import type { Exercise } from "../exercise.ts";
 import { judgeNodes } from "./judge.ts";
 import { DELAY_MS, type Problem } from "./problem.ts";
-import { longCuts, spreadBenchmark, timesOf } from "./spread.ts";
+import { longCuts, oneWay, spreadBenchmark, timesOf } from "./spread.ts";
 
 type Request = { readonly type: "broadcast"; readonly value: string } | { readonly type: "read" };
 
@@ -18,18 +18,6 @@ const BUDGET = { perRequest: 60, perSecondAtRest: 50 };
 function broadcastOf(index: number): Request {
   const lap = Math.floor(index / FRUITS.length);
   return { type: "broadcast", value: `${FRUITS[index % FRUITS.length]!}${lap === 0 ? "" : lap + 1}` };
-}
-
-/** Broadcasts values at A, while one direction of the link to B loses all messages. */
-function oneWay(count: number, from: string, to: string, forMs: number) {
-  const requests = Array.from({ length: count }, (_, i) => ({
-    client: i,
-    node: "A",
-    atMs: 5 + i,
-    body: broadcastOf(i),
-  }));
-  const outages = [{ kind: "slow", from, to, atMs: 0, forMs, delayMs: Infinity } as const];
-  return { nodeCount: 2, workload: { requests, outages } };
 }
 
 const problem: Problem<Request> = {
@@ -51,10 +39,10 @@ const problem: Problem<Request> = {
   classics: [
     ...longCuts(broadcastOf(0)),
     // Lost acknowledgements can start retries that never end, which shows only if there are many values.
-    oneWay(14, "B", "A", 100),
-    oneWay(56, "B", "A", 100),
+    oneWay(14, broadcastOf, "B", 100),
+    oneWay(56, broadcastOf, "B", 100),
     // A batch of limited size must not leave older values behind.
-    oneWay(14, "A", "B", 600),
+    oneWay(14, broadcastOf, "A", 600),
   ],
   finalRequests: (nodes) => nodes.map((node) => ({ node, body: READ, isAlone: true })),
   expected: ({ type }) => (type === "read" ? VALUES : ANYTHING),

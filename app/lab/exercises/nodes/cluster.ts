@@ -10,7 +10,7 @@ import { type Body, DELAY_MS, type Outage } from "./problem.ts";
 import type { Cause, Recorder } from "./recorder.ts";
 
 const EPOCH_MS = 1_700_000_000_000;
-const HISTORY_WORK_MAX = 60_000;
+const HISTORY_WORK_MAX = 100_000;
 /** The limits on floods grow with the number of requests, up to this number. */
 const LOAD_MAX = 64;
 

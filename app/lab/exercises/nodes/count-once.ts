@@ -4,13 +4,15 @@ import * as v from "valibot";
 import type { Exercise } from "../exercise.ts";
 import { judgeNodes } from "./judge.ts";
 import { DELAY_MS, type Problem } from "./problem.ts";
-import { longCuts, spreadBenchmark, timesOf } from "./spread.ts";
+import { longCuts, oneWay, spreadBenchmark, timesOf } from "./spread.ts";
 
 type Request = { readonly type: "add"; readonly amount: number } | { readonly type: "read" };
 
 const READ = { type: "read" } as const;
 const NUMBER = { schema: v.number(), words: "a number" };
 const ANYTHING = { schema: v.unknown(), words: "anything" };
+
+const addOne = (): Request => ({ type: "add", amount: 1 });
 
 const problem: Problem<Request> = {
   nodeCounts: [2, 3, 4],
@@ -29,7 +31,12 @@ const problem: Problem<Request> = {
     });
     return { requests };
   },
-  classics: longCuts<Request>({ type: "add", amount: 1 }),
+  classics: [
+    ...longCuts(addOne()),
+    // Lost acknowledgements cause repetitions after many other requests, or much later. No id may be forgotten by then.
+    oneWay(12, addOne, "A", 100, "B"),
+    oneWay(1, addOne, "A", 12_000, "B"),
+  ],
   finalRequests: (nodes) => nodes.map((node) => ({ node, body: READ })),
   expected: ({ type }) => (type === "read" ? NUMBER : ANYTHING),
   label: (request) => (request.type === "read" ? "read" : `add ${request.amount}`),
@@ -51,12 +58,7 @@ const problem: Problem<Request> = {
     const says = `${start} ${ended.node} reads ${read} where clients have added ${added}.`;
     return { promise, says, about: [...adds, ended] };
   },
-  benchmark: spreadBenchmark<Request>(
-    20,
-    () => ({ type: "add", amount: 1 }),
-    READ,
-    (result, _, index) => (result as number) > index,
-  ),
+  benchmark: spreadBenchmark<Request>(20, addOne, READ, (result, _, index) => (result as number) > index),
   reference: { messagesPerRequest: 8, latencyMs: 11 },
 };
 

@@ -9,7 +9,7 @@ import type { NodeHistory } from "./history.ts";
 
 function expectOneScreen({ steps, messages, requests, blamed }: NodeHistory): void {
   expect(messages.length).toBeLessThanOrEqual(25);
-  expect(steps.length).toBeLessThanOrEqual(40);
+  expect(steps.length).toBeLessThanOrEqual(45);
   expect(blamed.at(-1)).toBe(steps.length - 1);
   for (const { from, sentIn } of messages) expect(steps[sentIn]!.node).toBe(from);
   for (const { node, sentIn } of requests) expect(steps[sentIn]).toMatchObject({ kind: "request", node });

@@ -50,7 +50,8 @@ class Judge<Request extends Body> {
     let costs: Costs | undefined;
     let histories = 0;
     for (; this.#work < SEARCH_WORK || histories < HISTORIES_MIN; histories++) {
-      if (this.#work > WORK_MAX) throw tooBusy();
+      if (this.#work > WORK_MAX && histories < HISTORIES_MIN / 2) throw tooBusy();
+      if (this.#work > WORK_MAX) break;
       if (histories % 10 === 0) this.#judging.onProgress(`Playing history ${histories + 1}…`);
       if (histories === BENCHMARK_AFTER) {
         for (const { nodeCount, workload } of classics) {
@@ -100,7 +101,9 @@ class Judge<Request extends Body> {
   #benchmark(): Costs | Finding {
     const { benchmark, budget, reference } = this.#problem;
     const { nodeCount, latency = { of: "until the reply", measure: untilReply } } = benchmark;
-    const outcome = this.#replay({ seed: 1, nodeCount, skewMsMax: 0, requests: named(benchmark.requests), faults: [] });
+    const plan = { seed: 1, nodeCount, skewMsMax: 0, requests: named(benchmark.requests), faults: [] };
+    const probed = this.#play(plan, { adversary: scriptedAdversary([]), mayProbe: true });
+    const outcome = probed.violation === undefined ? probed : this.#replay(plan);
     if (outcome.violation !== undefined) return failed(this.#smallest(outcome));
     const latencies = latency.measure(outcome.operations);
     const messagesPerRequest = Math.round((10 * outcome.messages) / latencies.length) / 10;

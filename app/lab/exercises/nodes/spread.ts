@@ -26,6 +26,19 @@ export function longCuts<Request extends Body>(body: Request) {
   });
 }
 
+/** Updates at one of two nodes, while all messages `from` one of them are lost. */
+export function oneWay<Request extends Body>(
+  count: number,
+  updateOf: (index: number) => Request,
+  from: "A" | "B",
+  forMs: number,
+  node = "A",
+) {
+  const requests = Array.from({ length: count }, (_, i) => ({ client: i, node, atMs: 5 + i, body: updateOf(i) }));
+  const outages = [{ kind: "slow", from, to: from === "A" ? "B" : "A", atMs: 0, forMs, delayMs: Infinity } as const];
+  return { nodeCount: 2, workload: { requests, outages } };
+}
+
 /** Sends updates to node A, and reads all nodes again and again to see how long each update takes to reach them. */
 export function spreadBenchmark<Request extends Body>(
   count: number,
