@@ -43,3 +43,8 @@ export function spanWords(ms: Millis): string {
   if (ms < 10_000) return `${Math.round(ms)} ms`;
   return `${(ms / 1_000).toFixed(1)} s`;
 }
+
+/** The first digits of a hash in a Merkle tree. */
+export function digestWords(digest: number): string {
+  return digest === 0 ? "nothing" : digest.toString(16).padStart(13, "0").slice(0, 6);
+}

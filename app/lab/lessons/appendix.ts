@@ -51,8 +51,8 @@ const gray: Lesson = {
   rounds: [
     round({
       question:
-        "From now on, D answers pings but no requests. A client reads at A, which waits for three replies (R = 3). What " +
-        "happens?",
+        "From now on, D answers pings but no requests. A client reads at A, which waits for three replies " +
+        "(R = 3). What happens?",
       choices: {
         never: "The read hangs, waiting for D",
         stand: "The read succeeds after a short delay",

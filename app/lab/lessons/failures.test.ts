@@ -30,7 +30,7 @@ function watched(id: string) {
   return { drawn: drawn.at(-1)!, world: time.world, seen: lesson.rounds.at(-1)!.observe(time.world).seen };
 }
 
-test("the comparison of Merkle trees descends along one differing hash among eight, as the Trees panel counts it", () => {
+test("a tree comparison descends along one hash in eight, and sends the records that the panel counts", () => {
   const { drawn, world, seen } = watched("merkle-trees");
   const verdicts = (drawn as TreesSubject[]).map(({ levels }) =>
     levels.map((hashes) => hashes.flatMap(({ verdict, isOnPath }) => (verdict ? `${verdict} ${isOnPath}` : [])).sort()),

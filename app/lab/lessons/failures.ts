@@ -305,8 +305,8 @@ const merkleTrees: Lesson = {
   ],
   discuss: "How many levels does a tree over a billion keys need? What if every key differs?",
   simplified:
-    "The ring has one partition here; nodes keep a tree for each. Tabring’s trees always have 512 leaves, and a parent " +
-    "is the sum of its children. Usually, a hint or a log of recent writes repairs a copy first.",
+    "The ring has one partition here; nodes keep a tree for each. Tabring’s trees always have 512 leaves, and a " +
+    "parent is the sum of its children. Usually, a hint or a log of recent writes repairs a copy first.",
   section: "4.7 Handling permanent failures: replica synchronization",
   file: "src/core/repair/tree-exchange.ts",
 };

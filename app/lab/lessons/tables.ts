@@ -253,8 +253,9 @@ const sleepingLeader: Lesson = {
   ],
   discuss: "Why must the new leader wait? What would a longer lease change?",
   simplified:
-    "Entries without a price are Raft’s own; one makes D, which is not drawn, a voter in A’s place. Dashed entries are " +
-    "not committed. An idle leader lets its lease expire. In a sleeping laptop one clock may stop, so a node watches two.",
+    "Entries without a price are Raft’s own; one makes D, which is not drawn, a voter in A’s place. Dashed " +
+    "entries are not committed. An idle leader lets its lease expire. In a sleeping laptop one clock may stop, so a " +
+    "node watches two.",
   section: "3 Architecture, of the DynamoDB paper (2022)",
   file: "src/core/tables/group.ts",
 };

@@ -158,15 +158,15 @@ const hotPartition: Lesson = {
       ],
       observe: byRate({ five: 5, ten: 10, twenty: 20 }),
       why:
-        "One budget serves whichever partition is busy, so idle ones waste nothing. This is global admission control. " +
-        "In Tabring the leaders draw on the budget; in DynamoDB the request routers do.",
+        "One budget serves whichever partition is busy, so idle ones waste nothing. This is global admission " +
+        "control. In Tabring the leaders draw on the budget; in DynamoDB the request routers do.",
     }),
   ],
   discuss: "With fixed shares and 100 partitions, how much would the shop have to buy for these 10 writes a second?",
   simplified:
     "Sizes and rates are tiny, and clients do not retry. Bursting normally saves 300 seconds, and one second when it " +
-    "is off here. The popular books were chosen to have neighbouring hashes. In DynamoDB, the request routers draw on " +
-    "the global budget, not the partitions’ leaders.",
+    "is off here. The popular books were chosen to have neighbouring hashes. In DynamoDB, the request routers " +
+    "draw on the global budget, not the partitions’ leaders.",
   section: "4 of the DynamoDB paper (2022)",
   file: "src/core/tables/capacity/token-buckets.ts",
 };
@@ -184,7 +184,9 @@ const hotKey: Lesson = {
   before: [table({ mode: "global" }), wait(3_000), load(10, "one"), wait(6_000)],
   rounds: [
     round({
-      question: `Partitions split at ${BUSY_WRITES} writes a second. This one gets 10, all for one key. How often will it split?`,
+      question:
+        `Partitions split at ${BUSY_WRITES} writes a second. This one gets 10, all for one key. How often will it ` +
+        "split?",
       choices: { never: "Never", once: "Once", often: "Repeatedly" },
       action: "We allow splits for consumption. The leader examines its load every 10 seconds.",
       moves: [table({ mode: "global", splitAtWrites: BUSY_WRITES }), run(14)],

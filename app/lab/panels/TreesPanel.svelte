@@ -20,7 +20,7 @@
     type Cost,
   } from "../../../src/lab/views/tree-comparison.ts";
   import { count } from "../../shared/words.ts";
-  import { momentWords } from "../lab-words.ts";
+  import { digestWords, momentWords } from "../lab-words.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import FigureRow from "./FigureRow.svelte";
@@ -105,8 +105,6 @@
       ...branch.children.flatMap((child, i) => cellsOf(child, side, x + (i * width) / FANOUT, width / FANOUT)),
     ];
   }
-  const digestWords = (digest: number): string =>
-    digest === 0 ? "nothing" : digest.toString(16).padStart(13, "0").slice(0, 6);
   const differsBelow = (branch: Branch): boolean => branch.left !== branch.right;
   /** Whether one of the listed leaves is below this branch. */
   function isListed({ level, index }: Branch): boolean {

@@ -64,7 +64,8 @@ export const sidesOf =
       const ticket = tickets[store] && (listed(tickets[store]) || "nobody");
       // The lack of a majority is the answer to the table's question.
       const state = ticket ? `the ${store}’s ticket is sold to ${ticket}` : phase === "asking" ? "" : "no majority";
-      return `At ${listed(names.map(nodeLabel))}: ${[`${buyer} ${told ?? "wants the ticket"}`, state].filter(Boolean).join(", ")}.`;
+      const facts = [`${buyer} ${told ?? "wants the ticket"}`, state].filter(Boolean);
+      return `At ${listed(names.map(nodeLabel))}: ${facts.join(", ")}.`;
     });
     const says = [isCut ? "The network is partitioned." : "The network has healed.", ...sentences].join(" ");
     return { of: "Sides", says, store, isCut, voters: store === "table" ? voters : [], sides: drawn };

@@ -76,7 +76,8 @@ export const waitsFor =
       };
     });
     const answeredMs = answer && answer.at - beganAt;
-    const title = `${isEarlier ? "Before the fault: a" : "The latest"} ${write ? "write" : "read"} at ${nodeLabel(coordinator)}`;
+    const request = `${write ? "write" : "read"} at ${nodeLabel(coordinator)}`;
+    const title = isEarlier ? `Before the fault: a ${request}` : `The latest ${request}`;
     const replies = lanes.slice(1).flatMap(({ name, askedMs, repliedMs }) => {
       const reply = repliedMs === undefined ? "has not replied" : `replied after ${Math.round(repliedMs)} ms`;
       return askedMs === undefined ? [] : [`${nodeLabel(name)} ${reply}.`];

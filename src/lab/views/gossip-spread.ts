@@ -1,6 +1,6 @@
 /**
- * Measures how the latest ring update spread (paper, section 4.8.1): who told whom, in how many rounds, milliseconds and
- * messages. View changes (members, claims or buckets) at most WAVE_GAP_MS apart count as one wave, even if they are
+ * Measures how the latest ring update spread (paper, section 4.8.1): who told whom, in how many rounds, milliseconds
+ * and messages. View changes (members, claims or buckets) at most WAVE_GAP_MS apart count as one wave, even if they are
  * independent, and each node's first change in the wave is when it heard the news.
  *
  * A round is one step from node to node. It is not a period of `gossipMs`, because nodes pass fresh news on at once.

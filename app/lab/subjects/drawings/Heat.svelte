@@ -1,4 +1,4 @@
-<!-- A table's hash range as a band of partitions, with the load of each above it, and below it the writes over time. -->
+<!-- A table's hash range as a band of partitions, each with its load, and the writes over time. -->
 <script lang="ts">
   import type { Rates } from "../../../../src/lab/views/table-heat.ts";
   import { type HeatSubject, rateWords } from "../heat.ts";

@@ -1,4 +1,4 @@
-<!-- A node waits in the bottom row until it hears the news. It then moves to its round, with a line from its teller. -->
+<!-- A node waits in the bottom row until it hears the news. It then moves to its round, joined to its teller. -->
 <script lang="ts">
   import type { Point } from "../../../cluster/cluster-layout.ts";
   import type { LabSession } from "../../session.svelte.ts";

@@ -3,6 +3,7 @@
   import type { Flight } from "../../../../src/lab/worlds/world.ts";
   import type { Point } from "../../../cluster/cluster-layout.ts";
   import { count } from "../../../shared/words.ts";
+  import { digestWords } from "../../lab-words.ts";
   import type { LabSession } from "../../session.svelte.ts";
   import Board from "../parts/Board.svelte";
   import type { TreesSubject } from "../trees.ts";
@@ -47,7 +48,7 @@
         {@const y = yOf(level)}
         {#each hashes as { digests, isOnPath, verdict }, i (i)}
           {@const [x, digest] = [xOf(side, level, i), digests[side]!]}
-          {@const width = level === 0 ? 76 : CELL - 5}
+          {@const width = level === 0 ? 104 : CELL - 5}
           {#if isOnPath && level + 1 < levels.length}
             {#each levels[level + 1]! as child, j (j)}
               <path class={child.verdict} d="M{x} {y + 15}L{xOf(side, level + 1, j)} {yOf(level + 1) - 15}" />
@@ -59,7 +60,7 @@
           {/if}
           <rect class={verdict} x={x - width / 2} y={y - 15} {width} height="30" rx="5" fill={colourOf(digest)} />
           {#if level === 0}
-            <text class="hash" {x} y={y + 7}>{digest.toString(16).slice(-4)}</text>
+            <text class="hash" {x} y={y + 7}>{digestWords(digest)}</text>
           {:else if verdict}
             <text class="hash" class:empty={digest === 0} {x} y={y + 7}>{signOf(verdict, digests)}</text>
           {/if}

@@ -1,6 +1,6 @@
 <!--
-  A board of 600 by 440 for a drawing that chooses where its nodes stand. It draws the nodes as `ClusterFigure` does, and
-  the messages between them. `lines` is SVG below the nodes, and the children are HTML, in which 20 is 1em.
+  A board of 600 by 440 for a drawing that chooses where its nodes stand. It draws the nodes as `ClusterFigure` does,
+  and the messages between them. `lines` is SVG below the nodes, and the children are HTML, in which 20 is 1em.
 -->
 <script lang="ts">
   import type { Snippet } from "svelte";
