@@ -1,4 +1,4 @@
-<!-- An exercise on the projector: its task, and the result of each student's last check. -->
+<!-- An exercise on the projector: its task, and the results of the last checks. Nobody who has failed is named. -->
 <script lang="ts">
   import { untrack } from "svelte";
   import Prose from "../lab/exercises/Prose.svelte";
@@ -41,22 +41,18 @@
 </script>
 
 <div class="board">
-  <WallText label="The task" scaleMax={1.3}>
+  <WallText label="The task" scaleMax={1.5}>
     {#await paragraphs then all}
       {#each all as text, i (i)}<Prose {text} />{/each}
     {:catch}
       <p role="alert">The task could not be loaded. Reload the page when the server is back.</p>
     {/await}
   </WallText>
-  <WallText label="Results" scaleMax={1.1}>
+  <WallText label="Results" scaleMax={1}>
     {#each Object.entries(OUTCOMES) as [outcome, words] (outcome)}
-      {@const names = pupils.filter((pupil) => outcomeOf(pupil) === outcome).map(({ name }) => name)}
-      <div class="outcome {outcome}" data-testid="teach-{outcome}">
-        <p class="spread"><b>{words}</b> <b class="numbers">{names.length}</b></p>
-        <p>
-          {#each names as name, i (name)}{i > 0 ? ", " : ""}<bdi>{name}</bdi>{/each}
-        </p>
-      </div>
+      <p class="outcome spread {outcome}" data-testid="teach-{outcome}">
+        <b>{words}</b> <b class="numbers count">{pupils.filter((pupil) => outcomeOf(pupil) === outcome).length}</b>
+      </p>
     {/each}
     <p class="soft">Self-reported by each page.</p>
     {#snippet controls()}
@@ -70,11 +66,14 @@
 <style>
   .board {
     display: grid;
-    grid-template: minmax(0, 1fr) / minmax(0, 7fr) minmax(0, 3fr);
+    grid-template: minmax(0, 1fr) / minmax(0, 3fr) minmax(0, 1fr);
     gap: 0.5em;
   }
   .outcome {
+    gap: 0.5em;
+    align-items: center;
     padding: 0.2em 0 0.2em 0.6em;
+    color: var(--tone);
     border-left: 0.2em solid var(--tone);
   }
   .done {
@@ -86,9 +85,8 @@
   .error {
     --tone: var(--heed);
   }
-  b {
-    color: var(--tone);
-    font-size: 1.2em;
+  .count {
+    font-size: 2em;
   }
   @media (max-width: 50rem) {
     .board {

@@ -63,7 +63,10 @@
     min-height: 24rem;
   }
   /* The nodes' states are small print at a desk, but the back row must read them too. */
-  .replay :global(.details) {
+  .replay :global(.small) {
+    font-size: 0.8em;
+  }
+  .replay :global(.details.small) {
     font-size: 0.95em;
   }
   @media (max-width: 50rem) {

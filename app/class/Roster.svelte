@@ -31,7 +31,7 @@
 
 <section
   class="snug"
-  class:strip={isStrip}
+  class:strip={isStrip} class:voting={asked?.question.isSelfReported === false}
   aria-label="Students"
   data-testid="teach-roster"
   data-here={here}
@@ -89,13 +89,13 @@
   .strip ul {
     flex: 1 1 12em;
     gap: 0.25em;
-    max-height: 3.6em;
+    max-height: calc(3.15em + 8px);
     overflow-y: auto;
     font-size: max(0.6em, var(--small));
     line-height: 1.15;
   }
   /* If the strip cannot show everybody, it shows those for whom the class is waiting. */
-  .strip :is(.done, .away) {
+  .strip.voting :is(.done, .away) {
     order: 1;
   }
   .away {

@@ -57,7 +57,7 @@
     align-items: center;
   }
   b {
-    min-width: 1.2em;
+    min-width: 2ch;
   }
   div span {
     flex: 1;

@@ -29,6 +29,7 @@
     line-height: 1.3;
   }
   .text :global(code) {
+    display: inline-block;
     font-size: 1em;
   }
   .controls {

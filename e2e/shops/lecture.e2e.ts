@@ -182,10 +182,10 @@ test("a saved plan asks the teacher's own question, and a failing history goes o
     await ada.getByTestId("exercise-check").click();
   };
   await check("throw 1");
-  await expect(teacher.getByTestId("teach-error")).toContainText("Ada");
+  await expect(teacher.getByTestId("teach-error")).toHaveText("! Code throws 1");
   await expect(teacher.getByTestId("teach-roster")).toHaveAttribute("data-answered", "0");
   await check('return "equal"');
-  await expect(teacher.getByTestId("teach-failed")).toContainText("Ada");
+  await expect(teacher.getByTestId("teach-failed")).toHaveText("✗ Failed 1");
   await teacher.getByRole("button", { name: "Show a failing history (1)" }).click();
   const history = teacher.getByTestId("teach-history");
   await expect(history.getByTestId("story")).toBeInViewport({ ratio: 1 });
