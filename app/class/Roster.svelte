@@ -31,7 +31,8 @@
 
 <section
   class="snug"
-  class:strip={isStrip} class:voting={asked?.question.isSelfReported === false}
+  class:strip={isStrip}
+  class:voting={asked?.question.isSelfReported === false}
   aria-label="Students"
   data-testid="teach-roster"
   data-here={here}
@@ -48,7 +49,7 @@
       <li class="breaks" class:done={isDone} class:away={!isHere} data-answered={isDone}>
         {#if isDone}<span role="img" aria-label={verb}>✓</span>{/if}
         <bdi>{name}</bdi>
-        {#if !isHere}<small>away</small>{:else if isOutdated}<small>must reload</small>{/if}
+        {#if !isHere}<small>away</small>{:else if isOutdated}<small>(must reload)</small>{/if}
       </li>
     {/each}
   </ul>
