@@ -52,8 +52,6 @@
     onreturn?: (() => void) | undefined;
     /** The panel that is open at first, unless the assignment names one. */
     firstPanel?: Panel | undefined;
-    /** What is shown at first in place of the ring. */
-    firstView?: (typeof VIEWS)[number][0];
     /** The key that is selected at first. */
     firstKey?: string | undefined;
     /** The title of a page that shows neither a lesson nor an assignment. */
@@ -75,7 +73,6 @@
     subject,
     onreturn,
     firstPanel,
-    firstView = "ring",
     firstKey,
     heading,
     card,
@@ -132,8 +129,7 @@
   const phone = matchMedia("(max-width: 40rem) and (min-height: 30rem)");
   let isPhone = $state(phone.matches);
   let showsKeys = $state(false);
-  // svelte-ignore state_referenced_locally
-  let view = $state(firstView);
+  let view = $state<(typeof VIEWS)[number][0]>("ring");
 
   const session = opened();
   // svelte-ignore state_referenced_locally
@@ -193,7 +189,7 @@
     if (!wanted) onreturn?.();
     explores = wanted;
     panel = shownFirst();
-    view = firstView;
+    view = "ring";
     showsKeys = false;
     sheet = wanted ? "half" : "low";
   }

@@ -5,6 +5,7 @@
   import { manualPage } from "../../shared/manual.ts";
   import { LADDER, UNITS, unitOf } from "../course/units.ts";
   import { type LabPlace, SEED_MAX, fragmentOfPlace } from "../place.ts";
+  import type { Verdict } from "./check.ts";
   import ExerciseWork from "./ExerciseWork.svelte";
   import { EXERCISE_TITLES, type ExerciseId, isExerciseId } from "./titles.ts";
 
@@ -15,6 +16,9 @@
 
   const { id, seed } = $derived(place);
   const title = $derived(isExerciseId(id) ? EXERCISE_TITLES[id] : "No such exercise");
+  const kind = $derived(
+    LADDER.includes(id) ? `Write the node, step ${LADDER.indexOf(id) + 1} of ${LADDER.length}` : "Exercise",
+  );
   const unit = $derived(unitOf("exercise", id));
   const after = (ids: readonly string[]) => (ids.includes(id) ? ids[ids.indexOf(id) + 1] : undefined);
   const following = $derived([...new Set([after(unit?.exercises ?? []), after(LADDER)])].filter(isKnown));
@@ -39,12 +43,7 @@
       {/if}
       <a class="alone" href={manualPage("exercises")}>Manual</a>
     </nav>
-    {#if isExerciseId(id)}
-      <p class="small soft">
-        {LADDER.includes(id) ? `Write the node, step ${LADDER.indexOf(id) + 1} of ${LADDER.length}` : "Exercise"} · number
-        {seed}
-      </p>
-    {/if}
+    {#if isExerciseId(id)}<p class="small soft">{kind} · number {seed}</p>{/if}
     <h1>{title}</h1>
   </header>
   {#if isExerciseId(id)}
@@ -54,7 +53,7 @@
         {seed}
         source={all.find(([name]) => name === id)?.[1]}
         onSource={(source: string) => void drafts.keep(id, source)}
-        onVerdict={({ outcome, replay }) => desk.handInCheck(fragmentOfPlace(place), outcome, replay)}
+        onVerdict={({ outcome, replay }: Verdict) => desk.handInCheck(fragmentOfPlace(place), outcome, replay)}
       />
     {/await}
     {#if delivery !== undefined}<p class="card" class:heed={delivery !== "arrived"}>{DELIVERY_WORDS[delivery]}</p>{/if}

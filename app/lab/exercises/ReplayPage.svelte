@@ -4,6 +4,7 @@
   import { fragmentBig, fragmentOfPlace, isBig } from "../place.ts";
   import { decodeReplay, encodeReplay } from "./story/replay-link.ts";
   import Replay from "./story/Replay.svelte";
+  import type { Story } from "./story/story.ts";
   import { EXERCISE_TITLES, isExerciseId } from "./titles.ts";
 
   const props: { text: string } = $props();
@@ -45,7 +46,7 @@
     </header>
     <div class="replay">
       <Replay {text} {big}>
-        {#snippet actions({ run })}
+        {#snippet actions({ run }: Story)}
           {#if run !== undefined}
             <a class="alone" href={fragmentOfPlace({ page: "free", run })}>Explore it in the lab</a>
           {/if}

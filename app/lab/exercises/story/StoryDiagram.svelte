@@ -1,4 +1,4 @@
-<!-- The space-time diagram of a story. Steps after the current one are faint, and a press on any mark chooses its step. -->
+<!-- The space-time diagram of a story. Later steps are faint, and a press on any mark chooses its step. -->
 <script lang="ts">
   import { NODE_COLOURS, NODE_MARKS } from "../../../components/node-marks.ts";
   import { type Arrow, type Fitted, HEAD, LINE, type Label } from "./story-layout.ts";
