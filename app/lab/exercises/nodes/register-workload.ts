@@ -256,10 +256,13 @@ const SCENES = [
 
 export function registerWorkload(random: Prng, nodes: readonly string[], size: number): Workload<Access> {
   const schedule = new Schedule(random, nodes);
-  random.pick(SCENES)!(schedule, size);
+  const scene = random.pick(SCENES)!;
+  scene(schedule, size);
   // A solution that acts on a periodic timer, or needs more round trips, would be too slow for the usual pace.
   const pace = random.chance(0.25) ? random.pick([2, 4, 6])! : 1;
-  const requests = schedule.requests.map((request) => ({ ...request, atMs: pace * request.atMs }));
+  // A request's id depends on its place in the list, and an older write must sometimes have the greater id.
+  const listed = scene === sequence ? schedule.requests : random.shuffled(schedule.requests);
+  const requests = listed.map((request) => ({ ...request, atMs: pace * request.atMs }));
   const outages = schedule.outages.map((outage) => ({
     ...outage,
     atMs: pace * outage.atMs,
@@ -295,8 +298,8 @@ export const REGISTER_CLASSICS = [
   acrossCut(3, ["A"], 950),
   // A request that was abandoned in a long partition must not block the next one.
   classic(3, (schedule) => {
-    schedule.cut(["A"], 0, 8_000);
-    schedule.ask("A", "write", undefined, 8_000);
+    schedule.cut(["A"], 0, 9_500);
+    schedule.ask("A", "write", undefined, 9_500);
     schedule.ask("A", "read");
   }),
   // Half of the nodes are no majority.

@@ -2,6 +2,7 @@
 
 import { register } from "../../nodes/register.ts";
 import { type SolutionSet, edited } from "../solution-set.ts";
+import { registerSurvivors } from "./register-survivors.ts";
 
 /** The reference solution, which keeps the starting code's `ask`. */
 const AWAITING = `const majority = Math.floor(nodes.length / 2) + 1;
@@ -180,6 +181,7 @@ export const registerSolutions: SolutionSet = {
       OLDER,
     ],
     "does not break ties": [edited(AWAITING, " || (a.count === b.count && a.id > b.id)", ""), OLDER],
+    "lets the id overrule the count": [edited(AWAITING, "(a.count === b.count && a.id > b.id)", "a.id > b.id"), OLDER],
     "lets the later arrival win a tie": [
       edited(AWAITING, "a.count > b.count || (a.count === b.count && a.id > b.id)", "a.count >= b.count"),
       OLDER,
@@ -267,5 +269,5 @@ export const registerSolutions: SolutionSet = {
     ],
     "waits for all nodes": [edited(AWAITING, "Math.floor(nodes.length / 2) + 1", "nodes.length"), SILENT],
   },
-  survivors: {},
+  survivors: registerSurvivors,
 };

@@ -1,6 +1,7 @@
 /** Example solutions of the exercise on a small Dynamo. */
 
 import { type SolutionSet, edited } from "../solution-set.ts";
+import { smallDynamoSurvivors } from "./small-dynamo-survivors.ts";
 
 /** The reference solution, which follows the hint. */
 const VECTOR_CLOCKS = `const stored = (key) => disk.get("key " + key) ?? [];
@@ -285,5 +286,5 @@ export const smallDynamoSolutions: SolutionSet = {
       /asked alone/,
     ],
   },
-  survivors: {},
+  survivors: smallDynamoSurvivors,
 };
