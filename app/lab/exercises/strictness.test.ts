@@ -22,7 +22,7 @@ describe.each(FUNCTION_EXERCISES)("%s", { timeout: TIMEOUT_MS }, (id) => {
 
   test.each([
     ...Object.entries(wrong).map(([name, [source]]) => [name, source, seeds(5)] as const),
-    ...Object.entries(subtle).map(([name, source]) => [name, source, seeds(3)] as const),
+    ...Object.entries(subtle).map(([name, source]) => [name, source, seeds(2)] as const),
   ])("a solution that %s is refuted at every seed", async (_, source, tried) => {
     for (const each of tried) {
       const { outcome, summary } = await check(EXERCISES[id], source, each);

@@ -6,7 +6,8 @@
  * `survivors`, or if an explanation is stale.
  *
  * `--sample` checks at most N mutants of each style, chosen by the seed, and `--match` only those whose names contain
- * the text. `--list` prints the names and checks nothing. `--verbose` prints every verdict.
+ * the text. `--list` prints the names and checks nothing. `--verbose` prints every verdict. The explanations are for
+ * seed 1: where the task depends on the seed, another one has other mutants.
  */
 
 import { parseArgs } from "node:util";

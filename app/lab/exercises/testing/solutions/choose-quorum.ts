@@ -38,5 +38,29 @@ export const chooseQuorumSolutions: SolutionSet = {
     "answers each line of the budget differently":
       "let calls = 0;\nconst choose = () => (++calls < 3 ? { n: 5, r: 1, w: 1 } : { n: 5, r: 5, w: 5 });",
   },
-  survivors: {},
+  survivors: {
+    search: [
+      {
+        why: "With the budget of seed 1, the search still ends at N = 4, R = 2 and W = 3.",
+        mutants: [
+          "ways: ) => (k === 0 ? [1 → (2)] : (ways(n - 1,",
+          "ways: 1, k - 1) * n) [/ → *] k);",
+          "choose: r (let n = 4; n [<= → <] 5; n++)",
+          "choose: let n = 4; n <= [5 → (6)]; n++)",
+          "choose: let n = 4; n <= [5 → (4)]; n++)",
+          "choose: n = 4; n <= 5; n[++ → --])",
+          "choose: for (let r = [1 → (2)]; r <= 2; r++)",
+          "choose: for (let r = [1 → (0)]; r <= 2; r++)",
+          "choose: let r = 1; r <= [2 → (3)]; r++)",
+          "choose: for (let w = [1 → (2)]; w <= 3; w++)",
+          "choose: for (let w = [1 → (0)]; w <= 3; w++)",
+          "choose: if ([100 → (101)] * ways(n - w, r",
+          "choose: if ([100 → (99)] * ways(n - w, r",
+          "choose: (n - w, r) <= 0 [* → +] ways(n, r)) ret",
+          "choose: ys(n - w, r) <= [0 → (1)] * ways(n, r)) r",
+          "choose: r) <= 0 * ways([n, r → r, n])) return { n, r",
+        ],
+      },
+    ],
+  },
 };

@@ -63,5 +63,26 @@ export const compareClocksSolutions: SolutionSet = {
         "if (x === y) [a, b] = [Object.values(a), Object.values(b)];",
     ),
   },
-  survivors: {},
+  survivors: {
+    flags: [
+      {
+        why: "Like 0, neither undefined nor -1 is greater than any count.",
+        mutants: [
+          "compare: some((node) => ([a[node] ?? 0 → a[node]]) > (b[node] ??",
+          "compare: => (a[node] ?? [0 → (-1)]) > (b[node] ??",
+          "compare: [node] ?? 0) < ([b[node] ?? 0 → b[node]]));",
+          "compare: ) < (b[node] ?? [0 → (-1)]));",
+        ],
+      },
+    ],
+    differences: [
+      {
+        why: "The order of the arguments does not matter.",
+        mutants: [
+          "compare: high = Math.max([0, ...Objec…(difference) → ...Object.v…fference), 0]);",
+          "compare: low = Math.min([0, ...Objec…(difference) → ...Object.v…fference), 0]);",
+        ],
+      },
+    ],
+  },
 };

@@ -111,5 +111,43 @@ export const counterSolutions: SolutionSet = {
     ),
     "keeps thirty changes": log("[...byId.values()]", "[...byId.values()].slice(-30)"),
   },
-  survivors: {},
+  survivors: {
+    "two totals": [
+      {
+        why: "Only an amount of 0 changes sides, and it adds nothing to either.",
+        mutants: ["add: t side = amount [< → <=] 0 ? counter.dow", "add: side = amount < [0 → (1)] ? counter.down"],
+      },
+      {
+        why: "Both sums are off by the same number, which cancels in their difference.",
+        mutants: ["sum: x, y) => x + y, [0 → (1)]);", "sum: x, y) => x + y, [0 → (-1)]);"],
+      },
+      {
+        why: "The maximum is symmetric, and no total is below 0.",
+        mutants: [
+          "largest: ode] = Math.max([merged[node] ?? 0, total → total, merged[node] ?? 0]);",
+          "largest: merged[node] ?? [0 → (-1)], total);",
+        ],
+      },
+    ],
+    versioned: [
+      {
+        why: "Versions only have to grow, from any start and by any step.",
+        mutants: [
+          "add: ] ?? { version: [0 → (1)], total: 0 };",
+          "add: ] ?? { version: [0 → (-1)], total: 0 };",
+          "add: sion: version + [1 → (2)], total: total +",
+        ],
+      },
+      {
+        why: "Two entries of one node with the same version are equal.",
+        mutants: ["merge: | entry.version [> → >=] merged[node].ve"],
+      },
+    ],
+    log: [
+      {
+        why: "A node's whole log grows with each of its changes too, so the ids stay unique.",
+        mutants: ["add: id = node + log[.filter((ch…de === node) → ].length;"],
+      },
+    ],
+  },
 };

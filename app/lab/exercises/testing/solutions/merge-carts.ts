@@ -47,5 +47,19 @@ export const mergeCartsSolutions: SolutionSet = {
       "carts.flatMap((cart, i) => cart.filter((book) => !carts[i - 1]?.includes(book)))",
     ),
   },
-  survivors: {},
+  survivors: {
+    loops: [
+      {
+        why: "Only whether the book is found matters, not where.",
+        mutants: ["merge: if (merged.[indexOf → lastIndexOf](book) === -1) m"],
+      },
+      { why: "The order of the books is free.", mutants: ["merge: === -1) merged.[push → unshift](book);"] },
+    ],
+    sorted: [
+      {
+        why: "It keeps the first of equal neighbours instead of the last.",
+        mutants: ["merge: book !== all[i [+ → -] 1]);"],
+      },
+    ],
+  },
 };

@@ -159,5 +159,36 @@ export const mergeRemovalsSolutions: SolutionSet = {
       "known.gone !== entry.gone",
     ),
   },
-  survivors: {},
+  survivors: {
+    tombstones: [
+      {
+        why: "A repeated tombstone takes space, but changes no book.",
+        mutants: [
+          "remove: t, removed: [...[new Set([..…ed, ...ids]) → [...cart.re…ved, ...ids]]] };",
+          "merge: t removed = [...[new Set(car…rt.removed)) → carts.flatM…art.removed)]];",
+        ],
+      },
+      {
+        why: "It merges into the first cart, which is the function's own copy.",
+        mutants: ["merge: = Object.assign([{}, ...cart… cart.added) → ...carts.ma…t.added), {}]);"],
+      },
+    ],
+    flags: [
+      {
+        why: "The order of entries and books is free.",
+        mutants: [
+          "add: cart.[push → unshift]({ id, book, gon",
+          "books: s(book)) titles.[push → unshift](book);",
+          "merge: defined) merged.[push → unshift](entry);",
+        ],
+      },
+      { why: "At most one entry has the id.", mutants: ["merge: known = merged.[find → findLast]((each) => each."] },
+    ],
+    seen: [
+      {
+        why: "A repeated id takes space, but changes no book.",
+        mutants: ["join: esh), seen: [...[new Set(x.s…cat(y.seen)) → x.seen.concat(y.seen)]] };"],
+      },
+    ],
+  },
 };

@@ -54,5 +54,28 @@ export const preferenceListSolutions: SolutionSet = {
       "`${distance.get(x)}` < `${distance.get(y)}` ? -1 : 1",
     ),
   },
-  survivors: {},
+  survivors: {
+    rotation: [
+      {
+        why: "Walking past a full lap meets no new node.",
+        mutants: ["preferenceList: (start), ...ring[.slice(0, start) → ]];"],
+      },
+    ],
+    loop: [
+      {
+        why: "Walking past a full lap meets no new node.",
+        mutants: ["preferenceList: r (let i = 0; i [< → <=] ring.length &&"],
+      },
+    ],
+    distances: [
+      {
+        why: "The partitions before the start still come last, in the same order.",
+        mutants: ["preferenceList: t + ring.length [- → +] start;"],
+      },
+      {
+        why: "The order of the arguments does not matter.",
+        mutants: ["preferenceList: (node, Math.min([steps, dist… ?? Infinity → distance.ge…inity, steps]));"],
+      },
+    ],
+  },
 };
