@@ -23,6 +23,8 @@ export type Cause =
   | { readonly kind: "timer"; readonly name: TimerName };
 
 const NOTHING = { effects: [], printed: [], variables: [], disk: [] };
+/** A sample is enough to show that there are too many messages. */
+const CHATTER_STEPS_MAX = 20;
 const SHOWN_LENGTH_MAX = 600;
 
 export class Recorder {
@@ -98,12 +100,13 @@ export class Recorder {
     this.#steps.push({ ...NOTHING, kind, atMs, links, says: `${subject} ${kind === "cut" ? cut : heal}.` });
   }
 
-  finish({ says, about }: Violation<Body>): NodeHistory {
+  finish({ promise, says, about }: Violation<Body>): NodeHistory {
     const requests = this.#requests.filter(({ id }) => about.some((operation) => operation.id === id));
     const steps = requests.flatMap(({ sentIn, reply }) => (reply === undefined ? [sentIn] : [sentIn, reply.step]));
     const blamed = [...new Set([...steps, this.#steps.length - 1])].sort((a, b) => a - b);
     const whole = { nodes: this.#nodes, steps: this.#steps, messages: this.#messages, requests: this.#requests };
-    return fold({ ...whole, failure: says, blamed }, this.#struck);
+    const room = promise === "rest" || promise === "no flood" ? CHATTER_STEPS_MAX : undefined;
+    return fold({ ...whole, failure: says, blamed }, this.#struck, room);
   }
 
   #describe(atMs: number, node: string, cause: Cause): Pick<Step, "says" | "label" | "message" | "request"> {
