@@ -192,7 +192,7 @@
   .more {
     justify-self: center;
   }
-  /* On a phone each book is a row, so that several fit below the ring. */
+  /* On a phone each book is a row, so that several fit below the nodes. */
   @media (max-width: 39.99rem) {
     .books {
       grid-template-columns: minmax(0, 1fr);

@@ -168,34 +168,26 @@
       position: sticky;
       top: 0;
       z-index: 2;
-      grid-template: "headline headline" "ring controls" "legend legend" / minmax(0, 1fr) 8.75rem;
-      align-items: center;
       margin: 0 calc(-1 * var(--gap));
       border-width: 0 0 1px;
       border-radius: 0;
       box-shadow: 0 2px 6px rgb(0 0 0 / 12%);
     }
     .headline {
-      grid-area: headline;
       line-height: 2rem;
     }
     .ring {
-      grid-area: ring;
-      --cluster-height: 9rem;
-      padding: 0.25rem 0 0 0.25rem;
-    }
-    .legend {
-      grid-area: legend;
-      padding-bottom: 0.25rem;
+      --cluster-height: 6.75rem;
+      padding-top: 0.25rem;
     }
     .controls {
-      grid-area: controls;
+      grid-template-columns: auto auto minmax(4rem, auto);
       gap: 0.25rem;
-      padding: 0.375rem var(--gap-s) 0.25rem 0.25rem;
-      font-size: 0.875rem;
+      padding: 0.25rem var(--gap-s) 0.375rem;
     }
     .controls > * {
       padding: 0 0.25rem;
+      font-size: 0.875rem;
     }
   }
   /* The bar would cover most of a window that is both narrow and short. */

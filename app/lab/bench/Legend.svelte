@@ -60,12 +60,13 @@
 <style>
   li {
     display: grid;
-    grid-template-columns: 3.5em 1fr;
+    grid-template-columns: 4em 1fr;
     gap: var(--gap-s);
     align-items: center;
     line-height: 1.3;
   }
   li > :global(:first-child) {
     justify-self: center;
+    white-space: nowrap;
   }
 </style>
