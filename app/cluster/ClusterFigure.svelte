@@ -148,7 +148,12 @@
       </svg>
       <!-- Nodes appear once the box is measured. They would otherwise slide in from its corner. -->
       {#each width > 0 ? nodes : [] as node (node.id)}
-        <ClusterNode {node} at={centres.get(node.id)!} {isList} labelWidth={isList ? LIST_CELL.width - 2.7 : cellWidth} />
+        <ClusterNode
+          {node}
+          at={centres.get(node.id)!}
+          {isList}
+          labelWidth={isList ? LIST_CELL.width - 2.7 : cellWidth}
+        />
       {/each}
       {#each onLink ? links : [] as link (`${link.from} ${link.to}`)}
         {@const { x, y } = between(centres.get(link.from)!, centres.get(link.to)!, 0.5)}

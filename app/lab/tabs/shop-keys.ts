@@ -1,7 +1,19 @@
 /** Tells the keys of the shop and the class apart from those that the lab may overwrite with text in real tabs. */
 
 /** Their pages cannot read a value that is not in their own format. */
-const DEMO_BUCKETS = ["carts", "sessions", "catalogue", "sales", "links", "class", "groups", "answers", "pupils", "questions", "histories"];
+const DEMO_BUCKETS = [
+  "carts",
+  "sessions",
+  "catalogue",
+  "sales",
+  "links",
+  "class",
+  "groups",
+  "answers",
+  "pupils",
+  "questions",
+  "histories",
+];
 
 /** A put of this value to a cart adds a book. The tab makes the change, because only it can read the whole cart. */
 export const ADD_A_BOOK = "one more book";
