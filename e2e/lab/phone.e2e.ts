@@ -27,8 +27,8 @@ async function smallTargets(page: Page): Promise<string[]> {
         element.tagName === "A" &&
         getComputedStyle(element).display === "inline" &&
         element.parentElement?.textContent.trim() !== element.textContent.trim();
-      // The ring's nodes are SVG elements. A separate test checks them by tapping near their edges.
-      if (inSentence || element instanceof SVGElement) return [];
+      // A node's target is larger than its box. A separate test checks it by tapping near its edges.
+      if (inSentence || element.matches("[data-node]")) return [];
       const isBox = element instanceof HTMLInputElement && ["checkbox", "radio"].includes(element.type);
       const { width, height } = ((isBox ? element.closest("label") : null) ?? element).getBoundingClientRect();
       if (Math.min(width, height) >= least - 0.5) return [];

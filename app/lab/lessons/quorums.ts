@@ -107,7 +107,9 @@ const quorums: Lesson = {
         }),
       ],
       observe: (world) => lastRead(world, "newest"),
-      why: "Two of three nodes confirmed the write, and two of three replied. As R + W > N, one node must be in both.",
+      why:
+        "Two of three nodes confirmed the write, and two of three replied. As R + W > N, one node must be in both. " +
+        "The read then repaired C’s copy.",
     }),
   ],
   discuss: "Your payment timed out. Have you paid?",

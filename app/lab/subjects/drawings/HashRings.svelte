@@ -14,7 +14,7 @@
   const letterOf = (node: number): string => String.fromCharCode(65 + node);
 
   const count = $derived(subject.rings.length);
-  const scale = $derived([0.68, 0.48, 0.36][count - 1]!);
+  const scale = $derived([0.68, 0.46, 0.36][count - 1]!);
   const middle = $derived(count === 1 ? 190 : 180);
   const captionAt = $derived([406, 362, 316][count - 1]!);
 
@@ -25,7 +25,7 @@
       const slot = Math.floor(at * SLOTS);
       const height = heights.get(`${slot} ${hasMoved}`) ?? 0;
       heights.set(`${slot} ${hasMoved}`, height + 1);
-      const radius = hasMoved ? OUTER + 15 + 16 * height : INNER - 13 - 14 * height;
+      const radius = hasMoved ? OUTER + 15 + 13 * height : INNER - 13 - 14 * height;
       return { ...pointAt((slot + 0.5) / SLOTS, radius), owner, hasMoved };
     });
   }
