@@ -155,7 +155,7 @@ test("a lesson with motion pauses at its event, and Back returns to the same wor
   const begun = await hash();
   await page.locator("[data-choice=value]").click();
   await expect(page.getByTestId("lesson-stop")).toContainText("X has no copy");
-  expect(await page.evaluate(() => window.tabringLab!.playing)).toBe(false);
+  await expect(page.getByTestId("lab-next")).toHaveText("Continue");
   await page.getByTestId("lab-back").click();
   await expect(page.getByText(lessonNamed("amnesia")!.rounds[0]!.question)).toBeVisible();
   expect(await hash()).toBe(begun);

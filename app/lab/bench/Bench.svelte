@@ -1,6 +1,6 @@
 <!--
-  The bench: an interactive cluster with a panel for each mechanism. A lesson or an assignment begins calm, with only its
-  subject or its cluster, and at most the one panel that its task needs. "Explore" adds the rest, on the same world.
+  The bench: an interactive cluster with a panel for each mechanism. A lesson or an assignment begins calm, with only
+  its subject or its cluster, and at most the one panel that its task needs. "Explore" adds the rest, on the same world.
 -->
 <script lang="ts">
   import { firstOwners } from "../../../src/lab/views/first-owners.ts";
@@ -334,7 +334,6 @@
     <Sheet bind:height={() => sheet, resize} bind:covers={sheetCovers} word={card === undefined ? "Panels" : wayBack}>
       {#snippet always()}{#if isPhone && !calm}{@render time()}{/if}{/snippet}
       {#if !calm}<PanelTabs {labels} bind:panel {open} />{/if}
-      <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
       <div
         class="card stack"
         class:second={card}

@@ -2,10 +2,6 @@
   A lesson's card: an introduction, then for each round a prediction, the moves and the outcome, and finally the
   takeaway. While a teacher holds back a round's result, the card only collects the student's vote.
 -->
-<script lang="ts" module>
-  export type Step = "intro" | "predict" | "do" | "compare";
-</script>
-
 <script lang="ts">
   import { tick, untrack } from "svelte";
   import { desk } from "../../class/desk.svelte.ts";
@@ -15,7 +11,7 @@
   import { type LabPlace, fragmentBig, fragmentOfPlace } from "../place.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { lessons } from "./index.ts";
-  import { type Lesson, type Observation, pictureOf, unbroken } from "./lesson.ts";
+  import { type Lesson, type Observation, type Step, pictureOf, unbroken } from "./lesson.ts";
   import { type Predictions, keepPredictions, keepRounds, keptPredictions, withPrediction } from "./progress.ts";
   import Verdict from "./Verdict.svelte";
 

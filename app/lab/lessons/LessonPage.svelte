@@ -3,9 +3,10 @@
   import { untrack } from "svelte";
   import Bench from "../bench/Bench.svelte";
   import type { Panel } from "../panels/panels.ts";
+  import type { LabSession } from "../session.svelte.ts";
   import Subject from "../subjects/Subject.svelte";
-  import { type Lesson, subjectOf } from "./lesson.ts";
-  import LessonCard, { type Step } from "./LessonCard.svelte";
+  import { type Lesson, type Step, subjectOf } from "./lesson.ts";
+  import LessonCard from "./LessonCard.svelte";
 
   let { lesson, predicted }: { lesson: Lesson; predicted: readonly string[] } = $props();
 
@@ -20,7 +21,7 @@
 </script>
 
 <Bench {lesson} {predicted} {firstPanel} onreturn={() => lessonCard?.restore()}>
-  {#snippet subject(session)}
+  {#snippet subject(session: LabSession)}
     <Subject {session} subject={subjectOf(lesson, index, session.scene.world, phase)} />
   {/snippet}
   {#snippet card(session, big)}

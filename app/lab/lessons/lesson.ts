@@ -37,6 +37,9 @@ export interface Stop {
   readonly when?: (world: LabWorld) => boolean;
 }
 
+/** Where a student is within a round. Only the first round has an introduction. */
+export type Step = "intro" | "predict" | "do" | "compare";
+
 export interface Observation<Choice extends string = string> {
   /** The choice that was right. */
   readonly answer: Choice;

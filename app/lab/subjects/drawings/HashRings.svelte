@@ -20,11 +20,11 @@
 
   /** Keys that stay are inside the ring, and keys that move step out of it. */
   function dotsOf({ keys = [] }: HashRing) {
-    const heights = new Map<string, number>();
+    const heights: Record<string, number> = {};
     return keys.map(({ at, owner, hasMoved }) => {
       const slot = Math.floor(at * SLOTS);
-      const height = heights.get(`${slot} ${hasMoved}`) ?? 0;
-      heights.set(`${slot} ${hasMoved}`, height + 1);
+      const height = heights[`${slot} ${hasMoved}`] ?? 0;
+      heights[`${slot} ${hasMoved}`] = height + 1;
       const radius = hasMoved ? OUTER + 15 + 13 * height : INNER - 13 - 14 * height;
       return { ...pointAt((slot + 0.5) / SLOTS, radius), owner, hasMoved };
     });

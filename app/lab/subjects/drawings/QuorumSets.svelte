@@ -1,4 +1,4 @@
-<!-- The nodes in a row, with one set around those that a write counted and another around those that a read counted. -->
+<!-- The nodes in a row, with one set around the quorum of a write and another around the quorum of a read. -->
 <script lang="ts">
   import { NODE_COLOURS } from "../../../components/node-marks.ts";
   import { arcsOf } from "../../bench/ring-geometry.ts";

@@ -1,6 +1,6 @@
 <!-- The messages about the selected key, inside an SVG drawing. Requests arch upwards, and replies less so. -->
 <script lang="ts">
-  import type { Point } from "../../bench/ring-geometry.ts";
+  import type { Point } from "../../../cluster/cluster-layout.ts";
   import type { LabSession } from "../../session.svelte.ts";
 
   /** `places` has the centre of each node, by id. */
