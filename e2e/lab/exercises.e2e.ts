@@ -172,7 +172,7 @@ test("solutions get the same verdicts in the sandbox @long", async ({ openPage }
     for (const [name, [source, failure]] of wrong) {
       const startedMs = performance.now();
       await expect(await check(page, source)).toContainText(failure);
-      await expect(page.getByTestId("story-diagram")).toBeInViewport({ ratio: 1 });
+      await expect(page.getByTestId("story")).toBeInViewport({ ratio: 1 });
       const steps = await page.getByRole("slider", { name: "Step" }).inputValue();
       console.log(`${id}, ${name}: ${steps} steps in ${Math.round(performance.now() - startedMs)} ms`);
     }
