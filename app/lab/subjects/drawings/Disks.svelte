@@ -14,6 +14,8 @@
   const nodes = $derived(copies.map(({ name }, i) => ({ name, x: (600 * (i + 0.5)) / copies.length, y: NODES_Y })));
   const clientX = $derived(nodes.find(({ name }) => name === client?.name)?.x ?? 300);
 
+  const wordsOf = (flight: Flight): string | undefined => cargoOf(flight, session.scene.world, key);
+
   /** A longer way takes a higher arc, so that messages that leave together do not cover each other. */
   function curveOf(from: Point, to: Point, { role }: Flight): [Point, Point, Point] {
     const y = NODES_Y - 32;
@@ -26,7 +28,7 @@
   }
 </script>
 
-<Board {session} {nodes} {curveOf} wordsOf={(flight) => cargoOf(flight, session.scene.world, key)}>
+<Board {session} {nodes} {curveOf} {wordsOf}>
   {#snippet lines()}
     {#each nodes as { name, x } (name)}<path class="wire" d="M{x} {NODES_Y}v60" />{/each}
     {#if client}<path class="wire asks" d="M{clientX} 30V{NODES_Y}" />{/if}
