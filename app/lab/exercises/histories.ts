@@ -93,7 +93,7 @@ function randomHistory<What>(random: Prng, changes: readonly What[], length: num
 }
 
 /**
- * Ends the history early, with an extra node that was cut off after some turn and returns with the version of that time.
+ * Ends the history early, with an extra node that was cut off after some turn and returns with its old version.
  * This merges a late version with an early one, which shows what a value has forgotten meanwhile. In a random history,
  * a third node usually still remembers it.
  */
