@@ -24,7 +24,8 @@
   const shown = $derived(shownNodes(all, cartKey === undefined ? [] : cluster.preferenceList(cartKey), wanted));
   const owners = $derived(shown.filter(keepsCopy).map(({ info }) => label(info.node)));
   const description = $derived(
-    `The cluster has ${count(all.length, "node")}.${owners.length > 0 ? ` This cart is kept by ${listed(owners)}.` : ""}`,
+    `The cluster has ${count(all.length, "node")}.` +
+      (owners.length > 0 ? ` This cart is kept by ${listed(owners)}.` : ""),
   );
   /** A light client is not a member, so it is not among the cluster's nodes. */
   const client = $derived.by((): FigureNode[] => {

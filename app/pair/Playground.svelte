@@ -1,4 +1,4 @@
-<!-- One run of the three nodes, with the guide, the network and a card for each node. The nodes stop when it unmounts. -->
+<!-- One run of the three nodes, with the guide, the network and a card for each node. They stop when it unmounts. -->
 <script lang="ts">
   import { onDestroy } from "svelte";
   import { STARTING } from "./cluster-state.ts";

@@ -61,7 +61,7 @@ export function clocksAt({ records, clocks }: ClusterState, node: NodeName): str
 
 /** Adds the clock of a new version. Every write here follows a read, so its node first stores it without siblings. */
 export function withClockOf({ clocks, records }: ClusterState, { clock, siblings }: DvvSet): ClusterState["clocks"] {
-  const held = new Set(Object.values(records).flatMap((set) => set.siblings.map(({ operation }) => operation)));
+  const held = new Set<string>(Object.values(records).flatMap((set) => set.siblings.map((one) => one.operation)));
   const kept = new Map([...clocks].filter(([operation]) => held.has(operation)));
   const [only, second] = siblings;
   return only === undefined || second !== undefined || kept.has(only.operation)

@@ -421,7 +421,7 @@
   }
   @media (max-width: 39.99rem) and (min-height: 30.01rem) {
     .railed {
-      --covered: 14rem;
+      --covered: 15rem;
     }
   }
   @media (min-width: 40rem) {

@@ -1,4 +1,4 @@
-/** Tests network partitions that are made with the menu or the keyboard: the drawing must match the simulated network. */
+/** Tests network partitions made with the menu or the keyboard: the drawing must match the simulated network. */
 
 import { type Page, expect } from "@playwright/test";
 import { test } from "../support/lab-page.ts";

@@ -1,4 +1,4 @@
-<!-- The teacher's side of the shared cluster, designed for a projector: the cluster, the story so far, and the controls. -->
+<!-- The teacher's side of the shared cluster, for a projector: the nodes, the story so far, and the controls. -->
 <script lang="ts">
   import { untrack } from "svelte";
   import type { Store } from "../../../src/api.ts";
@@ -75,7 +75,7 @@
         {#if host?.runsElsewhere}
           <strong>The cluster is running in another tab.</strong> Starting it here ends that run.
         {:else if hadRun}
-          <strong>The last run ended when this page was reloaded or left the task.</strong> The cluster starts again with
+          <strong>The last run ended when this page was reloaded or left the task.</strong> It starts again with
           an empty cart.
         {/if}
         {#if present.size < NODES_MIN}The cluster needs at least {NODES_MIN} students.{/if}

@@ -1,4 +1,4 @@
-<!-- The lab's cluster with nodes that can be pressed, or reached with the arrow keys, and messages that can be picked. -->
+<!-- The lab's cluster with controls: nodes can be pressed or reached by arrow keys, and messages picked. -->
 <script lang="ts">
   import type { LabNode } from "../../../src/lab/worlds/world.ts";
   import type { FigureNode } from "../../cluster/cluster-picture.ts";

@@ -1,4 +1,4 @@
-<!-- Draws the world of a lab session with `ClusterFigure`. It has no controls, and no ring unless the session asks for it. -->
+<!-- Draws the world of a lab session with `ClusterFigure`. It has no controls. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import { firstOwners } from "../../../src/lab/views/first-owners.ts";
