@@ -37,7 +37,9 @@
       <button onclick={() => (isNamed = !isNamed)}>{isNamed ? "Hide" : "Show"} the name</button>
     {/if}
     {#if histories.length > 1}<button onclick={next}>Next history ({index + 1} of {histories.length})</button>{/if}
-    <button onclick={close} {@attach (button) => button.focus({ preventScroll: true })}>Back to the class</button>
+    <button onclick={close} {@attach (button: HTMLElement) => button.focus({ preventScroll: true })}>
+      Back to the class
+    </button>
   </div>
   <div class="replay" bind:clientHeight={height} style:--story-height={narrow.current ? undefined : `${height}px`}>
     {#key index}<Loaded code={replay} props={{ text, big: true }} failed="The history could not be loaded." />{/key}

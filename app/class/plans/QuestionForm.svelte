@@ -40,7 +40,7 @@
       dir="auto"
       maxlength={QUESTION_LENGTH_MAX}
       bind:value={text}
-      {@attach (field) => field.focus()}
+      {@attach (field: HTMLElement) => field.focus()}
     />
   </label>
   {#each choices.keys() as i (i)}
