@@ -1,0 +1,50 @@
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { assignmentNamed, assignments, breakItTasks } from "../assignments/index.ts";
+import { EXERCISE_TITLES, isExerciseId } from "../exercises/titles.ts";
+import { isTask } from "../homework/tasks.ts";
+import { lessonNamed, lessons } from "../lessons/index.ts";
+import { fragmentOfPlace, labPlaceIn } from "../place.ts";
+import { LADDER, UNITS, unitNamed, unitOf } from "./units.ts";
+
+const sorted = (ids: readonly string[]) => ids.toSorted();
+const idsOf = (tasks: readonly { id: string }[]) => tasks.map(({ id }) => id);
+
+test("every assignment and exercise is in exactly one unit, and the lessons begin with those of the units", () => {
+  expect(sorted(UNITS.map(({ breakIt }) => breakIt))).toEqual(sorted(idsOf(breakItTasks)));
+  expect(sorted(UNITS.flatMap(({ questions, breakIt }) => [...questions, breakIt]))).toEqual(
+    sorted(idsOf(assignments)),
+  );
+  expect(sorted(UNITS.flatMap(({ exercises }) => exercises))).toEqual(sorted(Object.keys(EXERCISE_TITLES)));
+  expect(LADDER.filter((id) => !isExerciseId(id))).toEqual([]);
+  const inUnits = UNITS.flatMap((unit) => unit.lessons);
+  expect(idsOf(lessons).slice(0, inUnits.length)).toEqual(inUnits);
+});
+
+test.each(UNITS)("the homework of $id has only its own tasks, and its page has an address", (unit) => {
+  for (const task of unit.homework)
+    expect([isTask(task), unitOf("assignment", task) ?? unitOf("exercise", task)], task).toEqual([true, unit]);
+  expect(labPlaceIn(fragmentOfPlace({ page: "unit", id: unit.id }))).toEqual({ page: "unit", id: unit.id });
+});
+
+test("the manual links to every unit, lesson and exercise, and to nothing that the demo lacks", () => {
+  const read = (page: string) => readFileSync(new URL(`../../../docs/${page}.md`, import.meta.url), "utf8");
+  const linksIn = (page: string) => [...read(page).matchAll(/\(http:\/\/localhost:8787\/(#\/lab[^)]*)\)/g)];
+  const named: Record<string, (id: string) => unknown> = {
+    unit: unitNamed,
+    lesson: lessonNamed,
+    assignment: assignmentNamed,
+    exercise: isExerciseId,
+  };
+  for (const [, fragment] of ["course", "exercises", "teaching", "homework", "lab"].flatMap(linksIn)) {
+    const place = labPlaceIn(fragment!);
+    expect(place && "id" in place ? named[place.page]!(place.id) : place, fragment).toBeTruthy();
+  }
+  const expected = [
+    ...UNITS.map(({ id }) => `unit/${id}`),
+    ...lessons.map(({ id }) => `lesson/${id}`),
+    ...breakItTasks.map(({ id }) => `assignment/${id}`),
+    ...Object.keys(EXERCISE_TITLES).map((id) => `exercise/${id}`),
+  ];
+  expect(expected.filter((path) => !read("course").includes(`#/lab/${path})`))).toEqual([]);
+});
