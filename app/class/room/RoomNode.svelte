@@ -1,4 +1,4 @@
-<!-- A student's controls for one node of the room: the side of the room, the cart, and merging its siblings. -->
+<!-- A student's controls for one node of the room: the side of the room, the cart and its siblings. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import type { Store } from "../../../src/api.ts";

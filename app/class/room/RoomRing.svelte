@@ -1,4 +1,4 @@
-<!-- The room on the projector: the students' nodes by name, what each one stores, and writes as they travel. -->
+<!-- The room on the projector: the students' nodes by name, what each one stores, and writes in flight. -->
 <script lang="ts">
   import type { FigureNode, Tag } from "../../cluster/cluster-picture.ts";
   import ClusterFigure from "../../cluster/ClusterFigure.svelte";

@@ -97,8 +97,8 @@ const hintKeeper = seeded(
         },
       },
       why:
-        "The first node after the owners on the clockwise walk is the fallback for the one that crashed. It stores the " +
-        "write together with the name of that owner. It does not matter which node received the request.",
+        "The first node after the owners on the clockwise walk is the fallback for the one that crashed. It stores " +
+        "the write together with the name of that owner. It does not matter which node received the request.",
     };
   },
 );
@@ -206,8 +206,8 @@ const quorum = seeded(
     return {
       panel: "request",
       question:
-        `A network partition cuts ${labels([...side].sort())} off from the other nodes. Once both sides have noticed, a ` +
-        `client at ${nodeLabel(caller)} writes ${key} with N = 3 and W = ${w}. What happens to the write?`,
+        `A network partition cuts ${labels([...side].sort())} off from the other nodes. Once both sides have noticed, ` +
+        `a client at ${nodeLabel(caller)} writes ${key} with N = 3 and W = ${w}. What happens to the write?`,
       task: {
         by: "choosing",
         choices: [

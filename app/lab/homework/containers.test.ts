@@ -21,7 +21,8 @@ const part = (type: string, content: string | Uint8Array, name?: string): string
   `Content-Type: ${type}\r\nContent-Transfer-Encoding: base64\r\n` +
   `${name === undefined ? "" : `Content-Disposition: attachment; filename="${name}"\r\n`}\r\n${base64(content)}\r\n`;
 const mail = (kind: string, ...parts: string[]): string =>
-  `${HEAD}Content-Type: multipart/${kind}; boundary=B\r\n\r\n${parts.map((each) => `--B\r\n${each}`).join("")}--B--\r\n`;
+  `${HEAD}Content-Type: multipart/${kind}; boundary=B\r\n\r\n` +
+  `${parts.map((each) => `--B\r\n${each}`).join("")}--B--\r\n`;
 const OUTLOOK = lines(ADA, (line) => `<p class=MsoNormal><span\r\nlang=EN-GB>${line}<o:p></o:p></span></p>\r\n`);
 const DOCX = zip({
   "[Content_Types].xml": "<Types/>",

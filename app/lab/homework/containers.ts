@@ -2,8 +2,8 @@
  * Finds hand-ins in files as course platforms, mail programs and word processors deliver them. The kind of a file is
  * told from its content, because names get changed.
  *
- * Limits: a file, also in an archive, has FILE_MEGABYTES_MAX. One file unpacks to UNPACKED_MEGABYTES_MAX in all, through
- * DEPTH_MAX archives and mails.
+ * Limits: a file, also in an archive, has FILE_MEGABYTES_MAX. One file unpacks to UNPACKED_MEGABYTES_MAX in all,
+ * through DEPTH_MAX archives and mails.
  */
 
 import { unzipSync } from "fflate";

@@ -188,9 +188,7 @@ const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
       ends: ["Their roots are different"],
     },
   ],
-  gossip: [
-    { given: ["0 of 12 nodes know the news"], reveals: ["12 of 12 nodes know the news", "Round 0: A"] },
-  ],
+  gossip: [{ given: ["0 of 12 nodes know the news"], reveals: ["12 of 12 nodes know the news", "Round 0: A"] }],
   "gray-failure": [{ given: ["Before the fault: a read at A", "D: running"], reveals: ["D has not replied"] }],
   amnesia: [
     { given: ["C: disk lost, no copy", "X: no copy", "A: owner, “two books”"], reveals: ["Read: “two books”"] },

@@ -2,10 +2,9 @@
 
 import { Prng } from "../../../src/base/prng.ts";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { pointOf, positionOf } from "../../../src/core/ring/address.ts";
-import { Ring } from "../../../src/core/ring/ring.ts";
 import type { LabOptions } from "../../../src/lab/worlds/options.ts";
 import { standingView } from "../../../src/lab/worlds/preformed-view.ts";
+import { hashOf, listsIn } from "../../../src/lab/worlds/rings.ts";
 import { nodeIdOf } from "../../../src/lab/worlds/simulated-world.ts";
 import type { LabWorld } from "../../../src/lab/worlds/world.ts";
 import type { Subject } from "./subject.ts";
@@ -43,8 +42,8 @@ const builtRings = new Map<LabOptions, readonly number[]>();
 export function ownersWith(options: LabOptions): readonly number[] {
   if (!builtRings.has(options)) {
     const nodes = options.nodes.map(({ name, capacity, zone }) => ({ node: nodeIdOf(name), capacity, zone }));
-    const ring = new Ring(standingView(options.parameters, nodes, Prng.fromNumber(options.seed)));
-    const firsts = ring.view.claims.map((_, partition) => ring.preferenceList(partition).owners[0]);
+    const view = standingView(options.parameters, nodes, Prng.fromNumber(options.seed));
+    const firsts = listsIn(view).map(({ owners }) => owners[0]);
     builtRings.set(
       options,
       firsts.map((first) => nodes.findIndex(({ node }) => node === first)),
@@ -61,7 +60,7 @@ export function sharesOf(owners: readonly number[], nodes: number): readonly num
 /** Places sample keys by their real hashes, which are from 0 to 1, before and after a change. */
 export function keysUnder(before: (hash: number) => number, after: (hash: number) => number) {
   return Array.from({ length: KEYS }, (_, i) => {
-    const at = pointOf(positionOf(`carts/${i}` as Key));
+    const at = hashOf(`carts/${i}` as Key);
     return { at, owner: after(at), hasMoved: before(at) !== after(at) };
   });
 }

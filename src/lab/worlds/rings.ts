@@ -7,7 +7,13 @@ import { Prng } from "../../base/prng.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Plan, type PlannedChange, planOf } from "../../core/membership/membership-plan.ts";
 import type { View } from "../../core/membership/membership.ts";
+import { pointOf, positionOf } from "../../core/ring/address.ts";
 import { type PreferenceList, ringOf } from "../../core/ring/ring.ts";
+
+/** The key's place on the ring, as a part of a full turn. */
+export function hashOf(key: Key): number {
+  return pointOf(positionOf(key));
+}
 
 export function listIn(view: View | undefined, key: Key): PreferenceList | undefined {
   return view === undefined ? undefined : ringOf(view).listOf(key);

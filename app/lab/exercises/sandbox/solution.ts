@@ -1,8 +1,8 @@
 /**
  * Calls a student's functions in the interpreter, and turns every way in which a call can go wrong into advice.
  *
- * The checker stays outside the interpreter and only exchanges JSON with it. Code that tampers with its built-in objects
- * can therefore change its own results, but never the verdict.
+ * The checker stays outside the interpreter and only exchanges JSON with it. Code that tampers with its built-in
+ * objects can therefore change its own results, but never the verdict.
  */
 
 import type { QuickJSContext, QuickJSHandle } from "quickjs-emscripten-core";
