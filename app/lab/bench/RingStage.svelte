@@ -64,7 +64,7 @@
   ranks="all"
   style="--cluster-ratio: 1; --cluster-top: 2rem"
   change={asButton}
-  pick={(flight) => (session.flight = flight)}
+  pick={(flight: number) => (session.flight = flight)}
 >
   {#if !session.playing}<p class="small soft" data-testid="lab-paused">Paused</p>{/if}
 </WorldFigure>
