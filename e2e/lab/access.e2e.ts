@@ -17,7 +17,7 @@ for (const width of [360, 1280])
     await expect(page.getByTestId("to-lab")).toBeVisible();
     await check("start");
     await page.goto("/#/lab/lessons");
-    await expect(page.getByTestId("lessons")).toBeVisible();
+    await expect(page.getByTestId("units")).toBeVisible();
     await check("lessons");
     await page.goto("/#/lab");
     await expect(page.getByTestId("tour")).toBeVisible();

@@ -6,6 +6,7 @@
 import { expect } from "@playwright/test";
 import { assignments } from "../../app/lab/assignments/index.ts";
 import { UNITS } from "../../app/lab/course/units.ts";
+import { UNITS } from "../../app/lab/course/units.ts";
 import { EXERCISE_TITLES } from "../../app/lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../../app/lab/lessons/index.ts";
 import { unbroken } from "../../app/lab/lessons/lesson.ts";
@@ -132,19 +133,27 @@ test("the first prediction counts after going back, after a reload and when a le
   await predict("stale");
 });
 
-test("the list links to every lesson, assignment and exercise, and to the homework", async ({ openLab }) => {
-  const page = await openLab();
-  await page.goto("/#/lab/lessons");
-  await expect(page.getByTestId("lessons").getByRole("link")).toHaveCount(lessons.length);
+test("the course's pages link to every lesson, assignment and exercise, and to the manual", async ({ openPage }) => {
+  const page = await openPage("#/lab/lessons");
+  const linked = () => page.locator("main a").evaluateAll((links) => links.map((link) => link.getAttribute("href")));
+  await expect(page.getByTestId("units").getByRole("link")).toHaveCount(UNITS.length);
+  const found = await linked();
+  await page.getByTestId("units").getByRole("link").first().click();
+  for (const { title } of UNITS) {
+    await expect(page.getByRole("heading", { level: 1 })).toHaveText(title);
+    found.push(...(await linked()));
+    if (title !== UNITS.at(-1)!.title) await page.getByRole("link", { name: /^Next: / }).click();
+  }
   const links = [
+    ...lessons.map(({ id }) => `#/lab/lesson/${id}`),
     ...assignments.map(({ id }) => `#/lab/assignment/${id}?seed=1`),
     ...Object.keys(EXERCISE_TITLES).map((id) => `#/lab/exercise/${id}?seed=1`),
     "#/lab/homework",
   ];
-  for (const href of links) await expect(page.locator(`a[href="${href}"]`)).toHaveCount(1);
-  await page.getByRole("button", { name: "Code exercises" }).press("Enter");
-  await expect(page.getByTestId("exercises")).toBeInViewport();
-  await assertAccessible(page);
+  expect(links.filter((href) => !found.includes(href))).toEqual([]);
+  await page.getByRole("link", { name: "Manual" }).click();
+  await page.getByRole("link", { name: "vector clocks", exact: true }).click();
+  await expect(page.getByTestId("lesson")).toContainText("Vector clocks");
 });
 
 test("a lesson with motion pauses at its event, and Back returns to the same world", async ({ openLab }) => {
