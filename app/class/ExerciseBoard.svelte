@@ -37,7 +37,7 @@
     }),
   );
   /** The order of the names would tell whose history is shown. */
-  const shuffled = () => histories.toSorted((a, b) => (a.order < b.order ? -1 : 1));
+  const shuffled = () => [...histories].sort((a, b) => (a.order < b.order ? -1 : 1));
 </script>
 
 <div class="board">

@@ -6,6 +6,7 @@ import { compatData, lackingIn } from "./minimum-versions.ts";
 import { type Use, entry, scriptFeatures } from "./script-features.ts";
 
 const EDIT_CONTEXT = "CodeMirror uses the EditContext API only where the browser has it.";
+const STACK_TRACES = "fflate calls it only where the browser has it.";
 const IDLE_CALLBACKS = "CodeMirror parses in timers where the browser has no idle callbacks.";
 
 /** Newer features that are allowed because the code works without them, each with the reason. */
@@ -14,6 +15,8 @@ const OPTIONAL: Readonly<Record<string, string>> = {
   "RegExp.escape": "Yjs's library lib0 has a fallback.",
   ".createPolicy()": "Svelte calls it only where the browser has Trusted Types.",
   ".getPublicKey()": "This is a function of @noble/curves, not the Web Crypto method of the same name.",
+  "Error.captureStackTrace": STACK_TRACES,
+  ".captureStackTrace()": STACK_TRACES,
   ".grow()": "QuickJS grows a WebAssembly memory, not a SharedArrayBuffer.",
   ".setStatus()": "This is a hook of Emscripten's loader, not a method of the browser.",
   ".CSSStyleSheet()": "CodeMirror and the inspector fall back to a style element.",

@@ -1,5 +1,6 @@
 <!-- Chooses, edits and shares a plan. The first change to a ready-made plan saves a copy of it. -->
 <script lang="ts">
+  import { replacedAt } from "../../shared/lists.ts";
   import CopyButton from "../../lab/homework/CopyButton.svelte";
   import { downloadText } from "../../shared/download.ts";
   import type { OwnQuestion } from "../own-question.ts";
@@ -55,7 +56,7 @@
   function put(step: Step, at = plan.steps.length): boolean {
     if (![-1, at].includes(indexOf(step))) told = "The plan has this already, and a group answers a task only once.";
     else if (at >= STEPS_MAX) told = `A plan has at most ${STEPS_MAX} steps.`;
-    else change({ steps: plan.steps.toSpliced(at, 1, step) });
+    else change({ steps: replacedAt(plan.steps, at, step) });
     return told === "";
   }
 
@@ -65,7 +66,9 @@
   }
 
   function move(from: number, by: -1 | 1): void {
-    change({ steps: plan.steps.toSpliced(from, 1).toSpliced(from + by, 0, plan.steps[from]!) });
+    const steps = replacedAt(plan.steps, from);
+    steps.splice(from + by, 0, plan.steps[from]!);
+    change({ steps });
     // The focus follows the step, so that a second press moves it further.
     list.children[from + by]?.querySelector<HTMLElement>(`[data-by="${by}"]`)?.focus();
   }
@@ -150,7 +153,7 @@
             <button
               class="plain"
               aria-label="Remove: {title}"
-              onclick={(event) => event.detail < 2 && change({ steps: plan.steps.toSpliced(i, 1) })}
+              onclick={(event) => event.detail < 2 && change({ steps: replacedAt(plan.steps, i) })}
             >
               ✕
             </button>

@@ -46,8 +46,7 @@ export function fold(history: NodeHistory, struck: ReadonlySet<number>, room = S
   const ranked = (rank: number): number[] => [...steps.keys()].filter((index) => ranks[index] === rank);
   for (const index of ranked(0).slice(0, history.nodes.length)) keep(index, Infinity, Infinity);
   // The last step is shown even if the chain that led to it is too long to draw.
-  for (const index of history.blamed.toReversed().slice(0, 12))
-    if (!keep(index, MESSAGES_MAX, STEPS_MAX)) kept.add(index);
+  for (const index of history.blamed.slice(-12).reverse()) if (!keep(index, MESSAGES_MAX, STEPS_MAX)) kept.add(index);
   const stepsMax = ranked(0).length > ESSENTIAL_STEPS_MAX ? STEPS_MAX / 2 : ESSENTIAL_STEPS_MAX;
   for (const index of ranked(0)) if (!keep(index, MESSAGES_MAX, stepsMax) && kept.size < stepsMax) kept.add(index);
   for (const rank of [1, 2, 3]) for (const index of ranked(rank)) keep(index, MESSAGES_MAX, room);

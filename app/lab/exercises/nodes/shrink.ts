@@ -1,5 +1,6 @@
 /** Makes a failing plan smaller: fewer nodes, requests and faults, milder faults and less waiting. */
 
+import { replacedAt } from "../../../shared/lists.ts";
 import { type Fault, type Plan, isOutage, nodeNames } from "./plan.ts";
 import { type Body, DELAY_MS, type Problem } from "./problem.ts";
 
@@ -46,7 +47,7 @@ export function shrink<Request extends Body>(
     for (let i = 0; i < plan.faults.length; i++)
       while (
         i < plan.faults.length &&
-        milder(plan.faults[i]!).some((fault) => attempt({ faults: plan.faults.with(i, fault) }))
+        milder(plan.faults[i]!).some((fault) => attempt({ faults: replacedAt(plan.faults, i, fault) }))
       );
     for (let i = 0; i < timesOf(plan).length; i++) attempt(withoutPause(plan, i));
   }
@@ -79,14 +80,16 @@ function milder(fault: Fault): Fault[] {
     case "message": {
       const { delaysMs } = fault;
       const single = delaysMs.length > 1 ? delaysMs.map((ms) => [ms]) : [];
-      const sooner = delaysMs.flatMap((ms, i) => shorter(ms, DELAY_MS + 5).map((less) => delaysMs.with(i, less)));
+      const sooner = delaysMs.flatMap((ms, i) =>
+        shorter(ms, DELAY_MS + 5).map((less) => replacedAt(delaysMs, i, less)),
+      );
       return [...single, ...sooner].map((each) => ({ ...fault, delaysMs: each }));
     }
     case "torn":
     case "crash":
       return shorter(fault.forMs, 5).map((forMs) => ({ ...fault, forMs }));
     case "cut": {
-      const fewer = fault.links.length > 1 ? fault.links.map((_, i) => fault.links.toSpliced(i, 1)) : [];
+      const fewer = fault.links.length > 1 ? fault.links.map((_, i) => replacedAt(fault.links, i)) : [];
       const briefer = shorter(fault.forMs, 15).map((forMs) => ({ ...fault, forMs }));
       return [...fewer.map((links) => ({ ...fault, links })), ...briefer];
     }

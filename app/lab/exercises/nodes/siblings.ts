@@ -97,7 +97,7 @@ export function wrongSiblings(observed: Observed<KeyAccess>, isOwner: boolean): 
 
   // A put without a reply may have reached only some owners, and so they may disagree about its key for ever.
   const other = versions.every(({ put }) => put.reply) && calls.find((call) => call.isFinal && isAnsweredGet(call));
-  if (other && foundBy(other).values.toSorted().join() !== values.toSorted().join()) {
+  if (other && [...foundBy(other).values].sort().join() !== [...values].sort().join()) {
     const says = `The nodes must agree, but ${result}, and ${other.node} ${spelled(foundBy(other).values)}.`;
     return violation("agreed", says, other, get);
   }
