@@ -6,7 +6,6 @@
 import { expect } from "@playwright/test";
 import { assignments } from "../../app/lab/assignments/index.ts";
 import { UNITS } from "../../app/lab/course/units.ts";
-import { UNITS } from "../../app/lab/course/units.ts";
 import { EXERCISE_TITLES } from "../../app/lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../../app/lab/lessons/index.ts";
 import { unbroken } from "../../app/lab/lessons/lesson.ts";

@@ -89,7 +89,7 @@ test("a hint addresses the mistake that was made", () => {
   expect(owners.hint(...owners.walk.slice(1, 4))).toContain("the arc under the pin");
   expect(owners.hint(owners.walk[0]!, ...owners.walk.slice(2, 4))).toContain("You have the first owner");
   const keeper = hintAt("hint-keeper");
-  expect(keeper.hint(keeper.crashed!)).toContain("is down");
+  expect(keeper.hint(keeper.crashed!)).toContain("has crashed");
   expect(keeper.hint(keeper.walk.find((name) => name !== keeper.crashed)!)).toContain("is an owner");
   expect(keeper.hint(keeper.walk[4]!)).toContain("first after the three owners");
 });

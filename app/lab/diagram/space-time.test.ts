@@ -47,7 +47,7 @@ test("a conflict is told with the requests of its key only, and names versions i
     "A writes V2",
     "C reads V1",
     "C writes V3",
-    "The network is whole again.",
+    "The network is healed.",
     "B reads V2 and V3",
   ]);
   expect(conflict.sentences).toContain("C stores V2 and V3.");
