@@ -244,6 +244,7 @@ test("a unit's homework is set from its page, and a dropped folder with archives
   openPage,
 }, info) => {
   const page = await openPage("#/lab/lessons", LECTURER);
+  await expect(page.getByTestId("units")).toBeVisible();
   await assertAccessible(page);
   await follow(page, "Consistent hashing");
   await expect(page.getByTestId("reading")).toContainText("4.2 Partitioning");

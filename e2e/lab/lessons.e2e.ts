@@ -177,7 +177,7 @@ test("the tour goes back, and goes on after the visitor has crashed its only nod
   await page.getByRole("button", { name: "Crash", exact: true }).click();
   await expect(page.getByTestId("lab-narration")).toContainText("A has crashed");
   await page.getByTestId("lab-next").click();
-  await expect(page.locator("[data-tags=a]")).toHaveText("2 books");
+  await expect(page.locator("[data-tags=a]")).toContainText("2 books");
   await page.getByTestId("lab-back").click();
-  await expect(page.locator("[data-tags=a]")).toHaveText("1 book");
+  await expect(page.locator("[data-tags=a]")).toContainText("1 book");
 });

@@ -251,7 +251,7 @@ test("a cart that cannot be decoded does not look empty, and only the shopper's 
   await openCart(tab, "strange");
   await expect(page.getByTestId("cart-empty")).toBeVisible();
   await tab.put("carts/strange", "no cart of this page");
-  await expect(page.getByTestId("siblings-unreadable")).toContainText("1 version cannot be read by this page");
+  await expect(page.getByTestId("siblings-unreadable")).toContainText("This page cannot read 1 version");
   await expect(page.getByTestId("cart-empty")).toHaveCount(0);
   await addFirstBook(tab);
   await expect(page.getByTestId("cart-error")).toHaveAttribute("data-code", "malformed-cart");
