@@ -57,6 +57,22 @@ test.each([
   expect(line.down.bytes).toBeLessThan(1.5 * bytes);
 });
 
+test("reads meet their quorum of two while the second member is joining over a slow line", async () => {
+  const cluster = await clusterOf(1, "slow", { partitions: 16 });
+  const first = cluster.stores[0]!;
+  const keys = Array.from({ length: 32 }, (_, i) => `note-${i}`);
+  await cluster.clock.during(first.bucket("notes").putMany(keys.map((key) => [key, "small"])));
+  const bytes = await fill(cluster, first, 20);
+  throttle(cluster, 2, 1_000);
+  const phone = await cluster.open(2);
+  const reads: Promise<string>[] = [];
+  const read = (key: string) => first.get(`notes/${key}`).then(() => "", String);
+  const readAll = () => Promise.resolve(void reads.push(...keys.map(read)));
+  await within(cluster, 2 * lineMs(bytes, 1_000), () => phone.status.state === "online", readAll);
+  const failures = (await cluster.clock.during(Promise.all(reads))).filter(Boolean);
+  expect(failures).toEqual([]);
+});
+
 test.each([
   ["was closed", 12, CHUNK, {}],
   ["was closed", 1_000, 1_500, {}],

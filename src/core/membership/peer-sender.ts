@@ -3,6 +3,7 @@
  * both members and light clients.
  */
 
+import { hasBacklog } from "../load/silence.ts";
 import type { Overlay } from "../overlay/overlay.ts";
 import type { Lane } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -12,6 +13,12 @@ import { FORMS, PROTOCOL_VERSION, reads, versionBetween } from "../protocol/prot
 import { fitted } from "../replica/oversized.ts";
 import { ofOneStart } from "./epochs.ts";
 import type { FailureDetector } from "./failure-detector.ts";
+
+/**
+ * A new holder counts towards quorums, but serves no reads until it has compared its copy (`read-activation.ts`). These
+ * messages therefore overtake a backlog, or each of their round trips would wait for the pages of other partitions.
+ */
+const COMPARISON = /^(known|tree|leaf)-(request|reply)$/;
 
 export interface PeerSenderEvents {
   /** Whether the peer is allowed to receive this message, which may contain records. */
@@ -37,7 +44,7 @@ export class PeerSender {
   }
 
   /** See `Environment.send`. */
-  send(to: NodeId, whole: Message, lane: Lane, asked?: Epoch): boolean {
+  send(to: NodeId, whole: Message, given: Lane, asked?: Epoch): boolean {
     const routes = this.#routes?.routes(to) === true ? this.#routes : undefined;
     const epoch = routes?.epochOf(to) ?? this.#detector.epochOf(to);
     if (epoch === undefined || (routes === undefined && !this.#detector.reachable(to))) return false;
@@ -49,6 +56,8 @@ export class PeerSender {
     }
     const message = fitted(this.#env, whole, version);
     if (message === undefined || !this.#events.mayReceive(to, message)) return false;
+    const overtakes = given === "background" && hasBacklog(this.#env, to) && COMPARISON.test(message.kind);
+    const lane = overtakes ? "foreground" : given;
     const effect = { kind: "send", to, epoch, lane, message } as const;
     if (routes === undefined) this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
     else if (!routes.send(to, message, lane)) return false;

@@ -14,6 +14,16 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "this.#env.now - copy.askedAt",
     },
   },
+  "core/membership/peer-sender.ts": {
+    "comparison-waits-for-pages": {
+      trap: "Reads miss their quorum for as long as a member joins over a slow line.",
+      bug: "A newcomer's comparisons queue behind the pages of its other partitions.",
+      caughtBy: ["served"],
+      combination: { workloads: "lines", seed: 2_261_652_679 },
+      find: 'overtakes ? "foreground" : given',
+      replace: "given",
+    },
+  },
   "core/handoff/hinted-handoff.ts": {
     "queued-hint-resent": {
       trap: "A large hint fills a slow line for ever.",
