@@ -233,5 +233,6 @@ test("tags are added, replaced and removed, up to 50", () => {
   call("UntagResource", { TagKeys: ["a", "absent"] });
   expect(() => call("TagResource", { Tags: tags(Array<string>(49).fill("")) })).toThrow("limit of 50");
   expect(() => call("TagResource", { ResourceArn: TableName, Tags: tags({ a: "" }) })).toThrow("ARNs must start");
+  expect(() => call("UntagResource", { ResourceArn: `${ARN}\ud83e`, TagKeys: ["a"] })).toThrow("not found");
   expect(call("ListTagsOfResource").Tags).toEqual(tags({ b: "3", constructor: "" }));
 });

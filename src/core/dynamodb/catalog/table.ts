@@ -8,6 +8,7 @@ import { isRestoreMarker } from "../../tables/point-in-time/restore-marker.ts";
 import type { RowView } from "../../tables/row-view.ts";
 import type { Rows } from "../../tables/rows.ts";
 import { DynamoDbError } from "../errors.ts";
+import { LONE_SURROGATE } from "../values/parse-value.ts";
 import { arnOf, nameIn } from "./arn.ts";
 
 export type KeyType = "S" | "N" | "B";
@@ -100,7 +101,10 @@ export function settingsAddressOf(name: string): string {
 
 /** `nameOrArn` must have passed the shape `tableName`. */
 export function findTable(source: TableSource, nameOrArn: string): TypedTable | undefined {
-  const address = settingsAddressOf(nameIn(nameOrArn));
+  const name = nameIn(nameOrArn);
+  // Such a name has no address, and an ARN's name is not validated before.
+  if (LONE_SURROGATE.test(name)) return undefined;
+  const address = settingsAddressOf(name);
   const row = "at" in source ? source.at(address) : source.get(address);
   return row === undefined || isDropMarker(row) || isRestoreMarker(row) ? undefined : tableOfRow(row);
 }

@@ -18,7 +18,7 @@ import { normalizeNumber } from "./number.ts";
 
 const ONE_TYPE = "must contain exactly one of the supported datatypes";
 /** With the flag `u`, a surrogate pair is one character, so only a lone surrogate matches. */
-const LONE_SURROGATE = /[\ud800-\udfff]/u;
+export const LONE_SURROGATE = /[\ud800-\udfff]/u;
 
 export const nestedTooDeeply = (): DynamoDbError =>
   invalid(
