@@ -10,7 +10,7 @@
   const { letter, name, state, rank, tags = [] } = $derived(node);
   const description = $derived(
     [
-      `Node ${letter}`,
+      `${node.shape === "server" ? "Server" : "Node"} ${letter}`,
       name,
       state === "down" ? "crashed" : state,
       (node.group ?? 0) > 0 && "cut off",

@@ -207,7 +207,8 @@ test("the start page and the other pages of the lab have room for a finger at ev
   for (const [place, seen] of [
     ["#/", "to-lab"],
     ["#/lab", "tour"],
-    ["#/lab/lessons", "lessons"],
+    ["#/lab/lessons", "units"],
+    ["#/lab/unit/quorums", "unit"],
     ["#/lab/tabs", "lab-tabs-chooser"],
     ["#/lab/tabs/nobody", "lab-tabs-status"],
   ] as const) {

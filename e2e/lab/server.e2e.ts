@@ -23,7 +23,13 @@ test("without the server, puts succeed and a new node joins through a member, or
   await page.getByTestId("lab-with-server").check();
   await page.getByTestId("lab-begin").click();
   await expect(stateOf("srv")).toHaveAttribute("data-state", "running");
-  await expect(stateOf("srv")).toHaveAttribute("aria-label", /^Server Srv: running, .*, 0 partitions\b/);
+  await expect(stateOf("srv")).toHaveAttribute("aria-label", /^Server Srv/);
+  const holders = await page.evaluate(() => {
+    const { world, nodes } = window.tabringLab!.scene;
+    const owners = new Set(world.listsAt(nodes[0]!.id).flatMap((list) => list.owners));
+    return nodes.filter(({ id }) => owners.has(id)).map(({ name }) => name);
+  });
+  expect(holders).toEqual(["a", "b", "c", "d", "e"]);
   await page.getByTestId("lab-server").click();
   await expect(stateOf("srv")).toHaveAttribute("data-state", "down");
 

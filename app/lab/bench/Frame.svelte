@@ -338,6 +338,9 @@
       font-size: clamp(var(--text), min(2.5dvh, 1.6vw), 1.5 * var(--text));
       line-height: 1.35;
     }
+    .calm.big:not(:has(:global(#panel))) :global(.task) {
+      font-size: clamp(var(--text), min(3.3dvh, 2.15vw), 2 * var(--text));
+    }
     .calm:not(:has(:global(#panel))) :global(.task h2) {
       font-size: 1.4em;
     }
@@ -375,6 +378,13 @@
     /* Leave room for the header, which is also visible. */
     .page:has(:global([data-height="low"])) {
       --ring: max(14rem, 100dvh - var(--sheet) - 9.5rem);
+    }
+    /* The strip above a full sheet has room only for the legend's button and the nodes. */
+    .page:has(:global([data-height="full"])) :global(.cluster .keys) {
+      display: none;
+    }
+    .page:has(:global([data-height="full"])) :global(.cluster .parts) {
+      padding-left: 4rem;
     }
     /* Students have the class bar above the page. */
     :global(#app:has(.lab.guided)) {

@@ -120,6 +120,7 @@
   }
   section {
     display: grid;
+    --tile: 19rem;
     grid-template-columns: 12rem 1fr;
     gap: var(--gap-s) var(--gap);
     padding-top: var(--gap);
