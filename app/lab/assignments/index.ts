@@ -206,8 +206,8 @@ const quorum = seeded(
     return {
       panel: "request",
       question:
-        `A network partition cuts ${labels([...side].sort())} off from the other nodes. Once both sides have noticed, ` +
-        `a client at ${nodeLabel(caller)} writes ${key} with N = 3 and W = ${w}. What happens to the write?`,
+        `A network partition cuts ${labels([...side].sort())} off from the other nodes. Once both sides have ` +
+        `noticed, a client at ${nodeLabel(caller)} writes ${key} with N = 3 and W = ${w}. What happens to the write?`,
       task: {
         by: "choosing",
         choices: [
