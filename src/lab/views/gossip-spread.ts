@@ -39,7 +39,7 @@ const isChange = ({ event }: TraceRecord): boolean => event.what === "note" && e
 
 /** Measures the latest wave of view changes. Returns undefined if no view has changed since the trace began. */
 export function newsSpread(trace: readonly TraceRecord[]): NewsSpread | undefined {
-  let first = trace.findLastIndex(isChange);
+  let first = trace.map(isChange).lastIndexOf(true);
   if (first < 0) return undefined;
   for (let i = first; i >= 0 && trace[first]!.at - trace[i]!.at <= WAVE_GAP_MS; i--) if (isChange(trace[i]!)) first = i;
 

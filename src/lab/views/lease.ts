@@ -16,14 +16,16 @@ export interface Lease {
 /** When the leader sent the last heartbeat that this follower had acknowledged `by` that time. */
 function confirmedAt(leader: NodeId, follower: NodeId, flights: readonly Flight[], by: Millis): Millis {
   const last = (topic: Flight["topic"], from: NodeId, to: NodeId, arrivedBy: Millis) =>
-    flights.findLast(
-      (flight) =>
-        flight.topic === topic &&
-        flight.from === from &&
-        flight.to === to &&
-        (flight.fate === "arrived" || flight.fate === "late") &&
-        flight.endedAt! <= arrivedBy,
-    );
+    [...flights]
+      .reverse()
+      .find(
+        (flight) =>
+          flight.topic === topic &&
+          flight.from === from &&
+          flight.to === to &&
+          (flight.fate === "arrived" || flight.fate === "late") &&
+          flight.endedAt! <= arrivedBy,
+      );
   const reply = last("append-reply", follower, leader, by);
   return (reply && last("append", leader, follower, reply.sentAt)?.sentAt) ?? -Infinity;
 }
@@ -42,7 +44,7 @@ function leaseEnd(id: NodeId, view: VoteCount, flights: readonly Flight[], at: M
 /** The spans of time in which the node has held a lease since it last began to lead. The last may end in the future. */
 export function leasesOf({ id }: LabNode, world: LabWorld): Lease[] {
   const view = world.viewOf(id)?.tables;
-  const began = world.trace.findLast(({ node, label }) => node === id && label.startsWith("* table leading"));
+  const began = world.trace.filter(({ node, label }) => node === id && label.startsWith("* table leading")).at(-1);
   if (view === undefined || began === undefined) return [];
   const flights = world.flights.filter(({ topic }) => topic === "append" || topic === "append-reply");
   const renewals = flights.flatMap(({ to, endedAt = 0 }) => (to === id && endedAt > began.at ? [endedAt] : []));
