@@ -171,7 +171,7 @@ test("solutions get the same verdicts in the sandbox @long", async ({ openPage }
     const wrong = Object.entries(SOLUTIONS[id].wrong).slice(0, FULL ? undefined : 1);
     for (const [name, [source, failure]] of wrong) {
       const startedMs = performance.now();
-      await expect(await check(page, source)).toContainText(failure);
+      await expect((await check(page, source)).getByText(failure)).toBeVisible();
       await expect(page.getByTestId("story")).toBeInViewport({ ratio: 1 });
       const steps = await page.getByRole("slider", { name: "Step" }).inputValue();
       console.log(`${id}, ${name}: ${steps} steps in ${Math.round(performance.now() - startedMs)} ms`);

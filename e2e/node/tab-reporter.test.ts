@@ -17,7 +17,7 @@ import type { Flight, LabNode, LabWorld } from "../../src/lab/worlds/world.ts";
 import { MemoryCluster, nodeId } from "../../src/memory-cluster.ts";
 import type { TabringStore } from "../../src/store.ts";
 
-const CART = "carts/ada" as Key;
+const NOTE = "notes/ada" as Key;
 
 /** A lab and the tabs that report to it. */
 class Lab {
@@ -104,35 +104,35 @@ test("the lab shows the owners that the stores see, and a store reads what the l
     stores.map((_, i) => [nodeId(i + 1), "abcd"[i], "running"]),
   );
   for (const [i, store] of stores.entries())
-    for (const key of ["carts/ada", "carts/ben", "anything"]) {
+    for (const key of ["notes/ada", "notes/ben", "anything"]) {
       const owners = store.preferenceList(key).filter(({ role }) => role === "owner");
       expect(lab.world.preferenceListAt(nodeId(i + 1), key as Key)?.owners).toEqual(owners.map(({ node }) => node));
     }
-  await lab.act({ do: "put", node: "b", key: CART, value: "from the lab", context: "none" });
-  const { values } = await cluster!.clock.during(stores[3]!.get(CART));
+  await lab.act({ do: "put", node: "b", key: NOTE, value: "from the lab", context: "none" });
+  const { values } = await cluster!.clock.during(stores[3]!.get(NOTE));
   expect(values.map((value) => new TextDecoder().decode(value))).toEqual(["from the lab"]);
   const { trace } = lab.world;
   const put = requestsIn(trace)
     .map((request) => storyOf(trace, request))
     .find((story) => story?.operation === "put");
-  expect([put?.node, put?.key, put?.outcome]).toEqual([nodeId(2), CART, "ok"]);
+  expect([put?.node, put?.key, put?.outcome]).toEqual([nodeId(2), NOTE, "ok"]);
   expect(put?.legs.length).toBeGreaterThan(0);
 
   // A put with the context of a read replaces what was read. Without a context, the new version stays beside it.
-  await lab.act({ do: "get", node: "d", key: CART });
-  await lab.act({ do: "put", node: "d", key: CART, value: "replaced", context: "seen" });
-  await lab.act({ do: "put", node: "c", key: CART, value: "beside", context: "none" });
-  const after = await cluster!.clock.during(stores[0]!.get(CART));
+  await lab.act({ do: "get", node: "d", key: NOTE });
+  await lab.act({ do: "put", node: "d", key: NOTE, value: "replaced", context: "seen" });
+  await lab.act({ do: "put", node: "c", key: NOTE, value: "beside", context: "none" });
+  const after = await cluster!.clock.during(stores[0]!.get(NOTE));
   expect(after.values.map((value) => new TextDecoder().decode(value)).sort()).toEqual(["beside", "replaced"]);
 });
 
 test("the lab distinguishes the requests of different nodes", async () => {
   const lab = await labOf(3);
-  for (const node of ["a", "b", "c", "a", "b", "c"]) await lab.act({ do: "get", node, key: CART });
+  for (const node of ["a", "b", "c", "a", "b", "c"]) await lab.act({ do: "get", node, key: NOTE });
   const { trace } = lab.world;
   const gets = requestsIn(trace).flatMap((request) => {
     const story = storyOf(trace, request);
-    return story?.key === CART ? [story] : [];
+    return story?.key === NOTE ? [story] : [];
   });
   expect(gets.map(({ node }) => node)).toEqual([1, 2, 3, 1, 2, 3].map(nodeId));
   for (const { node, legs } of gets) {
@@ -143,10 +143,10 @@ test("the lab distinguishes the requests of different nodes", async () => {
 
 test("the lab closes and opens a tab, and shows a node that has left as gone", async () => {
   const lab = await labOf(4);
-  await lab.act({ do: "put", node: "a", key: CART, value: "x", context: "none", w: 3 });
+  await lab.act({ do: "put", node: "a", key: NOTE, value: "x", context: "none", w: 3 });
   await lab.act({ do: "close", node: "c" });
   expect(lab.world.nodes.map(({ state }) => state)).toEqual(["running", "running", "down", "running"]);
-  expect(() => lab.recording.act({ do: "get", node: "c", key: CART })).toThrow("closed");
+  expect(() => lab.recording.act({ do: "get", node: "c", key: NOTE })).toThrow("closed");
   lab.recording.act({ do: "restart", node: "c" });
   await lab.pass(20_000);
   expect(lab.world.nodes.map(({ state }) => state)).toEqual(["running", "running", "running", "running"]);
@@ -196,21 +196,21 @@ test("the lab drops, delays or duplicates the next message of a kind, and the re
 
   await catchNext("drop");
   expect(lab.recording.tabs[0]!.faults.at(-1)?.what.toCatch).toMatchObject([{ to: b, how: "drop" }]);
-  await put("carts/dropped");
-  const [dropped] = sentNow().filter(({ key }) => key === "carts/dropped");
+  await put("notes/dropped");
+  const [dropped] = sentNow().filter(({ key }) => key === "notes/dropped");
   expect(dropped).toMatchObject({ fate: "dropped", lostBy: "dropped" });
   expect(lab.recording.tabs[0]!.faults.at(-1)?.what.toCatch).toEqual([]);
-  expect(lab.world.recordsOf(b, "carts/dropped" as Key).record).toBeUndefined();
+  expect(lab.world.recordsOf(b, "notes/dropped" as Key).record).toBeUndefined();
 
   await catchNext("duplicate");
-  await put("carts/doubled");
-  const doubled = sentNow().filter(({ key }) => key === "carts/doubled");
+  await put("notes/doubled");
+  const doubled = sentNow().filter(({ key }) => key === "notes/doubled");
   expect(doubled.map(({ fate }) => fate)).toEqual(["arrived", "arrived"]);
   expect(doubled[1]?.copyOf).toBe(doubled[0]?.id);
 
   await catchNext("delay");
-  await put("carts/delayed");
-  const delayed = (): Flight | undefined => sentNow().find(({ key }) => key === "carts/delayed");
+  await put("notes/delayed");
+  const delayed = (): Flight | undefined => sentNow().find(({ key }) => key === "notes/delayed");
   await lab.pass(4_000);
   expect(delayed()).toMatchObject({ fate: "late" });
   const told = lab.world.trace.filter(({ event }) => event.what === "world").map(({ label }) => label);
@@ -228,16 +228,16 @@ test("the lab drops, delays or duplicates the next message of a kind, and the re
 
 /** Write, partition c from the others, write on both sides, and heal the partition. */
 const SCENARIO: readonly (LabAction | { readonly do: "wait"; readonly forMs: number })[] = [
-  { do: "put", node: "a", key: CART, value: "before", context: "none", w: 3 },
+  { do: "put", node: "a", key: NOTE, value: "before", context: "none", w: 3 },
   { do: "wait", forMs: 2_000 },
-  { do: "get", node: "a", key: CART },
-  { do: "get", node: "c", key: CART },
+  { do: "get", node: "a", key: NOTE },
+  { do: "get", node: "c", key: NOTE },
   { do: "wait", forMs: 2_000 },
   { do: "cut-one-way", from: ["a", "b"], to: ["c"] },
   { do: "cut-one-way", from: ["c"], to: ["a", "b"] },
   { do: "wait", forMs: 20_000 },
-  { do: "put", node: "a", key: CART, value: "left", context: "seen", w: 1 },
-  { do: "put", node: "c", key: CART, value: "right", context: "seen", w: 1 },
+  { do: "put", node: "a", key: NOTE, value: "left", context: "seen", w: 1 },
+  { do: "put", node: "c", key: NOTE, value: "right", context: "seen", w: 1 },
   { do: "wait", forMs: 5_000 },
   { do: "heal" },
   { do: "wait", forMs: 90_000 },
@@ -246,8 +246,8 @@ const SCENARIO: readonly (LabAction | { readonly do: "wait"; readonly forMs: num
 function held(world: LabWorld): unknown {
   const text = (bytes: Uint8Array | null): string => (bytes === null ? "" : new TextDecoder().decode(bytes));
   return world.nodes.map(({ id, name }) => {
-    const { record, hints, damaged } = world.recordsOf(id, CART);
-    const owners = world.preferenceListAt(id, CART)?.owners.length;
+    const { record, hints, damaged } = world.recordsOf(id, NOTE);
+    const owners = world.preferenceListAt(id, NOTE)?.owners.length;
     const values = record?.siblings.map(({ value }) => text(value)).sort();
     return { name, owners, values, clock: record?.clock.length, hints: hints.length, damaged };
   });
