@@ -79,6 +79,7 @@ test("an archive with a folder per student gives each file a result, except the 
     "Cem/c.pdf": "%PDF-1.7",
     "Dora/d.zip": zip({ "d.txt": ADA }).slice(0, -30),
     "Eva/e.txt": "",
+    "content.xml": "<course/>",
   });
   expect(await found(archive)).toEqual([
     "file/Ada_1_assignsubmission_file/a.txt: Ada",
@@ -86,6 +87,7 @@ test("an archive with a folder per student gives each file a result, except the 
     expect.stringMatching(/^file\/Cem\/c.pdf: Not read: ask for the text file/),
     expect.stringMatching(/^file\/Dora\/d.zip: .*damaged/),
     "file/Eva/e.txt: Contains no hand-in.",
+    "file/content.xml: Contains no hand-in.",
   ]);
 });
 

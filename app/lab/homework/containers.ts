@@ -17,8 +17,6 @@ const TEXT_MEGABYTES_MAX = 20;
 const DEPTH_MAX = 5;
 /** Files that operating systems add to folders and archives. */
 const CLUTTER = /(^|\/)(__MACOSX\/|\._|\.DS_Store$|Thumbs\.db$|desktop\.ini$)/i;
-/** The text of a Word document, and that of an OpenDocument text. */
-const DOCUMENT_BODIES = ["word/document.xml", "content.xml"];
 const MAIL = /^(From .*\r?\n)?([!-9;-~]+:.*\r?\n([ \t].*\r?\n)*)*?(mime-version|content-type):/i;
 const RTF_MARKUP = /\{\\\*[^{}]*\}|\\u-?\d+ ?\??|\\'[\da-f]{2}|\\[a-z]+-?\d* ?|\\-/g;
 
@@ -77,7 +75,8 @@ class Search {
     } catch {
       return [problem(from, "Not read: the archive is damaged, or needs a password. Try to unpack it yourself.")];
     }
-    const body = DOCUMENT_BODIES.map((name) => files[name]).find(Boolean);
+    // Word and OpenDocument files are zip archives. Other archives may have a content.xml too, but no mimetype.
+    const body = files["word/document.xml"] ?? (files["mimetype"] && files["content.xml"]);
     if (body !== undefined) return inText(from, new TextDecoder().decode(body).replaceAll("<w:noBreakHyphen/>", "-"));
     for (const [name, content] of Object.entries(files))
       found.push(...(await this.inFile(pathOf(name), content, depth)));
