@@ -75,8 +75,7 @@
         {#if host?.runsElsewhere}
           <strong>The cluster is running in another tab.</strong> Starting it here ends that run.
         {:else if hadRun}
-          <strong>The last run ended when this page was reloaded or left the task.</strong> It starts again with an empty
-          cart.
+          <strong>The last run ended when this page was reloaded or left the task.</strong> A new run has an empty cart.
         {/if}
         {#if present.size < NODES_MIN}The cluster needs at least {NODES_MIN} students.{/if}
       </p>

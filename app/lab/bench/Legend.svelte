@@ -32,8 +32,7 @@
   <ul class="tight small">
     <li><NodeName name="A" mark={0} /> A node. A square one is a server; a narrow one keeps no data.</li>
     <li>
-      <span class="lead" aria-hidden="true">❶④</span> The node’s place in the preference list. Filled: an owner, which keeps
-      a copy. Hollow: a fallback.
+      <span class="lead" aria-hidden="true">❶④</span> Place in the preference list: owners filled, fallbacks hollow.
     </li>
     {#each TAGS as [kind, words, meaning] (kind)}
       <li><span aria-hidden="true"><NodeTag {kind} {words} /></span>{meaning}</li>

@@ -6,7 +6,7 @@
 import { fromBase64UrlEncoded, toBase64UrlEncoded } from "lib0/buffer";
 import { crc32 } from "../../../src/base/crc32.ts";
 
-const CHECKSUM_LENGTH = 8;
+export const CHECKSUM_LENGTH = 8;
 
 export function pack(value: unknown): string {
   const body = toBase64UrlEncoded(new TextEncoder().encode(JSON.stringify(value)));
@@ -45,6 +45,6 @@ function decode(body: string): string {
   return new TextDecoder().decode(fromBase64UrlEncoded(body));
 }
 
-function checksumOf(body: string): string {
+export function checksumOf(body: string): string {
   return crc32(new TextEncoder().encode(body)).toString(16).padStart(CHECKSUM_LENGTH, "0");
 }

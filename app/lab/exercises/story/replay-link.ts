@@ -3,13 +3,12 @@
 import { deflateSync, inflateSync, strFromU8, strToU8 } from "fflate";
 import { fromBase64UrlEncoded, toBase64UrlEncoded } from "lib0/buffer";
 import * as v from "valibot";
-import { crc32 } from "../../../../src/base/crc32.ts";
+import { CHECKSUM_LENGTH, checksumOf } from "../../homework/envelope.ts";
 import { type Story, clipped, storySchema } from "./story.ts";
 
 export const REPLAY_LENGTH_MAX = 30_000;
 const JSON_BYTES_MAX = 1_000_000;
 const PREFIX = "2.";
-const CHECKSUM_LENGTH = 8;
 
 /** A story that is too large for a link has its longest texts shortened, and then loses its first steps. */
 export function encodeReplay(story: Story): string {
@@ -58,8 +57,4 @@ function lastSteps({ nodes, steps }: Story, count: number): Story["steps"] {
     },
     ...steps.slice(omitted.length),
   ];
-}
-
-function checksumOf(body: string): string {
-  return crc32(strToU8(body)).toString(16).padStart(CHECKSUM_LENGTH, "0");
 }
