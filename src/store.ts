@@ -69,7 +69,7 @@ import {
   validateCanaryInterval,
   clientKey,
 } from "./store/canary.ts";
-import { type BucketEntry, MERGE_MARK } from "./core/membership/buckets.ts";
+import { type BucketEntry, isReservedEntry } from "./core/membership/buckets.ts";
 import { holds, memberOf } from "./core/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
 import { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
@@ -334,7 +334,7 @@ export class TabringStore implements Store {
   }
 
   buckets(): readonly BucketEntry[] {
-    return plainCopy(this.#driver.view?.buckets.filter(({ name }) => name !== MERGE_MARK) ?? []);
+    return plainCopy(this.#driver.view?.buckets.filter(({ name }) => !isReservedEntry(name)) ?? []);
   }
 
   listBuckets: Store["listBuckets"] = async (given) => {

@@ -118,16 +118,22 @@ export const MERGE_MARK = "$merge";
 
 /** Returns the next version of the merge mark. */
 export function nextMergeMark(buckets: readonly BucketEntry[], setBy: NodeId): BucketEntry {
-  const version = (bucketNamed(buckets, MERGE_MARK)?.version ?? 0) + 1;
-  const properties = {
-    r: undefined,
-    w: undefined,
-    pr: undefined,
-    pw: undefined,
-    dw: undefined,
-    policy: "siblings",
-  } as const;
-  return { name: MERGE_MARK, version, setBy, properties };
+  return reservedEntry(MERGE_MARK, (bucketNamed(buckets, MERGE_MARK)?.version ?? 0) + 1, setBy);
+}
+
+/** Whether the entry of this name is the cluster's own state, and not a bucket; see also `forgetting/horizon.ts`. */
+export function isReservedEntry(name: string): boolean {
+  return name === MERGE_MARK || name.startsWith("$tabring-");
+}
+
+export function reservedEntry(
+  name: string,
+  version: number,
+  setBy: NodeId,
+  policy: BucketPolicy = "siblings",
+): BucketEntry {
+  const properties = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined, policy };
+  return { name, version, setBy, properties };
 }
 
 /** Finds the bucket's entry in an array that is sorted by name. */

@@ -18,7 +18,7 @@
  * per EAGER_MS after changes; one round per EAGER_MS with peers whose messages show a different ring.
  */
 
-import { type BucketEntry, MERGE_MARK, mergeBuckets, nextMergeMark } from "./buckets.ts";
+import { type BucketEntry, isReservedEntry, mergeBuckets, nextMergeMark } from "./buckets.ts";
 import { parametersDifference } from "../protocol/config.ts";
 import { replacedUnseen } from "./dormant-entries.ts";
 import type { FailureDetector } from "./failure-detector.ts";
@@ -328,7 +328,7 @@ export class Gossip {
   #wholeEntries(from: NodeId, buckets: readonly BucketEntry[]): readonly BucketEntry[] {
     if (this.#env.reads(from, "recent-request")) return buckets;
     const newerPeers = this.#detector.up().filter((peer) => this.#env.reads(peer, "recent-request"));
-    return buckets.filter(({ name, setBy }) => name === MERGE_MARK || !newerPeers.includes(setBy));
+    return buckets.filter(({ name, setBy }) => isReservedEntry(name) || !newerPeers.includes(setBy));
   }
 
   /** A node without a view sends no versions, and gets the complete view in return. */

@@ -23,6 +23,7 @@ import {
   validateBucket,
   bucketNamed,
   bucketSpelled,
+  isReservedEntry,
   nextMergeMark,
   sameProperties,
 } from "./buckets.ts";
@@ -285,7 +286,7 @@ export class LocalMembership {
     if (view === undefined || this.self === undefined || !this.started) return refuse({ code: "not-ready" });
     if (this.#settingBuckets >= BUCKETS_MAX) return refuse({ code: "overloaded" });
     const fault =
-      (name === MERGE_MARK ? "its name is reserved for the cluster" : undefined) ??
+      (isReservedEntry(name) ? "its name is reserved for the cluster" : undefined) ??
       validateBucket(name, properties, view.parameters.n) ??
       validateRoom(view.buckets, name) ??
       (properties.buffered === true && this.protocol < 2
@@ -305,6 +306,17 @@ export class LocalMembership {
     this.#changed = true;
     this.#settingBuckets++;
     this.#onceDurable.push({ what: "bucket-set", request });
+  }
+
+  /** Merges entries in which the cluster keeps its own state, such as the horizon; see `forgetting/horizon.ts`. */
+  setReserved(entries: readonly BucketEntry[]): void {
+    const view = this.#ring?.view;
+    if (view !== undefined) this.#setView(mergeView(view, [], undefined, entries));
+  }
+
+  /** The view as it is on disk. */
+  get durableView(): View | undefined {
+    return this.#durableView;
   }
 
   /** Merges updates from gossip. `whole` is the complete view if the message had one; a new node joins with it. */
