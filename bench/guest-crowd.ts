@@ -3,9 +3,11 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
 import { WebSocket } from "ws";
+import { nativeX25519 } from "../signaling/node/native-x25519.ts";
 import type { GuestInvite, Invite } from "../src/api.ts";
 import { TabringError } from "../src/base/errors.ts";
 import { pageClock } from "../src/browser/page-clock.ts";
+import type { SocketConstructor } from "../src/browser/signaling-client.ts";
 import { WebRtcTransport, type WebRtcTransportOptions } from "../src/browser/webrtc-transport.ts";
 import type { NodeId } from "../src/core/protocol/identifiers.ts";
 import { MemoryStorage } from "../src/driver/memory-storage.ts";
@@ -42,8 +44,8 @@ async function open(
   parts: Partial<StoreParts>,
 ): Promise<TabringStore> {
   const common = { cluster: link.cluster, random, clock };
-  const inNode = { socket: WebSocket, makeConnection: noWebRtc, scheduleTurn: setImmediate };
-  const transport = new WebRtcTransport({ ...link, ...common, ...inNode });
+  const inNode = { socket: WebSocket, makeConnection: noWebRtc, scheduleTurn: setImmediate, curve: nativeX25519 };
+  const transport = new WebRtcTransport({ ...inNode, ...link, ...common });
   const storage = new MemoryStorage();
   const store = new TabringStore({ ...common, ...parts, node: link.self, zone: link.self, transport, storage });
   await store.open(undefined);
@@ -56,13 +58,22 @@ export function openMember({ cluster, seeds, secret }: Invite): Promise<TabringS
   return open({ self, cluster, seeds, secret: Buffer.from(secret, "base64url") }, { capacity: 1 });
 }
 
+export async function openGuest(
+  { cluster, seeds, grant }: GuestInvite,
+  socket: SocketConstructor = WebSocket,
+): Promise<{ store: TabringStore; person: string }> {
+  const credentials = await Credentials.open({ grant, keyring: new MemoryKeyring(), cache: false, random });
+  const guest = new Guest(credentials);
+  const store = await open({ ...guest.newNode(random), cluster, seeds, socket }, { light: true, guest });
+  return { store, person: credentials.person };
+}
+
 /** Opens all guests at once. Resolves with the time that each needed to read `class/now`, in ascending order. */
-export async function joinGuests({ cluster, seeds, grant }: GuestInvite, count: number): Promise<number[]> {
+export async function joinGuests(invite: GuestInvite, count: number): Promise<number[]> {
   const startedAt = performance.now();
   const times: number[] = [];
   const join = async (): Promise<void> => {
-    const guest = new Guest(await Credentials.open({ grant, keyring: new MemoryKeyring(), cache: false, random }));
-    const store = await open({ ...guest.newNode(random), cluster, seeds }, { light: true, guest });
+    const { store } = await openGuest(invite);
     if ((await persist(() => store.get("class/now"))).siblings.length === 0)
       throw new Error("A guest did not find class/now.");
     times.push(performance.now() - startedAt);

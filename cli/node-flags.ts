@@ -5,6 +5,7 @@ import type { ServerOptions } from "../signaling/server-options.ts";
 /** For each flag, the placeholder of its value and its help text. */
 export const NODE_FLAGS = {
   "data-limit": ["SIZE", "limit for bucket data, in memory and on disk, such as 2GiB (default: 512MiB)"],
+  "connection-limit": ["N", "how many tabs and guests may be connected at once (default: 4000 if the machine allows)"],
   salvage: ["", "if the log is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
   "accept-clock": ["DATE", "confirm that today is this date, such as 2027-09-01, after the clock has jumped"],
   history: ["LIST", "buckets that can be rewound and how far, as in the tabs, such as carts=24h,notes=7d"],
@@ -28,6 +29,7 @@ type NodeFlag = keyof typeof NODE_FLAGS;
 export type NodeOptions = Pick<
   ServerOptions,
   | "dataBytesMax"
+  | "connectionsMax"
   | "salvage"
   | "acceptClock"
   | "history"
@@ -93,6 +95,7 @@ export function nodeOptionsOf(
   return {
     tableVotes,
     dataBytesMax: single("data-limit", SIZE),
+    connectionsMax: single("connection-limit", COUNT),
     salvage: given.salvage === undefined ? undefined : true,
     acceptClock: given["accept-clock"],
     history: history && Object.fromEntries(history.map(([bucket, keepMs]) => [bucket, { keepMs }])),

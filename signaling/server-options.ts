@@ -127,6 +127,11 @@ export interface ServerOptions {
   readonly enforceCapacity?: boolean | undefined;
   /** Refuses the tabs of all clusters except the server's own. By default, the server introduces those too. */
   readonly ownClusterOnly?: boolean | undefined;
+  /**
+   * How many members, light clients and guests of the server's cluster may be connected at once. Further ones are
+   * refused and keep retrying. The default is 4,000, or fewer if memory or the limit on open files is low.
+   */
+  readonly connectionsMax?: number | undefined;
   /** Sent to members, light clients and admitted guests. A function is called at startup, then every minute. */
   readonly iceServers?: IceServers;
   /** Receives messages for the operator, such as what the server repaired and which peers it refused. */
@@ -178,6 +183,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   dynamodb: FLAG,
   enforceCapacity: FLAG,
   ownClusterOnly: FLAG,
+  connectionsMax: POSITIVE,
   iceServers: iceOption(NOTHING_STARTED),
   onNotice: FUNCTION,
 };

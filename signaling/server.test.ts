@@ -173,7 +173,7 @@ describe("bad input", () => {
   });
 
   test("a node that finds the room full, or too many rooms, is refused with a specific error", async () => {
-    const server = await start({ limits: { membersMax: 2, roomsMax: 2 } });
+    const server = await start({ limits: { foreignRoomMax: 2, roomsMax: 2 } });
     await Client.joined(server, ada, "shop", { key: ada });
     await Client.joined(server, bob);
     const third = await Client.open(server);

@@ -7,7 +7,8 @@
  *
  * A socket that exceeds its rate limit is paused, so that TCP slows the sender down and no message is lost. If the
  * pause would be too long, the socket is closed. A socket is also closed if its send buffer exceeds 4 MiB, if it
- * sends nothing for a minute although it is pinged, or after three invalid messages. All limits are in `defaultLimits`.
+ * sends nothing for a minute although it is pinged, or after three invalid messages. All limits are in `defaultLimits`,
+ * and `connection-limits.ts` scales them.
  */
 
 import { type IncomingMessage, type RequestListener, type Server, createServer } from "node:http";
@@ -48,7 +49,7 @@ import { acceptTls } from "./http/tls-port.ts";
 
 export interface ServerLimits extends RoomLimits {
   /** The maximum number of connections of any kind; see `http/connection-limit.ts`. */
-  readonly connectionsMax: number;
+  readonly tcpConnectionsMax: number;
   /** The maximum number of WebSockets that are in no room. A further one evicts the oldest. */
   readonly outsideMax: number;
   /** How long a join waits for its ticket, and for the holder of its id to answer a ping. */
@@ -76,7 +77,7 @@ export interface ServerLimits extends RoomLimits {
 
 export const defaultLimits: ServerLimits = {
   ...defaultRoomLimits,
-  connectionsMax: 4_096,
+  tcpConnectionsMax: 4_096,
   outsideMax: 1_024,
   claimWithinMs: 2_000,
   requestWithinMs: 10_000,
@@ -219,7 +220,7 @@ async function startHttp(
   );
   if (options.certificate !== undefined) acceptTls(http, options.certificate, requestWithinMs);
   http.timeout = limits.stalledMsMax;
-  const connections = new ConnectionLimit(http, limits.connectionsMax, onFull);
+  const connections = new ConnectionLimit(http, limits.tcpConnectionsMax, onFull);
   http.on("connection", (connection) => {
     // Node removes its own listeners when it hands a connection over for an upgrade. These two listeners stay attached,
     // because an unhandled error would crash the process. After an error, Node closes the connection itself.

@@ -38,6 +38,7 @@ async function write(...paths: string[]): Promise<void> {
 test.each<[object, string]>([
   [{ port: "80" }, "`port`"],
   [{ capacity: 0.5 }, "`capacity`"],
+  [{ connectionsMax: 0 }, "`connectionsMax`"],
   [{ dataBytesMax: 0 }, "`dataBytesMax`"],
   [{ history: { carts: 1_000 } }, "the history of carts"],
   [{ quorum: { n: 2, w: 3 } }, "w is 3"],

@@ -28,7 +28,7 @@ import { type Metric, formatMetrics } from "./metrics/text-format.ts";
 import { retire, watchServers } from "./node/retirement.ts";
 import { noticeKeeping } from "./node/keeping-notices.ts";
 import { ownAddresses, signalAddressOf } from "./http/listening.ts";
-import { defaultRoomLimits } from "./rooms/admission.ts";
+import { connectionLimits } from "./connection-limits.ts";
 import { SeedTransport } from "./node/seed-transport.ts";
 import { openServerClock } from "./node/server-clock.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
@@ -103,6 +103,7 @@ const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes))
 export async function startServer(options?: ServerOptions): Promise<TabringServer> {
   const own = serverOptions(options);
   const { dataFolder, capacity = 0, iceServers = [], onNotice: notice = () => {} } = own;
+  const limits = connectionLimits(own.connectionsMax);
   const firstIceServers = await iceServersOf(iceServers);
   const made = own.https === true ? await ownCertificate(dataFolder, ownAddresses()) : undefined;
   const certificate = typeof own.https === "object" ? own.https : made;
@@ -113,14 +114,14 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     if (meter === undefined)
       throw new InvalidArgumentError("This server collects no metrics. Start it with the option `metrics: true`.");
     return formatMetrics([
-      ...processMetrics(health(), server.countConnections()),
+      ...processMetrics(health(), server.countConnections(), limits.server.membersMax),
       ...metricsOfNode(),
       ...meter.metrics,
     ]);
   };
   const endpoint = own.dynamodb === true ? new Endpoint(own.address, own.enforceCapacity) : undefined;
   const routes = { health: () => health(), metrics: meter && metrics, dynamoDb: endpoint?.serve ?? serveDisabled };
-  const server = await startSignaling({ port: 8787, ...own, ...routes, certificate });
+  const server = await startSignaling({ port: 8787, ...own, ...routes, certificate, limits: limits.server });
   if (own.http !== undefined) endpoint?.attach(own.http);
   let closeNode = () => Promise.resolve();
   let closed: Promise<void> | undefined;
@@ -189,8 +190,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       merges: own.merges,
       tableVotes: own.tableVotes,
       tableArchive,
-      // Higher than the room's limit, because the room prefers members to guests and tells a page why it is refused.
-      lightPeersMax: 2 * defaultRoomLimits.membersMax,
+      ...limits.node,
       discard: async () => {
         const advice = await renewIdentity(dataFolder, notice).then(
           () => "Start it again to join as a new member.",

@@ -724,7 +724,8 @@ export class TabringStore implements Store {
   #queueStatus(): void {
     if (this.#statusQueued) return;
     this.#statusQueued = true;
-    this.#parts.clock.after(STATUS_MS, () => {
+    // Computing the status visits every link, and each guest of a server's crowd changes it.
+    this.#parts.clock.after(STATUS_MS * (1 + Math.floor(this.#driver.linkCount / 128)), () => {
       this.#statusQueued = false;
       if (this.#closing === undefined) this.#refusals.askOthers();
       this.#parts.guest?.onStatus();

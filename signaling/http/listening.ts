@@ -48,7 +48,8 @@ export const DEFAULT_HOST = "127.0.0.1";
 export function listen(http: Server, port: number, host: string): Promise<void> {
   return new Promise((resolve, reject) => {
     http.once("error", (error: NodeJS.ErrnoException) => reject(listenErrorOf(error, port, host)));
-    http.listen({ port, host }, resolve);
+    // A crowd that returns after a restart overflows Node's queue of 511. The system lowers this to its own maximum.
+    http.listen({ port, host, backlog: 65_535 }, resolve);
   });
 }
 

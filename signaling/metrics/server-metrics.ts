@@ -14,7 +14,7 @@ import { type Metric, type Sample, counter, gauge } from "./text-format.ts";
 const MEMBER_STATES: readonly NodeInfo["state"][] = ["active", "joining", "absent", "dormant", "leaving"];
 
 /** These are available while the server is still loading its data. */
-export function processMetrics(health: Health, connections: ConnectionCounts): Metric[] {
+export function processMetrics(health: Health, connections: ConnectionCounts, connectionsMax: number): Metric[] {
   const { user, system } = process.cpuUsage();
   return [
     gauge(
@@ -27,6 +27,7 @@ export function processMetrics(health: Health, connections: ConnectionCounts): M
       "Open WebSockets, by what they have proved. Light clients count as members.",
       Object.entries(connections).map(([kind, count]) => [count, { kind }]),
     ),
+    gauge("tabring_connections_limit", "How many members and guests may be connected at once.", connectionsMax),
     gauge("process_start_time_seconds", "Start of the process, in seconds since 1970.", performance.timeOrigin / 1_000),
     gauge("process_resident_memory_bytes", "Resident memory of the process.", process.memoryUsage.rss()),
     counter("process_cpu_seconds_total", "User and system CPU time of the process.", (user + system) / 1e6),

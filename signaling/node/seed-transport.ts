@@ -40,6 +40,7 @@ import {
 } from "../../src/wire/signaling-news.ts";
 import { OversizedError, TabringError } from "../../src/base/errors.ts";
 import type { SeedRoom } from "../server.ts";
+import { nativeX25519 } from "./native-x25519.ts";
 
 export interface SeedTransportOptions {
   readonly self: NodeId;
@@ -61,7 +62,8 @@ export interface SeedTransportOptions {
 
 /** The delay before retrying a link to another server. */
 const DIAL_AGAIN_MS = 5_000;
-const GUEST_LIMITS: GuestLinkLimits = { handshakesPerSecond: 64, heldBytesMax: 128 * 1_048_576 };
+/** One core must keep up with this rate of joins, or the return of a crowd would time out the links that are up. */
+const GUEST_LIMITS: GuestLinkLimits = { handshakesPerSecond: 128, heldBytesMax: 128 * 1_048_576 };
 
 interface SeedLink {
   readonly role: Role;
@@ -90,7 +92,7 @@ export class SeedTransport implements StoreTransport {
 
   constructor(options: SeedTransportOptions) {
     this.#options = options;
-    this.#guests = new GuestLinks(options, GUEST_LIMITS);
+    this.#guests = new GuestLinks({ ...options, curve: nativeX25519 }, GUEST_LIMITS);
   }
 
   /** The state of the connection to the cluster's other servers. */
@@ -175,7 +177,7 @@ export class SeedTransport implements StoreTransport {
     if (link === undefined || !isGuestId(guest)) return;
     link.lastUpdate = isAdmitted ? (link.lastUpdate ?? "") : undefined;
     if (isAdmitted) this.#options.room.proved?.(guest);
-    if (link.lastUpdate === "") this.#sendUpdates();
+    if (link.lastUpdate === "") this.#sendUpdates([link]);
   }
 
   send(peer: NodeId, bytes: Uint8Array, lane: Lane, stream?: string): void {
@@ -310,17 +312,17 @@ export class SeedTransport implements StoreTransport {
     if (guest !== undefined) return this.#handlers?.connected(peer, { kind: "websocket", protocol, guest });
     this.#options.room.proved?.(peer);
     if (protocol.max >= NEWS_SINCE_PROTOCOL) link.lastUpdate = "";
-    this.#sendUpdates();
+    this.#sendUpdates([link]);
     this.#handlers?.connected(peer, { kind: "websocket", protocol });
   }
 
-  #sendUpdates(): void {
-    const servers = [[this.#options.self, this.#options] as const, ...this.#up].flatMap(([node, { address }]) =>
-      address === undefined ? [] : [{ node, address }],
-    );
+  #sendUpdates(links: Iterable<SeedLink> = this.#up.values()): void {
+    const { self, address: own } = this.#options;
+    const servers = own === undefined ? [] : [{ node: self, address: own }];
+    this.#up.forEach(({ address }, node) => address === undefined || servers.push({ node, address }));
     const news = { iceServers: this.#iceServers, servers: servers.slice(0, SERVERS_MAX) };
     const text = JSON.stringify(news);
-    for (const link of this.#up.values())
+    for (const link of links)
       if ((link.lastUpdate ?? text) !== text && link.runner.send(encodeServerNews(news), "foreground", "signals"))
         link.lastUpdate = text;
   }

@@ -59,7 +59,7 @@ describe("capacity", () => {
   });
 
   test("strangers in the cluster's room evict each other, but no member, guest or proved older build", async () => {
-    const { room, enter, member, guest } = await world({ membersMax: 4 });
+    const { room, enter, member, guest } = await world({ membersMax: 4, strangersMax: 4 });
     const proved = [await member(1), await guest(2), await enter(idOf(3))];
     room.proved!(idOf(3));
     const wrongSecret = await enter(idOf(4), "shop", { key: keyOf(4), secret: new Uint8Array(32) });
@@ -92,7 +92,7 @@ describe("capacity", () => {
   });
 
   test("a revoked guest that keeps its socket open loses its reserved place", async () => {
-    const { admitted, guest } = await world({ membersMax: 1 });
+    const { admitted, guest } = await world({ membersMax: 1, strangersMax: 1 });
     const revoked = await guest(1);
     admitted.clear();
     expect(await standings(await guest(2), revoked)).toEqual(["present", "room-full"]);
@@ -106,7 +106,7 @@ describe("capacity", () => {
   });
 
   test("connections that send no request evict only each other", async () => {
-    const { server, member, notices } = await world({ connectionsMax: 4 });
+    const { server, member, notices } = await world({ tcpConnectionsMax: 4 });
     const first = await member(1);
     for (let i = 0; i < 8; i++)
       await once(

@@ -2,12 +2,12 @@
  * Decides which sockets get a place in a room, and which socket holds a node id. Like `Rooms`, it does no I/O.
  *
  * In the room of the server's own cluster, a socket is a stranger until its ticket or its link to the seed proves that
- * it is a member or a guest. Strangers have `membersMax` places of their own, and a newcomer evicts the oldest of them,
+ * it is a member or a guest. Strangers have `strangersMax` places of their own, and a newcomer evicts the oldest,
  * so every newcomer gets the chance to prove itself. If the proved places are full, a member evicts the newest guest.
  * If the server is full, its own cluster evicts the newest socket of another cluster.
  *
  * Limits: without a cluster's secret the server cannot tell members from strangers, so places in other rooms are first
- * come, first served. The keys of the last GUEST_KEYS_MAX guests are remembered until the server stops.
+ * come, first served. The keys of the last GUEST_KEYS_FACTOR × `membersMax` guests are kept in memory.
  */
 
 import { createHash, timingSafeEqual } from "node:crypto";
@@ -18,8 +18,12 @@ import { type JoinTicket, memberToken } from "../../src/wire/join-ticket.ts";
 import { type Place, type RoomSend, type Rooms, type SocketId, refusal } from "./room.ts";
 
 export interface RoomLimits {
-  /** The places in a room. The room of the server's own cluster has as many again for strangers. */
+  /** The places for proved members and guests in the room of the server's own cluster. */
   readonly membersMax: number;
+  /** The further places in that room. */
+  readonly strangersMax: number;
+  /** The places in any other room. Anybody can fill it, and each join then costs a message to every socket in it. */
+  readonly foreignRoomMax: number;
   readonly roomsMax: number;
   /** The places in all rooms together. */
   readonly socketsMax: number;
@@ -35,13 +39,15 @@ export interface RoomLimits {
 /** A room holds a lecture hall of 250 clients, each of which also has a dead socket that is not yet detected. */
 export const defaultRoomLimits: RoomLimits = {
   membersMax: 500,
+  strangersMax: 500,
+  foreignRoomMax: 500,
   roomsMax: 1_000,
   socketsMax: 2_048,
   listedStrangersMax: 32,
   proveWithinMs: 10_000,
 };
 
-const GUEST_KEYS_MAX = 4_096;
+const GUEST_KEYS_FACTOR = 8;
 const SERVER_FULL = "The server is full. Try again later, or tell its operator.";
 
 export interface JoinRequest {
@@ -69,11 +75,12 @@ export class Admission {
   readonly #options: AdmissionOptions;
   readonly #own = new Map<string, OwnCluster>();
   /** A guest's id is not the hash of its key, so the server remembers the key with which a guest was admitted. */
-  readonly #guestKeys = new LatestMap<NodeId, string>(GUEST_KEYS_MAX);
+  readonly #guestKeys: LatestMap<NodeId, string>;
 
   constructor(rooms: Rooms, options: AdmissionOptions) {
     this.#rooms = rooms;
     this.#options = options;
+    this.#guestKeys = new LatestMap(GUEST_KEYS_FACTOR * options.limits.membersMax);
   }
 
   /** Sockets may have joined while the server was loading its secret, so their tickets are checked now. */
@@ -98,7 +105,7 @@ export class Admission {
     if (refused !== undefined) return refused;
     const sends = holder === undefined && this.#own.has(cluster) ? this.#makeSpace(cluster) : [];
     const isListed =
-      !this.#own.has(cluster) || this.#strangersIn(cluster).length < this.#options.limits.listedStrangersMax;
+      !this.#own.has(cluster) || this.#rooms.strangersIn(cluster).size < this.#options.limits.listedStrangersMax;
     const place: Place = { ...request, rank: "stranger", isListed, joinedAt: now };
     return [...sends, ...this.#rooms.enter(place), ...this.#checkToken(place)];
   }
@@ -134,10 +141,6 @@ export class Admission {
     return [...sends, ...this.#rooms.promote(place, rank)];
   }
 
-  #strangersIn(cluster: string): Place[] {
-    return this.#rooms.placesIn(cluster).filter(({ rank }) => rank === "stranger");
-  }
-
   #serves(cluster: string): boolean {
     return !this.#options.ownClusterOnly || this.#own.has(cluster);
   }
@@ -170,10 +173,10 @@ export class Admission {
 
   #refuseIfFull(request: JoinRequest): RoomSend[] | undefined {
     const { socket, cluster } = request;
-    const { membersMax, roomsMax, socketsMax } = this.#options.limits;
+    const { foreignRoomMax, roomsMax, socketsMax } = this.#options.limits;
     const isOwn = this.#own.has(cluster);
-    const present = this.#rooms.placesIn(cluster).length;
-    if (isOwn ? this.#provedSpaceFor(request) === "none" : present >= membersMax)
+    const present = this.#rooms.sizeOf(cluster);
+    if (isOwn ? this.#provedSpaceFor(request) === "none" : present >= foreignRoomMax)
       return refusal(socket, "room-full", this.#reportRoomFull(cluster));
     const hasSpace = this.#rooms.places.size < socketsMax && (present > 0 || this.#rooms.size < roomsMax);
     return isOwn || hasSpace ? undefined : refusal(socket, "too-many-rooms", this.#reportServerFull());
@@ -181,23 +184,27 @@ export class Admission {
 
   /** Whether a proved place is available to this node, or else the guest that would have to give up its place. */
   #provedSpaceFor({ cluster, node }: JoinRequest): "free" | "none" | Place {
-    const places = this.#rooms.placesIn(cluster);
+    const rooms = this.#rooms;
+    const isFree = () => rooms.sizeOf(cluster) - rooms.strangersIn(cluster).size < this.#options.limits.membersMax;
+    if (isFree()) return "free";
+    const places = rooms.placesIn(cluster);
     const own = this.#own.get(cluster);
     // A guest that was revoked, has expired or has closed its link may keep its socket open.
-    for (const place of places) if (place.rank === "guest" && !own?.isAdmitted(place.node)) place.rank = "stranger";
-    if (places.filter(({ rank }) => rank !== "stranger").length < this.#options.limits.membersMax) return "free";
+    for (const place of places)
+      if (place.rank === "guest" && !own?.isAdmitted(place.node)) rooms.setRank(place, "stranger");
+    if (isFree()) return "free";
     return isGuestId(node) ? "none" : (places.findLast(({ rank }) => rank === "guest") ?? "none");
   }
 
   #makeSpace(cluster: string): RoomSend[] {
-    const { membersMax, socketsMax } = this.#options.limits;
-    const strangers = this.#strangersIn(cluster);
-    if (strangers.length >= membersMax) {
+    const { strangersMax, socketsMax } = this.#options.limits;
+    const strangers = this.#rooms.strangersIn(cluster);
+    if (strangers.size >= strangersMax) {
       this.#options.onFull(
-        `The cluster's room is full of connections that have shown no valid invite (limit: ${membersMax}). The ` +
+        `The cluster's room is full of connections that have shown no valid invite (limit: ${strangersMax}). The ` +
           "oldest are closed, so members and guests still get in.",
       );
-      return this.#rooms.evict(strangers[0]!, "room-full", SERVER_FULL);
+      return this.#rooms.evict(strangers.values().next().value!, "room-full", SERVER_FULL);
     }
     if (this.#rooms.places.size < socketsMax) return [];
     const foreign = [...this.#rooms.places.values()].findLast((place) => !this.#own.has(place.cluster));
@@ -206,14 +213,16 @@ export class Admission {
 
   /** Tells the operator, and returns the message for the client. */
   #reportRoomFull(cluster: string): string {
-    const { membersMax } = this.#options.limits;
+    const isOwn = this.#own.has(cluster);
+    const limit = this.#options.limits[isOwn ? "membersMax" : "foreignRoomMax"];
     this.#options.onFull(
-      this.#own.has(cluster)
-        ? `The cluster's room is full (limit: ${membersMax} members and guests). Further guests are refused, and ` +
-            "members take the places of guests. If you expect fewer guests, revoke their link."
-        : `The room of another cluster is full (limit: ${membersMax} connections), and its new tabs are refused.`,
+      isOwn
+        ? `The cluster's room is full (limit: ${limit} members and guests). Further guests are refused, and ` +
+            "members take the places of guests. Raise --connection-limit (the option `connectionsMax`) or, if you " +
+            "expect fewer guests, revoke their link."
+        : `The room of another cluster is full (limit: ${limit} connections), and its new tabs are refused.`,
     );
-    return `The server is full: this cluster's room has reached its limit of ${membersMax} nodes. Try again later.`;
+    return `The server is full: this cluster's room has reached its limit of ${limit} nodes. Try again later.`;
   }
 
   /** Tells the operator, and returns the message for the client. */

@@ -1,6 +1,7 @@
 /** A guest's node id names its person, so a room must not show it to strangers. */
 
 import { expect, test } from "vitest";
+import { lightId } from "../../src/browser/light-ids.ts";
 import { guestId } from "../../src/core/access/person.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { type Place, type RoomSend, Rooms } from "./room.ts";
@@ -56,4 +57,26 @@ test.each([true, false])("a stranger cannot test for a guest by sending to its i
   const undeliverable = [{ socket: STRANGER, message: { type: "undeliverable" } }];
   expect(rooms.signal(STRANGER, idOf(GUEST), "s", "")).toMatchObject(undeliverable);
   expect(rooms.relay(STRANGER, idOf(GUEST), new Uint8Array(1))).toMatchObject(undeliverable);
+});
+
+test("the join and the departure of a guest or a light client are announced to the members only", () => {
+  const rooms = new Rooms();
+  rooms.attachSeed("shop", idOf(9));
+  const enter = (socket: number, node: NodeId, rank: Place["rank"]) => {
+    const place: Place = { socket, cluster: "shop", node, joinedAt: 0, rank: "stranger", isListed: true };
+    return [...rooms.enter(place), ...rooms.promote(place, rank)];
+  };
+  const others = (sends: RoomSend[], own: number) =>
+    sends.flatMap((send) => ("socket" in send && send.socket !== own ? send.socket : []));
+  enter(MEMBER, idOf(MEMBER), "member");
+  for (let socket = 10; socket < 110; socket++) {
+    const digits = `${socket}`.padStart(32, "0");
+    const sends =
+      socket % 2 === 0
+        ? enter(socket, lightId(digits), "member")
+        : enter(socket, guestId(digits.slice(12), "0000"), "guest");
+    expect(sends).toMatchObject([{ message: { type: "joined", members: [idOf(MEMBER)] } }, { socket: MEMBER }]);
+  }
+  for (const socket of [10, 11]) expect(others(rooms.left(socket), socket)).toEqual([MEMBER]);
+  expect(others(rooms.left(MEMBER), MEMBER)).toHaveLength(98);
 });

@@ -7,12 +7,15 @@
  *
  * A guest's id names its person, so a guest is known only to members and to the sockets that it has addressed. In a
  * room with a seed, a guest in turn knows only members. Elsewhere nobody can prove anything, so it may dial any node.
+ * Guests and light clients never link to each other, so they are not told of each other, and the cost of their joins
+ * does not grow with their number.
  */
 
 import type { Millis, NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { JoinTicket } from "../../src/wire/join-ticket.ts";
 import type { ServerMessage, SignalingErrorCode } from "../../src/wire/signaling.ts";
 import { ROOM_MEMBERS_MAX } from "../../src/wire/signaling.ts";
+import { mayBeMember } from "../../src/browser/light-ids.ts";
 import { isGuestId } from "../../src/core/access/person.ts";
 
 /** The id that the server assigns to a socket. */
@@ -54,6 +57,10 @@ export const RELAY_SESSION = "relay";
 interface Room {
   readonly cluster: string;
   readonly members: Map<NodeId, SocketId>;
+  /** The places whose ids are not those of guests or light clients. */
+  readonly replicas: Set<Place>;
+  /** In the order in which they became strangers. */
+  readonly strangers: Set<Place>;
   seed: NodeId | undefined;
 }
 
@@ -77,6 +84,15 @@ export class Rooms {
     return Array.from(this.#rooms.get(cluster)?.members.values() ?? [], (socket) => this.#places.get(socket)!);
   }
 
+  sizeOf(cluster: string): number {
+    return this.#rooms.get(cluster)?.members.size ?? 0;
+  }
+
+  /** Oldest first. */
+  strangersIn(cluster: string): ReadonlySet<Place> {
+    return this.#rooms.get(cluster)?.strangers ?? new Set();
+  }
+
   holderOf(cluster: string, node: NodeId): Place | undefined {
     const socket = this.socketOf(cluster, node);
     return socket === undefined ? undefined : this.#places.get(socket);
@@ -92,6 +108,8 @@ export class Rooms {
     const sends = this.#displace(cluster, node);
     const room = this.#rooms.get(cluster) ?? this.#make(cluster);
     room.members.set(node, socket);
+    if (mayBeMember(node)) room.replicas.add(place);
+    this.setRank(place, place.rank);
     this.#places.set(socket, place);
     sends.push(...this.#joined(room, node, socket));
     for (const other of this.#watchersOf(place)) sends.push(present(other, place));
@@ -101,12 +119,19 @@ export class Rooms {
   /** Records what a socket has proved, lists it, and makes the introductions that follow. */
   promote(place: Place, rank: Place["rank"]): RoomSend[] {
     const [watchers, known] = [new Set(this.#watchersOf(place)), new Set(this.#knownTo(place))];
-    place.rank = rank;
+    this.setRank(place, rank);
     place.isListed = true;
     return [
       ...this.#watchersOf(place).flatMap((other) => (watchers.has(other) ? [] : present(other, place))),
       ...this.#knownTo(place).flatMap((other) => (known.has(other) ? [] : present(place, other))),
     ];
+  }
+
+  setRank(place: Place, rank: Place["rank"]): void {
+    const { strangers } = this.#rooms.get(place.cluster)!;
+    place.rank = rank;
+    if (rank === "stranger") strangers.add(place);
+    else strangers.delete(place);
   }
 
   evict({ socket }: Place, code: SignalingErrorCode, message: string): RoomSend[] {
@@ -144,6 +169,8 @@ export class Rooms {
     const room = this.#rooms.get(cluster)!;
     this.#places.delete(socket);
     room.members.delete(node);
+    room.replicas.delete(place);
+    room.strangers.delete(place);
     if (room.members.size === 0 && room.seed === undefined) this.#rooms.delete(room.cluster);
     const sends = this.#watchersOf(place).map((other) => messageTo(other.socket, { type: "absent", node }));
     if (room.seed !== undefined) sends.push({ kind: "seed-absent", cluster: room.cluster, node });
@@ -178,7 +205,7 @@ export class Rooms {
   }
 
   #make(cluster: string): Room {
-    const room: Room = { cluster, members: new Map(), seed: undefined };
+    const room: Room = { cluster, members: new Map(), replicas: new Set(), strangers: new Set(), seed: undefined };
     this.#rooms.set(cluster, room);
     return room;
   }
@@ -200,7 +227,7 @@ export class Rooms {
 
   /** Announces a guest to a socket that it addresses, because a tab replies through a server that lists the peer. */
   #introduce(from: Place, target: Place): RoomSend[] {
-    if (!isGuestId(from.node) || this.#mayKnow(target, from)) return [];
+    if (!isGuestId(from.node) || !mayBeMember(target.node) || this.#mayKnow(target, from)) return [];
     this.#addressed.set(from, (this.#addressed.get(from) ?? new WeakSet()).add(target));
     return from.isListed && target.isListed ? [present(target, from)] : [];
   }
@@ -219,8 +246,12 @@ export class Rooms {
     return this.#others(place).filter((other) => this.#mayKnow(place, other));
   }
 
+  /** The listed places to which this one might link. */
   #others(place: Place): Place[] {
-    return place.isListed ? this.placesIn(place.cluster).filter((other) => other.isListed && other !== place) : [];
+    if (!place.isListed) return [];
+    const { cluster, node } = place;
+    const others = mayBeMember(node) ? this.placesIn(cluster) : [...(this.#rooms.get(cluster)?.replicas ?? [])];
+    return others.filter((other) => other.isListed && other !== place);
   }
 }
 

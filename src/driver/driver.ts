@@ -409,6 +409,10 @@ export class Driver {
     return this.#disk?.recordsOf(key) ?? Promise.reject(notOpenError());
   }
 
+  get linkCount(): number {
+    return this.#links.size;
+  }
+
   linkOf(peer: NodeId): LinkInfo["kind"] | undefined {
     return this.#links.get(peer)?.kind;
   }

@@ -8,7 +8,13 @@ import { montgomery } from "@noble/curves/abstract/montgomery.js";
 
 const P = 2n ** 255n - 19n;
 
-export const x25519 = montgomery({
+export interface X25519 {
+  getPublicKey(privateKey: Uint8Array): Uint8Array;
+  /** Throws for a public key of low order. */
+  getSharedSecret(privateKey: Uint8Array, publicKey: Uint8Array): Uint8Array;
+}
+
+export const x25519: X25519 = montgomery({
   P,
   type: "x25519",
   powPminus2: (x: bigint) => pow(x, P - 2n, P),

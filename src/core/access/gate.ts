@@ -50,7 +50,7 @@ export interface GateParts {
 export class Gate {
   readonly #env: Environment;
   readonly #parts: GateParts;
-  readonly #rates = new GuestRates();
+  readonly #rates: GuestRates;
   /** The channel stream of each link. */
   readonly #streams = new WeakMap<GuestPass, number>();
   /** The rate of requests bounds their number. */
@@ -59,6 +59,7 @@ export class Gate {
   constructor(env: Environment, parts: GateParts) {
     this.#env = env;
     this.#parts = parts;
+    this.#rates = new GuestRates(env.config.lightPeersMax);
   }
 
   get memory(): unknown {

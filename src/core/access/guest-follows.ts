@@ -8,8 +8,9 @@
 
 import { emptyPage } from "../follow/empty-page.ts";
 import type { FollowRelay } from "../follow/follow-relay.ts";
-import { LEASE_MS, contains, nameOf } from "../follow/followed.ts";
+import { type KeyWindow, LEASE_MS, nameOf } from "../follow/followed.ts";
 import { hasEnded, windowOf } from "../follow/leases.ts";
+import { WindowIndex } from "../follow/window-index.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { FollowPage, FollowRenew, FollowRequest, FollowedWindow } from "../protocol/message.ts";
@@ -27,6 +28,7 @@ type Usage = ReturnType<FollowRelay["usageOf"]>;
 
 interface Lease {
   readonly asked: FollowedWindow;
+  readonly keys: KeyWindow;
   endsAt: Millis;
   usage?: Usage;
   /** The latest request for a page. */
@@ -45,6 +47,7 @@ export class GuestFollows {
   readonly #denied: (node: NodeId, asked: FollowRequest) => void;
   /** By guest, and then by the id of the window. */
   readonly #leases = new Map<NodeId, Map<number, Lease>>();
+  readonly #index = new WindowIndex<KeyWindow>();
   /** Persons whose windows used too much memory, with the time until which they get no new lease. */
   readonly #barred = new Map<Person, Millis>();
   /** Unpaid leases that have ended, oldest first. The rate of requests bounds their number. */
@@ -78,7 +81,9 @@ export class GuestFollows {
         return;
       }
       const payer = this.#relay.usageOf(asked) === undefined ? budget : undefined;
-      this.#leases.set(node, leases.set(id, { asked, endsAt: this.#env.now + LEASE_MS, request: 0, payer }));
+      const keys = windowOf(asked);
+      this.#leases.set(node, leases.set(id, { asked, keys, endsAt: this.#env.now + LEASE_MS, request: 0, payer }));
+      this.#index.add(keys);
       this.#count++;
     }
     const lease = this.#leases.get(node)!.get(id)!;
@@ -89,11 +94,7 @@ export class GuestFollows {
 
   /** The number of guests' leases that cover the key. */
   followersOf(key: Key): number {
-    let count = 0;
-    for (const leases of this.#leases.values())
-      for (const { asked } of leases.values())
-        if (key.startsWith(asked.prefix) && contains(windowOf(asked), key)) count++;
-    return count;
+    return this.#index.containing(key).length;
   }
 
   /** The page is being sent to the guest. Returns whether the guest still has the lease that it belongs to. */
@@ -121,6 +122,7 @@ export class GuestFollows {
     if (leases === undefined || lease === undefined) return;
     leases.delete(id);
     if (leases.size === 0) this.#leases.delete(node);
+    this.#index.delete(lease.keys);
     this.#count--;
     this.#relay.release(node, lease.asked);
     if (lease.payer !== undefined && lease.unread !== 0)
@@ -136,7 +138,7 @@ export class GuestFollows {
   onTick(): void {
     for (const [node, leases] of this.#leases)
       for (const [id, { asked, endsAt }] of leases)
-        if (hasEnded(this.#env, node, Math.max(endsAt, this.#relay.endOf(node, asked)))) this.onEnd(node, id);
+        if (endsAt <= this.#env.now && hasEnded(this.#env, node, this.#relay.endOf(node, asked))) this.onEnd(node, id);
     for (const [person, until] of this.#barred) if (until <= this.#env.now) this.#barred.delete(person);
     while ((this.#abandoned[0]?.endsAt ?? Infinity) <= this.#env.now) {
       const { payer, usage, unread } = this.#abandoned.shift()!;
@@ -166,14 +168,15 @@ export class GuestFollows {
   }
 
   #bytesOf(nodes: readonly NodeId[]): number {
-    const windows = new Set(nodes.flatMap((node) => [...this.#leases.get(node)!.values()].map(({ usage }) => usage)));
+    const windows = new Set<Usage>();
+    for (const node of nodes) for (const { usage } of this.#leases.get(node)!.values()) windows.add(usage);
     return [...windows].reduce((sum, usage) => sum + (usage?.bytes ?? 0), 0);
   }
 
   /** Returns false unless the guest has a lease with this id on exactly these keys. */
   #renew(node: NodeId, id: number, asked: FollowedWindow): boolean {
     const lease = this.#leases.get(node)?.get(id);
-    if (lease === undefined || nameOf(windowOf(lease.asked)) !== nameOf(windowOf(asked))) return false;
+    if (lease === undefined || nameOf(lease.keys) !== nameOf(windowOf(asked))) return false;
     lease.endsAt = this.#env.now + LEASE_MS;
     return true;
   }

@@ -5,7 +5,8 @@
  * What a guest sends is charged before a message is handled. What a request costs, such as the large item that a small
  * change rewrites, is known only afterwards. It is charged to a `Budget`, and a person in debt has to wait.
  *
- * Limits: BUCKETS_MAX buckets, evicting the least recently used.
+ * Limits: BUCKETS_MAX buckets, or BUCKETS_PER_GUEST for each possible guest if that is more, evicting
+ * the least recently used.
  */
 
 import { LatestMap } from "../../base/bounded-map.ts";
@@ -22,6 +23,7 @@ const UPKEEP_PER_SECOND = 100;
 /** A person may read this much for each request of its rate. */
 const READ_BYTES_PER_REQUEST = 65_536;
 const BUCKETS_MAX = 32_768;
+const BUCKETS_PER_GUEST = 8;
 
 /** Each kind is counted separately, so that moving a cursor never delays a write. */
 type GuestWork = "requests" | "messages" | "upkeep";
@@ -47,7 +49,11 @@ export interface Budget {
 }
 
 export class GuestRates {
-  readonly #buckets = new LatestMap<string, TokenBucket>(BUCKETS_MAX);
+  readonly #buckets: LatestMap<string, TokenBucket>;
+
+  constructor(guestsMax: number) {
+    this.#buckets = new LatestMap(Math.max(BUCKETS_MAX, BUCKETS_PER_GUEST * guestsMax));
+  }
 
   get memory(): unknown {
     return [...this.#buckets].map(([name, bucket]) => [name, bucket.memory]);
@@ -106,7 +112,11 @@ export class GuestRates {
   #bucket(owner: string, perSecond: number, burst: number, now: Millis): TokenBucket {
     // The name includes the limits, so that a changed role takes effect immediately.
     const name = `${owner} ${perSecond} ${burst}`;
-    const bucket = this.#buckets.get(name) ?? new TokenBucket(perSecond, burst, now);
+    const known = this.#buckets.get(name);
+    // A change that is pushed to a crowd uses the grant's bucket once for each guest. Moving the same entry of a large
+    // map again and again takes time in proportion to the map's size.
+    if (known?.memory.atMs === now) return known;
+    const bucket = known ?? new TokenBucket(perSecond, burst, now);
     this.#buckets.set(name, bucket);
     return bucket;
   }

@@ -10,6 +10,7 @@
  * The guest's rights are checked again at every stage, and before a value is sent.
  *
  * Limits: RUNNING_MAX requests in flight, QUEUED_MAX and QUEUED_BYTES_MAX waiting; an eighth of each for one person.
+ * The queue has a further place for each possible guest.
  */
 
 import { utf8Length } from "../../base/bytes.ts";
@@ -101,7 +102,8 @@ export class GuestRequests {
     const ownBytes = queue.reduce((sum, each) => sum + bytesOf(each), 0);
     const isFull = (count: number, bytes: number, share: number) =>
       count >= share * QUEUED_MAX || bytes >= share * QUEUED_BYTES_MAX;
-    if (isFull(queue.length, ownBytes, PERSON_SHARE) || isFull(this.#queued, this.#queuedBytes, 1))
+    const beyondCrowd = this.#queued - config.lightPeersMax;
+    if (isFull(queue.length, ownBytes, PERSON_SHARE) || isFull(beyondCrowd, this.#queuedBytes, 1))
       return this.#answer(request, OVERLOADED);
     queue.push(request);
     this.#queues.set(person, queue);

@@ -6,7 +6,8 @@
  * The author numbers its messages, and a node drops any message that is not the newest so far. This suppresses
  * duplicates and loops, and preserves the author's order. Lost messages are not retransmitted.
  *
- * Limits: STREAMS_MAX authors are tracked. Each may send PER_SECOND messages per second across all its channels.
+ * Limits: STREAMS_MAX authors are tracked, and one more for each possible light client. Each may send PER_SECOND
+ * messages per second across all its channels.
  */
 
 import { LatestMap } from "../../base/bounded-map.ts";
@@ -27,13 +28,14 @@ export class ChannelRouter {
   readonly #peers: Peers;
   readonly #passesOn: boolean;
   /** Keyed by author and stream, least recently active first. */
-  readonly #streams = new LatestMap<string, { readonly sequence: number; readonly allowed: TokenBucket }>(STREAMS_MAX);
+  readonly #streams: LatestMap<string, { readonly sequence: number; readonly allowed: TokenBucket }>;
   #stream: number | undefined;
   #sequence = 0;
 
   constructor(env: Environment, peers: Peers, role: "member" | "light") {
     this.#env = env;
     this.#peers = peers;
+    this.#streams = new LatestMap(STREAMS_MAX + env.config.lightPeersMax);
     this.#passesOn = role === "member";
   }
 
@@ -75,7 +77,10 @@ export class ChannelRouter {
       .peers()
       .flatMap(({ node, reachability }) => (reachability === "up" ? [node] : []))
       .filter((node) => !before.has(node) && env.reads(node, message.kind));
-    const covered = [...before, ...next].slice(1, MEMBERS_MAX);
+    // A crowd does not fit into the list. Members come first, or they would all forward the message to each other.
+    const isCrowd = before.size + next.length > MEMBERS_MAX;
+    const listed = isCrowd ? [...next.filter((node) => !this.#peers.isLight(node)), ...before] : [...before, ...next];
+    const covered = listed.filter((node) => node !== author).slice(0, MEMBERS_MAX - 1);
     const needsMembers = to?.some((node) => node !== author && !covered.includes(node)) === true;
     const isFor = (node: NodeId): boolean => to?.includes(node) !== false;
     for (const node of next) {

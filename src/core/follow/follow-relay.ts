@@ -5,8 +5,8 @@
  *
  * States of a window: gathering (requests wait), followed. A window is dropped when its last lease expires.
  *
- * Limits: RELAYED_FACTOR × `followedMax` leases, each lasting LEASE_MS; WAITING_MAX requests per window;
- * RECORDS_PER_PAGE_MAX records and `transferPageBytesMax` per page.
+ * Limits: RELAYED_FACTOR × `followedMax` leases, each lasting LEASE_MS; WAITING_MAX requests per window, or one
+ * for each light client; RECORDS_PER_PAGE_MAX records and `transferPageBytesMax` per page.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -103,7 +103,7 @@ export class FollowRelay {
     const epoch = this.#env.epochOf(from);
     const known = this.#relayed.get(nameOf(wanted));
     const isFull = !this.#hasRoom(known, from, asked);
-    if (isFull || (known?.waiting.length ?? 0) >= WAITING_MAX)
+    if (isFull || (known?.waiting.length ?? 0) >= Math.max(WAITING_MAX, this.#env.config.lightPeersMax))
       return this.#node.reply(from, { ...emptyPage(asked, "refused"), isFull }, epoch);
     const relayed = known ?? this.#begin(wanted);
     this.#lease(relayed, from, asked);

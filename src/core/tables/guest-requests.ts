@@ -21,12 +21,15 @@ import type { TableAsk, TableDenial, TableFailure, TableResult } from "./table-r
 const TIMEOUT_MS_MAX: Millis = 15_000;
 /** Long polls are counted apart from other requests, so that idle feeds never block a write. */
 const IN_FLIGHT_MAX = 2_048;
+/** A server's crowd may hold more long polls. The rest of the limit in `requests.ts` is left for the members. */
+const CROWD_POLLS_MAX = 6_144;
 const IN_FLIGHT_PER_PERSON_MAX = 256;
 /** Reads of this size are allowed however small the role's `valueBytes` is. */
 const READ_BYTES_ALLOWED = 4_096;
 const SEEN_MAX = 4_096;
 
 export interface GuestRequestsParts {
+  readonly guestsMax: number;
   now(): Millis;
   /** Undefined unless this node knows the group's era. */
   group(): Pick<Group, "onGuest"> | undefined;
@@ -92,7 +95,8 @@ export class GuestRequests {
     }
     const all = ask.kind === "changes" ? "polls" : "requests";
     const own = `${all} ${rights.terms.person}`;
-    if ((this.#inFlight.get(all) ?? 0) >= IN_FLIGHT_MAX || (this.#inFlight.get(own) ?? 0) >= IN_FLIGHT_PER_PERSON_MAX)
+    const allMax = Math.max(IN_FLIGHT_MAX, all === "polls" ? Math.min(CROWD_POLLS_MAX, this.#parts.guestsMax) : 0);
+    if ((this.#inFlight.get(all) ?? 0) >= allMax || (this.#inFlight.get(own) ?? 0) >= IN_FLIGHT_PER_PERSON_MAX)
       return this.#refuse(from, request, { code: "overloaded" });
     this.#count([all, own], 1);
     const [now, timeoutMs] = [this.#parts.now(), Math.min(Math.max(0, ttlMs), TIMEOUT_MS_MAX)];

@@ -199,6 +199,7 @@ export class Tables {
 
   #guestRequests(): GuestRequests {
     return (this.#guests ??= new GuestRequests({
+      guestsMax: this.#env.config.lightPeersMax,
       now: () => this.#env.now,
       send: (to, message) => this.#env.send(to, message, "foreground"),
       denied: (peer) => this.#env.note({ what: "guest-denied", peer, message: "table-message" }),
