@@ -13,6 +13,7 @@ import { get } from "./get.ts";
 import { inviteOf } from "./link-source.ts";
 import { list } from "./list.ts";
 import { jsonLine } from "./printable.ts";
+import { purge } from "./purge.ts";
 import { put, remove } from "./put.ts";
 import { restore } from "./restore.ts";
 import { rewind } from "./rewind.ts";
@@ -31,6 +32,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   export: exportArchive,
   restore,
   rewind,
+  purge,
   snapshot,
 };
 

@@ -9,6 +9,7 @@ export const NODE_FLAGS = {
   salvage: ["", "if the log is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
   "accept-clock": ["DATE", "confirm that today is this date, such as 2027-09-01, after the clock has jumped"],
   history: ["LIST", "buckets that can be rewound and how far, as in the tabs, such as carts=24h,notes=7d"],
+  "forget-after": ["TIME", "with --keep, forget deleted keys after this time, or never (new clusters: 30d)"],
   "reap-after": ["TIME", "remove tombstones after this time, as with reapAfterMs in the tabs, such as 1h"],
   "remove-after": ["TIME", "remove closed tabs after this time, as with removeAfterMs in the tabs, such as 10m"],
   "dormant-after": ["TIME", "mark a closed tab dormant after this time, such as 5m or never (default: 45s or less)"],
@@ -33,6 +34,7 @@ export type NodeOptions = Pick<
   | "salvage"
   | "acceptClock"
   | "history"
+  | "forgetAfterMs"
   | "reapAfterMs"
   | "removeAfterMs"
   | "dormantAfterMs"
@@ -76,6 +78,8 @@ export function nodeOptionsOf(
   };
   const single = (flag: NodeFlag, quantity: Quantity) =>
     given[flag] === undefined ? undefined : amount(flag, given[flag], quantity);
+  const timeOrNever = (flag: NodeFlag) =>
+    given[flag]?.trim().toLowerCase() === "never" ? Infinity : single(flag, TIME);
   const list = (flag: NodeFlag, quantity: Quantity, example: string) => {
     const amounts = new Map<string, number>();
     for (const item of given[flag]?.split(",") ?? []) {
@@ -101,7 +105,8 @@ export function nodeOptionsOf(
     history: history && Object.fromEntries(history.map(([bucket, keepMs]) => [bucket, { keepMs }])),
     reapAfterMs: single("reap-after", TIME),
     removeAfterMs: single("remove-after", TIME),
-    dormantAfterMs: given["dormant-after"]?.trim().toLowerCase() === "never" ? Infinity : single("dormant-after", TIME),
+    forgetAfterMs: timeOrNever("forget-after"),
+    dormantAfterMs: timeOrNever("dormant-after"),
     label: given.label,
     quorum: quorum && Object.fromEntries(quorum),
     writesProtocol: single("writes-protocol", COUNT),

@@ -22,7 +22,8 @@ export const status: Command = {
   async run(call) {
     const store = await call.connect();
     await linksSettled(store, call);
-    const { cluster, state, reason, members, reachable, dormant, parameters, guest } = store.status;
+    const { cluster, state, reason, members, reachable, dormant, parameters, guest, forgetting } = store.status;
+    const forgetAfterMs = forgetting.afterMs === Infinity ? null : forgetting.afterMs;
     // The rest of an address may contain a proxy's credentials.
     const servers = store.invite.seeds.map((seed) => new URL(seed)).map(({ origin, pathname }) => origin + pathname);
     const nodes = store.nodes().map(summaryOf);
@@ -39,6 +40,7 @@ export const status: Command = {
         reason,
         ...counts,
         parameters,
+        forgetAfterMs,
         nodes,
         tables,
         clockJumpMs,
@@ -50,6 +52,7 @@ export const status: Command = {
         ["Access:", role === undefined ? "full" : `guest with the role ${shownName(role)}`],
         ["State:", harmless(`${state}. ${reason}`)],
         ["Quorum:", `n = ${parameters?.n}, r = ${parameters?.r}, w = ${parameters?.w}`],
+        ["Deletes:", forgetAfterMs === null ? "not forgotten" : `forgotten after ${shownDuration(forgetAfterMs)}`],
         ["Tables:", shownTables(tables)],
       ];
       if (clockJumpMs !== undefined)
@@ -119,4 +122,17 @@ function columns(rows: readonly (readonly string[])[]): string[] {
       .join("  ")
       .trimEnd(),
   );
+}
+
+/** In the largest unit of `--forget-after` that gives a whole number. */
+function shownDuration(ms: number): string {
+  const units = [
+    ["d", 86_400_000],
+    ["h", 3_600_000],
+    ["m", 60_000],
+    ["s", 1_000],
+    ["ms", 1],
+  ] as const;
+  const [name, unitMs] = units.find(([, each]) => ms % each === 0)!;
+  return `${ms / unitMs}${name}`;
 }

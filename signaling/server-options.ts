@@ -23,7 +23,8 @@ import {
   parametersFrom,
 } from "../src/core/protocol/config.ts";
 import { INVITE } from "../src/open/invite.ts";
-import { memberOptions } from "../src/driver/member-options.ts";
+import { FORGET_AFTER_MS_MIN } from "../src/core/forgetting/settings.ts";
+import { SPAN, memberOptions } from "../src/driver/member-options.ts";
 import { iceOption } from "../src/driver/ice-option.ts";
 import { validateCertificate, tidyPem } from "./http/certificate.ts";
 
@@ -86,6 +87,12 @@ export interface ServerOptions {
   readonly history?: OpenStoreOptions["history"];
   /** As for `openStore`. Tombstones are removed only if every member, including the server, sets this option. */
   readonly reapAfterMs?: number | undefined;
+  /**
+   * The running time after which the cluster forgets deleted keys, at least 30 seconds; Infinity stops that. It needs a
+   * `capacity`, and stays the setting of the whole cluster until a server is started with another. A cluster that such
+   * a server creates starts with 30 days. Any other forgets nothing until this option is given once.
+   */
+  readonly forgetAfterMs?: number | undefined;
   /** As for `openStore`: removes a closed tab after this time. Use the same value on all members. */
   readonly removeAfterMs?: number | undefined;
   /** How long a tab may be absent before it becomes dormant, unless the tab sets its own value; see `openStore`. */
@@ -172,6 +179,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   ),
   tableVotes: oneOf("servers", "shared"),
   ...memberOptions(NOTHING_STARTED),
+  forgetAfterMs: SPAN,
   invite: INVITE,
   // A label is shorter than a secret, so a secret that is passed here by mistake is rejected.
   newSecret: kind(
@@ -225,7 +233,10 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
 export function checkMemberOptions(options: ServerOptions): void {
   const { quorum = {}, reapAfterMs = defaultConfig.reapAfterMs, removeAfterMs = defaultConfig.removeAfterMs } = options;
   const fault =
-    parametersFault(parametersFrom(quorum)) ?? profileFault(options) ?? graceFault({ reapAfterMs, removeAfterMs });
+    parametersFault(parametersFrom(quorum)) ??
+    profileFault(options) ??
+    graceFault({ reapAfterMs, removeAfterMs }) ??
+    forgettingFault(options);
   if (fault !== undefined) throw new InvalidArgumentError(`The options cannot be used: ${fault}. ${NOTHING_STARTED}`);
   if (options.enforceCapacity === true && options.dynamodb !== true)
     throw new InvalidArgumentError(
@@ -237,6 +248,20 @@ export function checkMemberOptions(options: ServerOptions): void {
       "`dynamodb` (--dynamodb) needs protocol 4, which `writesProtocol` (--writes-protocol) disables. " +
         `${NOTHING_STARTED} Omit one of them.`,
     );
+}
+
+function forgettingFault({
+  forgetAfterMs,
+  capacity = 0,
+  writesProtocol = Infinity,
+}: ServerOptions): string | undefined {
+  const name = "`forgetAfterMs` (--forget-after)";
+  if (forgetAfterMs === undefined) return undefined;
+  if (forgetAfterMs < FORGET_AFTER_MS_MIN) return `${name} is ${forgetAfterMs} ms, but must be 30 seconds or more`;
+  if (capacity === 0) return `${name} needs a server that keeps data: add \`capacity\` (--keep), or omit it`;
+  if (forgetAfterMs < Infinity && writesProtocol < 5)
+    return `${name} needs protocol 5, which \`writesProtocol\` (--writes-protocol) disables: omit one of them`;
+  return undefined;
 }
 
 export function isFolder(path: unknown): boolean {

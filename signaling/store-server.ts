@@ -26,6 +26,7 @@ import { RequestMeter } from "./metrics/request-meter.ts";
 import { nodeMetrics, processMetrics } from "./metrics/server-metrics.ts";
 import { type Metric, formatMetrics } from "./metrics/text-format.ts";
 import { retire, watchServers } from "./node/retirement.ts";
+import { noticeForgetting } from "./node/forgetting-notices.ts";
 import { noticeKeeping } from "./node/keeping-notices.ts";
 import { ownAddresses, signalAddressOf } from "./http/listening.ts";
 import { connectionLimits } from "./connection-limits.ts";
@@ -183,6 +184,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       expects: own.quorum,
       history: own.history,
       reapAfterMs: own.reapAfterMs,
+      forgetAfterMs: own.forgetAfterMs,
       removeAfterMs: own.removeAfterMs,
       dormantAfterMs: own.dormantAfterMs,
       label: own.label,
@@ -218,6 +220,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     });
     store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
     if (capacity > 0) noticeKeeping(store, notice, own.tableVotes);
+    noticeForgetting(store, notice);
     noticeTables(store, notice);
     // A node that already knows its cluster ignores the bootstrap parameters.
     await store.open(servers === undefined ? parametersFrom(own.quorum ?? {}) : undefined);

@@ -537,6 +537,18 @@ export interface Store extends AsyncDisposable {
    */
   remove(node: string, options?: { force?: boolean }): Promise<void>;
   /**
+   * Makes the cluster forget deleted keys and unneeded clock entries now, and not only after the server's
+   * `forgetAfterMs`. Resolves once the servers have begun to free the space. Devices that are away are then treated as
+   * if they had been away for that long: nothing is lost, but what cannot be judged is set aside.
+   *
+   * Rejects with a `NotReadyError` if the cluster does not forget, or after `timeoutMs`, ten minutes by default.
+   *
+   * ```ts
+   * await store.purge();
+   * ```
+   */
+  purge(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<void>;
+  /**
    * Forcibly removes members that will not return. Use it when this node is waiting for them, or when reads fail
    * without them. This node continues with the data that is available. Partitions that only the removed members held
    * are lost, unless those members return. `inspector.view.waitsFor` lists the members and the number of such

@@ -53,7 +53,7 @@ import type {
 } from "./store/buckets/request-host.ts";
 import {
   CANARY,
-  CLUSTER_STATISTICS,
+  TIMED_AND_STOPPABLE,
   EVENT,
   LIST_BUCKETS,
   SETTINGS,
@@ -108,6 +108,7 @@ import { StoreTables } from "./store/tables/store-tables.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
 
 const loadBucketNames = onDemand("listBuckets", () => import("./store/buckets/bucket-names.ts"));
+const loadPurge = onDemand("purge", () => import("./store/purge.ts"));
 const loadClusterMetrics = onDemand("statistics", () => import("./store/cluster-figures.ts"));
 
 /** Status changes within this interval are reported as one event. */
@@ -403,10 +404,18 @@ export class TabringStore implements Store {
 
   async clusterStatistics(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<ClusterStatistics> {
     assertNotGuest(this.#host, "clusterStatistics");
-    const { timeoutMs, signal } = parseOptions("clusterStatistics", options, CLUSTER_STATISTICS);
+    const { timeoutMs, signal } = parseOptions("clusterStatistics", options, TIMED_AND_STOPPABLE);
     this.#assertOpen();
     const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, loadClusterMetrics());
     return code.clusterStatistics(this.#driver, leftMs, signal);
+  }
+
+  async purge(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<void> {
+    assertNotGuest(this.#host, "purge");
+    const { timeoutMs, signal } = parseOptions("purge", options, TIMED_AND_STOPPABLE);
+    this.#assertOpen();
+    const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, loadPurge());
+    return code.purge(this.#host, leftMs, signal);
   }
 
   plan: Store["plan"] = async (change: OperatorChange | { kind: "recover" }, options?: { timeoutMs?: number }) => {

@@ -5,7 +5,7 @@ import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { AdmissionReason } from "../core/protocol/effect.ts";
 import type { BackgroundWork } from "../core/protocol/environment.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import type { ReapObstacle } from "../core/protocol/effect.ts";
+import type { ForgettingObstacle, ReapObstacle } from "../core/protocol/effect.ts";
 import type { GuestStatus, Person } from "./access.ts";
 import type { FaultName } from "./faults.ts";
 import type { TablesStatus } from "./tables.ts";
@@ -79,6 +79,12 @@ export interface StoreStatus {
     readonly node: NodeId;
     readonly why: ReapObstacle;
   }[];
+  readonly forgetting: {
+    /** The running time after which the cluster forgets deleted keys. Infinity if it does not. */
+    readonly afterMs: number;
+    /** The members that keep it from doing so. Only a server that keeps data knows them. */
+    readonly blockedBy: readonly { readonly node: NodeId; readonly why: ForgettingObstacle }[];
+  };
   /**
    * The newest protocol version that all members can read and this node may write. Features that need support from all
    * members depend on it. See {@link OpenStoreOptions.writesProtocol}.

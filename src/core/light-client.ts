@@ -343,6 +343,11 @@ export class LightClient {
       const fault = "a light client keeps nothing and cannot vouch for it: set it at a member";
       this.#answer(request, { kind: "bucket-set", refusal: { code: "invalid", fault } });
     },
+    "client-purge": ({ since }) => {
+      const members = this.#detector.up().filter((peer) => reads(this.#sender.versionWith(peer), "purge"));
+      for (const peer of members) this.#sender.send(peer, { kind: "purge", since }, "foreground");
+      this.#refresh.askNow();
+    },
     "change-membership": ({ request }) => this.#answer(request, { kind: "report-change", refusal: NOT_READY }),
     "change-access": ({ request, change }) =>
       this.#lists ? this.#lists.onChange(request, change) : this.#answer(request, NO_ACCESS),

@@ -14,6 +14,9 @@ import { ChannelRouter } from "./channels/channel-router.ts";
 import { FollowRelay } from "./follow/follow-relay.ts";
 import { type FollowReplies, FollowServer } from "./follow/follow-server.ts";
 import { Follower } from "./follow/follower.ts";
+import { Generations } from "./forgetting/generations.ts";
+import { floorOf } from "./forgetting/horizon.ts";
+import { Sweep } from "./forgetting/sweep.ts";
 import { HintIndex } from "./handoff/hint-index.ts";
 import { HintedHandoff } from "./handoff/hinted-handoff.ts";
 import { Admission } from "./load/admission.ts";
@@ -144,6 +147,8 @@ export class NodeParts {
   readonly recentWrites: RecentWrites;
   readonly scrub: Scrub;
   readonly audit: ValueAudit;
+  readonly generations: Generations;
+  readonly sweep: Sweep;
   reaping: Reaping | undefined;
   readonly reapWatch: ReapWatch;
   readonly recorder: StatisticsRecorder;
@@ -190,6 +195,7 @@ export class NodeParts {
       returned: () => this.merge.onReturned(),
       leftQuorum: (partitions) => this.release.onLeftQuorum(partitions),
       caughtUp: () => this.recentWrites.caughtUp,
+      ages: () => this.generations.ages,
       bucketSet: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "bucket-set", refusal } }),
       changeMade: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "report-change", refusal } }),
     });
@@ -203,6 +209,7 @@ export class NodeParts {
       },
       ended: () => env.timers.set("buffer-ended", env.now + BUFFER_ENDED_AFTER_MS),
       stored: (key, set) => this.followServer.onStored(key, set),
+      floor: () => floorOf(this.membership.durableView),
       isHidden: () => this.membership.hidden,
     });
     const followers: FollowReplies = {
@@ -330,6 +337,15 @@ export class NodeParts {
     this.antiEntropy = new AntiEntropy(env, this.recentWrites, this.exchange);
     this.audit = new ValueAudit(env, this.exchange);
     this.scrub = new Scrub(env, this.forest, this.replica, corrected, (leaves) => this.audit.onScanned(leaves));
+    this.sweep = new Sweep(env, this.replica, this.scrub, {
+      marking: () => this.generations.marking,
+      swept: () => this.generations.onSwept(),
+    });
+    this.generations = new Generations(env, this.membership, options.meta?.ages ?? [], {
+      wall: () => host.wall(),
+      syncedOf: () => undefined,
+      sweepAll: () => this.sweep.all(),
+    });
     this.reapWatch = new ReapWatch(env, this.replica, this.detector, {
       isIdle: (key) => this.#isIdle(key),
       answer: (to, message, asked) => {

@@ -13,6 +13,7 @@ import { withRouted } from "./overlay/absent-members.ts";
 import type { NodePhase } from "./protocol/effect.ts";
 import type { Millis, NodeId, RingDigest } from "./protocol/identifiers.ts";
 import type { TablesView } from "./tables/table-request.ts";
+import type { Blockers } from "./forgetting/generations.ts";
 import type { ReapingView } from "./tombstones/reaping.ts";
 import type { Transfer } from "./transfer/transfer.ts";
 
@@ -49,6 +50,8 @@ export interface NodeView {
   readonly departure: DepartureProgress | undefined;
   /** The number of tombstones, and what prevents them from being reaped. */
   readonly reaping: ReapingView;
+  /** The members that keep the horizon from advancing. Absent at a light client. */
+  readonly forgettingBlockedBy?: Blockers;
   /** The load that each member reports. Members that are nearly idle are not listed. */
   readonly loads: readonly LoadEntry[];
   /** Members that half of the other members report as slow. */
@@ -101,6 +104,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts): NodeView
     unopened: parts.membership.unopened.size,
     waitsFor: phase === "joining" ? waitsFor(parts) : [],
     departure: parts.departure.progress,
+    forgettingBlockedBy: parts.generations.blockedBy,
     reaping: parts.reaping?.view ?? { tombstones: 0, longClocks: 0, blockedBy: [] },
     loads: parts.load.entries,
     slowByMost: parts.load.slow,
@@ -187,6 +191,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     recent: parts.recentWrites.memory,
     scrub: parts.scrub.memory,
     audit: parts.audit.memory,
+    forgetting: [parts.generations.memory, parts.sweep.memory],
     reaping: parts.reaping?.memory,
     reapWatch: parts.reapWatch.memory,
     survey: parts.collector?.memory,

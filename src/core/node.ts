@@ -21,6 +21,8 @@ import { dispatch, type Handlers } from "../base/dispatch.ts";
 import { Prng } from "../base/prng.ts";
 import { isGuestId } from "./access/person.ts";
 import type { PartitionReader } from "./backup/partition-reader.ts";
+import { type Generation, horizonOf } from "./forgetting/horizon.ts";
+import { purgeEntries } from "./forgetting/settings.ts";
 import { dependsOnSender, refusalOf, refusedPage, staleLeases } from "./load/refusals.ts";
 import type { MemberAccess } from "./member-access.ts";
 import { bucketNamed, MERGE_MARK } from "./membership/buckets.ts";
@@ -322,7 +324,12 @@ export class MemberNode {
       this.#parts.historyPruner?.start(wall, this.#parts.membership.incarnation, this.#isFirstStart);
       this.#start();
     },
-    "found-cluster": ({ parameters }) => this.#parts.membership.found(parameters),
+    "found-cluster": ({ parameters }) => {
+      if (this.view !== undefined) return;
+      this.#parts.membership.found(parameters);
+      this.#parts.generations.onFounded();
+    },
+    "client-purge": ({ since }) => this.#purge(since),
     "client-get": ({ request, key, r, pr, timeoutMs, limitMs }) =>
       this.#parts.requests.onClient(request, { kind: "get", key, r, pr }, undefined, timeoutMs, limitMs),
     "client-put": ({ request, key, write, prefer, timeoutMs, limitMs }) =>
@@ -447,6 +454,7 @@ export class MemberNode {
     "anti-entropy": () => this.#parts.antiEntropy.onTimer(),
     "catch-up": () => this.#parts.recentWrites.onTimer(),
     scrub: () => this.#parts.scrub.onTimer(),
+    generations: () => this.#parts.generations.onTimer(),
     reap: () => this.#parts.reaping?.onTimer(),
     "scrub-doubt": () => this.#parts.scrub.onDoubtTimer(),
     rebalance: () => this.#parts.membership.onRebalanceTimer(),
@@ -513,8 +521,7 @@ export class MemberNode {
       this.#parts.transferServer.onScanned(ticket, entries, done) ||
       this.#parts.pageServer.onScanned(ticket, entries, done) ||
       this.#parts.historyPruner?.onScanned(ticket, entries, done) === true ||
-      this.#parts.treeServer.onScanned(ticket, entries, done) ||
-      this.#parts.exchange.onScanned(ticket, entries, done) ||
+      this.#onCompared(ticket, entries, done) ||
       this.#parts.sizes.onScanned(ticket, entries, done) ||
       this.#onScrubbed(ticket, entries, done) ||
       this.#parts.release.onScanned(ticket, entries, done);
@@ -522,10 +529,23 @@ export class MemberNode {
     if (known) this.#maybeReady();
   }
 
+  #onCompared(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+    const { treeServer, exchange, sweep } = this.#parts;
+    const compared = treeServer.onScanned(ticket, entries, done) || exchange.onScanned(ticket, entries, done);
+    if (compared) sweep.onScanned(entries);
+    return compared;
+  }
+
+  #purge(since: Generation): void {
+    this.#parts.membership.setReserved(purgeEntries(this.view, since, this.#id));
+  }
+
   #onScrubbed(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
     const scrubbed = this.#parts.scrub.onScanned(ticket, entries, done);
-    if (scrubbed) this.#parts.reaping?.onSeen(entries);
-    return scrubbed;
+    if (!scrubbed) return false;
+    this.#parts.reaping?.onSeen(entries);
+    this.#parts.sweep.onScrubbed(entries);
+    return true;
   }
 
   #onStorageFailed(ticket: Ticket, reason: string, noRoom: NoRoom | undefined): void {
@@ -562,6 +582,7 @@ export class MemberNode {
     const view = this.#parts.membership.ring?.view;
     if (view !== undefined) {
       if (bucketNamed(view.buckets, MERGE_MARK) !== undefined) this.#parts.merge.restart();
+      if (horizonOf(view) !== undefined) this.#parts.scrub.jump();
       this.#parts.release.onStarted();
       this.#ringChanged = true;
     }
@@ -584,6 +605,7 @@ export class MemberNode {
     this.#parts.release.onRing();
     this.#parts.departure.onRing();
     this.#parts.dormancy.onRing();
+    this.#parts.generations.onRing();
     this.#parts.recentWrites.onRing();
     this.#parts.partitionReader?.onRing();
     this.#parts.follower.onRing();
@@ -649,6 +671,7 @@ export class MemberNode {
   }
 
   readonly #onPassed: Handlers<Exclude<Message, Ping | Pong>, [from: NodeId]> = {
+    purge: ({ since }) => this.#purge(since),
     probe: (message, from) => this.#parts.detector.onProbe(from, message),
     "probe-reply": (message, from) => {
       this.#parts.detector.onProbeReply(message);

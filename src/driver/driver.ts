@@ -224,6 +224,11 @@ export class Driver {
     this.#step({ kind: "found-cluster", parameters });
   }
 
+  /** See the event `client-purge`. */
+  purge(since: number): void {
+    this.#step({ kind: "client-purge", since });
+  }
+
   /** Sends a message on a channel. It is lost if the node is not open. */
   post(post: ChannelPost): void {
     this.#step({ kind: "channel-post", post });

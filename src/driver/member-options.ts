@@ -13,7 +13,7 @@ const QUORUM: Kinds<ClusterParameters> = {
 };
 
 /** Infinity means never. */
-const SPAN = kind("a number of milliseconds, 0 or more", (given) => typeof given === "number" && given >= 0);
+export const SPAN = kind("a number of milliseconds, 0 or more", (given) => typeof given === "number" && given >= 0);
 
 /** The `history` option: a retention policy for each bucket. */
 const history = (nothing: string): Kind => ({

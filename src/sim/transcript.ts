@@ -164,6 +164,7 @@ const messages: Formats<Message, "kind", string | undefined> = {
   },
   unlink: nothing,
   "still-working": nothing,
+  purge: ({ since }) => `since=${since}`,
   "view-request": ({ digest, known }) => `${digest ?? "none"}${optional("members=", known?.members.length)}`,
   "view-reply": ({ outcome, news }) => outcome + optional("", news && formatNews(news)),
   "replica-put": (message, names) => {
@@ -267,6 +268,7 @@ const notes: Formats<Note, "what"> = {
   "log-gap": (note, names) => `log-gap at ${names.node(note.peer)}: partitions=${note.partitions}`,
   "tombstone-reaped": (note, names) => `tombstone-reaped ${note.key} ${formatClock(note.clock, names)}`,
   "epochs-renewed": () => "epochs-renewed",
+  horizon: ({ begun, generation, floor }) => `horizon begun=${begun} generation=${generation} floor=${floor}`,
   "clock-shortened": (note, names) => `clock-shortened ${note.key} by ${formatClock(note.spare, names)}`,
   "reap-blocked": (note, names) => `reap-blocked by ${names.node(note.by)}, ${note.why}`,
   "leaf-corrected": (note) => `leaf-corrected ${note.leaf}`,
@@ -316,6 +318,7 @@ const formatLink = (event: NodeEvent & { readonly peer: NodeId }, names: Names) 
 const events: Formats<NodeEvent, "kind"> = {
   started: () => "started",
   wake: () => "wake",
+  "client-purge": ({ since }) => `client-purge since=${since}`,
   "found-cluster": (event) => {
     const { n, r, w, partitions, placement, tokensPerNode } = event.parameters;
     const tokens = placement === 3 ? "" : ` placement=${placement} tokens=${tokensPerNode}`;

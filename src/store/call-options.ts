@@ -128,9 +128,9 @@ export const RESTORE: Kinds<RestoreOptions> = {
 };
 export const TIMED: Kinds<{ timeoutMs?: number }> = { timeoutMs: MILLIS };
 export const STOPPABLE: Kinds<{ signal?: AbortSignal }> = { signal: SIGNAL };
-export const CLUSTER_STATISTICS: Kinds<{ timeoutMs?: number; signal?: AbortSignal }> = { ...TIMED, ...STOPPABLE };
+export const TIMED_AND_STOPPABLE: Kinds<{ timeoutMs?: number; signal?: AbortSignal }> = { ...TIMED, ...STOPPABLE };
 export const LIST_BUCKETS: Kinds<ListBucketsOptions> = {
-  ...CLUSTER_STATISTICS,
+  ...TIMED_AND_STOPPABLE,
   reserved: FLAG,
   offline: oneOf("fail", "keep"),
 };

@@ -1,6 +1,7 @@
 /** Builds a store's status and its list of nodes, as plain data with human-readable explanations. */
 
 import type { NodeInfo, StoreEvents, StoreStatus } from "../api.ts";
+import { forgetAfterMsOf } from "../core/forgetting/settings.ts";
 import { defaultConfig } from "../core/protocol/config.ts";
 import type { Note } from "../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
@@ -216,6 +217,7 @@ export function statusOf(
     hintsOwed: node?.hintsOwed ?? 0,
     tombstones: node?.reaping.tombstones ?? 0,
     tombstonesKeptBy: node?.reaping.blockedBy ?? [],
+    forgetting: { afterMs: forgetAfterMsOf(view), blockedBy: node?.forgettingBlockedBy ?? [] },
     protocol: node?.protocol ?? PROTOCOL_MIN,
     partitionsOwned: self === undefined || view === undefined ? 0 : listsOf(view, parts.node).owned,
     partitionsHeld: self?.partitionsHeld ?? 0,

@@ -102,6 +102,7 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   "reap-proof-request": { id: 52, body: repair.reapProofRequest },
   "reap-proof-reply": { id: 53, body: repair.reapProofReply },
   "reap-drop": { id: 54, body: repair.reapDrop },
+  purge: { id: 127, body: repair.purge },
 
   "archive-request": { id: 30, body: transfer.archiveRequest },
   "archive-page": { id: 31, body: transfer.archivePage },

@@ -109,7 +109,7 @@ test("the older format is written as long as it can express the state", () => {
 
 test("a state from a newer build is refused with an error that gives both formats", () => {
   const bytes = encodeMeta({ incarnation: 1, view: undefined, unopened: [] });
-  bytes[0] = 5;
+  bytes[0] = 6;
   expect(() => decodeMeta(bytes)).toThrow(NewerFormatError);
-  expect(() => decodeMeta(bytes)).toThrow(/format 5, and this build reads up to 4\. Nothing was changed/);
+  expect(() => decodeMeta(bytes)).toThrow(/format 6, and this build reads up to 5\. Nothing was changed/);
 });

@@ -12,7 +12,7 @@
 import { crc32 } from "../base/crc32.ts";
 import type { NodeMeta, StoredRecord } from "../core/protocol/effect.ts";
 import { MalformedMessageError, NewerFormatError } from "../base/errors.ts";
-import { type Field, optional, text } from "./fields.ts";
+import { type Field, list, optional, struct, text, uint } from "./fields.ts";
 import {
   bytesLeft,
   finishDecoding,
@@ -36,9 +36,10 @@ const FORMAT = 1;
  * Format 1 had a view without buckets. Format 3 adds how far the node has caught up with its peers' logs, and what it
  * acknowledges from memory. A state with neither is written in format 2, which protocol version 1 also reads, so a
  * cluster can roll back to the older build until all nodes have been upgraded. Format 4 adds member profiles, and is
- * written only for a view that has any.
+ * written only for a view that has any. Format 5 adds the state of forgetting, and is written only if there is some.
  */
-const META_FORMAT = 4;
+const META_FORMAT = 5;
+const META_FORMAT_WITH_PROFILES = 4;
 const META_FORMAT_WITH_LOGS = 3;
 const META_FORMAT_BEFORE = 2;
 const CHECKSUM_AT = 1;
@@ -67,8 +68,8 @@ export function encodeMeta(meta: NodeMeta): Uint8Array {
     meta.buffering === true ||
     meta.view?.buckets.some(({ properties }) => properties.buffered === true) === true;
   const hasProfiles = meta.view?.members.some(({ profile }) => profile !== undefined) === true;
-  const format = hasProfiles ? META_FORMAT : isNew ? META_FORMAT_WITH_LOGS : META_FORMAT_BEFORE;
-  return encodeGuarded(meta, nodeMeta, format);
+  const released = hasProfiles ? META_FORMAT_WITH_PROFILES : isNew ? META_FORMAT_WITH_LOGS : META_FORMAT_BEFORE;
+  return encodeGuarded(meta, nodeMeta, meta.ages === undefined ? released : META_FORMAT);
 }
 
 /** @throws NewerFormatError, or MalformedMessageError with the code "damaged" for any other invalid input. */
@@ -97,8 +98,15 @@ const storedRecord: Field<StoredRecord> = {
   }),
 };
 
-/** Layout: `incarnation view? unopened-partition*`, and from format 3 on also `caught-up buffering`. */
-const viewFormOf = (format: number): number => (format >= META_FORMAT ? PROFILES_SINCE : format - 1);
+const ages = list(
+  "the ages of generations",
+  1_024,
+  2,
+  struct({ generation: uint("a generation"), ageMs: uint("an age") }),
+);
+
+/** Layout: `incarnation view? unopened-partition*`, from format 3 on also `caught-up buffering`, and from 5 on `age*`. */
+const viewFormOf = (format: number): number => (format >= META_FORMAT_WITH_PROFILES ? PROFILES_SINCE : format - 1);
 const optionalView = optional("whether there is a view", view);
 const nodeMeta: Field<NodeMeta> = {
   write(encoder, meta, format, whole) {
@@ -108,6 +116,7 @@ const nodeMeta: Field<NodeMeta> = {
     if (format < 3) return;
     caughtUp.write(encoder, meta.caughtUp ?? [], format, whole);
     writeBoolean(encoder, meta.buffering === true);
+    if (format >= 5) ages.write(encoder, meta.ages ?? [], format, whole);
   },
   read(decoder, format, whole) {
     const incarnation = readUint(decoder, "the incarnation", 1);
@@ -118,7 +127,9 @@ const nodeMeta: Field<NodeMeta> = {
     const logs = hasLogs ? caughtUp.read(decoder, format, whole) : [];
     const isBuffering = format >= 3 && readBoolean(decoder, "whether writes are acknowledged from memory");
     const buffering = isBuffering ? true : undefined;
-    return { incarnation, view: known, unopened, buffering, ...(logs.length === 0 ? {} : { caughtUp: logs }) };
+    const aged = format >= 5 ? ages.read(decoder, format, whole) : [];
+    const meta = { incarnation, view: known, unopened, buffering };
+    return { ...meta, ...(logs.length > 0 && { caughtUp: logs }), ...(aged.length > 0 && { ages: aged }) };
   },
 };
 

@@ -11,6 +11,7 @@ import type {
   FetchRequest,
   LeafReply,
   LeafRequest,
+  Purge,
   ReapDrop,
   ReapProofReply,
   ReapProofRequest,
@@ -190,3 +191,4 @@ export const reapWatchReply = message<ReapWatchReply>("reap-watch-reply", { requ
 export const reapProofRequest = message<ReapProofRequest>("reap-proof-request", { request, watch });
 export const reapProofReply = message<ReapProofReply>("reap-proof-reply", { request, quiet });
 export const reapDrop = message<ReapDrop>("reap-drop", { watch, records: reaped });
+export const purge = message<Purge>("purge", { since: uint("a generation") });

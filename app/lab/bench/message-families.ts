@@ -76,6 +76,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   fetch: "tree",
   recent: "tree",
   reap: "tree",
+  purge: "gossip",
   transfer: "copy",
   release: "copy",
   known: "copy",

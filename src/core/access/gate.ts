@@ -207,6 +207,7 @@ export class Gate {
       case "reap-proof-request":
       case "reap-proof-reply":
       case "reap-drop":
+      case "purge":
       case "archive-request":
       case "archive-page":
       case "follow-page":

@@ -27,6 +27,11 @@ export function withoutMarkers(clock: Clock): Clock {
   return first === clock.length ? clock : clock.slice(0, first);
 }
 
+/** Whether the clock has a marker of this generation or a later one. */
+export function hasMarkerFrom(clock: Clock, generation: Generation): boolean {
+  return clock.slice(firstMarkerOf(clock)).some(({ counter }) => counter >= generation);
+}
+
 /**
  * Marks what the record no longer needs: all entries if it has only tombstones, and otherwise the spare entries if
  * there are more than `spareMax`. Returns the same object if all of those have a marker.

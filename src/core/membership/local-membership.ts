@@ -13,6 +13,8 @@
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
+import { horizonOf } from "../forgetting/horizon.ts";
+import { BUCKETS_BESIDE_HORIZON_MAX, userBucketsIn } from "../forgetting/settings.ts";
 import { type Acquaintance, acquaintanceOf, nextAcquaintance, withAcquaintance } from "./acquaintance.ts";
 import {
   BUCKETS_MAX,
@@ -78,6 +80,8 @@ export interface LocalMembershipActions {
   leftQuorum(partitions: readonly Partition[]): void;
   /** How far this node has read its peers' write logs, to be stored in the metadata; see `recent-writes.ts`. */
   caughtUp(): NodeMeta["caughtUp"];
+  /** The ages of generations, to be stored in the metadata; see `generations.ts`. */
+  ages?(): NonNullable<NodeMeta["ages"]>;
   /** Answers the caller that set a bucket: the change is durable here, or refused. */
   bucketSet(request: RequestId, refusal: BucketRefusal | undefined): void;
   /** Answers an operator: the change is durable here, or refused. */
@@ -540,6 +544,11 @@ export class LocalMembership {
     if (this.protocol >= 2) this.#changed = true;
   }
 
+  /** The generations have aged. */
+  onAged(): void {
+    this.#changed = true;
+  }
+
   /** Stores what has changed. Called at the end of each step. */
   persist(): void {
     if (!this.#changed) return;
@@ -690,7 +699,8 @@ export class LocalMembership {
     // Builds that read only version 1 do not know this field.
     const caughtUp = this.protocol >= 2 ? this.#node.caughtUp() : undefined;
     const meta = this.protocol >= 4 ? this.#membership() : withoutProfiles(this.#membership());
-    return caughtUp === undefined ? meta : { ...meta, caughtUp };
+    const ages = this.#node.ages?.() ?? [];
+    return { ...meta, ...(caughtUp && { caughtUp }), ...(ages.length > 0 && { ages }) };
   }
 
   /** The state as announced, plus the partitions that are about to be announced as held. */
@@ -711,8 +721,11 @@ export class LocalMembership {
 /** Returns an error message if the bucket cannot be set because of a limit; otherwise undefined. */
 function validateRoom(buckets: readonly BucketEntry[], name: string): string | undefined {
   const known = bucketSpelled(buckets, name);
-  if (known === undefined && buckets.length >= BUCKETS_MAX)
-    return `the cluster already has ${BUCKETS_MAX} buckets, the maximum`;
+  const [count, max] =
+    horizonOf({ buckets }) === undefined
+      ? [buckets.length, BUCKETS_MAX]
+      : [userBucketsIn(buckets), BUCKETS_BESIDE_HORIZON_MAX];
+  if (known === undefined && count >= max) return `the cluster already has ${max} buckets, the maximum`;
   if (known !== undefined && known.version >= BUCKET_VERSION_MAX)
     return `it was already set ${BUCKET_VERSION_MAX} times, the maximum`;
   return undefined;

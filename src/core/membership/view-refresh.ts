@@ -144,6 +144,11 @@ export class ViewRefresh {
     this.#requestSoon(peer);
   }
 
+  /** Asks for the view without waiting for the next turn, because a caller is waiting for it to change. */
+  askNow(): void {
+    this.#requestSoon(undefined);
+  }
+
   onTurnTimer(): void {
     const { timers, now, config, random } = this.#env;
     const rests = (peer: NodeId): boolean => this.#env.rests?.(peer, this.#confirmedAt ?? -Infinity) === true;

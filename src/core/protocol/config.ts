@@ -197,8 +197,14 @@ export interface Config {
    */
   readonly reapAfterMs: Millis;
   /**
-   * If reaping is enabled, the same proof shortens a clock that has more than this many entries covering only
-   * overwritten versions. Each round involves every member, so a few such entries are tolerated.
+   * At a keeping server's start, sets the running time after which its cluster forgets tombstones and unneeded clock
+   * entries (`forgetting/README.md`). Infinity stops the forgetting. "if-new" sets the default, but only if this node
+   * creates the cluster. Undefined leaves the cluster's setting as it is.
+   */
+  readonly forgetAfterMs?: Millis | "if-new" | undefined;
+  /**
+   * Reaping and forgetting shorten a clock that has more than this many entries covering only overwritten versions.
+   * Both cost a write on every replica, so a few such entries are tolerated.
    */
   readonly spareClockEntriesMax: number;
   /**

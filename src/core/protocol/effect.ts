@@ -69,6 +69,14 @@ export interface NodeMeta {
   readonly buffering?: boolean | undefined;
   /** How far this node has read its peers' write logs; see `recent-writes.ts`. Sorted by peer, never empty. */
   readonly caughtUp?: readonly CaughtUp[];
+  /** A keeping server's generations that have not reached the floor; see `generations.ts`. Oldest first, never empty. */
+  readonly ages?: readonly GenerationAge[];
+}
+
+export interface GenerationAge {
+  readonly generation: number;
+  /** How long the server has been running since the generation was closed. */
+  readonly ageMs: Millis;
 }
 
 /** Progress in one peer's log: for each partition, this node has all that was durable there up to the position. */
@@ -243,6 +251,8 @@ export type Note =
   | { readonly what: "tombstone-reaped"; readonly key: Key; readonly clock: Clock }
   /** These entries were removed from a clock, because no version that they cover exists anywhere. */
   | { readonly what: "clock-shortened"; readonly key: Key; readonly spare: Clock }
+  /** This server has advanced the horizon; see `forgetting/horizon.ts`. */
+  | { readonly what: "horizon"; readonly begun: number; readonly generation: number; readonly floor: number }
   /** A reaping round failed because of this member. */
   | { readonly what: "reap-blocked"; readonly by: NodeId; readonly why: ReapObstacle }
   /** `group` is that of a partition, and is absent for the group that all other tables share. */
@@ -314,3 +324,13 @@ export type ReapObstacle =
   | "older"
   | "too-large"
   | "unknown";
+
+/**
+ * Why a member keeps a cluster from forgetting (`forgetting/generations.ts`).
+ *
+ *   unreachable  the member is a keeping server, and cannot be reached
+ *   not-quiet    the member has not finished comparing its records with the servers
+ *   older        the member's build does not know the horizon, and it has been in use within `forgetAfterMs`
+ *   buckets      this server could not switch forgetting on, because too many buckets have settings
+ */
+export type ForgettingObstacle = "unreachable" | "not-quiet" | "older" | "buckets";

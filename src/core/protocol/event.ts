@@ -26,6 +26,8 @@ export type NodeEvent = {
     | { readonly kind: "started" }
     /** Bootstraps a cluster with this node as its only member. Ignored if the node already has a view. */
     | { readonly kind: "found-cluster"; readonly parameters: ClusterParameters }
+    /** Asks the keeping servers to raise the floor above `since` now. There is no answer: the view shows it. */
+    | { readonly kind: "client-purge"; readonly since: number }
     | {
         readonly kind: "client-get";
         readonly request: RequestId;

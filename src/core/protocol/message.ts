@@ -631,6 +631,7 @@ export type Message =
   | CoordinatePut
   | CoordinateReply
   | StillWorking
+  | Purge
   | TransferRequest
   | TransferPage
   | ReleaseRequest
@@ -710,6 +711,12 @@ export interface Unlink {
 /** The sender's answer is waiting for a slow link that is making progress, so the receiver should not time out. */
 export interface StillWorking {
   readonly kind: "still-working";
+}
+
+/** A light client's `client-purge`, for a member to enter in the view (`forgetting/settings.ts`). */
+export interface Purge {
+  readonly kind: "purge";
+  readonly since: number;
 }
 
 /** A client's write. */

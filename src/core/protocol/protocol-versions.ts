@@ -93,6 +93,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "reap-proof-request": [2],
   "reap-proof-reply": [2],
   "reap-drop": [2],
+  purge: [5],
   "archive-request": [2],
   "archive-page": [2],
   "follow-request": [3, 4, 5],

@@ -33,6 +33,7 @@ export type NodeTimer =
   | "flush"
   | "follow"
   | "gather"
+  | "generations"
   | "gossip"
   | "gossip-next"
   | "gossip-soon"

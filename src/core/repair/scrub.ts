@@ -111,6 +111,19 @@ export class Scrub {
     return this.#rounds;
   }
 
+  /** Starts the round again at its first leaf. Returns the value of `rounds` once every record has been read anew. */
+  restart(): number {
+    [this.#cursor, this.#large] = [0, false];
+    // The page in flight must not move the cursor any more.
+    if (this.#page !== undefined) this.#page = { ...this.#page, inRound: false };
+    return this.#rounds + 1;
+  }
+
+  /** Continues the round at a random leaf, so that a node that often restarts still reaches the last ones. */
+  jump(): void {
+    if (this.#page === undefined && this.#leaves > 0) this.#cursor = this.#env.random.below(this.#leaves);
+  }
+
   onTimer(): void {
     this.#env.timers.set("scrub", this.#env.now + this.#env.config.scrubMs);
     this.#readPage();

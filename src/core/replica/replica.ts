@@ -14,7 +14,9 @@
 import { assert, unreachable } from "../../base/assert.ts";
 import { hintAddress, recordAddress } from "../ring/address.ts";
 import { durabilityOf } from "../protocol/config.ts";
-import { type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, spareEntries, sync } from "./dvvset.ts";
+import { type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, sync } from "./dvvset.ts";
+import type { Generation } from "../forgetting/horizon.ts";
+import { pruned } from "../forgetting/markers.ts";
 import { mergeCopies } from "./forks.ts";
 import type { ReadRecord, RecordRead, StoredRecord, Write } from "../protocol/effect.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
@@ -56,6 +58,8 @@ type Work =
     }
   | { readonly kind: "drop"; readonly place: Place; readonly set: DvvSet }
   | { readonly kind: "reap"; readonly digest: Digest }
+  | { readonly kind: "mark"; readonly digest: Digest; readonly set: DvvSet }
+  | { readonly kind: "prune" }
   | { readonly kind: "drop-damaged" };
 
 type State = KeyState<Work>;
@@ -92,6 +96,8 @@ export interface ReplicaEvents extends Buffering {
   stored(key: Key, set: DvvSet): void;
   /** The tab is hidden, so its timers may be a second late. */
   isHidden?(): boolean;
+  /** The floor on this node's disk. A node that pruned by a newer one could, after a crash, accept a stale retry. */
+  floor?(): Generation;
 }
 const NOBODY: ReplicaEvents = { begin: () => false, ended: () => {}, stored: () => {} };
 
@@ -258,6 +264,16 @@ export class Replica {
    */
   reap(key: Key, digest: Digest): void {
     this.#enter(key, { kind: "reap", digest });
+  }
+
+  /** Replaces the record by `set`, which only adds markers, if it still has this digest. Has no completion. */
+  mark(key: Key, digest: Digest, set: DvvSet): void {
+    this.#enter(key, { kind: "mark", digest, set });
+  }
+
+  /** Drops what the floor has passed, as any other work on the key does first. Has no completion. */
+  prune(key: Key): void {
+    this.#enter(key, { kind: "prune" });
   }
 
   /** True if the key has no queued or in-flight work, no pending reload, and no hint. */
@@ -447,6 +463,7 @@ export class Replica {
   #perform(state: State, work: Work): void {
     // A write to a key that is not loaded would overwrite the stored record instead of merging with it.
     assert(state.waiting === undefined, "work on a key began before the key was loaded");
+    this.#prune(state);
     switch (work.kind) {
       case "read": {
         const set = state.damaged ? EMPTY : known(state);
@@ -483,14 +500,17 @@ export class Replica {
       case "reap": {
         const set = state.record?.set;
         if (set === undefined || recordDigest(state.key, set) !== work.digest) break;
-        if (!isDeleted(set)) {
-          this.#shorten(state, set);
-          break;
-        }
-        this.#env.note({ what: "tombstone-reaped", key: state.key, clock: set.clock });
-        this.#write(state, "record", null, undefined, "strict");
+        this.#shorten(state, "record", isDeleted(set) ? EMPTY : shortened(set), "strict");
         break;
       }
+      case "mark": {
+        const { record, key } = state;
+        if (record !== undefined && recordDigest(key, record.set) === work.digest && this.#env.mayStore(key))
+          this.#write(state, "record", { set: work.set, minted: record.minted }, undefined, "strict");
+        break;
+      }
+      case "prune":
+        break;
       case "drop-damaged":
         if (state.damaged) this.#write(state, "record", null, undefined, "relaxed");
         else if (state.record !== undefined) this.#write(state, "record", state.record, undefined, "relaxed");
@@ -506,22 +526,40 @@ export class Replica {
     return latest.filter((ticket) => this.#stores.has(ticket) && this.#stores.get(ticket)!.durability !== "buffered");
   }
 
-  #shorten(state: State, before: DvvSet): void {
-    const set = shortened(before);
-    this.#env.note({ what: "clock-shortened", key: state.key, spare: spareEntries(before) });
-    // Without its clock entry the actor would count from 1 again, and old contexts would cover its new dots.
-    const minted = state.record?.minted;
-    const stays = minted !== undefined && counterOf(set.clock, minted.actor) > 0;
-    this.#write(state, "record", { set, minted: stays ? minted : undefined }, undefined, "strict");
+  #prune(state: State): void {
+    const floor = this.#floor;
+    if (floor === 0) return;
+    for (const place of ["record", ...(state.hints?.keys() ?? [])] as const) {
+      const before = at(state, place)?.set;
+      const set = before && pruned(before, floor);
+      if (set !== before && this.#mayKeep(state.key, place)) this.#shorten(state, place, set!, "relaxed");
+    }
+  }
+
+  get #floor(): Generation {
+    return this.#node.floor?.() ?? 0;
+  }
+
+  /** Replaces a record or hint by `set`, which lacks some of its clock entries. EMPTY drops it. */
+  #shorten(state: State, place: Place, set: DvvSet, durability: Durability): void {
+    const { key } = state;
+    const before = at(state, place)!;
+    const kept = new Set(set.clock.map(({ actor }) => actor));
+    const dropped = before.set.clock.filter(({ actor }) => !kept.has(actor));
+    if (set === EMPTY) this.#env.note({ what: "tombstone-reaped", key, clock: dropped });
+    else this.#env.note({ what: "clock-shortened", key, spare: dropped });
+    this.#write(state, place, set === EMPTY ? null : recordOf(set, before.minted), undefined, durability);
   }
 
   #merge(state: State, work: Work & { kind: "merge" }): void {
-    const { place, set, origin, purpose, durability } = work;
+    const { place, origin, purpose, durability } = work;
     if (!this.#mayKeep(state.key, place)) {
       this.#refuse(state.key, origin, "moved");
       return;
     }
     const before = at(state, place);
+    const set = pruned(work.set, this.#floor);
+    if (set === EMPTY && work.set !== EMPTY) return this.#whenDurable(state, place, origin, durability);
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
     const merged = before === undefined ? set : mergeCopies(before.set, set);
     const changed = before === undefined || !equal(merged, before.set);
@@ -558,7 +596,9 @@ export class Replica {
     }
     const existing = write.actor ?? actorToContinue(before, all, write, this.#start);
     const actor = existing ?? ((this.#env.self + this.#env.random.hex(8)) as Actor);
-    const { set, dot, aheadMs } = mint(all, write, actor, checksum);
+    const { set: whole, dot, aheadMs } = mint(all, write, actor, checksum);
+    // An old context may bring back forgotten entries, together with their markers.
+    const set = pruned(whole, this.#floor);
     if (aheadMs > CLOCKS_DIFFER_MS) this.#env.note({ what: "clocks-differ", key: state.key, byMs: aheadMs });
     const siblings = set.siblings.length;
     if (isBloated(all, set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
@@ -571,7 +611,7 @@ export class Replica {
       this.#env.note({ what: "minted", key: state.key, actor, counter: dot.counter, fresh });
     this.#env.complete({ kind: "minted", origin, key: state.key, set, dot });
     const minted = write.actor === undefined ? { actor, start: this.#start } : before?.minted;
-    this.#write(state, place, { set, minted }, origin, durability);
+    this.#write(state, place, set === whole ? { set, minted } : recordOf(set, minted), origin, durability);
   }
 
   /**
@@ -696,7 +736,7 @@ export class Replica {
   }
 
   #failed(state: State, work: Work): void {
-    if (work.kind === "drop" || work.kind === "drop-damaged" || work.kind === "reap") return;
+    if (!("origin" in work)) return;
     if (work.kind === "read" || work.kind === "read-record" || work.kind === "read-hint")
       this.#env.complete({ kind: "read", origin: work.origin, key: state.key, outcome: "failed", set: EMPTY });
     else this.#refuse(state.key, work.origin, "storage");
@@ -709,6 +749,12 @@ export class Replica {
 
 function at(state: State, place: Place): StoredRecord | undefined {
   return place === "record" ? state.record : state.hints?.get(place);
+}
+
+/** Without its clock entry the minting actor would count from 1 again, and old contexts would cover its new dots. */
+function recordOf(set: DvvSet, minted: StoredRecord["minted"]): StoredRecord {
+  const stays = minted !== undefined && counterOf(set.clock, minted.actor) > 0;
+  return { set, minted: stays ? minted : undefined };
 }
 
 function lastStoreOf(state: State, place: Place): Ticket | undefined {

@@ -12,6 +12,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { withoutMarkers } from "../forgetting/markers.ts";
 import { keyOfRecord } from "../ring/address.ts";
 import { type Clock, type DvvSet, isDeleted, spareEntries } from "../replica/dvvset.ts";
 import type { ReapObstacle, ScannedRecord } from "../protocol/effect.ts";
@@ -363,5 +364,5 @@ export class Reaping {
 
 /** An actor starts with the id of the node that generated it (`identifiers.ts`). */
 function writersOf(clock: Clock): NodeId[] {
-  return [...new Set(clock.map(({ actor }) => actor.slice(0, NODE_ID_CHARACTERS) as NodeId))];
+  return [...new Set(withoutMarkers(clock).map(({ actor }) => actor.slice(0, NODE_ID_CHARACTERS) as NodeId))];
 }

@@ -45,6 +45,7 @@ const LIGHT_SAYS: ReadonlySet<Message["kind"]> = new Set([
   "probe",
   "probe-reply",
   "light-hello",
+  "purge",
   "view-request",
   "coordinate-get",
   "coordinate-put",

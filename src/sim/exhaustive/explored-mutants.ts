@@ -59,12 +59,8 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       trap: "Two puts get the same dot, and replicas lose one of them.",
       bug: "A node continues an actor after its tombstone was reaped, and counts from 1 again.",
       caughtBy: ["unique-dots", "no-vanishing", "no-fabrication"],
-      find:
-        '        this.#env.note({ what: "tombstone-reaped", key: state.key, clock: ' +
-        'set.clock });\n        this.#write(state, "record", null, undefined, "strict");\n',
-      replace:
-        '        this.#env.note({ what: "tombstone-reaped", key: state.key, clock: set.clock });\n        ' +
-        'this.#write(state, "record", { set: EMPTY, minted: state.record?.minted }, undefined, "strict");\n',
+      find: "set === EMPTY ? null : recordOf(set, before.minted)",
+      replace: "{ set, minted: before.minted }",
     },
     "whatever-is-there-is-reaped": {
       world: "reap-beside-old-contexts",
@@ -72,9 +68,9 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       bug: "A member that is told to drop a tombstone drops whatever record it has, even a newer one.",
       caughtBy: ["copies-kept", "no-lost-write"],
       find:
-        "        if (set === undefined || recordDigest(state.key, set) !== work.digest) break;\n        if " +
-        "(!isDeleted(set)) {\n          this.#shorten(state, set);\n          break;\n        }\n",
-      replace: "        if (set === undefined) break;\n",
+        " || recordDigest(state.key, set) !== work.digest) break;\n" +
+        '        this.#shorten(state, "record", isDeleted(set) ? EMPTY : shortened(set), "strict");\n',
+      replace: ') break;\n        this.#shorten(state, "record", EMPTY, "strict");\n',
     },
   },
   "core/tombstones/reap-watch.ts": {

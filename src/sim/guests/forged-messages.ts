@@ -98,6 +98,7 @@ function bodiesFrom(sources: ForgerySources): Bodies {
     },
     unlink: {},
     "still-working": {},
+    purge: { since: 1 },
     "replica-put": replicaPut,
     "replica-put-reply": { ...reply, outcome: "stored", durability: "strict" },
     "replica-get": { ...addressed, counts: true },

@@ -16,7 +16,7 @@ import { namesOfFiles } from "../../offline/device-files.ts";
 import type { Device } from "../../offline/device.ts";
 import { ROW, type Row } from "../../offline/outbox.ts";
 import { pause } from "../buckets/kept-requests.ts";
-import { CLUSTER_STATISTICS } from "../call-options.ts";
+import { TIMED_AND_STOPPABLE } from "../call-options.ts";
 import { InvalidClusterOptionsError } from "../open-options.ts";
 import type { StoreHost } from "../parts.ts";
 
@@ -28,7 +28,7 @@ const NOTICE = "signed-out";
 const MET = "met";
 const WHY = "the user has signed out";
 const NOTHING = "Nothing was changed.";
-const OPTIONS: Kinds<SignOutOptions> = { discardUnsent: FLAG, timeoutMs: CLUSTER_STATISTICS.timeoutMs };
+const OPTIONS: Kinds<SignOutOptions> = { discardUnsent: FLAG, timeoutMs: TIMED_AND_STOPPABLE.timeoutMs };
 
 export class PersonalData {
   readonly #host: StoreHost;

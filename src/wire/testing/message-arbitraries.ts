@@ -386,6 +386,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
   }),
   unlink: record({}),
   "still-working": record({}),
+  purge: record({ since: fc.nat() }),
   "follow-end": record({ id: uint }),
   "access-message": record({ text: fc.string() }),
   "view-request": record({ request: uint, digest: maybe(uint32), known: maybe(versions) }),

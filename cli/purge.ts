@@ -1,0 +1,21 @@
+/** `tabring purge`: frees the space of deleted keys without waiting for `--forget-after`. */
+
+import type { Command } from "./command.ts";
+
+export const purge: Command = {
+  summary: "forget deleted keys now, to free their space",
+  operands: [],
+  details: `Makes the servers forget all deleted keys and unneeded clock entries now, and not only after
+--forget-after. Nothing that is stored is lost. A device that is away with a write whose outcome it does
+not know will show that write as refused, and a member that is away may set versions aside.`,
+  flags: {},
+  timeoutMs: 600_000,
+  async run(call) {
+    const { terminal, signal, timeoutMs } = call;
+    const store = await call.connect();
+    terminal.progress("Waiting for the servers to read their records");
+    await store.purge({ signal, timeoutMs });
+    if (call.isJson) await terminal.json({ purged: true });
+    else if (!terminal.isQuiet) await terminal.lines(["Purged. The servers are freeing the space of deleted keys."]);
+  },
+};

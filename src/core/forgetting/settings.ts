@@ -1,0 +1,48 @@
+/**
+ * What an operator has decided about forgetting. Like the horizon, it is kept in reserved entries of the view, so that
+ * all servers of a cluster follow one decision.
+ */
+
+import { BUCKETS_MAX, type BucketEntry, bucketNamed, isReservedEntry, reservedEntry } from "../membership/buckets.ts";
+import type { View } from "../membership/membership.ts";
+import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import { type Generation, horizonOf } from "./horizon.ts";
+
+export const FORGET_AFTER_MS: Millis = 30 * 86_400_000;
+/** With less, a generation would be shorter than a round of gossip. */
+export const FORGET_AFTER_MS_MIN: Millis = 30_000;
+/** The buckets that can have settings in a cluster that forgets. The rest of the view's entries are reserved. */
+export const BUCKETS_BESIDE_HORIZON_MAX = BUCKETS_MAX - 6;
+
+const FORGET_AFTER = "$tabring-forget-after";
+const PURGE = "$tabring-purge";
+/** A policy is the only text in a bucket entry, so it carries the duration. */
+const POLICY_PREFIX = "merge:";
+
+/** How much running time passes before deleted data is forgotten; Infinity if the cluster does not forget. */
+export function forgetAfterMsOf(view: Pick<View, "buckets"> | undefined): Millis {
+  const policy = bucketNamed(view?.buckets ?? [], FORGET_AFTER)?.properties.policy;
+  return Number(policy?.slice(POLICY_PREFIX.length)) || Infinity;
+}
+
+export function forgetAfterEntry({ buckets }: View, forgetAfterMs: Millis, setBy: NodeId): BucketEntry {
+  const version = (bucketNamed(buckets, FORGET_AFTER)?.version ?? 0) + 1;
+  const duration = forgetAfterMs > Number.MAX_SAFE_INTEGER ? "never" : String(Math.round(forgetAfterMs));
+  return reservedEntry(FORGET_AFTER, version, setBy, `${POLICY_PREFIX}${duration}`);
+}
+
+/** The generation in which an operator last asked for a purge. The purge is done once the floor is above it. */
+export function purgeOf(view: Pick<View, "buckets"> | undefined): Generation {
+  return bucketNamed(view?.buckets ?? [], PURGE)?.version ?? 0;
+}
+
+/** The entries that ask the servers to raise the floor above `since` now. None if that has been asked already. */
+export function purgeEntries(view: View | undefined, since: Generation, setBy: NodeId): BucketEntry[] {
+  const begun = horizonOf(view)?.begun ?? 0;
+  const isNew = purgeOf(view) < since && since <= begun && forgetAfterMsOf(view) < Infinity;
+  return isNew ? [reservedEntry(PURGE, begun, setBy)] : [];
+}
+
+export function userBucketsIn(buckets: readonly BucketEntry[]): number {
+  return buckets.filter(({ name }) => !isReservedEntry(name)).length;
+}
