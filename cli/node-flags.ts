@@ -4,7 +4,7 @@ import type { ServerOptions } from "../signaling/server-options.ts";
 
 /** For each flag, the placeholder of its value and its help text. */
 export const NODE_FLAGS = {
-  "data-limit": ["SIZE", "limit for bucket data, in memory and on disk, such as 2GiB (default: 512MiB)"],
+  "data-limit": ["SIZE", "limit for bucket data on disk, such as 2GiB (default: 10GiB)"],
   "connection-limit": ["N", "how many tabs and guests may be connected at once (default: 4000 if the machine allows)"],
   salvage: ["", "if the log is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
   "accept-clock": ["DATE", "confirm that today is this date, such as 2027-09-01, after the clock has jumped"],

@@ -1,12 +1,11 @@
 /** What works, and what clients are told, when a server's disk is full or it has reached its data limit. */
 
-import { readdirSync, statSync } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
+import { fillDisk } from "../../signaling/storage/testing/full-disk.ts";
 import type { Store } from "../../src/api.ts";
 import { COUNTERS, addOne, keyOf } from "../../src/dynamodb/testing/requests.ts";
 import { files } from "../../src/files.ts";
@@ -19,27 +18,6 @@ const LIMIT = /server \w{6} has reached its data limit.*Delete keys.*--data-limi
 
 afterEach(() => vi.restoreAllMocks());
 
-/** From now on, the files of this folder cannot grow in total. Returns the function that frees space. */
-async function fillDisk(folder: string): Promise<() => void> {
-  const files = () =>
-    readdirSync(folder).flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? []);
-  const logBytes = () => files().reduce((sum, { size }) => sum + (size > 1_024 ? size : 0), 0);
-  const bytesMax = logBytes();
-  const handle = await open(folder);
-  const prototype = Object.getPrototypeOf(handle) as { write: Write };
-  await handle.close();
-  type Write = (this: FileHandle, bytes: Uint8Array, from: number, length: number, at: number) => Promise<unknown>;
-  const { write } = prototype;
-  const spy = vi.spyOn(prototype, "write").mockImplementation(async function (this: FileHandle, ...args) {
-    const { size, ino } = await this.stat();
-    const growth = args[3] + args[2] - size;
-    if (growth > 0 && logBytes() + growth > bytesMax && files().some((file) => file.ino === ino))
-      throw Object.assign(new Error("injected"), { code: "ENOSPC" });
-    return write.apply(this, args);
-  });
-  return () => spy.mockRestore();
-}
-
 const seat = async (store: Store, seat: string) => (await store.table("seats").get({ seat }, PATIENT)).item;
 const exported = async (store: Store) => (await buffer(store.export())).length;
 
@@ -49,12 +27,12 @@ test.each([
 ])(
   "on a full disk, a %s table is read and exported, also after a restart, and writes name the disk",
   async (_, more) => {
-    const { folder, server, tab } = await world(onTestFinished);
+    const { server, tab } = await world(onTestFinished);
     let running = await server("data", { quorum: QUORUM });
     await running.store.setTable("seats", { partition: "seat", ...more }, PATIENT);
     await running.store.table("seats").put({ seat: "A1" }, PATIENT);
     await notes(running.store).put("a", "kept");
-    const free = await fillDisk(join(folder, "data"));
+    const free = fillDisk();
     for (const isRestarted of [false, true]) {
       if (isRestarted) running = await running.close().then(() => server("data"));
       const phone = await tab(running.invite, {}, "light");
@@ -79,13 +57,13 @@ test.each([
 );
 
 test("on a full disk, the DynamoDB API serves consistent reads, and names the disk for a write", async () => {
-  const { folder, server } = await world(onTestFinished);
+  const { server } = await world(onTestFinished);
   const { dynamodb } = await server("data", { dynamodb: true, quorum: QUORUM });
   const client = new DynamoDB({ ...dynamodb!, maxAttempts: 1 });
   onTestFinished(() => client.destroy());
   await client.createTable(COUNTERS);
   await client.updateItem(addOne("a"));
-  await fillDisk(join(folder, "data"));
+  fillDisk();
   await expect(client.updateItem(addOne("a"))).rejects.toThrow(FULL);
   expect((await client.getItem({ ...keyOf("a"), ConsistentRead: true })).Item).toMatchObject({ n: { N: "1" } });
 });

@@ -80,10 +80,10 @@ test.concurrent("a revocation on a full server survives a compaction and a salva
   const { storage } = await openDataFolder({ dataFolder: join(folder, "first") });
   await storage.compact();
   await storage.close();
-  // Corrupt another row in the log entry that holds the access list.
-  const path = join(folder, "first", "tabring.log");
-  const log = readFileSync(path);
-  writeFileSync(path, log.fill(0, log.indexOf("privateKey"), log.indexOf("publicKey")));
+  // Corrupt another row in the page that holds the access list.
+  const path = join(folder, "first", "tabring.db");
+  const bytes = readFileSync(path);
+  writeFileSync(path, bytes.fill(0, bytes.indexOf("privateKey"), bytes.indexOf("publicKey")));
   const notices: string[] = [];
   const again = await server("first", { dataBytesMax: 1, salvage: true, onNotice: (text) => notices.push(text) });
   expect(notices).toContainEqual(expect.stringContaining("Recent revocations"));

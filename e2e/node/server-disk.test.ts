@@ -11,8 +11,6 @@ const PATIENT = { timeoutMs: 60_000 };
 const SOON = { timeout: 90_000, interval: 50 };
 const QUORUM = { partitions: 4 };
 
-/** Encodes a key in the same way as the log. */
-const utf16 = (key: string) => Buffer.from(key, "utf16le");
 const portOf = ({ address }: TabringServer) => Number(address.port);
 const recordAt = async (store: Store, key: string) => (await store.inspector.recordsOf(key)).record?.set;
 
@@ -32,10 +30,10 @@ test.concurrent("after a salvage the server fetches lost records from a tab, and
   for (const key of ["notes/lost", "notes/kept"]) await first.store.put(key, Buffer.from(`value of ${key}`), { w: 2 });
   const lost = await recordAt(first.store, "notes/lost");
   await first.close();
-  // The Merkle sum of the record is in the same entry, and survives.
-  const log = join(folder, "data/tabring.log");
-  const bytes = await readFile(log, "latin1");
-  await writeFile(log, bytes.replaceAll("value of notes/lost", "x".repeat(19)), "latin1");
+  // The Merkle sum of the record is in another row, and survives.
+  const file = join(folder, "data/tabring.db");
+  const bytes = await readFile(file, "latin1");
+  await writeFile(file, bytes.replaceAll("value of notes/lost", "x".repeat(19)), "latin1");
 
   await expect(server("data")).rejects.toMatchObject({ name: "StorageError" });
   const again = await server("data", { port: portOf(first), salvage: true });
@@ -51,7 +49,7 @@ test.concurrent.for(["its last sale", "all rows of tables"])(
   "a server that has lost %s does not sell the seat again, and a recovery takes the tab's copy",
   async (loss, { expect, onTestFinished }) => {
     const { folder, server, tab } = await world(onTestFinished);
-    const log = join(folder, "data/tabring.log");
+    const file = join(folder, "data/tabring.db");
     const first = await server("data", { quorum: QUORUM });
     const ada = await tab(first.invite, {}, 1);
     await holdsAll(ada);
@@ -65,9 +63,9 @@ test.concurrent.for(["its last sale", "all rows of tables"])(
     // Simulate a crash by partitioning the server first, so that it hands nothing over.
     first.store.faults.cut([ada.status.node]);
     await first.close();
-    const bytes = await readFile(log);
-    const at = loss === "its last sale" ? bytes.indexOf('\\"by\\":') : bytes.indexOf(utf16("table/"));
-    await truncate(log, bytes.lastIndexOf("TBR1", at));
+    const bytes = await readFile(file, "latin1");
+    const lost = loss === "its last sale" ? "ada" : "table/";
+    await writeFile(file, bytes.replaceAll(lost, "?".repeat(lost.length)), "latin1");
 
     const again = await server("data", { port: portOf(first), salvage: true });
     const sell = (timeoutMs: number) =>
@@ -104,12 +102,12 @@ test.concurrent("a full server restarts, deletes keys and items, and says on /he
   const { store } = again;
   expect(await healthOf(again)).toMatch(/^503 full/);
   expect((await store.table("seats").delete({ seat: "A1" }, PATIENT)).written).toBe(true);
-  // These share a group commit. Both tombstones add bytes: one is concurrent with a value, and one replaces nothing.
+  // These share a group commit. Both tombstones add bytes: one is concurrent with a value, and one can free nothing.
   const together = [store.put("notes/more", Buffer.from(value)), store.delete("notes/empty"), store.delete("notes/no")];
   expect((await Promise.allSettled(together)).map(({ status }) => status)).toEqual([
     "rejected",
     "fulfilled",
-    "fulfilled",
+    "rejected",
   ]);
   for (let i = 0; i < 9; i++) await notes(store).delete(`k${i}`);
   expect(await healthOf(again)).toBe("200 ok");
@@ -139,8 +137,8 @@ test.concurrent("/health reports a disk that fails and a node that is closed", a
   const { folder, server } = await world(onTestFinished);
   const running = await server("data");
   await notes(running.store).put("a", "1");
-  const log = join(folder, "data/tabring.log");
-  await truncate(log, (await stat(log)).size - 1);
+  const file = join(folder, "data/tabring.db");
+  await truncate(file, (await stat(file)).size - 1);
   await expect(notes(running.store).put("b", "2")).rejects.toThrow();
   expect(await healthOf(running)).toMatch(/^503 failing/);
   await running.store.close();
@@ -172,8 +170,9 @@ test.concurrent("with `reapAfterMs` a deleted key and its value leave the server
   const { folder, server } = await world(onTestFinished);
   const { store } = await server("data", { reapAfterMs: 0 });
   const traces = async () => {
-    const bytes = await readFile(join(folder, "data/tabring.log"));
-    return [bytes.includes(utf16("notes/diary")), bytes.includes("my password")];
+    const names = ["data/tabring.db-wal", "data/tabring.db"];
+    const bytes = Buffer.concat(await Promise.all(names.map((name) => readFile(join(folder, name)))));
+    return [bytes.includes("notes/diary"), bytes.includes("my password")];
   };
   await notes(store).put("diary", "my password");
   expect(await traces()).toEqual([true, true]);

@@ -37,7 +37,7 @@ export function processMetrics(health: Health, connections: ConnectionCounts, co
 export function nodeMetrics(store: Store, storage: FileStorage): Metric[] {
   const nodes = store.nodes();
   const { counts } = store.statistics();
-  const { bucketBytes, bucketBytesMax, logBytes } = storage.sizes;
+  const { bucketBytes, bucketBytesMax, fileBytes } = storage.sizes;
   const members = (kind: string, among: readonly NodeInfo[]) =>
     MEMBER_STATES.map((state): Sample => [among.filter((node) => node.state === state).length, { kind, state }]);
   const tabs = nodes.filter((node) => !isServer(node));
@@ -49,8 +49,8 @@ export function nodeMetrics(store: Store, storage: FileStorage): Metric[] {
     gauge("tabring_data_complete", "1 if this server holds and serves every partition.", hasAllData(store)),
     gauge("tabring_data_bytes", "Size of the bucket data on this server, with hints and history.", bucketBytes),
     gauge("tabring_data_limit_bytes", "Size of the bucket data at which new values are refused.", bucketBytesMax),
-    gauge("tabring_log_bytes", "Size of the log in the data folder.", logBytes),
-    counter("tabring_log_flushes_total", "Groups of commits that were flushed to the log.", storage.counts.flushes),
+    gauge("tabring_log_bytes", "Size of the database and its write-ahead log.", fileBytes),
+    counter("tabring_log_flushes_total", "Groups of commits that were flushed to the disk.", storage.counts.flushes),
     gauge("tabring_hints", "Hints that this server stores for unreachable members.", store.status.hintsOwed),
     counter("tabring_hints_delivered_total", "Hints that this server has delivered.", counts["hints-delivered"]),
     counter("tabring_corrupt_records_total", "Records that failed their checksum.", counts["damaged-records"]),

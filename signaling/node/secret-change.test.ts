@@ -26,7 +26,7 @@ test("a new secret keeps the node and the cluster's id, and leaves the old secre
   const before = await start();
   const after = await start({ newSecret: true });
   expect({ ...after, secret: before.secret }).toEqual(before);
-  expect([filesWith(before.secret), filesWith(after.secret)]).toEqual([[], ["tabring.identity", "tabring.log"]]);
+  expect([filesWith(before.secret), filesWith(after.secret)]).toEqual([[], ["tabring.db", "tabring.identity"]]);
 });
 
 test("the bare option is refused without a cluster and at the second start in a row", async () => {
@@ -67,7 +67,7 @@ test("if the commit fails, the start fails and can be repeated", async () => {
 
 test.each([
   ["a crash has left the old identity file", ["tabring.identity"]],
-  ["the log is restored from an earlier backup", ["tabring.log", "tabring.log.end"]],
+  ["the database is restored from an earlier backup", ["tabring.db", "tabring.db.end"]],
 ])("the new secret stays if %s", async (_, names) => {
   const before = await start();
   const copies = names.map(read);

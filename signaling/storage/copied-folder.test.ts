@@ -38,7 +38,7 @@ test("a copy of a folder in use opens and is marked, but links to the same files
 
 test.runIf(process.platform === "linux")("a lock of 0.3.0 holds its own folder, but not a copy", async () => {
   await (await opened("live")).close();
-  const log = await open(join(root, "live/tabring.log"));
+  const log = await open(join(root, "live/tabring.db"));
   const child = spawn("cat", { stdio: ["pipe", "ignore", "ignore", log.fd] });
   onTestFinished(() => void child.kill());
   await once(child, "spawn");
@@ -63,5 +63,5 @@ test("on a full disk, a stale lock is taken over, and the new one holds until it
   expect(await readFile(lock, "utf8")).toBe("");
   await expect(opened("live")).rejects.toThrow("used by another server");
   await storage.close();
-  expect(await readdir(join(root, "live"))).toEqual(["tabring.log", "tabring.log.end"]);
+  expect((await readdir(join(root, "live"))).filter((name) => name.includes("lock"))).toEqual([]);
 });

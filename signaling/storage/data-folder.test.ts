@@ -1,37 +1,30 @@
-/** Tests corrupt, incomplete and older data folders. `e2e/node/server-disk.test.ts` tests repair from other nodes. */
+/** Tests corrupt and incomplete data folders. `e2e/node/server-disk.test.ts` tests repair from other nodes. */
 
-import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { StorageError } from "../../src/base/errors.ts";
 import { LeafJournal } from "../../src/driver/leaf-journal.ts";
-import { STORE_NAMES } from "../../src/driver/memory-storage.ts";
 import { decodeTableRow } from "../../src/driver/table-row.ts";
 import { type DataFolderOptions, openDataFolder, renewIdentity } from "./data-folder.ts";
-import { LogReader } from "./log-format.ts";
-import { replayLog } from "./log-replay.ts";
-import type { WriteCheck } from "./log-salvage.ts";
-import { type Watermark, readWatermark } from "./log-watermark.ts";
-import { checkWrite } from "./lost-writes.ts";
 import { startServer } from "../store-server.ts";
 
 type Files = Readonly<Record<string, Buffer | undefined>>;
 
-const LOG = "tabring.log";
+const DB = "tabring.db";
+const WAL = "tabring.db-wal";
 const IDENTITY = "tabring.identity";
 const EVERYTHING = { after: "", before: "\uffff", countMax: Infinity, bytesMax: Infinity };
 const PATIENT = { timeoutMs: 60_000 };
-const VERSION_3: Files = {
-  [LOG]: readFileSync(new URL("../../src/sim/older-builds/version-3-server/tabring.log", import.meta.url)),
-};
 
 const folder = mkdtempSync(join(tmpdir(), "tabring-folder-"));
-let watermark: Watermark | undefined;
 let handles: FileHandle;
-/** A small folder with an identity, two records and a table. Its last entry is the put of the second record. */
+/** A small folder with an identity, two records and a table. */
 let small: Files;
+/** The same after a crash. Its write-ahead log has two commits, which delete the second record and put it again. */
+let crashed: Files;
 
 function flipped(bytes: Buffer, at: number): Buffer {
   const copy = Buffer.from(bytes);
@@ -68,26 +61,16 @@ async function contentsOf(files: Files) {
 }
 
 async function expectRefusal(text: string | RegExp, options: Partial<DataFolderOptions> = {}): Promise<void> {
-  const contents = () => Object.entries(filesNow()).map(([name, bytes]) => [name, bytes?.toString("latin1")]);
+  // The `-shm` file is an index that SQLite rebuilds.
+  const contents = () =>
+    Object.entries(filesNow()).flatMap(([name, bytes]) =>
+      name.endsWith("-shm") ? [] : [name, bytes?.toString("latin1")],
+    );
   const before = contents();
   const error: unknown = await look(options).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(StorageError);
   expect((error as Error).message).toMatch(text);
   expect(contents()).toEqual(before);
-}
-
-/** Opening a folder takes dozens of system calls, so only the replay is tried at every position. */
-const somePositions = (): number[] => [...small[LOG]!.keys()].filter((at) => at % 23 === 0);
-
-/** Replays these bytes against the watermark of the small folder. */
-async function replayed(log: Buffer, salvage?: WriteCheck) {
-  const read = async (to: Buffer, at: number, length: number, from: number) => ({
-    bytesRead: log.copy(to, at, from, from + length),
-  });
-  const reader = new LogReader({ read } as unknown as FileHandle, log.length);
-  const { condition, hasLost, contents } = await replayLog(LOG, reader, watermark, salvage);
-  const rows = STORE_NAMES.flatMap((store) => contents.stores[store].scan(EVERYTHING).entries);
-  return { condition, hasLost, rows: rows.map(([key, value]) => `${key} ${Buffer.from(value).toString("hex")}`) };
 }
 
 beforeAll(async () => {
@@ -97,113 +80,110 @@ beforeAll(async () => {
   await server.close();
   const { storage } = await openDataFolder({ dataFolder: folder });
   const [key, value] = (await storage.scan("records", EVERYTHING)).entries[1]!;
-  const rows = (await storage.scan("meta", { ...EVERYTHING, after: "table/", before: "table/0/state" })).entries;
-  // Only the state of the tables matters here, and each byte of the log is a test case.
-  await storage.commit(
-    rows.map(([row]) => ({ store: "meta", key: row, value: null })),
-    "strict",
-  );
   await storage.compact();
   await storage.commit([{ store: "records", key, value: null }], "strict");
-  await storage.compact();
   await storage.commit([{ store: "records", key, value }], "strict");
+  crashed = { ...filesNow(), "tabring.lock": undefined, "tabring.db-shm": undefined };
   await storage.close();
   small = filesNow();
-  watermark = await readWatermark(join(folder, "tabring.log.end"));
-  const handle = await open(join(folder, LOG));
+  const handle = await open(join(folder, DB));
   handles = Object.getPrototypeOf(handle) as FileHandle;
   await handle.close();
 });
 beforeEach(() => {
-  // These tests open hundreds of folders, and none of them simulates a power failure.
+  // These tests open many folders, and none of them simulates a power failure.
   for (const flush of ["sync", "datasync"] as const) vi.spyOn(handles, flush).mockResolvedValue();
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-describe("the replay of a small log with corruption at every position", () => {
-  const check: WriteCheck = (write) => (write.key === "seed" ? "unverifiable" : checkWrite(write));
+describe("a folder with a corrupt database", () => {
+  const LOST = expect.stringContaining("Acknowledged writes may be missing") as string;
 
-  test("a flipped bit is corruption, and a salvage loses nothing", async () => {
-    const { rows } = await replayed(small[LOG]!);
-    for (const at of small[LOG]!.keys()) {
-      const damaged = flipped(small[LOG]!, at);
-      expect([at, (await replayed(damaged)).condition]).toEqual([at, "corrupt"]);
-      expect([at, await replayed(damaged, check)]).toEqual([at, { condition: "corrupt", hasLost: false, rows }]);
-    }
-  });
-
-  test("a truncation is never taken for a torn tail, and a salvage loads only what was written", async () => {
-    const { rows } = await replayed(small[LOG]!);
-    for (const size of small[LOG]!.keys()) {
-      const damaged = small[LOG]!.subarray(0, size);
-      expect([size, (await replayed(damaged)).condition]).toEqual([
-        size,
-        size < watermark!.lastStart ? "corrupt" : "cut",
-      ]);
-      const salvaged = await replayed(damaged, check);
-      expect([size, salvaged.hasLost, salvaged.rows.filter((row) => !rows.includes(row))]).toEqual([size, true, []]);
-    }
-  });
-});
-
-describe("a folder with a corrupt log", () => {
-  test("a flipped bit is refused without a change, and a salvage corrects it and keeps a copy", async () => {
+  test.each<[string, (db: Buffer, records: string[]) => number]>([
+    ["the header", () => 3],
+    ["the schema", (db) => db.indexOf("CREATE TABLE") + 2],
+    ["a key", (db, [record]) => db.lastIndexOf(record!.slice(0, 11)) + 9],
+    ["a key of an index", (db, [record]) => db.indexOf(record!.slice(0, 11)) + 9],
+    ["a value", (db, [record]) => db.indexOf(Buffer.from(record!.split(" ")[1]!, "hex")) + 7],
+    ["the identity", (db) => db.indexOf("privateKey")],
+    ["the totals", (db) => db.indexOf('"totals"')],
+  ])("a flipped bit in %s is refused without a change, and a salvage corrects it and keeps a copy", async (_, at) => {
     const intact = await contentsOf(small);
     expect(intact).toMatchObject({ records: { length: 2 }, tables: "trusted" });
-    for (const at of somePositions()) {
-      const damaged = flipped(small[LOG]!, at);
-      lay({ ...small, [LOG]: damaged });
-      await expectRefusal(/is corrupt .*--salvage/);
-      expect([at, await look({ salvage: true })]).toEqual([at, intact]);
-      expect(read(copies()[0]!).equals(damaged)).toBe(true);
-    }
+    const damaged = flipped(small[DB]!, at(small[DB]!, intact.records));
+    lay({ ...small, [DB]: damaged });
+    await expectRefusal(/is corrupt.*--salvage/);
+    expect(await look({ salvage: true })).toEqual(intact);
+    expect(read(copies()[0]!).equals(damaged)).toBe(true);
   });
 
-  test("a truncation keeps the cluster and a copy, and the tables are distrusted", async () => {
+  test.each([0, 100, 8_192, 11_000])("a truncation to %i bytes keeps the cluster and a copy", async (size) => {
     const intact = await contentsOf(small);
-    const lastStart = small[LOG]!.lastIndexOf("TBR1");
-    for (const size of somePositions()) {
-      const damaged = small[LOG]!.subarray(0, size);
-      lay({ ...small, [LOG]: damaged });
-      const needsSalvage = size < lastStart;
-      if (needsSalvage) await expectRefusal("--salvage");
-      const onNotice = vi.fn();
-      const found = await look({ salvage: needsSalvage, onNotice });
-      expect([size, found]).toMatchObject([size, { identity: intact.identity, tables: "distrusted", mayFound: false }]);
-      expect(intact.records).toEqual(expect.arrayContaining(found.records));
-      if (!needsSalvage) expect(found.records).toHaveLength(1);
-      expect(onNotice).toHaveBeenCalledWith(expect.stringContaining("Acknowledged writes may be missing"));
-      expect(read(copies()[0]!).equals(damaged)).toBe(true);
+    const damaged = small[DB]!.subarray(0, size);
+    lay({ ...small, [DB]: damaged });
+    await expectRefusal("--salvage");
+    const onNotice = vi.fn();
+    const found = await look({ salvage: true, onNotice });
+    expect(found).toMatchObject({ identity: intact.identity, tables: "distrusted", mayFound: false });
+    expect(intact.records).toEqual(expect.arrayContaining(found.records));
+    expect(onNotice).toHaveBeenCalledWith(LOST);
+    expect(read(copies()[0]!).equals(damaged)).toBe(true);
+  });
+
+  // Paper: E15.
+  test("after a crash, acknowledged commits are there, and an interrupted one is dropped", async () => {
+    const intact = await contentsOf(small);
+    const onNotice = vi.fn();
+    for (const tail of [Buffer.alloc(0), Buffer.alloc(5_000), crashed[WAL]!.subarray(32, 6_000)]) {
+      lay({ ...crashed, [WAL]: Buffer.concat([crashed[WAL]!, tail]) });
+      expect(await look({ onNotice })).toEqual(intact);
     }
+    expect(onNotice).not.toHaveBeenCalled();
+  });
+
+  // Paper: E11.
+  test("a flipped bit in the write-ahead log is refused, and a salvage loses nothing", async () => {
+    const intact = await contentsOf(small);
+    for (const at of [2, 17, 45, 2_000]) {
+      lay({ ...crashed, [WAL]: flipped(crashed[WAL]!, at) });
+      await expectRefusal(/lacks the last 2 .*--salvage/);
+      expect([at, await look({ salvage: true })]).toEqual([at, intact]);
+    }
+  });
+
+  test("a lost write-ahead log is refused, and one that lacks only its last commit is salvaged", async () => {
+    const intact = await contentsOf(small);
+    for (const wal of [undefined, crashed[WAL]!.subarray(0, 1_000)]) {
+      lay({ ...crashed, [WAL]: wal });
+      await expectRefusal("lacks the last 2");
+    }
+    lay({ ...crashed, [WAL]: crashed[WAL]!.subarray(0, -1) });
+    const onNotice = vi.fn();
+    expect(await look({ onNotice })).toEqual({ ...intact, records: intact.records.slice(0, 1), tables: "distrusted" });
+    expect([onNotice.mock.calls, copies().length]).toEqual([[[LOST]], 2]);
+  });
+
+  test("a database of a later format is refused, also by a salvage", async () => {
+    lay({ ...small, [DB]: Buffer.from(small[DB]!).fill(2, 63, 64).fill(2, 71, 72) });
+    await expectRefusal("which this version cannot read", { salvage: true });
   });
 });
 
-test("a salvage keeps the sound records of an entry whose header and first write are destroyed", async () => {
+test("a salvage drops a record whose key is corrupt, and the Merkle sums count only the other", async () => {
   const intact = await contentsOf(small);
-  lay({ ...small, [LOG]: Buffer.from(small[LOG]!).fill(0x55, 20, 90) });
-  expect(await look({ salvage: true })).toEqual({ ...intact, tables: "distrusted" });
-  expect(await look()).toEqual({ ...intact, tables: "distrusted" });
-});
-
-test("a salvage drops a record whose key is corrupt, although the checksum of its value matches", async () => {
-  const intact = await contentsOf(small);
-  const log = Buffer.from(small[LOG]!);
-  log.write("x/y", log.indexOf(Buffer.from(intact.records[0]!.slice(8, 11), "utf16le")), "utf16le");
-  lay({ ...small, [LOG]: log });
-  expect((await look({ salvage: true })).records).toEqual(intact.records.slice(1));
-});
-
-test("after a salvage the Merkle sums count only the records that were loaded", async () => {
-  const leavesOf = async (log: Buffer) => {
-    lay({ ...small, [LOG]: log });
-    const { storage } = await openDataFolder({ dataFolder: folder, salvage: true });
+  const leaves = async () => {
+    const { storage } = await openDataFolder({ dataFolder: folder });
     return new LeafJournal(storage).load().finally(() => storage.close());
   };
-  const log = small[LOG]!;
-  const both = await leavesOf(log);
-  expect(both).toHaveLength(2);
-  // The compacted part has the sums of both records, and the last entry has the second record.
-  expect(await leavesOf(log.subarray(0, -1))).toEqual([both[0]]);
+  const both = await leaves();
+  const key = intact.records[1]!.slice(0, 11);
+  lay({
+    ...small,
+    [DB]: Buffer.from(small[DB]!.toString("latin1").replaceAll(key, `${key.slice(0, 8)}x/y`), "latin1"),
+  });
+  const expected = { ...intact, records: intact.records.slice(0, 1), tables: "distrusted" };
+  expect([await look({ salvage: true }), await look()]).toEqual([expected, expected]);
+  expect([both.length, await leaves()]).toEqual([2, [both[0]]]);
 });
 
 test("a salvage changes nothing in an intact folder, and does not distrust tables that never existed", async () => {
@@ -211,24 +191,26 @@ test("a salvage changes nothing in an intact folder, and does not distrust table
   expect(copies()).toEqual([]);
   lay({});
   await look();
-  lay({ ...filesNow(), [LOG]: undefined });
+  lay({ ...filesNow(), [DB]: undefined });
   expect((await look({ salvage: true })).tables).toBe("none");
 });
 
 describe("incomplete folders", () => {
-  test.each([IDENTITY, "tabring.log.end", "tabring.log.next"])("%s without a log starts no cluster", async (name) => {
-    lay({ [name]: small[name] ?? small[LOG] });
-    await expectRefusal("tabring.log is missing");
-  });
+  test.each([IDENTITY, "tabring.db.end", "tabring.db.partial", WAL])(
+    "%s without a database starts no cluster",
+    async (name) => {
+      lay({ [name]: small[name] ?? small[DB] });
+      await expectRefusal("tabring.db is missing");
+    },
+  );
 
-  test("a salvage without a log keeps the identity, and the leftover of a compaction", async () => {
+  test("a salvage without a database keeps the identity", async () => {
     const { identity } = await contentsOf(small);
-    lay({ ...small, [LOG]: undefined, "tabring.log.next": small[LOG] });
+    lay({ ...small, [DB]: undefined });
     expect(await look({ salvage: true })).toEqual({ identity, records: [], tables: "distrusted", mayFound: false });
-    expect(copies().map(read)).toEqual([small[LOG]]);
   });
 
-  test("a missing, empty or corrupt identity file is restored from the log", async () => {
+  test("a missing, empty or corrupt identity file is restored from the database", async () => {
     const intact = await contentsOf(small);
     const file = small[IDENTITY]!;
     for (const damaged of [undefined, Buffer.alloc(0), flipped(file, file.indexOf(intact.identity.secret))]) {
@@ -244,10 +226,10 @@ describe("incomplete folders", () => {
     await expectRefusal("has another id or secret", { salvage: true });
   });
 
-  test("after an interrupted renewal the identity in the log wins", async () => {
+  test("after an interrupted renewal the identity in the database wins", async () => {
     const { identity } = await contentsOf(small);
     await renewIdentity(folder);
-    expect(read(LOG).includes(Buffer.from("n/a", "utf16le"))).toBe(false);
+    expect(read(DB).includes("n/a")).toBe(false);
     const renewed = await look();
     expect(renewed.identity.node).not.toBe(identity.node);
     expect(await contentsOf({ ...filesNow(), [IDENTITY]: small[IDENTITY] })).toEqual(renewed);
@@ -266,55 +248,9 @@ describe("incomplete folders", () => {
   });
 });
 
-describe("a folder of protocol version 3", () => {
-  test("gets an identity file, and only its owner can read the files", async () => {
-    await contentsOf({ ...VERSION_3, "tabring.pem": Buffer.from("key") });
-    const names = [IDENTITY, LOG, "tabring.log.end", "tabring.pem"];
-    if (process.platform !== "win32")
-      expect(names.map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual(names.map(() => 0o600));
-    expect(readdirSync(folder)).toEqual([".gitignore", ...names]);
-  });
-
-  test("with a flipped bit in its identity or its last entry is refused, and salvaged completely", async () => {
-    const intact = await contentsOf(VERSION_3);
-    const log = VERSION_3[LOG]!;
-    for (const at of [log.indexOf(intact.identity.secret), log.length - 1, log.lastIndexOf("TBR1") + 10]) {
-      lay({ [LOG]: flipped(log, at) });
-      await expectRefusal("is corrupt");
-      expect(await look({ salvage: true })).toEqual(intact);
-    }
-  });
-
-  test("with an incomplete last entry opens, but cannot know whether that was acknowledged", async () => {
-    const { identity } = await contentsOf(VERSION_3);
-    expect(await contentsOf({ [LOG]: VERSION_3[LOG]!.subarray(0, -1) })).toMatchObject({
-      identity,
-      tables: "distrusted",
-    });
-  });
-
-  test.each([0, 8, 60])("truncated to %i bytes needs an invite, and then joins as a new node", async (size) => {
-    const { cluster, secret } = (await contentsOf(VERSION_3)).identity;
-    lay({ [LOG]: VERSION_3[LOG]!.subarray(0, size) });
-    await expectRefusal("--salvage");
-    await expectRefusal("--invite", { salvage: true });
-    const found = await look({ salvage: true, invite: { cluster, secret, seeds: [] } });
-    expect(found).toMatchObject({ identity: { cluster, secret }, mayFound: false });
-  });
-
-  test("opens after the older release has compacted it, although the watermark is then out of date", async () => {
-    const intact = await contentsOf(VERSION_3);
-    const { storage } = await openDataFolder({ dataFolder: folder });
-    await storage.commit([{ store: "hints", key: "large", value: new Uint8Array(100_000) }], "strict");
-    await storage.close();
-    expect(await contentsOf({ ...filesNow(), ...VERSION_3 })).toEqual(intact);
-  });
-});
-
 test.each<[string, () => Files]>([
   ["the first start", () => ({})],
-  ["a migration", () => VERSION_3],
-  ["a salvage", () => ({ ...small, [LOG]: small[LOG]!.subarray(0, small[LOG]!.lastIndexOf("TBR1") - 20) })],
+  ["a salvage", () => ({ ...crashed, [WAL]: flipped(crashed[WAL]!, 2_000) })],
 ])("a crash at any flush of %s leaves a folder that opens with the same result", async (_, files) => {
   lay(files());
   const moments: Files[] = [];
@@ -325,9 +261,9 @@ test.each<[string, () => Files]>([
   const isSalvage = copies().length > 0;
   for (const moment of [...moments]) {
     lay(moment);
-    // Until the first log has its name, no cluster exists.
+    // Until the first database has its name, no cluster exists.
     expect(await look({ salvage: isSalvage })).toEqual(
-      moment[LOG] ? expected : { ...expected, identity: expect.anything() as unknown },
+      moment[DB] ? expected : { ...expected, identity: expect.anything() as unknown },
     );
   }
 });

@@ -1,5 +1,5 @@
 /**
- * Opens a server's data folder: its log and its identity. A new cluster is created only in a folder that has no trace
+ * Opens a server's data folder: its database and its identity. A new cluster is created only in a folder that has no trace
  * of an earlier one.
  */
 
@@ -11,12 +11,11 @@ import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { STORE_NAMES } from "../../src/driver/memory-storage.ts";
 import { ACCESS_KEY, META_KEY } from "../../src/driver/node-disk.ts";
 import type { Storage, StorageWrite } from "../../src/driver/ports.ts";
+import { type Found, SALVAGE_ADVICE } from "./database-opening.ts";
+import { type Readable, hasTables, pagesOf } from "./database.ts";
 import { FileStorage } from "./file-storage.ts";
-import { SALVAGE_ADVICE } from "./log-opening.ts";
-import type { Replay } from "./log-replay.ts";
-import type { WriteCheck } from "./log-salvage.ts";
-import { checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
-import { COPY_FILE, IDENTITY_FILE, LOG_FILE, causeOf, writeIfChanged } from "./private-files.ts";
+import { type WriteCheck, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
+import { COPY_FILE, DATABASE_FILE, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
   IDENTITY_KEY,
   SERVERS_KEY,
@@ -71,7 +70,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     dataBytesMax,
     onNotice,
     salvage: options.salvage === true ? await salvageCheck(options) : undefined,
-    prepare: (replay, isNew) => prepare(options, replay, isNew),
+    prepare: (disk, found) => prepare(options, disk, found),
   });
   await storage.open();
   const isCopy = existsSync(join(folder, COPY_FILE));
@@ -120,7 +119,7 @@ function checkCopy({ dataFolder, invite, leave, onNotice }: DataFolderOptions): 
 }
 
 /**
- * The commit to the log decides. After a crash before the identity file is replaced, the next start finds a retired
+ * The commit to the database decides. After a crash before the identity file is replaced, the next start finds a retired
  * secret in that file and updates it.
  */
 async function changeSecret(storage: FileStorage, options: DataFolderOptions): Promise<void> {
@@ -128,28 +127,26 @@ async function changeSecret(storage: FileStorage, options: DataFolderOptions): P
   const [identityRow, historyRow, serversRow] = await storage.read(
     [IDENTITY_KEY, SECRETS_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
   );
-  const inLog = parseIdentity(identityRow)!;
+  const stored = parseIdentity(identityRow)!;
   const before = parseHistory(historyRow);
-  const current = currentSecret(inLog, await readIdentityFile(folder), before);
+  const current = currentSecret(stored, await readIdentityFile(folder), before);
   const { secret, history, notice } = planSecret(current, before, options);
   const writes = history === before ? [] : [historyWrite(history)];
-  if (secret !== inLog.secret) {
-    writes.push(metaWrite(IDENTITY_KEY, { ...inLog, secret }));
+  if (secret !== stored.secret) {
+    writes.push(metaWrite(IDENTITY_KEY, { ...stored, secret }));
     // A known server may belong to the excluded member, so it must not be dialled or appear in the new link.
     if (serversRow !== undefined) writes.push(metaWrite(SERVERS_KEY, []));
-    // Opening may have started a compaction, which would copy the old secret.
-    await storage.compact();
   }
   if (writes.length > 0) await storage.commit(writes, "strict");
-  // Remove the old secret from the log, so that a later salvage cannot bring it back.
-  if (secret !== inLog.secret) await storage.compact();
+  // Remove the old secret from the database, so that a later salvage cannot bring it back.
+  if (secret !== stored.secret) await storage.compact();
   if (notice !== undefined) onNotice?.(notice);
 }
 
-/** The identity file has the newer secret if the log has lost the change, or was restored from an earlier backup. */
-function currentSecret(inLog: SeedIdentity, file: SeedIdentity | string, history: SecretHistory): string {
-  const isSameNode = typeof file === "object" && file.publicKey === inLog.publicKey;
-  return isSameNode && !isRetired(history, file.secret) ? file.secret : inLog.secret;
+/** The identity file has the newer secret if the database has lost the change, or was restored from an earlier backup. */
+function currentSecret(stored: SeedIdentity, file: SeedIdentity | string, history: SecretHistory): string {
+  const isSameNode = typeof file === "object" && file.publicKey === stored.publicKey;
+  return isSameNode && !isRetired(history, file.secret) ? file.secret : stored.secret;
 }
 
 export function rememberServers(storage: Storage, addresses: readonly string[]): Promise<void> {
@@ -161,13 +158,9 @@ export async function renewIdentity(dataFolder: string, onNotice: (text: string)
   const { storage, servers = [], ...cluster } = await openDataFolder({ dataFolder, onNotice });
   try {
     const writes: StorageWrite[] = [];
-    for (const store of STORE_NAMES) {
-      const all = await storage.scan(store, { after: "", before: "\uffff", countMax: Infinity, bytesMax: Infinity });
-      for (const [key] of all.entries)
-        if (store !== "meta" || key !== SECRETS_KEY) writes.push({ store, key, value: null });
-    }
-    // Opening may have started a compaction, which would copy what is about to be removed.
-    await storage.compact();
+    for (const store of STORE_NAMES)
+      for await (const page of pagesOf(storage, store))
+        for (const [key] of page) if (store !== "meta" || key !== SECRETS_KEY) writes.push({ store, key, value: null });
     const identity = newIdentity(cluster);
     await storage.commit([...writes, metaWrite(IDENTITY_KEY, identity), metaWrite(SERVERS_KEY, servers)], "strict");
     await saveIdentity(dataFolder, identity, onNotice);
@@ -184,24 +177,27 @@ function notMember(folder: string): StorageError {
   );
 }
 
-/** Checks the folder's identity. Returns the writes that initialize a new log or compensate for lost writes. */
-async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolean): Promise<StorageWrite[]> {
+/** Checks the folder's identity. Returns the writes that initialize a new database or compensate for lost writes. */
+async function prepare(options: DataFolderOptions, disk: Readable, found: Found): Promise<StorageWrite[]> {
   const { dataFolder: folder, invite, salvage = false } = options;
+  const view = (await nodeStateOf(disk))?.view;
   // Otherwise the server would create a cluster, or join one, only in order to leave it.
-  if (options.leave === true && nodeStateOf(replay.contents)?.view === undefined) throw notMember(folder);
-  if (isNew)
+  if (options.leave === true && view === undefined) throw notMember(folder);
+  if (found.isNew)
     return [
       metaWrite(IDENTITY_KEY, newIdentity(invite)),
       ...(invite ? [metaWrite(SERVERS_KEY, [])] : []),
       ...firstHistory(options, folder),
     ];
-  const { contents, watermark } = replay;
+  const [identityRow, historyRow, accessRow, serversRow] = await disk.read(
+    [IDENTITY_KEY, SECRETS_KEY, ACCESS_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
+  );
   const file = await readIdentityFile(folder);
   const inFile = typeof file === "object" ? file : undefined;
-  const inLog = parseIdentity(contents.stores.meta.get(IDENTITY_KEY));
-  const history = parseHistory(contents.stores.meta.get(SECRETS_KEY));
-  // The identity in the log wins. The file names a different node only if a renewal did not get to update it.
-  const known = inLog === undefined ? inFile : { ...inLog, secret: currentSecret(inLog, file, history) };
+  const stored = parseIdentity(identityRow);
+  const history = parseHistory(historyRow);
+  // The identity in the database wins. The file names a different node only if a renewal did not get to update it.
+  const known = stored === undefined ? inFile : { ...stored, secret: currentSecret(stored, file, history) };
   if (
     inFile !== undefined &&
     known !== undefined &&
@@ -209,33 +205,33 @@ async function prepare(options: DataFolderOptions, replay: Replay, isNew: boolea
     !isRetired(history, inFile.secret)
   )
     throw new StorageError(
-      `${join(folder, IDENTITY_FILE)} belongs to the cluster ${inFile.cluster}, but ${LOG_FILE} has another id or ` +
+      `${join(folder, IDENTITY_FILE)} belongs to the cluster ${inFile.cluster}, but ${DATABASE_FILE} has another id or ` +
         `secret (cluster ${known.cluster}). Nothing was changed. Restore both files from the same backup, or move ` +
         "the one that does not belong here out of the folder.",
     );
   if (known !== undefined) checkInvite(known, history, options);
   if (known === undefined && !(salvage && invite !== undefined))
     throw new StorageError(
-      `The data folder ${folder} has been used, but the cluster's identity is neither in ${LOG_FILE} nor in ` +
+      `The data folder ${folder} has been used, but the cluster's identity is neither in ${DATABASE_FILE} nor in ` +
         `${IDENTITY_FILE}. Nothing was changed. Restore the folder from a backup, or start the server once with ` +
         "--salvage and --invite with a link of the cluster (the options `salvage` and `invite`). To start a new " +
         "cluster, choose another folder.",
     );
-  if (inLog === undefined) {
-    replay.fault ||= "lacks the identity that every log begins with";
-    replay.hasLost = true;
-    if (!salvage) throw new StorageError(`${join(folder, LOG_FILE)} ${replay.fault}. ${SALVAGE_ADVICE}`);
+  if (stored === undefined) {
+    found.fault ||= "lacks the identity that every database begins with";
+    found.hasLost = true;
+    if (!salvage)
+      throw new StorageError(`${join(folder, DATABASE_FILE)} ${found.fault}. Nothing was changed. ${SALVAGE_ADVICE}`);
   }
-  if (!replay.hasLost) return [];
-  if (contents.stores.meta.get(ACCESS_KEY) !== undefined)
+  if (!found.hasLost) return [];
+  if (accessRow !== undefined)
     options.onNotice?.("Recent revocations and role changes may be lost. Repeat them, or open a member that has them.");
-  const writes = writesAfterLoss(contents, contents.hasTables || watermark?.hasTables !== false);
+  const writes = await writesAfterLoss(disk, found.hadTables || (await hasTables(disk)));
   writes.push(metaWrite(IDENTITY_KEY, known ?? newIdentity(invite)));
   // A new node must not adopt the state of the node whose identity was lost.
   if (known === undefined) writes.push({ store: "meta", key: META_KEY, value: null });
   // A node that has lost its view of the cluster waits for a member instead of bootstrapping a second time.
-  if ((known === undefined || nodeStateOf(contents)?.view === undefined) && !contents.stores.meta.get(SERVERS_KEY))
-    writes.push(metaWrite(SERVERS_KEY, []));
+  if ((known === undefined || view === undefined) && !serversRow) writes.push(metaWrite(SERVERS_KEY, []));
   return writes;
 }
 
@@ -251,7 +247,7 @@ function checkInvite(known: SeedIdentity, history: SecretHistory, { invite, newS
   );
 }
 
-/** The identity in the log has no checksum of its own, so it is taken from a corrupt entry only as a last resort. */
+/** The identity in the database has no checksum of its own, so a corrupt copy is used only as a last resort. */
 async function salvageCheck({ dataFolder, invite }: DataFolderOptions): Promise<WriteCheck> {
   const hasFile = typeof (await readIdentityFile(dataFolder).catch(() => "missing")) === "object";
   return (write) => {
@@ -264,14 +260,17 @@ async function salvageCheck({ dataFolder, invite }: DataFolderOptions): Promise<
   };
 }
 
-/** A failure does not stop the server, because the log has the identity too. */
+/** A failure does not stop the server, because the database has the identity too. */
 async function saveIdentity(folder: string, identity: SeedIdentity, notice: (text: string) => void): Promise<void> {
   const path = join(folder, IDENTITY_FILE);
   try {
     const copy = await writeIdentityFile(folder, identity);
-    if (copy !== undefined) notice(`${path} was corrupt and has been restored from the log. It is kept as ${copy}.`);
+    if (copy !== undefined)
+      notice(`${path} was corrupt and has been restored from the database. It is kept as ${copy}.`);
   } catch (error) {
-    notice(`${path} could not be written: ${causeOf(error)}. Until the next start, only the log has the identity.`);
+    notice(
+      `${path} could not be written: ${causeOf(error)}. Until the next start, only the database has the identity.`,
+    );
   }
 }
 

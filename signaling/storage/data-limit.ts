@@ -1,20 +1,29 @@
 /**
  * Decides which commits a server accepts near its data limit. The limit covers the records, hints and history of
- * buckets, and only writes that add values are refused. A full server must still store its own state in order to start,
- * and tombstones in order to free space. Tables and history have their own limits.
+ * buckets, with their keys and clocks. A full server must still store its own state in order to start, and tombstones
+ * for the keys that it has in order to free space. Tables and history have their own limits.
  */
 
 import { type StorageError, TabringError } from "../../src/base/errors.ts";
 import type { Sibling } from "../../src/core/replica/dvvset.ts";
 import { storedBytes } from "../../src/driver/memory-storage.ts";
 import { NoRoomError } from "../../src/driver/no-room.ts";
-import type { StorageWrite } from "../../src/driver/ports.ts";
+import type { StorageWrite, StoreName } from "../../src/driver/ports.ts";
 import { decodeRecord } from "../../src/wire/record.ts";
-import { type LogContents, bytesOfWrite, isBucketStore } from "./log-contents.ts";
+import type { Readable } from "./database.ts";
 
-export const DATA_BYTES_MAX = 512 * 1_048_576;
-/** Space allowed beyond the limit for tombstones of keys that this server does not have. */
+const DATA_BYTES_MAX = 10 * 1_073_741_824;
+/** Space allowed beyond the limit for the clocks of keys that are deleted again. */
 const TOMBSTONE_RESERVE_BYTES = 64 * 1_048_576;
+
+export const BUCKET_STORES: readonly StoreName[] = ["records", "hints", "history"];
+
+/** What a commit does to the data of buckets. */
+export interface Change {
+  readonly growth: number;
+  /** The most demanding of the writes that grow. Only a `delete` can lead to less data. */
+  readonly adds: "nothing" | "delete" | "clock" | "data";
+}
 
 export class DataLimit {
   readonly #bytesMax: number;
@@ -36,57 +45,80 @@ export class DataLimit {
     );
   }
 
-  isFull({ bucketBytes }: LogContents): boolean {
-    return bucketBytes >= Math.min(this.#bytesMax, this.#refusedAtBytes);
+  isFull(bytes: number): boolean {
+    return bytes >= Math.min(this.#bytesMax, this.#refusedAtBytes);
   }
 
-  /** Given commits in the order of application, returns an error for each refused commit and undefined for the rest. */
-  refusals(contents: LogContents, commits: readonly (readonly StorageWrite[])[]): (StorageError | undefined)[] {
-    let bytes = contents.bucketBytes;
-    let refusal: StorageError | undefined;
-    /** The values that the accepted commits have written, by store and key. */
-    const accepted = new Map<string, Uint8Array | null>();
-    return commits.map((writes) => {
-      const own = new Map<string, Uint8Array | null>();
-      let after = bytes;
-      let hasAdded = false;
-      for (const write of writes) {
-        const { store, key, value } = write;
-        if (!isBucketStore(store)) continue;
-        const name = `${store} ${key}`;
-        const pending = own.has(name) ? own.get(name) : accepted.get(name);
-        const before = pending === undefined ? contents.stores[store].get(key) : (pending ?? undefined);
-        const growth = bytesOfWrite(write) - storedBytes(key, before);
-        after += growth;
-        own.set(name, value);
-        if (growth <= 0 || value === null || store === "history") continue;
-        if (after <= this.#bytesMax) hasAdded = true;
-        else if (!isDelete(before, value) || (!before && after > this.#bytesMax + TOMBSTONE_RESERVE_BYTES)) {
-          this.#refusedAtBytes = bytes;
-          return (refusal ??= new NoRoomError("data-limit", `This write was not stored. ${this.advice}`));
-        }
-      }
-      for (const [name, value] of own) accepted.set(name, value);
-      if (hasAdded || after < bytes) this.#refusedAtBytes = Infinity;
-      bytes = after;
-      return undefined;
-    });
+  /** Whether the commits can be accepted without reading the values that they replace. */
+  surelyFit(bytes: number, commits: readonly (readonly StorageWrite[])[]): boolean {
+    for (const writes of commits) bytes += bytesOf(writes);
+    return bytes <= this.#bytesMax && this.#refusedAtBytes === Infinity;
+  }
+
+  /** The error for a change to data of this size, or undefined if the change is accepted. */
+  refusal(bytes: number, { growth, adds }: Change): StorageError | undefined {
+    const excess = bytes + growth - this.#bytesMax;
+    if (growth > 0 && ((adds === "data" && excess > 0) || (adds === "clock" && excess > TOMBSTONE_RESERVE_BYTES))) {
+      this.#refusedAtBytes = bytes;
+      return new NoRoomError("data-limit", `This write was not stored. ${this.advice}`);
+    }
+    if (growth < 0 || (adds !== "nothing" && excess <= 0)) this.#refusedAtBytes = Infinity;
+    return undefined;
   }
 }
 
+export function bytesOf(writes: readonly StorageWrite[]): number {
+  let bytes = 0;
+  for (const { key, value } of writes) bytes += storedBytes(key, value ?? undefined);
+  return bytes;
+}
+
+/** Asks `judge` about each commit in order. A commit that it refuses does not count for the later ones. */
+export async function judgeCommits<Refusal>(
+  disk: Readable,
+  commits: readonly (readonly StorageWrite[])[],
+  judge: (change: Change, writes: readonly StorageWrite[]) => Refusal | undefined,
+): Promise<(Refusal | undefined)[]> {
+  const nameOf = ({ store, key }: StorageWrite) => `${store} ${key}`;
+  const isCounted = ({ store }: StorageWrite) => BUCKET_STORES.includes(store);
+  const counted = commits.flat().filter(isCounted);
+  const stored = await disk.read(counted);
+  const values = new Map(counted.map((write, i) => [nameOf(write), stored[i]]));
+  return commits.map((writes) => {
+    const own = new Map<string, Uint8Array | undefined>();
+    const kinds = new Set<Change["adds"]>();
+    let growth = 0;
+    for (const write of writes.filter(isCounted)) {
+      const [name, after] = [nameOf(write), write.value ?? undefined];
+      const before = (own.has(name) ? own : values).get(name);
+      const more = storedBytes(write.key, after) - storedBytes(write.key, before);
+      growth += more;
+      own.set(name, after);
+      if (more > 0 && write.store !== "history") kinds.add(kindOf(before, after!));
+    }
+    const adds = (["data", "clock", "delete"] as const).find((kind) => kinds.has(kind)) ?? "nothing";
+    const refusal = judge({ growth, adds }, writes);
+    if (refusal === undefined) for (const [name, value] of own) values.set(name, value);
+    return refusal;
+  });
+}
+
 /** Sizes cannot identify a delete: a tombstone can be larger than the old value, or have a concurrent sibling. */
-function isDelete(before: Uint8Array | undefined, after: Uint8Array): boolean {
-  const siblings = siblingsOf(after);
-  return siblings.some(({ value }) => value === null) && weightOf(siblings) <= weightOf(siblingsOf(before));
+function kindOf(before: Uint8Array | undefined, after: Uint8Array): Change["adds"] {
+  // A tombstone for a key that this server never had frees nothing, and anybody who may write can make any number.
+  if (before === undefined) return "data";
+  const [siblings, weight] = [siblingsOf(after), weightOf(siblingsOf(before))];
+  if (siblings.every(({ value }) => value !== null) || weightOf(siblings) > weight) return "data";
+  return weight > 0 ? "delete" : "clock";
 }
 
 function weightOf(siblings: readonly Sibling[]): number {
   return siblings.reduce((sum, { value }) => sum + (value === null ? 0 : 1 + value.length), 0);
 }
 
-function siblingsOf(record: Uint8Array | undefined): readonly Sibling[] {
+function siblingsOf(record: Uint8Array): readonly Sibling[] {
   try {
-    return record === undefined ? [] : decodeRecord(record).set.siblings;
+    return decodeRecord(record).set.siblings;
   } catch (error) {
     if (error instanceof TabringError) return [];
     throw error;

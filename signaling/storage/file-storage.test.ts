@@ -1,28 +1,22 @@
 import { spawn } from "node:child_process";
-import { EventEmitter, once } from "node:events";
-import {
-  appendFile,
-  mkdir,
-  mkdtemp,
-  open,
-  readdir,
-  readFile,
-  rm,
-  rmdir,
-  stat,
-  writeFile,
-  type FileHandle,
-} from "node:fs/promises";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync, readdirSync, statSync } from "node:fs";
+import { appendFile, mkdtemp, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { StorageError } from "../../src/base/errors.ts";
+import { keysIn } from "../../src/core/ring/key-range.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
 import { describeStorageContract } from "../../src/driver/testing/storage-contract.ts";
+import { Database } from "./database.ts";
 import { FileStorage, type FileStorageOptions } from "./file-storage.ts";
-import { encodeEntry } from "./log-format.ts";
+import { decodeKey, encodeKey } from "./row-key.ts";
+import { fillDisk } from "./testing/full-disk.ts";
 
-describeStorageContract("a log file", {
+describeStorageContract("a SQLite database", {
   persistent: true,
   makeDisk: async () => {
     const folder = await mkdtemp(join(tmpdir(), "tabring-"));
@@ -31,14 +25,15 @@ describeStorageContract("a log file", {
 });
 
 let folder: string;
-let log: string;
+let file: string;
 let lock: string;
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), "tabring-"));
-  log = join(folder, "tabring.log");
+  file = join(folder, "tabring.db");
   lock = join(folder, "tabring.lock");
 });
 afterEach(async () => {
+  vi.useRealTimers();
   vi.restoreAllMocks();
   await rm(folder, { recursive: true });
 });
@@ -55,120 +50,41 @@ async function valueOf(storage: FileStorage, key: string): Promise<string | unde
   const [value] = await storage.read([{ store: "records", key }]);
   return value === undefined ? undefined : new TextDecoder().decode(value);
 }
-/** The prototype of all file handles, so that a test can make one of its methods fail once. */
-async function handles(): Promise<FileHandle> {
-  const handle = await open(join(folder, "probe"), "w");
-  await handle.close();
-  return Object.getPrototypeOf(handle) as FileHandle;
-}
-/** Writes a log of three commits. Returns the size of the file after each. */
-async function threeCommits(): Promise<number[]> {
-  const storage = await opened();
-  const ends: number[] = [];
-  for (const key of ["a", "b", "c"]) {
-    await storage.commit(put(key, `value of ${key}`), "strict");
-    ends.push(storage.sizes.logBytes);
-  }
-  await storage.close();
-  return ends;
-}
+const remove = (key: string): StorageWrite[] => [{ store: "records", key, value: null }];
+const inFiles = (text: string) => readdirSync(folder).some((name) => readFileSync(join(folder, name)).includes(text));
+const bytesOnDisk = () => statSync(file).size + statSync(`${file}-wal`).size;
+const leftovers = async () => (await readdir(folder)).filter((name) => !/^tabring\.(log|db|db\.end)$/.test(name));
 
-/** The contents of the copies with this label. */
-async function copies(label: string): Promise<Buffer[]> {
-  const names = (await readdir(folder)).filter((name) => name.startsWith(`tabring.log.${label}-`));
-  return Promise.all(names.map((name) => readFile(join(folder, name))));
-}
+describe("FileStorage, keys", () => {
+  const units = ["\0", "\x01", "\x02", "a", "\ud7ff", "\ud800", "\udbff", "\udc00", "\udfff", "\ue000", "\uffff"];
+  const keys = fc.string({ unit: fc.constantFrom(...units), maxLength: 4 });
 
-describe("FileStorage, the end of the log", () => {
-  // Paper: E15.
-  test("a log truncated at any byte keeps its complete entries, and can be written again", async () => {
-    await threeCommits();
-    const [whole, watermark] = [await readFile(log), await readFile(`${log}.end`)];
-    const interrupted = encodeEntry(5, put("d", "value of d"));
-    for (let size = 1; size < interrupted.length; size++) {
-      await writeFile(log, Buffer.concat([whole, interrupted.subarray(0, size)]));
-      await writeFile(`${log}.end`, watermark);
-      const notices: string[] = [];
-      const storage = await opened({ onNotice: (text) => notices.push(text) });
-      expect(notices).toEqual([expect.stringContaining(`Moved ${size} bytes of an interrupted write`)]);
-      expect(await copies("torn")).toContainEqual(Buffer.from(interrupted.subarray(0, size)));
-      expect([await valueOf(storage, "c"), await valueOf(storage, "d")]).toEqual(["value of c", undefined]);
-      await storage.commit(put("d", "again"), "relaxed");
-      await storage.close();
-      const next = await opened();
-      expect([await valueOf(next, "c"), await valueOf(next, "d")]).toEqual(["value of c", "again"]);
-      await next.close();
-    }
+  test("the encoding is reversible, and its UTF-8 has the order of the UTF-16 units", () => {
+    fc.assert(
+      fc.property(keys, keys, (a, b) => {
+        const [left, right] = [Buffer.from(encodeKey(a)), Buffer.from(encodeKey(b))];
+        expect([decodeKey(left.toString()), left.compare(right)]).toEqual([a, a < b ? -1 : Number(a > b)]);
+      }),
+    );
   });
 
-  const entry = () => Buffer.from(encodeEntry(5, put("d", "x".repeat(2_000))));
-  test.each([
-    ["only zeros", () => Buffer.alloc(5_000)],
-    ["an unwritten sector", () => entry().fill(0, 512, 1_024)],
-    ["an unwritten header", () => entry().fill(0, 0, 512)],
-    [
-      "the image of a later entry in its value",
-      () => encodeEntry(5, put("d", Buffer.concat([entry(), entry()]))).slice(0, -1),
-    ],
-  ])("an unacknowledged tail with %s is truncated", async (_, tail) => {
-    const [, , third] = await threeCommits();
-    await appendFile(log, tail());
+  test("records are listed by key, without their position", async () => {
     const storage = await opened();
-    expect([await valueOf(storage, "c"), await valueOf(storage, "d")]).toEqual(["value of c", undefined]);
+    const names = units.flatMap((first) => units.map((second) => first + second));
+    const writes = names.flatMap((name) => put(randomBytes(4).toString("hex") + name, ""));
+    await storage.commit([...writes, { store: "hints", key: "00000000a hint", value: new Uint8Array(1) }], "strict");
+    const ranges = fc.record({
+      from: keys,
+      before: keys,
+      reverse: fc.boolean(),
+      countMax: fc.constantFrom(3, Infinity),
+    });
+    await fc.assert(
+      fc.asyncProperty(ranges, async (range) => {
+        expect(await storage.listKeys(range)).toEqual(keysIn(range, names));
+      }),
+    );
     await storage.close();
-    expect((await stat(log)).size).toBe(third);
-    expect(await copies("torn")).toEqual([Buffer.from(tail())]);
-  });
-
-  test.each([0, 9, 500])(
-    "a flip in byte %i of the last entry is corruption even if the watermark is behind",
-    async (at) => {
-      await threeCommits();
-      const flipped = entry();
-      flipped[at]! ^= 0x10;
-      await appendFile(log, flipped);
-      await expect(opened()).rejects.toThrow("is corrupt at byte");
-    },
-  );
-
-  test("an acknowledged entry that has turned into zeros is corruption", async () => {
-    const [, second] = await threeCommits();
-    await writeFile(log, (await readFile(log)).fill(0, second));
-    await expect(opened()).rejects.toThrow(`is corrupt at byte ${second}`);
-  });
-});
-
-describe("FileStorage, corruption in the middle", () => {
-  // Paper: E11.
-  test("a flipped bit before an intact entry is refused with its offset, and the file is unchanged", async () => {
-    const [first, second] = (await threeCommits()) as [number, number];
-    const whole = await readFile(log);
-    for (let at = first; at < second; at++) {
-      const damaged = Buffer.from(whole);
-      damaged[at]! ^= 0x10;
-      await writeFile(log, damaged);
-      await expect(opened()).rejects.toThrow(`is corrupt at byte ${first} of ${whole.length}. Nothing was changed.`);
-      expect((await readFile(log)).equals(damaged)).toBe(true);
-    }
-    await writeFile(log, whole);
-    const storage = await opened();
-    expect(await valueOf(storage, "b")).toBe("value of b");
-    await storage.close();
-  });
-
-  test("a log with a missing or repeated entry is refused", async () => {
-    const [first, second] = (await threeCommits()) as [number, number];
-    const whole = await readFile(log);
-    await writeFile(log, Buffer.concat([whole.subarray(0, first), whole.subarray(second)]));
-    await expect(opened()).rejects.toBeInstanceOf(StorageError);
-    await writeFile(log, Buffer.concat([whole.subarray(0, second), whole.subarray(first)]));
-    await expect(opened()).rejects.toBeInstanceOf(StorageError);
-  });
-
-  test("a file of another kind or version is refused and unchanged", async () => {
-    await writeFile(log, "TABRING2 and whatever comes then");
-    await expect(opened()).rejects.toThrow(/not a log that this version can read/);
-    expect(await readFile(log, "utf8")).toBe("TABRING2 and whatever comes then");
   });
 });
 
@@ -207,125 +123,97 @@ describe("FileStorage, groups, limits and compaction", () => {
     await storage.close();
   });
 
-  test("under constant overwriting the log stays within twice the data", async () => {
-    const storage = await opened();
-    const batch = (round: number) =>
-      Array.from({ length: 20 }, (_, i) =>
-        put(`k${(20 * round + i) % 2_000}`, new Uint8Array(2_000).fill(round)),
-      ).flat();
-    let largest = 0;
-    for (let round = 0; round < 250; round++) {
-      await storage.commit(batch(round), "relaxed");
-      largest = Math.max(largest, storage.sizes.logBytes / storage.sizes.liveBytes);
-    }
-    expect(largest).toBeLessThan(2);
+  test("a full store accepts a commit that shrinks it, even if its first write adds a key", async () => {
+    const first = await opened();
+    await first.commit(put("a", new Uint8Array(900)), "relaxed");
+    await first.close();
+    const storage = await opened({ dataBytesMax: 100 });
+    await storage.commit([...put("b", new Uint8Array(500)), ...remove("a")], "relaxed");
+    expect(storage.sizes.bucketBytes).toBe(502);
     await storage.close();
-    const next = await opened();
-    for (let round = 150; round < 250; round++)
-      for (const { key } of batch(round)) expect((await next.read([{ store: "records", key }]))[0]?.[0]).toBe(round);
-    await next.close();
   });
 
-  test("commits are acknowledged while a compaction is stuck, and are part of the new log", async () => {
+  test("overwriting reuses the space, and deleting gives it back", async () => {
     const storage = await opened();
-    for (const key of ["kept", "changed", "removed"]) await storage.commit(put(key, "old"), "strict");
-    const resumed = new EventEmitter();
-    const flush = vi
-      .spyOn(await handles(), "datasync")
-      .mockImplementationOnce(async () => void (await once(resumed, "go")));
-    const compacted = storage.compact();
-    await vi.waitUntil(() => flush.mock.calls.length > 0, { timeout: 60_000 });
-    await storage.commit([...put("changed", "new"), ...put("added", "new")], "strict");
-    await storage.commit([{ store: "records", key: "removed", value: null }], "strict");
-    expect(storage.counts.compactions).toBe(0);
-    resumed.emit("go");
-    await compacted;
-    expect(storage.counts.compactions).toBe(1);
+    const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
+    for (let round = 0; round < 30; round++)
+      await storage.commit(
+        keys.flatMap((key) => put(key, new Uint8Array(30_000).fill(round))),
+        "relaxed",
+      );
+    // The data is 3 MB, and the write-ahead log is reused once it exceeds 4 MB.
+    expect(bytesOnDisk()).toBeLessThan(12_000_000);
+    await storage.commit(keys.slice(1).flatMap(remove), "relaxed");
+    await storage.compact();
+    expect([bytesOnDisk() < 100_000, storage.sizes.fileBytes]).toEqual([true, bytesOnDisk()]);
     await storage.close();
     const next = await opened();
-    const values = await Promise.all(["kept", "changed", "removed", "added"].map((key) => valueOf(next, key)));
-    expect(values).toEqual(["old", "new", undefined, "new"]);
+    expect(await next.read([{ store: "records", key: "k0" }])).toEqual([new Uint8Array(30_000).fill(29)]);
     await next.close();
+    expect(await leftovers()).toEqual([]);
   });
 
-  test.each(["a timer", "a restart"])("a deleted value leaves an idle log after %s", async (trigger) => {
+  test.each(["a timer", "a restart"])("a deleted value leaves the files after %s", async (trigger) => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     let storage = await opened();
-    await storage.commit(put("a", "my password"), "strict");
-    await storage.commit([{ store: "records", key: "a", value: null }], "strict");
-    expect(await readFile(log, "latin1")).toContain("my password");
-    if (trigger === "a timer") vi.runOnlyPendingTimers();
+    await storage.compact();
+    await storage.commit([...put("a", "my password"), ...put("b", "my password".repeat(2_000))], "strict");
+    await storage.commit([...remove("a"), ...put("b", "other")], "strict");
+    expect(inFiles("my password")).toBe(true);
+    if (trigger === "a timer") vi.advanceTimersByTime(5_000);
     else storage = await storage.close().then(() => opened());
     vi.useRealTimers();
-    await expect.poll(() => readFile(log, "latin1"), { timeout: 60_000 }).not.toContain("my password");
+    await expect.poll(() => inFiles("my password"), { timeout: 60_000 }).toBe(false);
     await storage.close();
   });
 
-  test("compaction removes garbage and keeps all current data, also after a restart", async () => {
+  test("commits and purges do not wait for a reader, which keeps its moment", async () => {
     const storage = await opened();
-    for (let i = 0; i < 30; i++) {
-      await storage.commit([...put("hot", new Uint8Array(100_000).fill(i)), ...put(`k${i}`, String(i))], "relaxed");
-    }
-    await storage.commit([{ store: "records", key: "k3", value: null }], "relaxed");
-    await vi.waitUntil(() => storage.sizes.logBytes < 2 * storage.sizes.liveBytes, { timeout: 60_000 });
-    expect((await stat(log)).size).toBe(storage.sizes.logBytes);
+    await storage.commit(put("a", "old"), "strict");
+    const reader = await Database.open(file, "read");
+    await storage.commit(put("a", "new"), "strict");
+    await storage.compact();
+    expect(await reader.read([{ store: "records", key: "a" }])).toEqual([new TextEncoder().encode("old")]);
+    await reader.close();
+    expect(await valueOf(storage, "a")).toBe("new");
     await storage.close();
-    const next = await opened();
-    expect((await next.read([{ store: "records", key: "hot" }]))[0]).toEqual(new Uint8Array(100_000).fill(29));
-    for (let i = 0; i < 30; i++) expect(await valueOf(next, `k${i}`)).toBe(i === 3 ? undefined : String(i));
-    await next.close();
-    expect(await readdir(folder)).toEqual(["tabring.log", "tabring.log.end"]);
   });
 
-  test("after a crash during compaction the old log is used", async () => {
-    await threeCommits();
-    await writeFile(join(folder, "tabring.log.next"), "TABRING1 half a log");
+  test("only the owner can read the files", async () => {
     const storage = await opened();
-    expect(await valueOf(storage, "c")).toBe("value of c");
+    await storage.commit(put("a", "1"), "strict");
+    const modes = readdirSync(folder).map((name) => statSync(join(folder, name)).mode & 0o777);
+    if (process.platform !== "win32") expect(new Set(modes)).toEqual(new Set([0o600]));
     await storage.close();
-    expect(await readdir(folder)).toEqual(["tabring.log", "tabring.log.end"]);
   });
 });
 
 describe("FileStorage, a disk that fails", () => {
   const failure = (code: string) => Object.assign(new Error(`${code}: the disk is on fire`), { code });
 
-  test("a write that fails half-way leaves no trace, and later ones succeed", async () => {
-    const storage = await opened();
-    await storage.commit(put("a", "1"), "strict");
-    const { logBytes } = storage.sizes;
-    const file = await handles();
-    vi.spyOn(file, "write").mockImplementationOnce(async function (this: FileHandle) {
-      await this.truncate(logBytes + 30);
-      throw failure("ENOSPC");
-    });
-    await expect(storage.commit(put("b", "2"), "strict")).rejects.toThrow(/disk is full/);
-    expect((await stat(log)).size).toBe(logBytes);
-    expect(await valueOf(storage, "b")).toBe(undefined);
-    await storage.commit(put("c", "3"), "strict");
-    await storage.close();
-    const next = await opened();
-    expect([await valueOf(next, "a"), await valueOf(next, "b"), await valueOf(next, "c")]).toEqual([
-      "1",
-      undefined,
-      "3",
-    ]);
-    await next.close();
-  });
-
   test("after a failed flush nothing is acknowledged or written until the folder is reopened", async () => {
     const storage = await opened();
     await storage.commit(put("a", "1"), "strict");
-    vi.spyOn(await handles(), "datasync").mockRejectedValueOnce(failure("EIO"));
-    const behind = storage.commit(put("b", "2"), "relaxed");
-    await expect(behind).rejects.toBeInstanceOf(StorageError);
-    expect(storage.sizes.liveBytes).toBe(3);
+    vi.spyOn(Database.prototype, "commit").mockRejectedValueOnce(failure("EIO"));
+    await expect(storage.commit(put("b", "2"), "relaxed")).rejects.toBeInstanceOf(StorageError);
     await expect(storage.commit(put("c", "3"), "relaxed")).rejects.toThrow(/writing has stopped/);
     await expect(storage.read([{ store: "records", key: "a" }])).rejects.toBeInstanceOf(StorageError);
     await storage.close();
     const next = await opened();
     expect([await valueOf(next, "a"), await valueOf(next, "c")]).toEqual(["1", undefined]);
     await next.close();
+  });
+
+  test("a transaction that fails half-way leaves no trace", async () => {
+    await (await opened()).close();
+    const database = await Database.open(file, "write");
+    const unknown = { store: "unknown" as "records", key: "b", value: new Uint8Array(1) };
+    await expect(database.commit([...put("a", "1"), unknown])).rejects.toThrow();
+    await database.commit(put("c", "3"));
+    await database.close();
+    const storage = await opened();
+    expect([await valueOf(storage, "a"), await valueOf(storage, "c")]).toEqual([undefined, "3"]);
+    await storage.close();
   });
 
   test.each([
@@ -337,13 +225,10 @@ describe("FileStorage, a disk that fails", () => {
       const notices: string[] = [];
       const storage = await opened({ onNotice: (notice) => notices.push(notice) });
       await storage.commit(put("a", "1"), "strict");
-      const file = await handles();
-      const writing = vi.spyOn(file, "write").mockRejectedValue(failure(code));
-      const cutting = vi.spyOn(file, "truncate").mockRejectedValue(failure(code));
+      const writing = vi.spyOn(Database.prototype, "commit").mockRejectedValue(failure(code));
       for (const key of ["b", "c"]) await expect(storage.commit(put(key, "2"), "strict")).rejects.toThrow(text);
       expect(await valueOf(storage, "a")).toBe("1");
       writing.mockRestore();
-      cutting.mockRestore();
       await storage.commit(put("d", "4"), "strict");
       expect(notices).toEqual([expect.stringMatching(text), expect.stringContaining("can be written again")]);
       await storage.close();
@@ -353,14 +238,36 @@ describe("FileStorage, a disk that fails", () => {
     },
   );
 
-  test.each([
-    ["deleted", () => rm(log), /deleted or replaced/],
-    ["written by another program", () => appendFile(log, "more"), /written by another program/],
-  ])("a log that is %s while it is open takes no further write", async (_, change, text) => {
+  test("on a full disk, a delete uses the reserve, even if it arrives together with a put", async () => {
     const storage = await opened();
     await storage.commit(put("a", "1"), "strict");
+    fillDisk();
+    await expect(storage.commit(put("b", "2"), "strict")).rejects.toThrow("the disk is full");
+    const together = await Promise.allSettled(
+      [put("b", "2"), remove("a")].map((each) => storage.commit(each, "strict")),
+    );
+    expect(together.map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
+    await expect(storage.commit(put("b", "2"), "strict")).rejects.toThrow("the disk is full");
+    await storage.close();
+  });
+
+  test.each([
+    ["deleted", () => rm(file)],
+    ["appended to", () => appendFile(file, "more")],
+    ["robbed of its write-ahead log", () => truncate(`${file}-wal`, 100)],
+    [
+      "written by another server",
+      async () => {
+        const other = await Database.open(file, "write");
+        await other.commit(put("x", "1")).finally(() => other.close());
+      },
+    ],
+  ])("a database that is %s while it is open takes no further write", async (_, change) => {
+    const storage = await opened();
+    await storage.compact();
+    await storage.commit(put("a", "1"), "strict");
     await change();
-    await expect(storage.commit(put("b", "2"), "strict")).rejects.toThrow(text);
+    await expect(storage.commit(put("b", "2"), "strict")).rejects.toThrow(/by another program/);
     await expect(storage.commit(put("c", "3"), "strict")).rejects.toThrow(/writing has stopped/);
     await storage.close();
   });
@@ -369,68 +276,21 @@ describe("FileStorage, a disk that fails", () => {
     ["ENOSPC", /cannot be used: the disk is full\. No data was lost\./],
     ["EDQUOT", /the disk is full/],
     ["EIO", /the disk is on fire/],
-  ])("%s while the log is created is reported, and no partial file is left", async (code, text) => {
-    const file = await handles();
-    await rm(join(folder, "probe"));
-    vi.spyOn(file, "write").mockRejectedValue(failure(code));
+  ])("%s while the database is created is reported, and no partial file is left", async (code, text) => {
+    vi.spyOn(Database.prototype, "commit").mockRejectedValueOnce(failure(code));
     await expect(opened()).rejects.toThrow(text);
     expect(await readdir(folder)).toEqual([]);
-    vi.restoreAllMocks();
     await (await opened()).close();
   });
 
-  test("a write is neither acknowledged nor readable before it is flushed", async () => {
-    const storage = await opened();
-    const file = await handles();
-    let seen: string | undefined = "not looked";
-    vi.spyOn(file, "datasync").mockImplementationOnce(async function (this: FileHandle) {
-      seen = await valueOf(storage, "a");
-      await this.sync();
-      settled.push("flushed");
-    });
-    const settled: string[] = [];
-    await storage.commit(put("a", "1"), "relaxed").then(() => settled.push("acknowledged"));
-    expect(settled).toEqual(["flushed", "acknowledged"]);
-    expect(seen).toBe(undefined);
-    await storage.close();
-  });
-
-  test("a disk that fills up during a compaction keeps the old log, and the unfinished one is removed", async () => {
-    await threeCommits();
+  test("a failed purge is reported once, and costs only disk space", async () => {
     const notices: string[] = [];
+    vi.spyOn(Database.prototype, "purge").mockRejectedValue(failure("ENOSPC"));
     const storage = await opened({ onNotice: (text) => notices.push(text) });
-    const before = await readFile(log);
-    vi.spyOn(await handles(), "datasync").mockRejectedValueOnce(failure("ENOSPC"));
     await storage.compact();
-    expect(notices).toEqual([expect.stringContaining("failed: the disk is full")]);
-    expect(await readFile(log)).toEqual(before);
-    expect(await readdir(folder)).not.toContain("tabring.log.next");
     await storage.commit(put("d", "4"), "strict");
+    expect(notices).toEqual([expect.stringMatching(/Compacting .* failed: the disk is full/)]);
     await storage.close();
-  });
-
-  test("a torn tail stays in the log if there is no room for its copy", async () => {
-    await threeCommits();
-    await appendFile(log, "TBR1");
-    const before = await readFile(log);
-    vi.spyOn(await handles(), "write").mockRejectedValue(failure("ENOSPC"));
-    await expect(opened()).rejects.toThrow("the disk is full");
-    expect(await readFile(log)).toEqual(before);
-    expect(await copies("torn")).toEqual([]);
-  });
-
-  test("a failed compaction costs only disk space", async () => {
-    const notices: string[] = [];
-    const storage = await opened({ onNotice: (text) => notices.push(text) });
-    await mkdir(join(folder, "tabring.log.next"));
-    for (let i = 0; i < 16; i++) await storage.commit(put("hot", new Uint8Array(100_000).fill(i)), "relaxed");
-    expect(storage.counts.compactions).toBe(0);
-    expect(notices).toEqual([expect.stringMatching(/Compacting .* failed/)]);
-    await rmdir(join(folder, "tabring.log.next"));
-    await storage.close();
-    const next = await opened();
-    expect((await next.read([{ store: "records", key: "hot" }]))[0]).toEqual(new Uint8Array(100_000).fill(15));
-    await next.close();
   });
 });
 
@@ -452,7 +312,7 @@ describe("FileStorage, one server for each folder", () => {
       if (outcome.status === "rejected") expect(outcome.reason).toBeInstanceOf(StorageError);
     for (const storage of storages) await storage.close();
     await (await opened()).close();
-    expect(await readdir(folder)).toEqual(["tabring.log", "tabring.log.end"]);
+    expect(await leftovers()).toEqual([]);
   });
 
   test("a lock holds while its process lives, but not for a later process with the same id", async () => {
@@ -482,7 +342,7 @@ describe("FileStorage, one server for each folder", () => {
     const outcomes = await Promise.allSettled(storages.map((storage) => storage.open()));
     expect(outcomes.filter(({ status }) => status === "fulfilled").length).toBe(1);
     for (const storage of storages) await storage.close();
-    expect(await readdir(folder)).toEqual(["tabring.log", "tabring.log.end"]);
+    expect(await leftovers()).toEqual([]);
   });
 });
 

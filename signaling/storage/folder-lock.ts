@@ -15,7 +15,7 @@ import { link, readFile, readdir, readlink, rename, rm, writeFile } from "node:f
 import { basename, dirname, join } from "node:path";
 import { StorageError } from "../../src/base/errors.ts";
 import { type Holder, type Lock, placeLock, readLock, removeLock } from "./lock-file.ts";
-import { COPY_FILE, LOCK_FILE, LOG_FILE, PRIVATE_MODE, hasCode } from "./private-files.ts";
+import { COPY_FILE, DATABASE_FILE, LOCK_FILE, LOG_FILE, PRIVATE_MODE, hasCode } from "./private-files.ts";
 
 /**
  * Locks the folder for this process and returns the function that unlocks it. Rejects with a StorageError while
@@ -91,12 +91,12 @@ async function isCopy(lock: Lock, holder: Holder, takeover: string): Promise<boo
   const own = (await readLock(takeover))!;
   // Some network file systems give a file a new inode number for each of its names.
   if (own.file !== own.holder?.file) return false;
-  // Linux shows which log the holder has open. That also identifies a copy of a lock of 0.3.0, which names no inode.
+  // Linux shows which data file the holder has open. That also identifies a copy of a lock of 0.3.0, which names no inode.
   const descriptors = `/proc/${holder.pid}/fd`;
   for (const name of await readdir(descriptors).catch(() => [])) {
-    const log = await readlink(join(descriptors, name)).catch(() => "");
-    if (basename(log) !== LOG_FILE) continue;
-    const beside = (file: string) => readLock(join(dirname(log), file)).catch(() => undefined);
+    const data = await readlink(join(descriptors, name)).catch(() => "");
+    if (![DATABASE_FILE, LOG_FILE].includes(basename(data))) continue;
+    const beside = (file: string) => readLock(join(dirname(data), file)).catch(() => undefined);
     const original = await beside(LOCK_FILE);
     if (original?.text !== lock.text) continue;
     // A FUSE mount of the original has other inode numbers, but the original then has this process's lock too.

@@ -1,5 +1,5 @@
 /**
- * Adjusts a node's stored state after its log has lost acknowledged writes.
+ * Adjusts a node's stored state after its disk has lost acknowledged writes.
  *
  * Records need no adjustment: an old version is superseded when it is merged with a newer one, and a node never reuses
  * an actor after a restart (`src/core/replica/mint.ts`). But all metadata that claims that the disk is complete must be
@@ -16,13 +16,16 @@ import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../../src/co
 import { positionOf, recordAddress } from "../../src/core/ring/address.ts";
 import { DISK_PREFIX } from "../../src/core/tables/table-disk.ts";
 import { LeafJournal } from "../../src/driver/leaf-journal.ts";
-import { type MemoryDisk, MemoryStorage } from "../../src/driver/memory-storage.ts";
+import { MemoryStorage } from "../../src/driver/memory-storage.ts";
 import { ACCESS_KEY, META_KEY } from "../../src/driver/node-disk.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
 import { decodeMeta, decodeRecord, encodeMeta } from "../../src/wire/record.ts";
 import { decodeTableRow, encodeTableRow } from "../../src/driver/table-row.ts";
 import { SECRETS_KEY } from "../node/secret-change.ts";
-import type { WriteCheck } from "./log-salvage.ts";
+import { type Readable, pagesOf } from "./database.ts";
+
+/** Verifies a write without the checksum that the disk keeps for it. */
+export type WriteCheck = (write: StorageWrite) => "sound" | "unsound" | "unverifiable";
 
 const TABLE_KEY = /^table\/\d+\/[a-z-]+(\/\d+)?$/;
 
@@ -44,22 +47,26 @@ const hintKey = (address: string): Key => parseHintAddress(address).key;
 const historyKey = (address: string): Key => parseHistoryAddress(address).key;
 
 /** The node's own state; undefined if it is missing or corrupt. */
-export function nodeStateOf(disk: MemoryDisk): NodeMeta | undefined {
-  const bytes = disk.stores.meta.get(META_KEY);
+export async function nodeStateOf(disk: Readable): Promise<NodeMeta | undefined> {
+  const [bytes] = await disk.read([{ store: "meta", key: META_KEY }]);
   return bytes && unlessCorrupt(() => decodeMeta(bytes));
 }
 
 /** Returns the writes that adjust the state. Set `mayHaveTables` if the lost writes may have included table data. */
-export function writesAfterLoss(disk: MemoryDisk, mayHaveTables: boolean): StorageWrite[] {
-  const state = nodeStateOf(disk);
+export async function writesAfterLoss(disk: Readable, mayHaveTables: boolean): Promise<StorageWrite[]> {
+  const state = await nodeStateOf(disk);
+  const leaves: StorageWrite[] = [];
+  for await (const page of pagesOf(disk, "leaves"))
+    for (const [key] of page) leaves.push({ store: "leaves", key, value: null });
+  const tables = mayHaveTables ? await stateKeys(disk) : [];
   return [
     // If the node kept its positions in its peers' logs, it would not request the lost writes again.
     { store: "meta", key: META_KEY, value: state === undefined ? null : encodeMeta(withoutPositions(state)) },
     // Without this marker, the history counts as complete only from now on, so `rewind` does not rely on older history.
     { store: "history", key: COVERED_ADDRESS, value: null },
-    ...disk.stores.leaves.keys().map((key): StorageWrite => ({ store: "leaves", key, value: null })),
-    ...(state?.view === undefined ? [] : [leafSums(disk, state.view.parameters.partitions)]),
-    ...(mayHaveTables ? stateKeys(disk).map((key) => markTablesUntrusted(disk, key)) : []),
+    ...leaves,
+    ...(state?.view === undefined ? [] : [await leafSums(disk, state.view.parameters.partitions)]),
+    ...(await Promise.all(tables.map((key) => markTablesUntrusted(disk, key)))),
   ];
 }
 
@@ -68,21 +75,24 @@ function withoutPositions({ caughtUp: _, ...state }: NodeMeta): NodeMeta {
 }
 
 /** Recomputes the Merkle leaf sums. Sums that include lost records would hide the loss from anti-entropy. */
-function leafSums(disk: MemoryDisk, partitions: number): StorageWrite {
+async function leafSums(disk: Readable, partitions: number): Promise<StorageWrite> {
   const sums = new Map<Leaf, Digest>();
-  for (const address of disk.stores.records.keys()) {
-    const record = unlessCorrupt(() => decodeRecord(disk.stores.records.get(address)!));
-    if (record === undefined) continue;
-    const leaf = leafOf(address, partitions);
-    sums.set(leaf, addDigests(sums.get(leaf) ?? 0, recordDigest(keyOfRecord(address), record.set)));
-  }
+  for await (const page of pagesOf(disk, "records"))
+    for (const [address, bytes] of page) {
+      const record = unlessCorrupt(() => decodeRecord(bytes));
+      if (record === undefined) continue;
+      const leaf = leafOf(address, partitions);
+      sums.set(leaf, addDigests(sums.get(leaf) ?? 0, recordDigest(keyOfRecord(address), record.set)));
+    }
   return new LeafJournal(new MemoryStorage()).row([...sums].map(([leaf, digest]) => ({ leaf, change: "set", digest })));
 }
 
 /** The state rows of group 0 and of each partition that has any row on this disk. */
-function stateKeys(disk: MemoryDisk): string[] {
-  const prefixes = disk.stores.meta.keys().flatMap((key) => /^table\/\d+\//.exec(key)?.[0] ?? []);
-  return [...new Set([DISK_PREFIX, ...prefixes])].map((prefix) => `${prefix}state`);
+async function stateKeys(disk: Readable): Promise<string[]> {
+  const prefixes = new Set<string>([DISK_PREFIX]);
+  for await (const page of pagesOf(disk, "meta", "table/", "table0"))
+    for (const [key] of page) prefixes.add(/^table\/\d+\//.exec(key)?.[0] ?? DISK_PREFIX);
+  return [...prefixes].map((prefix) => `${prefix}state`);
 }
 
 /**
@@ -91,8 +101,8 @@ function stateKeys(disk: MemoryDisk): string[] {
  * an empty row is written: the tables treat an empty row as a corrupt disk, whereas a missing row would mean that they
  * never existed.
  */
-function markTablesUntrusted(disk: MemoryDisk, key: string): StorageWrite {
-  const row = disk.stores.meta.get(key);
+async function markTablesUntrusted(disk: Readable, key: string): Promise<StorageWrite> {
+  const [row] = await disk.read([{ store: "meta", key }]);
   const text = row && decodeTableRow(row);
   const untrusted = text === undefined ? "{}" : JSON.stringify({ ...(JSON.parse(text) as object), isDoubtful: true });
   return { store: "meta", key, value: encodeTableRow(untrusted) };

@@ -4,13 +4,15 @@ import { chmod, open, readFile, readdir, rename, rm, stat, writeFile, type FileH
 import { dirname, join } from "node:path";
 
 export const PRIVATE_MODE = 0o600;
+export const DATABASE_FILE = "tabring.db";
+/** The data of release 0.3.0 and earlier. */
 export const LOG_FILE = "tabring.log";
 export const LOCK_FILE = "tabring.lock";
 export const IDENTITY_FILE = "tabring.identity";
 /** Marks a folder as a copy whose server must not connect to the cluster's other servers. */
 export const COPY_FILE = "tabring.copy";
 
-const PRIVATE_NAME = /^tabring\.(log|identity|invite|pem|dynamodb)\b/;
+const PRIVATE_NAME = /^tabring\.(db|log|identity|invite|pem|dynamodb)\b/;
 
 /** Creates an empty file. An existing file is removed first, because it would keep its permissions and open handles. */
 export async function createPrivate(path: string): Promise<FileHandle> {

@@ -1,6 +1,6 @@
 /** Snapshots of data folders whose servers are running, and servers that start from them. */
 
-import { appendFile, mkdtemp, readFile, readdir, rm, stat, truncate, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, readdir, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
@@ -27,14 +27,14 @@ async function start(name: string, options: ServerOptions = {}): Promise<Tabring
   return server;
 }
 
-test("snapshots taken during writes and compactions start cleanly, with every write acknowledged before", async () => {
+test("snapshots taken during writes start cleanly, with every write acknowledged before", async () => {
   const live = await start("live");
   await live.store.setTable("counts", { partition: "id" }, PATIENT);
   await live.store.setRole("reader", { read: ["notes/"] });
   let acknowledged = 0;
   const stop = new AbortController();
   const writing = (async () => {
-    // Overwriting a large value starts a compaction every few writes.
+    // Overwriting a large value starts a checkpoint every few dozen writes.
     for (let count = 1; !stop.signal.aborted; acknowledged = count++) {
       await live.store.bucket("notes").put("count", { count, padding: "x".repeat(50_000) }, PATIENT);
       await live.store.table("counts").put({ id: "a", count }, PATIENT);
@@ -57,7 +57,7 @@ test("snapshots taken during writes and compactions start cleanly, with every wr
     expect([invite.secret, await store.roles()]).toMatchObject([live.invite.secret, [{ name: "reader" }]]);
   }
   expect(notices).toEqual([]);
-  expect((await stat(at("1", "tabring.log"))).mode & 0o077).toBe(0);
+  expect((await stat(at("1", "tabring.db"))).mode & 0o077).toBe(0);
 });
 
 test("a server that is restored from a snapshot gets the later writes from a node that has them", async () => {
@@ -75,18 +75,17 @@ test("a server that is restored from a snapshot gets the later writes from a nod
   await expect.poll(async () => (await store.inspector.recordsOf("notes/later")).record, SOON).toBeDefined();
 });
 
-test("a write in progress is left out, and a corrupt or truncated log gives no snapshot", async () => {
+test("a corrupt or truncated database gives no snapshot", async () => {
   const server = await start("live");
   await server.store.bucket("notes").put("a", "x".repeat(1_000));
   await server.close();
-  const log = at("live", "tabring.log");
-  const intact = await readFile(log);
-  await appendFile(log, "TBR1");
-  expect(await saveSnapshot(at("live"), at("torn"))).toMatchObject({ keys: 1, hasTables: false });
-  await truncate(log, intact.length - 1);
-  await expect(saveSnapshot(at("live"), at("bad"))).rejects.toThrow("before the end of its last write");
-  await writeFile(log, Buffer.from(intact).fill("y", intact.indexOf("xxxx"), intact.indexOf("xxxx") + 1));
-  await expect(saveSnapshot(at("live"), at("bad"))).rejects.toThrow(/is corrupt .* No snapshot was saved/);
+  const file = at("live", "tabring.db");
+  const intact = await readFile(file);
+  expect(await saveSnapshot(at("live"), at("good"))).toMatchObject({ keys: 1, hasTables: false });
+  await truncate(file, intact.length - 4_096);
+  await expect(saveSnapshot(at("live"), at("bad"))).rejects.toThrow("is corrupt");
+  await writeFile(file, Buffer.from(intact).fill("y", intact.indexOf("xxxx"), intact.indexOf("xxxx") + 1));
+  await expect(saveSnapshot(at("live"), at("bad"))).rejects.toThrow(/is corrupt.* No snapshot was saved/);
   expect(await readdir(root)).not.toContain("bad");
 });
 
@@ -94,8 +93,8 @@ test("a snapshot overwrites nothing, and needs a server with all data unless it 
   const first = await start("first");
   await start("plain", { capacity: 0, invite: first.invite });
   await expect(saveSnapshot(at("first"), at("plain"))).rejects.toThrow("is not empty");
-  await expect(saveSnapshot(at("none"), at("copy"))).rejects.toThrow("has no tabring.log");
-  await expect(saveSnapshot(at("first", "tabring.log"), at("copy"))).rejects.toThrow("is not a folder");
+  await expect(saveSnapshot(at("none"), at("copy"))).rejects.toThrow("has no tabring.db");
+  await expect(saveSnapshot(at("first", "tabring.db"), at("copy"))).rejects.toThrow("is not a folder");
   await expect(saveSnapshot(at("first"), at("copy"), { signal: AbortSignal.abort() })).rejects.toThrow("No snapshot");
   await expect(saveSnapshot(at("plain"), at("copy"))).rejects.toThrow("does not hold all data");
   expect(await saveSnapshot(at("plain"), at("copy"), { isPartialOk: true })).toMatchObject({ isComplete: false });

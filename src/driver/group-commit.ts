@@ -195,7 +195,8 @@ export class GroupCommit implements Storage {
     const leaves: LeafChange[] = [];
     const writes: StorageWrite[] = [];
     let durability: Durability = "relaxed";
-    const refusals = this.#storage.refusals?.(group.map(({ items }) => items));
+    const checking = this.#storage.refusals?.(group.map(({ items }) => items));
+    const refusals = checking && (await checking);
     for (const commit of refusals ? group.filter((_, i) => !refusals[i]) : group) {
       for (const change of commit.leaves) leaves.push(change);
       for (const write of commit.items) writes.push(write);

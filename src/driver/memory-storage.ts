@@ -1,5 +1,5 @@
 /**
- * An in-memory disk, used by nodes without persistent storage, by tests, and as the index of the server's log file.
+ * An in-memory disk, used by nodes without persistent storage, and by tests.
  *
  * `MemoryDisk` holds the data, and `MemoryStorage` is one open handle to it. A test restarts a node by opening a second
  * storage over the same disk. Commits are applied in call order, in a later microtask, so that no write is visible

@@ -73,9 +73,10 @@ export interface Storage {
   /**
    * For a storage with a size limit: returns the error that each commit would get if they were made in this order, or
    * undefined for a commit that fits. A caller that batches commits checks first, so that a delete does not fail just
-   * because a put in the same batch does not fit.
+   * because a put in the same batch does not fit. Returns undefined, and so costs no wait, if all commits surely fit.
+   * Never rejects.
    */
-  refusals?(commits: readonly (readonly StorageWrite[])[]): readonly (Error | undefined)[] | undefined;
+  refusals?(commits: readonly (readonly StorageWrite[])[]): Promise<readonly (Error | undefined)[]> | undefined;
   /**
    * Returns the entries with `after` < key < `before` in order, until `countMax` or `bytesMax` is reached, but at
    * least one if there is any.

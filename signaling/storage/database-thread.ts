@@ -1,0 +1,278 @@
+/**
+ * The code that runs in the worker thread of a `Database`: one SQLite connection and all SQL.
+ *
+ * The thread is started from the source text of `serveDatabase`, so that it needs no file of its own and starts in the
+ * same way from TypeScript, from the package and from a bundle. The function must therefore use nothing else of this
+ * module, and import nothing but types.
+ *
+ * SQLite does not notice a flipped bit in a row, and a damaged index or page can hide rows. So each row has a checksum
+ * of its key and value, and each transaction updates the `Totals` that all rows must add up to.
+ */
+
+import type { StatementSyncInstance } from "@photostructure/sqlite";
+
+/** A key begins with the digit of its store (`row-key.ts`). A null value removes the row. */
+export type RowWrite = readonly [key: string, value: Uint8Array | null];
+export type Row = readonly [key: string, value: Uint8Array];
+
+/** Of one store. `sum` adds up the checksums of its rows, modulo 2^32. */
+export interface Totals {
+  rows: number;
+  bytes: number;
+  sum: number;
+}
+
+/** Stored as JSON in the row with the empty key. */
+export interface DatabaseState {
+  /** Counts the commits. */
+  number: number;
+  readonly totals: readonly Totals[];
+}
+
+/** A draft is not crash-safe, and becomes a database by being closed and flushed. */
+export type Mode = "read" | "write" | "draft";
+
+export interface ThreadOptions {
+  readonly binding: string;
+  readonly path: string;
+  /** The path as a `file:` URL, with parameters. */
+  readonly location: string;
+  readonly mode: Mode;
+  readonly firstNumber: number;
+}
+
+export interface Failure {
+  readonly message: string;
+  /** SQLite's extended result code, and the number of the system's error behind it. */
+  readonly errcode?: number | undefined;
+  readonly systemErrno?: number | undefined;
+  readonly code?: string | undefined;
+}
+
+export interface Calls {
+  open(): DatabaseState;
+  read(keys: readonly string[]): (Uint8Array | undefined)[];
+  scan(after: string, before: string, countMax: number, bytesMax: number): { rows: Row[]; done: boolean };
+  list(from: string, before: string, reverse: boolean, countMax: number): string[];
+  commit(writes: readonly RowWrite[]): { state: DatabaseState; fileBytes: number };
+  /** Checks the next rows. Returns the digit of the store that it has reached, or undefined after the last row. */
+  verify(countMax: number, bytesMax: number): number | undefined;
+  /** Checks SQLite's own structures. It reads the whole file, and cannot be interrupted. */
+  verifyPages(): void;
+  /** Gives free pages back to the file system, and empties the write-ahead log. "busy": a snapshot is reading it. */
+  purge(pagesMax: number): { outcome: "done" | "more" | "busy"; fileBytes: number };
+  close(): void;
+}
+
+export function serveDatabase(load: NodeJS.Require): void {
+  const { parentPort, workerData } = load("node:worker_threads") as typeof import("node:worker_threads");
+  const { statSync } = load("node:fs") as typeof import("node:fs");
+  const { crc32 } = load("node:zlib") as typeof import("node:zlib");
+  const { binding, path, location, mode, firstNumber } = workerData as ThreadOptions;
+  const { DatabaseSync } = load(binding) as typeof import("@photostructure/sqlite");
+
+  const FORMAT = 1;
+  const BUSY_MS = 5_000;
+  // The values are in a table with row ids, because a search of a WITHOUT ROWID table reads the large values it passes.
+  // The index `names` has the records (store 2) by key, without the eight digits of their position on the ring.
+  const SCHEMA = `PRAGMA page_size = 4096; PRAGMA auto_vacuum = INCREMENTAL;
+    PRAGMA user_version = ${FORMAT}; PRAGMA application_id = ${FORMAT};
+    CREATE TABLE entries (sum INTEGER NOT NULL, key TEXT NOT NULL UNIQUE, value BLOB NOT NULL);
+    CREATE INDEX names ON entries (substr(key, 10)) WHERE substr(key, 1, 1) = '2'`;
+  const NAMES = "entries INDEXED BY names WHERE substr(key, 1, 1) = '2'";
+  const RANGE = "FROM entries AS entry WHERE key > ? AND key < ? ORDER BY key";
+  type Stored = [sum: number, key: string, value: Uint8Array];
+
+  let db: InstanceType<typeof DatabaseSync>;
+  let state: DatabaseState;
+  /** The check in progress: the last key that it has read, and the totals of the rows up to that key. */
+  let check: { after: string; totals: readonly Totals[] } | undefined;
+  /** The inodes and sizes of the files after the last change by this connection. */
+  let ownFiles = "";
+  const statements = new Map<string, StatementSyncInstance>();
+
+  function sql(text: string): StatementSyncInstance {
+    let statement = statements.get(text);
+    if (statement === undefined) {
+      statements.set(text, (statement = db.prepare(text)));
+      statement.setReturnArrays(true);
+    }
+    return statement;
+  }
+  const pragma = (text: string): unknown => (sql(`PRAGMA ${text}`).get() as unknown[])[0];
+  const failure = (code: "CORRUPT" | "FOREIGN" | "FORMAT", message: string) => Object.assign(Error(message), { code });
+  const noTotals = (): Totals[] => Array.from({ length: 5 }, () => ({ rows: 0, bytes: 0, sum: 0 }));
+  // Node's `crc32` forgets the initial value if the buffer is empty.
+  const sumOf = (key: string, value: Uint8Array) => (value.length === 0 ? crc32(key) : crc32(value, crc32(key)));
+
+  function verified([sum, key, value]: Stored): Uint8Array {
+    if (typeof key === "string" && value instanceof Uint8Array && sumOf(key, value) === sum) return value;
+    throw failure("CORRUPT", "a row does not match its checksum");
+  }
+
+  function get(key: string): Uint8Array | undefined {
+    const row = sql("SELECT sum, key, value FROM entries WHERE key = ?").get(key) as Stored | undefined;
+    return row && verified([row[0], key, row[2]]);
+  }
+
+  function count(totals: readonly Totals[], key: string, sign: 1 | -1, sum: number, length: number): void {
+    const total = totals[Number(key[0])]!;
+    total.rows += sign;
+    total.bytes += sign * (2 * (key.length - 1) + length);
+    total.sum = (total.sum + sign * sum) >>> 0;
+  }
+
+  function storedState(): DatabaseState {
+    const bytes = get("");
+    if (bytes === undefined) throw failure("CORRUPT", "the row with its totals is missing");
+    return JSON.parse(Buffer.from(bytes).toString()) as DatabaseState;
+  }
+
+  /** Writes one row, and updates each of these totals. */
+  function write([key, value]: RowWrite, totals: readonly (readonly Totals[])[]): void {
+    const old = sql("SELECT rowid, sum, length(value) FROM entries WHERE key = ?").get(key) as number[] | undefined;
+    if (old !== undefined) for (const each of totals) count(each, key, -1, old[1]!, old[2]!);
+    if (value === null) return void (old && sql("DELETE FROM entries WHERE rowid = ?").run(old[0]));
+    const sum = sumOf(key, value);
+    for (const each of totals) count(each, key, 1, sum, value.length);
+    if (old === undefined) sql("INSERT INTO entries VALUES (?, ?, ?)").run(sum, key, value);
+    else sql("UPDATE entries SET sum = ?, value = ? WHERE rowid = ?").run(sum, value, old[0]);
+  }
+
+  function files(): { id: string; bytes: number } {
+    const both = [path, `${path}-wal`].map((name) => statSync(name, { throwIfNoEntry: false }));
+    return {
+      id: both.map((file) => `${file?.ino} ${file?.size}`).join(),
+      bytes: (both[0]?.size ?? 0) + (both[1]?.size ?? 0),
+    };
+  }
+
+  /**
+   * Runs a change, and returns the size of the files. The folder's lock does not catch everything: a server in another
+   * container may use the same folder, and SQLite would keep writing to a file that has been deleted.
+   */
+  function change(run: () => void): number {
+    if (files().id !== ownFiles) throw failure("FOREIGN", "was deleted, replaced or written by another program");
+    let bytes: number;
+    try {
+      run();
+    } finally {
+      if (db.isTransaction) db.exec("ROLLBACK");
+      ({ id: ownFiles, bytes } = files());
+    }
+    return bytes;
+  }
+
+  const calls: Calls = {
+    open() {
+      db = new DatabaseSync(location, { readOnly: mode === "read", timeout: BUSY_MS });
+      db.exec("PRAGMA cache_size = -16384; PRAGMA cell_size_check = ON; PRAGMA secure_delete = ON");
+      if (mode === "draft") {
+        db.exec(`PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; ${SCHEMA}`);
+        state = { number: firstNumber, totals: noTotals() };
+      } else {
+        // A reader sees one moment for as long as it is open.
+        if (mode === "read") db.exec("BEGIN");
+        else db.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON");
+        // The header has no checksum, so the format is stored twice.
+        const format = pragma("user_version") as number;
+        if (format > FORMAT && format === pragma("application_id"))
+          throw failure("FORMAT", `has the format ${format}, which this version cannot read`);
+        state = storedState();
+      }
+      ownFiles = files().id;
+      return state;
+    },
+
+    read: (keys) => keys.map(get),
+
+    scan(after, before, countMax, bytesMax) {
+      const rows: Row[] = [];
+      let bytes = 0;
+      for (const row of sql(`SELECT sum, key, value ${RANGE}`).iterate(after, before) as Iterable<Stored>) {
+        bytes += verified(row).length;
+        if (rows.length > 0 && (rows.length >= countMax || bytes > bytesMax)) return { rows, done: false };
+        if (row[1] <= (rows.at(-1)?.[0] ?? after)) throw failure("CORRUPT", "its keys are out of order");
+        rows.push([row[1], row[2]]);
+      }
+      return { rows, done: true };
+    },
+
+    list(from, before, reverse, countMax) {
+      const name = "substr(key, 10)";
+      const order = `ORDER BY ${name} ${reverse ? "DESC" : "ASC"} LIMIT ?`;
+      const select = sql(`SELECT ${name} FROM ${NAMES} AND ${name} >= ? AND ${name} < ? ${order}`);
+      return (select.all(from, before, Math.min(countMax, 2 ** 31 - 1)) as [string][]).map(([key]) => key);
+    },
+
+    commit(writes) {
+      const copy = (totals: readonly Totals[]) => totals.map((total) => ({ ...total }));
+      const next = { number: state.number + 1, totals: copy(state.totals) };
+      const checked = check && { ...check, totals: copy(check.totals) };
+      const fileBytes = change(() => {
+        sql("BEGIN IMMEDIATE").run();
+        if (mode === "write" && storedState().number !== state.number)
+          throw failure("FOREIGN", "was written by another program");
+        for (const each of writes)
+          write(each, checked && each[0] <= checked.after ? [next.totals, checked.totals] : [next.totals]);
+        write(["", Buffer.from(JSON.stringify(next))], []);
+        sql("COMMIT").run();
+      });
+      [state, check] = [next, checked];
+      return { state, fileBytes };
+    },
+
+    verify(countMax, bytesMax) {
+      check ??= { after: "", totals: noTotals() };
+      const isListed = `substr(key, 1, 1) <> '2' OR
+        EXISTS (SELECT 1 FROM ${NAMES} AND substr(key, 10) = substr(entry.key, 10))`;
+      const rows = sql(`SELECT sum, key, value, ${isListed} ${RANGE}`).iterate(check.after, "9");
+      for (const [sum, key, value, listed] of rows as Iterable<[...Stored, number]>) {
+        bytesMax -= verified([sum, key, value]).length;
+        if (listed !== 1 || key <= check.after) throw failure("CORRUPT", "an index does not match the rows");
+        count(check.totals, key, 1, sum, value.length);
+        check.after = key;
+        if (--countMax <= 0 || bytesMax <= 0) break;
+      }
+      const reached = countMax > 0 && bytesMax > 0 ? undefined : Number(check.after[0]);
+      if (JSON.stringify(check.totals.slice(0, reached)) !== JSON.stringify(state.totals.slice(0, reached)))
+        throw failure("CORRUPT", "rows are missing or out of date");
+      if (reached === undefined) check = undefined;
+      return reached;
+    },
+
+    verifyPages() {
+      const verdict = String(pragma("integrity_check(1)"));
+      if (verdict !== "ok") throw failure("CORRUPT", verdict.split("\n").at(-1)!);
+    },
+
+    purge(pagesMax) {
+      let outcome: "done" | "more" | "busy" = "more";
+      const fileBytes = change(() => {
+        if (pagesMax > 0 && pragma("freelist_count") !== 0) return db.exec(`PRAGMA incremental_vacuum(${pagesMax})`);
+        // Waiting for a reader would hold up every request.
+        db.exec("PRAGMA busy_timeout = 0");
+        try {
+          outcome = pragma("wal_checkpoint(TRUNCATE)") === 0 ? "done" : "busy";
+        } finally {
+          db.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
+        }
+      });
+      return { outcome, fileBytes };
+    },
+
+    close() {
+      if (mode === "draft") db.exec("PRAGMA journal_mode = WAL");
+      db.close();
+    },
+  };
+
+  parentPort!.on("message", ([name, ...parameters]: [keyof Calls, ...unknown[]]) => {
+    try {
+      parentPort!.postMessage([(calls[name] as (...given: unknown[]) => unknown)(...parameters)]);
+    } catch (error) {
+      const { message, errcode, systemErrno, code } = error as Failure;
+      parentPort!.postMessage([undefined, { message, errcode, systemErrno, code }]);
+    }
+  });
+}
