@@ -13,7 +13,7 @@ import { decodeRecord } from "../../src/wire/record.ts";
 import type { Readable } from "./database.ts";
 
 const DATA_BYTES_MAX = 10 * 1_073_741_824;
-/** Space allowed beyond the limit for the clocks of keys that are deleted again. */
+/** Space allowed beyond the limit for tombstones to grow, which they do before they are forgotten. */
 const TOMBSTONE_RESERVE_BYTES = 64 * 1_048_576;
 
 export const BUCKET_STORES: readonly StoreName[] = ["records", "hints", "history"];
@@ -29,6 +29,8 @@ export class DataLimit {
   readonly #bytesMax: number;
   /** The size of the data when a commit was last refused. Reset when a later commit adds data or frees space. */
   #refusedAtBytes = Infinity;
+  /** The reserve begins here, so that it also exists under a limit that was set below the size of the data. */
+  #reserveFrom: number | undefined;
 
   constructor(bytesMax = DATA_BYTES_MAX) {
     this.#bytesMax = bytesMax;
@@ -58,7 +60,9 @@ export class DataLimit {
   /** The error for a change to data of this size, or undefined if the change is accepted. */
   refusal(bytes: number, { growth, adds }: Change): StorageError | undefined {
     const excess = bytes + growth - this.#bytesMax;
-    if (growth > 0 && ((adds === "data" && excess > 0) || (adds === "clock" && excess > TOMBSTONE_RESERVE_BYTES))) {
+    this.#reserveFrom ??= Math.max(bytes, this.#bytesMax);
+    const isReserveSpent = bytes + growth > this.#reserveFrom + TOMBSTONE_RESERVE_BYTES;
+    if (growth > 0 && ((adds === "data" && excess > 0) || (adds === "clock" && isReserveSpent))) {
       this.#refusedAtBytes = bytes;
       return new NoRoomError("data-limit", `This write was not stored. ${this.advice}`);
     }
@@ -107,8 +111,10 @@ export async function judgeCommits<Refusal>(
 function kindOf(before: Uint8Array | undefined, after: Uint8Array): Change["adds"] {
   // A tombstone for a key that this server never had frees nothing, and anybody who may write can make any number.
   if (before === undefined) return "data";
-  const [siblings, weight] = [siblingsOf(after), weightOf(siblingsOf(before))];
-  if (siblings.every(({ value }) => value !== null) || weightOf(siblings) > weight) return "data";
+  const [siblings, weight] = [siblingsOf(after), weightOf(siblingsOf(before) ?? [])];
+  if (siblings === undefined) return "data";
+  const hasOnlyValues = siblings.length > 0 && siblings.every(({ value }) => value !== null);
+  if (hasOnlyValues || weightOf(siblings) > weight) return "data";
   return weight > 0 ? "delete" : "clock";
 }
 
@@ -116,11 +122,11 @@ function weightOf(siblings: readonly Sibling[]): number {
   return siblings.reduce((sum, { value }) => sum + (value === null ? 0 : 1 + value.length), 0);
 }
 
-function siblingsOf(record: Uint8Array): readonly Sibling[] {
+function siblingsOf(record: Uint8Array): readonly Sibling[] | undefined {
   try {
     return decodeRecord(record).set.siblings;
   } catch (error) {
-    if (error instanceof TabringError) return [];
+    if (error instanceof TabringError) return undefined;
     throw error;
   }
 }
