@@ -6,7 +6,7 @@ import type { ServerOptions } from "../signaling/server-options.ts";
 export const NODE_FLAGS = {
   "data-limit": ["SIZE", "limit for bucket data on disk, such as 2GiB (default: 10GiB)"],
   "connection-limit": ["N", "how many tabs and guests may be connected at once (default: 4000 if the machine allows)"],
-  salvage: ["", "if the log is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
+  salvage: ["", "if the data is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
   "accept-clock": ["DATE", "confirm that today is this date, such as 2027-09-01, after the clock has jumped"],
   history: ["LIST", "buckets that can be rewound and how far, as in the tabs, such as carts=24h,notes=7d"],
   "forget-after": ["TIME", "with --keep, forget deleted keys after this time, or never (new clusters: 30d)"],

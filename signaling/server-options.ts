@@ -60,12 +60,12 @@ export interface ServerOptions {
   /** With 1 or more, the server is a full member and keeps data on disk. With 0, the default, only tabs keep data. */
   readonly capacity?: number;
   /**
-   * The maximum size of the bucket data that the server holds, in memory and on disk; 512 MiB by default. A full server
+   * The maximum size of the bucket data that the server holds, with keys and clocks; 10 GiB by default. A full server
    * refuses new values. Reads, deletes, tables and restarts still work.
    */
   readonly dataBytesMax?: number | undefined;
   /**
-   * Starts even if the log in the data folder is corrupt, truncated or missing. The server keeps a copy of the log,
+   * Starts even if the database in the data folder is corrupt, truncated or missing. The server keeps a copy of it,
    * loads what is intact, and fetches the rest from other nodes. Has no effect on an intact folder. False by default.
    */
   readonly salvage?: boolean | undefined;

@@ -9,7 +9,10 @@
  * of its key and value, and each transaction updates the `Totals` that all rows must add up to.
  */
 
-import type { StatementSyncInstance } from "@photostructure/sqlite";
+import type * as Fs from "node:fs";
+import type * as Threads from "node:worker_threads";
+import type * as Zlib from "node:zlib";
+import type * as Sqlite from "@photostructure/sqlite";
 
 /** A key begins with the digit of its store (`row-key.ts`). A null value removes the row. */
 export type RowWrite = readonly [key: string, value: Uint8Array | null];
@@ -61,21 +64,29 @@ export interface Calls {
   verifyPages(): void;
   /** Gives free pages back to the file system, and empties the write-ahead log. "busy": a snapshot is reading it. */
   purge(pagesMax: number): { outcome: "done" | "more" | "busy"; fileBytes: number };
+  /**
+   * Zeroes the unused middle of the b-tree pages in one stretch of the file. When SQLite rebuilds a page, it leaves old
+   * copies of rows there, which `secure_delete` does not know of. "done": the stretch is beyond the end of the file.
+   */
+  wipe(stretch: number): "done" | "more" | "busy";
   close(): void;
 }
 
 export function serveDatabase(load: NodeJS.Require): void {
-  const { parentPort, workerData } = load("node:worker_threads") as typeof import("node:worker_threads");
-  const { statSync } = load("node:fs") as typeof import("node:fs");
-  const { crc32 } = load("node:zlib") as typeof import("node:zlib");
-  const { binding, path, location, mode, firstNumber } = workerData as ThreadOptions;
-  const { DatabaseSync } = load(binding) as typeof import("@photostructure/sqlite");
+  const threads = load("node:worker_threads") as typeof Threads;
+  const { closeSync, openSync, readSync, statSync, writeSync } = load("node:fs") as typeof Fs;
+  const { crc32 } = load("node:zlib") as typeof Zlib;
+  const { binding, path, location, mode, firstNumber } = threads.workerData as ThreadOptions;
+  const { DatabaseSync } = load(binding) as typeof Sqlite;
 
   const FORMAT = 1;
   const BUSY_MS = 5_000;
+  const PAGE_BYTES = 4_096;
+  /** A page of the pointer map, and the pages that it describes in five bytes each. */
+  const STRETCH_PAGES = 1 + Math.floor(PAGE_BYTES / 5);
   // The values are in a table with row ids, because a search of a WITHOUT ROWID table reads the large values it passes.
   // The index `names` has the records (store 2) by key, without the eight digits of their position on the ring.
-  const SCHEMA = `PRAGMA page_size = 4096; PRAGMA auto_vacuum = INCREMENTAL;
+  const SCHEMA = `PRAGMA page_size = ${PAGE_BYTES}; PRAGMA auto_vacuum = INCREMENTAL;
     PRAGMA user_version = ${FORMAT}; PRAGMA application_id = ${FORMAT};
     CREATE TABLE entries (sum INTEGER NOT NULL, key TEXT NOT NULL UNIQUE, value BLOB NOT NULL);
     CREATE INDEX names ON entries (substr(key, 10)) WHERE substr(key, 1, 1) = '2'`;
@@ -89,9 +100,11 @@ export function serveDatabase(load: NodeJS.Require): void {
   let check: { after: string; totals: readonly Totals[] } | undefined;
   /** The inodes and sizes of the files after the last change by this connection. */
   let ownFiles = "";
-  const statements = new Map<string, StatementSyncInstance>();
+  /** For `wipe`. It stays open, because closing any descriptor of a file drops the process's locks on it. */
+  let descriptor: number | undefined;
+  const statements = new Map<string, Sqlite.StatementSyncInstance>();
 
-  function sql(text: string): StatementSyncInstance {
+  function sql(text: string): Sqlite.StatementSyncInstance {
     let statement = statements.get(text);
     if (statement === undefined) {
       statements.set(text, (statement = db.prepare(text)));
@@ -161,6 +174,27 @@ export function serveDatabase(load: NodeJS.Require): void {
       ({ id: ownFiles, bytes } = files());
     }
     return bytes;
+  }
+
+  function pageAt(number: number): Buffer | undefined {
+    const page = Buffer.allocUnsafe(PAGE_BYTES);
+    descriptor ??= openSync(path, "r+");
+    return readSync(descriptor, page, 0, PAGE_BYTES, (number - 1) * PAGE_BYTES) === PAGE_BYTES ? page : undefined;
+  }
+
+  /** See https://sqlite.org/fileformat.html#b_tree_pages. Returns whether the page had anything to wipe. */
+  function wipePage(number: number): boolean {
+    const page = pageAt(number);
+    const headerBytes = { 2: 12, 5: 12, 10: 8, 13: 8 }[page?.[0] ?? 0];
+    if (page === undefined || headerBytes === undefined) return false;
+    const start = headerBytes + 2 * page.readUInt16BE(3);
+    let end = Math.min(page.readUInt16BE(5), PAGE_BYTES);
+    // The header may be corrupt, so stay clear of every cell.
+    for (let at = headerBytes; at < start && start < end; at += 2) end = Math.min(end, page.readUInt16BE(at));
+    const zeros = Buffer.alloc(Math.max(0, end - start));
+    if (page.subarray(start, end).equals(zeros)) return false;
+    writeSync(descriptor!, zeros, 0, zeros.length, (number - 1) * PAGE_BYTES + start);
+    return true;
   }
 
   const calls: Calls = {
@@ -261,18 +295,34 @@ export function serveDatabase(load: NodeJS.Require): void {
       return { outcome, fileBytes };
     },
 
+    wipe(stretch) {
+      // The file is up to date only while the write-ahead log is empty.
+      if (calls.purge(0).outcome === "busy") return "busy";
+      const first = 2 + stretch * STRETCH_PAGES;
+      const map = pageAt(first);
+      if (map === undefined) return "done";
+      let hasWiped = false;
+      // The types 1 and 5 are the root and the other pages of a b-tree.
+      for (let i = 1; i < STRETCH_PAGES; i++)
+        if ([1, 5].includes(map[5 * (i - 1)]!) && wipePage(first + i)) hasWiped = true;
+      // SQLite would write its cached copies back.
+      if (hasWiped) db.exec("PRAGMA shrink_memory");
+      return "more";
+    },
+
     close() {
       if (mode === "draft") db.exec("PRAGMA journal_mode = WAL");
       db.close();
+      if (descriptor !== undefined) closeSync(descriptor);
     },
   };
 
-  parentPort!.on("message", ([name, ...parameters]: [keyof Calls, ...unknown[]]) => {
+  threads.parentPort!.on("message", ([name, ...parameters]: [keyof Calls, ...unknown[]]) => {
     try {
-      parentPort!.postMessage([(calls[name] as (...given: unknown[]) => unknown)(...parameters)]);
+      threads.parentPort!.postMessage([(calls[name] as (...given: unknown[]) => unknown)(...parameters)]);
     } catch (error) {
       const { message, errcode, systemErrno, code } = error as Failure;
-      parentPort!.postMessage([undefined, { message, errcode, systemErrno, code }]);
+      threads.parentPort!.postMessage([undefined, { message, errcode, systemErrno, code }]);
     }
   });
 }

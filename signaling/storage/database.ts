@@ -125,6 +125,15 @@ export class Database {
     return this.checkpoint();
   }
 
+  /** Removes the stray copies of rows that a purge leaves. Resolves with false if it did not get to the end. */
+  async wipe(goesOn: () => boolean): Promise<boolean> {
+    for (let stretch = 0; goesOn(); stretch++) {
+      const outcome = await this.#call("wipe", stretch);
+      if (outcome !== "more") return outcome === "done";
+    }
+    return false;
+  }
+
   /** The binding releases the file only when its statements are freed, which the end of the thread ensures. */
   async close(): Promise<void> {
     try {

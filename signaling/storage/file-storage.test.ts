@@ -167,6 +167,23 @@ describe("FileStorage, groups, limits and compaction", () => {
     await storage.close();
   });
 
+  test("no copy of a replaced value stays behind in a page that SQLite has rebuilt", async () => {
+    const storage = await opened();
+    const live = new Map<string, string>();
+    const steps = fc.sample(fc.noBias(fc.tuple(fc.nat(1_999), fc.nat(600))), { numRuns: 10_000, seed: 1 });
+    const writes = steps.flatMap(([key, length], i) => {
+      live.set(`k${key}`, `<${i}>`);
+      return put(`k${key}`, `<${i}>`.padEnd(length, "."));
+    });
+    await storage.commit(writes, "strict");
+    await storage.compact();
+    await storage.close();
+    const found = new Set(readFileSync(file, "latin1").match(/<\d+>(?=\.{20})/g));
+    for (const mark of live.values()) found.delete(mark);
+    expect([...found]).toEqual([]);
+    await (await opened()).close();
+  });
+
   test("commits and purges do not wait for a reader, which keeps its moment", async () => {
     const storage = await opened();
     await storage.commit(put("a", "old"), "strict");

@@ -31,6 +31,9 @@ const WAITING_BYTES_MAX = 64 * 1_048_576;
 const WAITING_COMMITS_MAX = 65_536;
 const GROUP_BYTES_MAX = 16 * 1_048_576;
 const PURGE_MS = 5_000;
+/** A wipe reads every page of keys, so a larger database is wiped less often. */
+const WIPE_MS_PER_MIB = 5_000;
+const WIPE_MS_MAX = 3_600_000;
 /** The check of all rows begins once the clients have reconnected, and is repeated daily. */
 const VERIFY_FIRST_MS = 30_000;
 const VERIFY_AGAIN_MS = 86_400_000;
@@ -77,6 +80,7 @@ export class FileStorage implements Storage {
   #writing: Promise<void> | undefined;
   #purging: Promise<void> | undefined;
   #purgeFails = false;
+  #wipedAt = 0;
   #purgeTimer: NodeJS.Timeout | undefined;
   #verifyTimer: NodeJS.Timeout | undefined;
   #closing: Promise<void> | undefined;
@@ -207,9 +211,7 @@ export class FileStorage implements Storage {
    * reported, and the purge is tried again later.
    */
   compact(): Promise<void> {
-    clearTimeout(this.#purgeTimer);
-    this.#purgeTimer = undefined;
-    return (this.#purging = Promise.resolve(this.#purging).then(() => this.#purge()));
+    return this.#queuePurge(true);
   }
 
   close(): Promise<void> {
@@ -342,7 +344,7 @@ export class FileStorage implements Storage {
         if (!isDiskFull(error)) throw error;
       });
       await database.commit(writes);
-      await this.compact();
+      await this.#queuePurge(false);
     } finally {
       await this.#fillReserve().catch(() => {});
     }
@@ -388,13 +390,24 @@ export class FileStorage implements Storage {
   }
 
   #purgeLater(): void {
-    if (this.#state === "open") this.#purgeTimer ??= setTimeout(() => void this.compact(), PURGE_MS).unref();
+    if (this.#state !== "open" || this.#purgeTimer !== undefined) return;
+    const wipeMs = Math.min(WIPE_MS_MAX, WIPE_MS_PER_MIB * Math.floor(this.#database!.fileBytes / 1_048_576));
+    const purge = () => void this.#queuePurge(performance.now() - this.#wipedAt >= wipeMs);
+    this.#purgeTimer = setTimeout(purge, PURGE_MS).unref();
   }
 
-  async #purge(): Promise<void> {
+  #queuePurge(wipes: boolean): Promise<void> {
+    clearTimeout(this.#purgeTimer);
+    this.#purgeTimer = undefined;
+    if (wipes) this.#wipedAt = performance.now();
+    return (this.#purging = Promise.resolve(this.#purging).then(() => this.#purge(wipes)));
+  }
+
+  async #purge(wipes: boolean): Promise<void> {
     const isOpen = () => this.#state === "open";
     try {
-      if (isOpen() && !(await this.#database!.purge(isOpen))) this.#purgeLater();
+      const isDone = isOpen() && (await this.#database!.purge(isOpen)) && wipes && (await this.#database!.wipe(isOpen));
+      if (!isDone) this.#purgeLater();
       this.#purgeFails = false;
     } catch (error) {
       if (!isPassing(error)) return void this.#break(error);

@@ -414,7 +414,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   },
   D37: {
     from: "Dynamo 5",
-    title: "the local storage engine is pluggable: memory, IndexedDB, or a log file",
+    title: "the local storage engine is pluggable: memory, IndexedDB, or SQLite",
     source: [
       "src/driver/ports.ts",
       "src/driver/testing/storage-contract.ts",
