@@ -196,13 +196,10 @@ test("a salvage changes nothing in an intact folder, and does not distrust table
 });
 
 describe("incomplete folders", () => {
-  test.each([IDENTITY, "tabring.db.end", "tabring.db.partial", WAL])(
-    "%s without a database starts no cluster",
-    async (name) => {
-      lay({ [name]: small[name] ?? small[DB] });
-      await expectRefusal("tabring.db is missing");
-    },
-  );
+  test.each([IDENTITY, "tabring.db.end", WAL])("%s without a database starts no cluster", async (name) => {
+    lay({ [name]: small[name] ?? small[DB] });
+    await expectRefusal("tabring.db is missing");
+  });
 
   test("a salvage without a database keeps the identity", async () => {
     const { identity } = await contentsOf(small);

@@ -15,7 +15,7 @@ import { type Found, SALVAGE_ADVICE } from "./database-opening.ts";
 import { type Readable, hasTables, pagesOf } from "./database.ts";
 import { FileStorage } from "./file-storage.ts";
 import { type WriteCheck, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
-import { COPY_FILE, DATABASE_FILE, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
+import { COPY_FILE, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
   IDENTITY_KEY,
   SERVERS_KEY,
@@ -205,14 +205,14 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
     !isRetired(history, inFile.secret)
   )
     throw new StorageError(
-      `${join(folder, IDENTITY_FILE)} belongs to the cluster ${inFile.cluster}, but ${DATABASE_FILE} has another id or ` +
+      `${join(folder, IDENTITY_FILE)} belongs to the cluster ${inFile.cluster}, but ${found.file} has another id or ` +
         `secret (cluster ${known.cluster}). Nothing was changed. Restore both files from the same backup, or move ` +
         "the one that does not belong here out of the folder.",
     );
   if (known !== undefined) checkInvite(known, history, options);
   if (known === undefined && !(salvage && invite !== undefined))
     throw new StorageError(
-      `The data folder ${folder} has been used, but the cluster's identity is neither in ${DATABASE_FILE} nor in ` +
+      `The data folder ${folder} has been used, but the cluster's identity is neither in ${found.file} nor in ` +
         `${IDENTITY_FILE}. Nothing was changed. Restore the folder from a backup, or start the server once with ` +
         "--salvage and --invite with a link of the cluster (the options `salvage` and `invite`). To start a new " +
         "cluster, choose another folder.",
@@ -221,7 +221,7 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
     found.fault ||= "lacks the identity that every database begins with";
     found.hasLost = true;
     if (!salvage)
-      throw new StorageError(`${join(folder, DATABASE_FILE)} ${found.fault}. Nothing was changed. ${SALVAGE_ADVICE}`);
+      throw new StorageError(`${join(folder, found.file)} ${found.fault}. Nothing was changed. ${SALVAGE_ADVICE}`);
   }
   if (!found.hasLost) return [];
   if (accessRow !== undefined)

@@ -15,6 +15,7 @@ import { salvageRows } from "./database-salvage.ts";
 import { Database, type Readable } from "./database.ts";
 import type { WriteCheck } from "./lost-writes.ts";
 import { DATABASE_FILE, copyPathOf, hasCode, messageOf, syncFolder } from "./private-files.ts";
+import { writeMarker } from "./released-log/marker.ts";
 import { type Watermark, readWatermark } from "./watermark.ts";
 
 export const SALVAGE_ADVICE =
@@ -22,12 +23,14 @@ export const SALVAGE_ADVICE =
   "copy of the corrupt file, loads what is intact and fetches the rest from other nodes.";
 
 /** Any of these files shows that the folder has had data. */
-const TRACE_OF_DATA = /^tabring\.(identity|log(?!\.new)|db(-wal|\.end|\.damaged|\.partial))/;
+const TRACE_OF_DATA = /^tabring\.(identity|log(?!\.new)|db(-wal|\.end|\.damaged))/;
 /** A start checks this many steps' worth of buckets, about 0.1 s. The running server checks the rest. */
 const START_STEPS = 16;
 
 /** What opening has found out about the folder. */
 export interface Found {
+  /** The name of the file that the data comes from. */
+  readonly file: string;
   readonly isNew: boolean;
   /** A description of the problem that can follow the file name in a message, such as "is truncated". */
   fault: string;
@@ -56,7 +59,8 @@ export async function openDatabase(
   await installDatabase(folder);
   const watermark = await readWatermark(folder);
   const isNew = !existsSync(path) && !(await readdir(folder)).some((name) => TRACE_OF_DATA.test(name));
-  const found: Found = { isNew, fault: "", hasLost: false, hadTables: watermark?.hasTables !== false };
+  const hadTables = watermark?.hasTables !== false;
+  const found: Found = { file: DATABASE_FILE, isNew, fault: "", hasLost: false, hadTables };
   let writes: readonly StorageWrite[] = [];
   if (isNew) await buildDatabase(folder, owner, found, () => Promise.resolve());
   else {
@@ -129,11 +133,15 @@ async function salvage(folder: string, owner: DatabaseOwner, found: Found, water
     for (const suffix of kept) await keepAs(path + suffix, copy + suffix);
     await syncFolder(folder);
   });
+  return salvageNotice(path, found, records, kept.length === 0 ? undefined : copy);
+}
+
+export function salvageNotice(path: string, found: Found, records: number, copy: string | undefined): string {
   const outcome = found.hasLost
     ? `Acknowledged writes may be missing here. ${records} records were loaded, and the rest is fetched from other ` +
       "nodes that have it."
     : "The corruption was corrected, and nothing was lost.";
-  return `${path} ${found.fault}. ${outcome}${kept.length === 0 ? "" : ` The corrupt file is kept as ${copy}.`}`;
+  return `${path} ${found.fault}. ${outcome}${copy === undefined ? "" : ` The corrupt file is kept as ${copy}.`}`;
 }
 
 /** Creates `tabring.db.next` with the rows from `fill` and the owner's writes. A failure leaves no file. */
@@ -167,6 +175,7 @@ export async function buildDatabase(
 export async function installDatabase(folder: string): Promise<void> {
   const path = join(folder, DATABASE_FILE);
   if (!existsSync(`${path}.next`)) return;
+  await writeMarker(folder);
   // SQLite would apply the old write-ahead log to the new file.
   for (const suffix of ["-wal", "-shm"]) await rm(path + suffix, { force: true });
   await syncFolder(folder);

@@ -24,6 +24,7 @@ import { type DatabaseOwner, SALVAGE_ADVICE, openDatabase } from "./database-ope
 import { type Database, hasTables } from "./database.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { DATABASE_FILE, causeOf, hasCode, isDiskFull, messageOf, restrictFiles, syncFolder } from "./private-files.ts";
+import { migrateFolder } from "./released-log/migration.ts";
 import { STORES } from "./row-key.ts";
 import { WatermarkFile, readWatermark } from "./watermark.ts";
 
@@ -119,6 +120,7 @@ export class FileStorage implements Storage {
       await mkdir(folder, { recursive: true, mode: 0o700 });
       this.#unlock = await lockFolder(folder);
       await restrictFiles(folder, this.#notice);
+      await migrateFolder(folder, this.#options, this.#notice);
       const before = await readWatermark(folder);
       const open = () => openDatabase(folder, this.#options, this.#notice);
       this.#database = await open().catch(async (error: unknown) => {

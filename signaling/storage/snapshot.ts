@@ -12,15 +12,24 @@ import { StorageError } from "../../src/base/errors.ts";
 import { holds, memberOf } from "../../src/core/membership/membership.ts";
 import { IDENTITY_KEY, nodeOf, parseIdentity, writeIdentityFile } from "../node/seed-identity.ts";
 import { buildDatabase, inspect, installDatabase } from "./database-opening.ts";
-import { type Database, hasTables, pagesOf } from "./database.ts";
+import { Database, hasTables, pagesOf } from "./database.ts";
 import { readLock } from "./lock-file.ts";
 import { nodeStateOf } from "./lost-writes.ts";
-import { DATABASE_FILE, LOCK_FILE, causeOf, hasCode, messageOf, unlessMissing, writePrivate } from "./private-files.ts";
+import {
+  DATABASE_FILE,
+  LOCK_FILE,
+  LOG_FILE,
+  causeOf,
+  hasCode,
+  messageOf,
+  unlessMissing,
+  writePrivate,
+} from "./private-files.ts";
+import { copyLog } from "./released-log/copy-log.ts";
+import { writeMarker } from "./released-log/marker.ts";
+import { isReleasedFolder } from "./released-log/migration.ts";
 import { STORES } from "./row-key.ts";
 import { WatermarkFile, readWatermark } from "./watermark.ts";
-
-/** A server refuses a folder that has this file but no database, so an interrupted snapshot starts no new cluster. */
-const PARTIAL_FILE = `${DATABASE_FILE}.partial`;
 
 export interface Snapshot {
   readonly cluster: string;
@@ -49,6 +58,7 @@ export async function saveSnapshot(from: string, to: string, options: SnapshotOp
     if (((await unlessMissing(readdir(to))) ?? []).length > 0)
       throw refusal(`${to} is not empty`, "Choose a new folder, or move this one away");
     const source = await openSource(from);
+    if (source === undefined) return await copyReleased(from, to, options);
     return await copy(source, from, to, options).finally(() => source.close());
   } catch (error) {
     if (error instanceof StorageError) throw error;
@@ -57,9 +67,11 @@ export async function saveSnapshot(from: string, to: string, options: SnapshotOp
   }
 }
 
-async function openSource(folder: string): Promise<Database> {
+/** Resolves with undefined for a folder of an earlier release. */
+async function openSource(folder: string): Promise<Database | undefined> {
   const path = join(folder, DATABASE_FILE);
   try {
+    if (await isReleasedFolder(folder)) return undefined;
     // The watermark is read first, so the database cannot be behind it.
     const watermark = await readWatermark(folder);
     if (!existsSync(path)) throw refusal(`${folder} has no ${DATABASE_FILE}`, "Set --data to a server's data folder");
@@ -70,6 +82,27 @@ async function openSource(folder: string): Promise<Database> {
     if (hasCode(error, "ENOTDIR")) throw refusal(`${folder} is not a folder`, "Set --data to a server's data folder");
     if (!hasCode(error, "EACCES", "EPERM")) throw error;
     throw refusal(`This account may not read ${folder}`, "Run the command as the server's user");
+  }
+}
+
+/** The source is not migrated, because its server may be running. Its log is replayed into a temporary database. */
+async function copyReleased(from: string, to: string, options: SnapshotOptions): Promise<Snapshot> {
+  const path = join(to, `${DATABASE_FILE}.source`);
+  await mkdir(to, { recursive: true, mode: 0o700 });
+  let source: Database | undefined;
+  try {
+    await writeMarker(to);
+    source = await Database.open(path, "draft");
+    const { fault } = await copyLog(from, source, { signal: options.signal });
+    if (fault !== "") throw corrupt(from, fault, LOG_FILE);
+    return await copy(source, from, to, options);
+  } catch (error) {
+    await rm(join(to, LOG_FILE), { force: true });
+    throw error;
+  } finally {
+    // The file is not needed any more, and `copy` may have removed it.
+    await source?.close().catch(() => {});
+    await rm(path, { force: true });
   }
 }
 
@@ -88,9 +121,10 @@ async function copy(source: Database, from: string, to: string, options: Snapsho
     );
   await mkdir(to, { recursive: true, mode: 0o700 });
   const path = join(to, DATABASE_FILE);
-  const found = { isNew: false, fault: "", hasLost: false, hadTables: await hasTables(source) };
+  const found = { file: DATABASE_FILE, isNew: false, fault: "", hasLost: false, hadTables: await hasTables(source) };
   try {
-    await writePrivate(join(to, PARTIAL_FILE), new Uint8Array());
+    // Every release refuses a folder that has only the marker, so an interrupted snapshot starts no new cluster.
+    await writeMarker(to);
     await buildDatabase(to, {}, found, (draft) => copyRows(source, draft, from, signal));
     await writeIdentityFile(to, identity);
     // By this lock, a server that is started on the snapshot notices that the original is still running.
@@ -104,7 +138,6 @@ async function copy(source: Database, from: string, to: string, options: Snapsho
     const watermark = await WatermarkFile.open(to);
     const mark = { number: database.number, hasTables: found.hadTables, isSuspect: false };
     await watermark.set(mark).finally(() => watermark.close());
-    await rm(join(to, PARTIAL_FILE));
   } catch (error) {
     // The folder was empty.
     for (const name of await readdir(to)) if (name.startsWith("tabring.")) await rm(join(to, name), { force: true });
@@ -124,9 +157,9 @@ async function copyRows(source: Database, draft: Database, from: string, signal?
   }
 }
 
-function corrupt(folder: string, fault: string): StorageError {
+function corrupt(folder: string, fault: string, file = DATABASE_FILE): StorageError {
   const advice = "Keep your earlier backups, and use one of them or --salvage";
-  return refusal(`${join(folder, DATABASE_FILE)} ${fault}`, advice);
+  return refusal(`${join(folder, file)} ${fault}`, advice);
 }
 
 function refusal(fault: string, advice: string): StorageError {

@@ -31,6 +31,7 @@ export const REST = [
   "signaling/node/table-votes.test.ts",
   "signaling/rooms/vanishing-clients.test.ts",
   "signaling/storage/file-storage.test.ts",
+  "signaling/storage/released-log/",
   "src/sim/guests/guest-workload.test.ts",
   "src/sim/older-builds/",
   "src/store/recorded-",
