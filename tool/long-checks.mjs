@@ -125,7 +125,7 @@ const STEPS = [
   ["chaos", "ten minutes of chaos with visitors", () => chaos("--visitors", 10, DAILY_SEED)],
   ["chaos", "ten minutes of chaos with a splitting table", () => chaos("--bank", 10, DAILY_SEED)],
   ["full", "slow browser tests, and those at full size", classroom],
-  ["full", "server tests at full size", () => vitest(["e2e/node/servers"], FULL_SIZE)],
+  ["full", "server tests at full size", () => vitest(["e2e/node/servers", "e2e/node/kills"], FULL_SIZE)],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],
   ["webkit", "WebKit in a cluster with Chromium", () => otherBrowser("webkit", requireWebKit)],
 ];
