@@ -92,10 +92,13 @@ describe("a start that fails prints one line and exits with code 1", () => {
       ".gitignore",
       "tabring.address",
       "tabring.clock",
+      "tabring.db",
+      "tabring.db-shm",
+      "tabring.db-wal",
+      "tabring.db.end",
       "tabring.identity",
       "tabring.lock",
       "tabring.log",
-      "tabring.log.end",
     ]);
     await addressOf(await start());
   });
@@ -173,12 +176,12 @@ test("with --invite and --keep the server joins as a full member, and its link n
   }
 });
 
-test("a corrupt log fails the start and suggests --salvage, which starts with the same invite", async () => {
+test("a corrupt database fails the start and suggests --salvage, which starts with the same invite", async () => {
   const secretOf = (child: ChildServer) => child.printed(/secret=([\w-]+)\n/);
   const first = await start(["--keep"]);
   const secret = await secretOf(first);
   await first.ended("SIGKILL");
-  await writeFile(join(data, "tabring.log"), "");
+  await writeFile(join(data, "tabring.db"), "");
   const refused = await start(["--keep"]);
   expect(await refused.ended()).toBe(1);
   expect(refused.errors).toContain("--salvage");
