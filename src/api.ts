@@ -145,8 +145,8 @@ export interface Store extends AsyncDisposable {
    */
   readonly unspread: Live<number>;
   /**
-   * The writes from a guest's outbox that were refused, for example because its role changed while it was offline. They
-   * stay in this browser until you retry or discard them. Always empty for a store that has the secret.
+   * The writes from the outbox that were refused: a guest's role changed while it was offline, or a write was first
+   * sent too long ago (`WriteTooOldError`). They stay in this browser until you retry or discard them.
    */
   readonly refusedWrites: Live<readonly RefusedWrite[]>;
   /**

@@ -292,7 +292,9 @@ export class TabringStore implements Store {
     const { prefer, signal, isCallersId = false } = options;
     const put = { key, write, prefer, timeoutMs: this.#timeLimit(options), signal };
     return this.#buckets.operations.send(put, isCallersId, (sent) =>
-      this.#driver.put(key, write, sent.prefer, sent.timeoutMs, signal),
+      this.#buckets.device.stamps.send(key, write, options.restamped, (stamped) =>
+        this.#driver.put(key, stamped, sent.prefer, sent.timeoutMs, signal),
+      ),
     );
   }
 

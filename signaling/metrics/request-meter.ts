@@ -17,7 +17,7 @@ const WAITING_MAX = 16_384;
 const BOUNDS_SECONDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, Infinity];
 
 const GET_FAILURES = ["quorum", "not-ready", "overloaded", "storage", "denied"];
-const PUT_FAILURES = [...GET_FAILURES, "too-many-siblings", "operation-reused"];
+const PUT_FAILURES = [...GET_FAILURES, "too-many-siblings", "operation-reused", "too-old"];
 const REPLIES: ReadonlySet<string> = new Set(["coordinate-reply", "replica-get-reply", "replica-put-reply"]);
 
 class Series {

@@ -1,6 +1,6 @@
 /** Types for buckets: groups of keys that share a name, a value type and request defaults. */
 
-import type { AccessError } from "../base/errors.ts";
+import type { AccessError, WriteTooOldError } from "../base/errors.ts";
 import type { Person } from "../core/access/person.ts";
 import type { BucketEntry, BucketPolicy } from "../core/membership/buckets.ts";
 import type { BulkEntry, BulkOptions, ClearOptions, ClearResult } from "./bulk.ts";
@@ -179,7 +179,7 @@ export interface BucketPutResult extends PutResult {
 }
 
 /**
- * A guest's write that waited in the outbox and was then refused. It stays on the device until retried or discarded.
+ * A write that waited in the outbox and was then refused. It stays on the device until retried or discarded.
  */
 export interface RefusedWrite {
   /** The full key, as `bucket/key`. */
@@ -193,7 +193,7 @@ export interface RefusedWrite {
   /** When the write was made, in milliseconds since 1970. */
   readonly at: number;
   /** Why the write was refused. */
-  readonly error: AccessError;
+  readonly error: AccessError | WriteTooOldError;
   /**
    * Decodes the value with the options of its bucket. Resolves with undefined for a delete. Rejects with a `SealError`
    * or with any error that the codec throws.

@@ -31,6 +31,7 @@ export class TabringError extends Error {
  * - `revoked`, `expired`: the grant is no longer valid
  * - `unknown-role`: the members do not know the grant's role
  * - `too-many-links`: the person has too many tabs open
+ * - `too-old`: only in `refusedWrites`, where the error is a {@link WriteTooOldError}
  */
 export type AccessReason =
   | "rights"
@@ -40,6 +41,7 @@ export type AccessReason =
   | "revoked"
   | "expired"
   | "unknown-role"
+  | "too-old"
   | "too-many-links";
 
 /** A guest tried something that its role or its grant does not allow. */
@@ -405,6 +407,32 @@ export class UnseenValueError extends TabringError {
       `A delete or removal in ${JSON.stringify(key)} was made offline, before this device had read the key. The key ` +
         "has a value that may be newer, so that value was kept. To remove it, read the key and repeat the call.",
     );
+  }
+}
+
+/**
+ * A write was first sent before the cluster last forgot deleted data, and was never confirmed. It has the fields of an
+ * {@link AccessError}, so that one handler can show all `refusedWrites`.
+ */
+export class WriteTooOldError extends TabringError {
+  /** Always "too-old". */
+  readonly reason: AccessReason = "too-old";
+  /** Always undefined. */
+  readonly role: string | undefined;
+  /** Always "write". */
+  readonly action: string | undefined = "write";
+  /** The key. */
+  readonly target: string | undefined;
+  /** Always undefined. */
+  readonly allowed: readonly string[] | undefined;
+  constructor(key: string) {
+    super(
+      "write-too-old",
+      `The write to ${JSON.stringify(key)} was first sent before the cluster last forgot deleted data. It may have ` +
+        "been stored and deleted since, so it was not applied again. Read the key, and retry the write if you still " +
+        "want it.",
+    );
+    this.target = key;
   }
 }
 

@@ -50,7 +50,15 @@ import type { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
 import { forGuest } from "./guest-errors.ts";
-import { type AskedNode, asError, bucketError, callAside, notOpenError, requestError } from "./request-errors.ts";
+import {
+  type AskedNode,
+  asError,
+  bucketError,
+  callAside,
+  newStampAfter,
+  notOpenError,
+  requestError,
+} from "./request-errors.ts";
 import type { ArchivePort, TablesWatch } from "./table-start.ts";
 import { type Deadline, loadedWithin, wholeMs } from "./time-limit.ts";
 import { SilenceClock } from "./silence-clock.ts";
@@ -255,7 +263,14 @@ export class Driver {
     timeoutMs: Millis | Deadline | undefined,
     signal?: AbortSignal,
   ): Promise<Put> {
-    return this.#request<Put>({ kind: "put", key, write }, prefer, timeoutMs, signal);
+    const putting = this.#request<Put>({ kind: "put", key, write }, prefer, timeoutMs, signal);
+    if (write.since !== undefined) return putting;
+    // The node has stamped this new write from its own view, which may be out of date.
+    return putting.catch((error: unknown) => {
+      const since = newStampAfter(error);
+      if (since === undefined) throw error;
+      return this.put(key, { ...write, since }, prefer, timeoutMs, signal);
+    });
   }
 
   /**

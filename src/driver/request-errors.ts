@@ -11,6 +11,7 @@ import {
   StorageError,
   type TabringError,
   TooManySiblingsError,
+  WriteTooOldError,
 } from "../base/errors.ts";
 import type { AnswerOf, BucketRefusal } from "../core/protocol/answer.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
@@ -45,6 +46,13 @@ export interface AskedNode {
   readonly denialError?: ((what: ForwardedRequest, why: Denial) => AccessError) | undefined;
 }
 
+const newStamps = new WeakMap<object, number | undefined>();
+
+/** If a put was refused as too old and this attempt has had no effect, returns the stamp for a new write. */
+export function newStampAfter(error: unknown): number | undefined {
+  return newStamps.get(error as object);
+}
+
 export function requestError(
   what: ForwardedRequest,
   timeoutMs: Millis,
@@ -66,6 +74,11 @@ export function requestError(
       return new OverloadedError();
     case "operation-reused":
       return new OperationReusedError(what.kind === "put" ? what.write.operation : "");
+    case "too-old": {
+      const error = new WriteTooOldError(what.key);
+      newStamps.set(error, failure.generation);
+      return error;
+    }
     case "denied":
       return node.denialError?.(what, failure.why) ?? new AccessError(DENIED, { reason: "rights", target: what.key });
     case "storage":

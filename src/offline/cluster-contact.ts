@@ -18,6 +18,7 @@ export class ClusterContact {
   readonly #store: Pick<Store, "preferenceList">;
   readonly #host: StoreHost;
   #reachable = 0;
+  #reachesOthers = false;
   #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
 
   constructor(store: Pick<Store, "preferenceList">, host: StoreHost) {
@@ -63,10 +64,17 @@ export class ClusterContact {
     return this.isLight || this.view?.members.some(isGone) !== true || (this.reapAfterMs < Infinity && this.reaches(2));
   }
 
+  /** Whether a write that is sent now may leave this node. For a member, this is as old as the last `count`. */
+  get isLinked(): boolean {
+    return this.isLight ? !this.isCutOff : this.#reachesOthers;
+  }
+
   /** Counts the reachable nodes that store data, including this node. */
   count(): number {
     // Any key's preference list names all nodes that store data.
-    const reachable = this.#store.preferenceList("any").filter((node) => node.reachable).length;
+    const nodes = this.#store.preferenceList("any").filter((node) => node.reachable);
+    const reachable = nodes.length;
+    this.#reachesOthers = nodes.some(({ node }) => node !== this.#host.parts().node);
     if (reachable !== this.#reachable) this.changedAt = this.#host.parts().clock.now();
     return (this.#reachable = reachable);
   }

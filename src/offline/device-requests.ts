@@ -16,6 +16,7 @@ import type {
   WriteTerms,
 } from "../store/buckets/request-host.ts";
 import { clientKey } from "../store/canary.ts";
+import type { Generation } from "../core/forgetting/horizon.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../core/protocol/link-progress.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
@@ -29,7 +30,7 @@ import type { Base, Draft } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
 import type { Guesses } from "./guesses.ts";
 import type { OutboxDelivery } from "./outbox-delivery.ts";
-import { type Row, asStored, dotOf, needsRead, rowOf } from "./outbox-row.ts";
+import { type Row, UNSENT, asStored, dotOf, needsRead, rowOf, stampOf } from "./outbox-row.ts";
 
 const LINK_PAUSE_MS: Millis = 20;
 const READ_RETRY_MS: Millis = 250;
@@ -143,14 +144,21 @@ export class DeviceRequests {
     const [host, device, delivery, { key }] = [this.#host, this.#device, this.#delivery, draft];
     const { write, row, coversLater } = this.#drafts.commit(draft, given, options.conditions ?? {});
     const isUnchecked = needsRead(row) && options.isChecked !== true;
+    const { outbox, stamps } = device;
+    const isOwn = outbox.holds.isOwn(row) || (draft.row === undefined && !outbox.has(row));
+    const isNew = isOwn && !stamps.isInDoubt(key, row.operation);
     if (device.contact.isCutOff || isUnchecked || delivery.isWaiting(key) || this.#isReplaced(row))
-      return this.#queue(row, draft, options.endsAt, false);
+      return this.#queue(isNew ? { ...row, since: UNSENT } : row, draft, options.endsAt, false);
     const sent = this.#drafts.markSent(draft, row);
+    if (sent.since === UNSENT && device.contact.isLinked)
+      await this.#briefly(outbox.stamp(sent, stamps.generation), options.endsAt);
     if (coversLater) await this.#briefly(device.flush(), options.endsAt);
     const endsAt = options.endsAt.part((ms) => ms - Math.min(SAVING_MS, ms / 4));
     // A large write outlasts the caller's time limit, because the outbox would otherwise send all its bytes again.
     const outlasts = endsAt.limitMs < Infinity && (write.value?.length ?? 0) > BULK_ABOVE_BYTES;
-    const request = keptPut(host, key, write, { ...options, endsAt: outlasts ? endsAt.unlimited() : endsAt }, true);
+    const restamped = isNew ? (since: Generation) => void outbox.stamp(sent, since) : undefined;
+    const asked = { ...options, restamped, endsAt: outlasts ? endsAt.unlimited() : endsAt };
+    const request = keptPut(host, key, { ...write, since: stampOf(sent) }, asked, true);
     const sending = request.catch((error: unknown) => {
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;

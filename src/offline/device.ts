@@ -21,6 +21,7 @@ import type { HoldsHost } from "./holds.ts";
 import { type Row, fileRowsPrefix, rowsPrefix } from "./outbox-row.ts";
 import { Outbox } from "./outbox.ts";
 import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
+import { WriteStamps } from "./write-stamps.ts";
 
 /** How long a newly opened node waits for its first link before it serves requests from the device. */
 const FIRST_LINK_MS: Millis = 2_000;
@@ -47,6 +48,7 @@ export class Device {
   readonly outbox: Outbox;
   readonly files: DeviceFiles;
   readonly contact: ClusterContact;
+  readonly stamps: WriteStamps;
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
@@ -61,6 +63,7 @@ export class Device {
 
   constructor(contact: ClusterContact, clock: Pick<Clock, "now"> & HoldsHost) {
     this.contact = contact;
+    this.stamps = new WriteStamps(contact);
     this.#clock = clock;
     this.#writer = new DeviceWriter(clock, () => this.cache.clear(true));
     this.cache = new RecordCache(this.#writer, {

@@ -16,7 +16,7 @@ import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Device } from "./device.ts";
 import type { Draft, Planner } from "./draft.ts";
 import { HELD_MS_MAX } from "./holds.ts";
-import { type Conditions, type Row, dotOf, released, rowOf, widened } from "./outbox-row.ts";
+import { type Conditions, type Row, UNSENT, dotOf, released, rowOf, widened } from "./outbox-row.ts";
 
 interface Committed {
   readonly write: ClientWrite;
@@ -152,15 +152,17 @@ export class Drafts {
 
   /** Returns the entry for a write that belongs to no call. */
   finalRow(key: Key, write: ClientWrite): Row {
-    return released(this.#rowOf(key, this.#withDot(key, write), {}));
+    return { ...released(this.#rowOf(key, this.#withDot(key, write), {})), since: UNSENT };
   }
 
   /** Returns the held entry for a write that has its dot. */
   #rowOf(key: Key, write: ClientWrite, { guess, clearsUntil }: Conditions): Row {
     const origin = this.#host.guest()?.outbox.origin;
-    const { reapAfterMs, isLight } = this.#device.contact;
+    const { reapAfterMs, isLight, isLinked } = this.#device.contact;
     return {
       ...rowOf(key, write),
+      // A draft that is about to be sent gets its stamp now, so that its request need not wait for the disk.
+      since: isLinked ? this.#device.stamps.generation : UNSENT,
       holder: this.#host.self(),
       heldUntil: this.#host.wall() + HELD_MS_MAX,
       ...(guess && { guess }),

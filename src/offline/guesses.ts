@@ -27,7 +27,7 @@ import { isLiveAt, readableAt } from "../store/expiry.ts";
 import type { Device } from "./device.ts";
 import type { Draft } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
-import { CLEARS_NOTHING, type Row, dotOf, needsRead, recordOf, released, widened } from "./outbox-row.ts";
+import { CLEARS_NOTHING, type Row, dotOf, needsRead, recordOf, released, stampOf, widened } from "./outbox-row.ts";
 
 const CHANGES_MAX = 1_000;
 const RESUMED_MS: Millis = 60_000;
@@ -113,7 +113,9 @@ export class Guesses {
         this.#host.undeliverable(row.key, new KeyExistsError(row.key));
       return;
     }
-    const again = row.guess === "change" ? this.#computedAgain(row, real) : undefined;
+    // The changes of a guess that was sent long ago may have been applied without leaving a trace.
+    const mayRunAgain = row.guess === "change" && (stampOf(row) ?? Infinity) >= this.#device.stamps.floor;
+    const again = mayRunAgain ? this.#computedAgain(row, real) : undefined;
     // Among versions with common ids, such as that of a `create`, readers show the latest.
     const at = Math.min(row.at, ...unseen.filter(isCommon).map((one) => one.at - 1));
     outbox.amend(row, again ?? { ...plain, guess: "conflict", at, madeAt: row.at });

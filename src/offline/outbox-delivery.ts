@@ -6,24 +6,30 @@
  * A light client needs only one link, because the member at its other end gathers the quorum.
  *
  * An entry that the cluster rejects stays in the outbox, is reported once, and is retried every RETRY_MS_MAX.
- * `guest-outbox.ts` handles the denials and rate limits of guests.
+ * `guest-outbox.ts` handles the denials and rate limits of guests. An entry that is too old to be sent again
+ * (`write-stamps.ts`) becomes a refused write.
  */
 
-import { AccessError, OverloadedError } from "../base/errors.ts";
+import { AccessError, OverloadedError, WriteTooOldError } from "../base/errors.ts";
 import { PACED_MAX, UNPACED_MAX } from "../store/buckets/guest-support.ts";
 import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
+import { withoutMarkers } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, descends } from "../core/replica/dvvset.ts";
+import { within } from "../driver/time-limit.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
-import { type Row, asStored, isUnsentFile, needsRead, recordOf } from "./outbox-row.ts";
+import { type Row, UNSENT, asStored, isUnsentFile, needsRead, recordOf, stampOf } from "./outbox-row.ts";
+import type { Restamped } from "./write-stamps.ts";
 
 const SOON_MS: Millis = 50;
 const RETRY_MS: Millis = 1_000;
 const RETRY_MS_MAX: Millis = 30_000;
 /** Stop waiting for a stored write after a quorum has had no trace of it for this long: its node has not returned. */
 const TRACELESS_MS: Millis = 7 * 86_400_000;
+/** For this long after an entry's first stamp, an attempt counts as its first. Later, another tab may have made one. */
+const NEW_MS: Millis = 60_000;
 const KEY_CONCURRENCY = 32;
 /** No further key is started while this many bytes are in flight. On a slow link they would only wait in its queue. */
 const IN_FLIGHT_BYTES_MAX = 1_048_576;
@@ -42,6 +48,8 @@ export class OutboxDelivery {
   readonly #guesses: Guesses;
   #failures = new WeakMap<Row, { readonly retryAt: Millis; readonly waitMs: Millis }>();
   readonly #refused = new WeakSet<Row>();
+  /** When this tab gave an entry its first stamp, by the wall clock, which also advances during sleep. */
+  readonly #stampedAt = new WeakMap<Row, Millis>();
   /** The keys to check in the next pass. Entries that need more nodes are skipped until the status changes. */
   readonly #keys = new Set<Key>();
   /** The operation ids of the entries that are held back. */
@@ -65,6 +73,10 @@ export class OutboxDelivery {
     if (reachable === this.#reachable && present === this.#present) return;
     if (reachable > this.#reachable || present !== this.#present) this.#failures = new WeakMap();
     [this.#reachable, this.#present] = [reachable, present];
+    // Hints and repair now spread the writes that only this member's own node has.
+    for (const key of contact.isLight ? [] : outbox.keys())
+      for (const row of outbox.rowsOf(key))
+        if (row.since === UNSENT && (row.isStored || outbox.holds.isInCall(row))) void this.#stamp(row);
     this.#wake(outbox.keys());
   }
 
@@ -91,7 +103,33 @@ export class OutboxDelivery {
 
   /** Makes one attempt to send an entry that is not otherwise sent from here. */
   send(row: Row): Promise<void> {
-    return this.#send(row, this.#device.contact.count());
+    return this.#send(row, this.#device.contact.count()).catch((error: unknown) => {
+      if (error instanceof WriteTooOldError) this.#onTooOld(row, error);
+      throw error;
+    });
+  }
+
+  /** Stamps an entry that is about to leave the device. Returns undefined if it cannot leave now. */
+  #stamp(row: Row): Promise<void> | undefined {
+    const { outbox, contact, stamps } = this.#device;
+    if (!contact.isLinked) return undefined;
+    if (row.since === UNSENT) this.#stampedAt.set(row, this.#host.wall());
+    return within(this.#host, this.#host.now() + RETRY_MS, outbox.stamp(row, stamps.generation), "").catch(() => {});
+  }
+
+  #isNew(row: Row): boolean {
+    if (this.#device.stamps.isInDoubt(row.key, row.operation)) return false;
+    return Math.abs(this.#host.wall() - (this.#stampedAt.get(row) ?? -Infinity)) < NEW_MS;
+  }
+
+  /** Returns whether the application has to decide about the write. */
+  #onTooOld(row: Row, { message, reason, role, action, target, allowed }: WriteTooOldError): boolean {
+    const { outbox } = this.#device;
+    if (!outbox.rowsOf(row.key).includes(row)) return false;
+    // A keeping server had the write, so it has been replaced or deleted.
+    if (row.isOnServer === true) outbox.remove(row);
+    else outbox.refuse(row, { message, reason, role, action, target, allowed });
+    return row.isOnServer !== true;
   }
 
   /** Whether later writes of the key may overtake this entry. */
@@ -189,6 +227,8 @@ export class OutboxDelivery {
       if (row.write === undefined) await this.#confirm(row);
       else await (needsRead(row) ? this.#check(row) : this.#send(row, reachable));
     } catch (error) {
+      if (error instanceof WriteTooOldError)
+        return this.#onTooOld(row, error) ? this.#host.undeliverable(row.key, error) : undefined;
       if (await this.#host.guest()?.outbox.onFailure(row, error)) return;
       const isPassing = isAbsence(error) || error instanceof OverloadedError || error instanceof AccessError;
       if (!isPassing && row.write !== undefined) {
@@ -222,11 +262,16 @@ export class OutboxDelivery {
       if (sentAt === undefined) return outbox.amend(row, { ...row, sentAt: this.#host.wall() });
       if (this.#host.wall() - sentAt >= reapAfterMs) return outbox.track(asStored(row));
     }
+    if (row.since === UNSENT || (this.#isNew(row) && row.since !== this.#device.stamps.generation)) {
+      await this.#stamp(row);
+      if (!outbox.rowsOf(key).includes(row)) return;
+    }
+    const restamped: Restamped | undefined = this.#isNew(row) ? (since) => void outbox.stamp(row, since) : undefined;
     const w = contact.writersOf(key, row.w);
     // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
     const write = { ...row.write!, operation, at, policy: "siblings" } as const;
     const send = (quorum: Pick<Row, "w" | "pw" | "dw">) =>
-      this.#host.send(key, { ...write, ...quorum }, { endsAt: endOf(this.#host, {}) });
+      this.#host.send(key, { ...write, ...quorum, since: stampOf(row) }, { endsAt: endOf(this.#host, {}), restamped });
     const asked =
       this.#copiesPossible(reachable) < w
         ? undefined
@@ -236,6 +281,7 @@ export class OutboxDelivery {
             return undefined;
           });
     const { siblings, report } = asked ?? (await send({ w: 1, pw: 0, dw: 0 }));
+    this.#stampedAt.delete(row);
     // A tab with another grant may have marked the entry as refused in the meantime.
     const isMarked = outbox.has(row) && outbox.find(key, operation) === undefined;
     if (!isMarked && !outbox.rowsOf(key).includes(row)) return;
@@ -255,7 +301,9 @@ export class OutboxDelivery {
     if (own !== undefined) {
       const write = { value: own.value, context: [], operation, at: own.at, w, pw, dw, siblingsMax: 0 };
       if ((await this.#host.send(key, { ...write, policy: "siblings" }, {})).report.answered.length < w) return;
-    } else if (!descends(set.clock, row.clock)) {
+    } else if (!descends(withoutMarkers(set.clock), withoutMarkers(row.clock))) {
+      // No trace is left of a write that was replaced before the floor.
+      if ((stampOf(row) ?? Infinity) < this.#device.stamps.floor) return outbox.remove(row);
       if (this.#host.wall() - row.at < Math.min(contact.reapAfterMs, TRACELESS_MS)) return;
     }
     if (outbox.rowsOf(key).includes(row)) outbox.remove(row);

@@ -10,6 +10,8 @@
 
 import { crc32 } from "../base/crc32.ts";
 import type { AccessError } from "../base/errors.ts";
+import type { Generation } from "../core/forgetting/horizon.ts";
+import { sinceOf } from "../core/forgetting/old-writes.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY, counterOf, joinClocks, update } from "../core/replica/dvvset.ts";
@@ -36,6 +38,8 @@ export interface Conditions {
 }
 
 export const CLEARS_NOTHING: Millis = -1;
+/** The stamp of an entry that has never left the device. It is above every floor. */
+export const UNSENT: Generation = Infinity;
 
 /** An entry is stored on disk in this shape; see `toDisk`. Older builds ignore the fields that they do not know. */
 export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw">, Conditions {
@@ -59,6 +63,11 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
    */
   readonly reapAfterMs?: Millis;
   readonly sentAt?: Millis;
+  /**
+   * The write's stamp (`write-stamps.ts`), or UNSENT. Entries of 0.3.0 have none, and may have been sent. Only
+   * `Outbox.stamp` changes it, in place, because calls and deliveries recognize an entry by its identity.
+   */
+  since?: Generation | undefined;
   /** Set if the write is the manifest of a file, which `file-delivery.ts` sends after the file's chunks. */
   readonly file?: Omit<DeviceFile, "key"> & {
     readonly record: { readonly key: Key; readonly value: Uint8Array } | undefined;
@@ -95,6 +104,11 @@ export function rowOf(key: Key, { value, context, actor, operation, at, w, pw, d
   if (actor === undefined) return { ...row, clock: context };
   const clock = joinClocks(context, [{ actor, counter: counterOf(context, actor) + 1 }]);
   return { ...row, clock, write: { value, context, actor } };
+}
+
+/** The stamp to send the entry with. Undefined for a new write. */
+export function stampOf({ since, at, madeAt = at }: Row): Generation | undefined {
+  return since === UNSENT ? undefined : sinceOf({ since, at: madeAt });
 }
 
 /** The dot of an entry that has a `write`. */

@@ -4,7 +4,7 @@
  * A later write replaces any entry that it has seen, so a key that is edited repeatedly has only one entry. The entry
  * of a call that is still in flight replaces none yet, because the call may fail.
  *
- * A guest's refused entry keeps its name on disk, so that one atomic write marks it. It counts toward the limits, but
+ * A refused entry keeps its name on disk, so that one atomic write marks it. It counts toward the limits, but
  * is neither shown nor sent.
  *
  * Limits: OUTBOX_ROWS_MAX entries and OUTBOX_BYTES_MAX bytes. To make room, entries that a node has stored give up
@@ -12,6 +12,7 @@
  */
 
 import { OutboxFullError, StorageError } from "../base/errors.ts";
+import type { Generation } from "../core/forgetting/horizon.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, clocksEqual, descends, sync } from "../core/replica/dvvset.ts";
 import type { DeviceEntry } from "../driver/device-disk.ts";
@@ -19,7 +20,7 @@ import { LiveSource } from "../store/live.ts";
 import { DeferredDrafts } from "./deferred-drafts.ts";
 import type { DeviceWriter } from "./device-writer.ts";
 import { Holds, type HoldsHost } from "./holds.ts";
-import { ROW, type Row, asStored, fromDisk, nameOf, recordOf, released, toDisk } from "./outbox-row.ts";
+import { ROW, type Row, UNSENT, asStored, fromDisk, nameOf, recordOf, released, toDisk } from "./outbox-row.ts";
 
 export { type Origin, ROW, type Row } from "./outbox-row.ts";
 
@@ -150,6 +151,15 @@ export class Outbox {
     this.#writer.flushSoon();
   }
 
+  /** Notes that the write may be sent from now on. Resolves when the disk has stored or rejected the stamp. */
+  stamp(row: Row, since: Generation): Promise<void> {
+    row.since = since;
+    if (this.#rows.get(nameOf(row)) !== row) return Promise.resolve();
+    this.#save(row);
+    // A disk that is full must not keep the outbox from being delivered, which is what makes room on it.
+    return this.#writer.flush(true).catch(() => undefined);
+  }
+
   /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
   settle(row: Row): void {
     this.deferred.onAcknowledged(row);
@@ -157,7 +167,7 @@ export class Outbox {
   }
 
   refuse(row: Row, refusal: Row["refusal"]): void {
-    const refused = { ...released(row), refusal };
+    const refused = { ...released(row), isStored: false, refusal };
     this.#save(refused);
     // If the disk fails, it still has the unmarked entry, which the next visit sends again.
     this.#writer.flush(true).catch(() => undefined);
@@ -210,6 +220,9 @@ export class Outbox {
     const rows = saved.map(([name, row]) => [name, row && fromDisk(row)] as const);
     for (const [name, row] of rows.sort((a, b) => (a[1]?.at ?? 0) - (b[1]?.at ?? 0))) {
       const before = this.#rows.get(name);
+      // Another tab has sent the entry, or has stamped its only attempt again.
+      if (before !== undefined && row?.since !== undefined && row.since !== UNSENT && isSame(before, row))
+        before.since = before.since === UNSENT ? row.since : Math.max(before.since ?? 0, row.since);
       // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
       if (isSame(before, row) || this.#writer.isPending(name)) continue;
       // Two tabs are making the same write, such as the same `create`. Each goes on with its own entry.

@@ -1,7 +1,7 @@
 /** `Store.refusedWrites`: presents the outbox's refused entries to the application, which retries or discards them. */
 
 import type { RefusedWrite } from "../api.ts";
-import { AccessError } from "../base/errors.ts";
+import { AccessError, WriteTooOldError } from "../base/errors.ts";
 import type { Actor } from "../core/protocol/identifiers.ts";
 import { withoutDeadline } from "../core/replica/deadline.ts";
 import { joinClocks } from "../core/replica/dvvset.ts";
@@ -14,38 +14,38 @@ import type { LiveSource } from "../store/live.ts";
 import type { StoreHost } from "../store/parts.ts";
 import type { Device } from "./device.ts";
 import type { GuestOutbox } from "./guest-outbox.ts";
-import type { Row } from "./outbox.ts";
+import { type Row, UNSENT } from "./outbox-row.ts";
 
 export function showRefusedWrites(
   store: StoreHost,
   device: Device,
-  guest: GuestOutbox,
+  guest: () => GuestOutbox | undefined,
   list: LiveSource<readonly RefusedWrite[]>,
 ): void {
   const writes = new WeakMap<Row, RefusedWrite>();
-  const writeOf = (row: Row) => writes.get(row) ?? writes.set(row, refusedWrite(store, device, guest, row)).get(row)!;
+  const writeOf = (row: Row) => writes.get(row) ?? writes.set(row, refusedWrite(store, device, guest(), row)).get(row)!;
   let before: readonly Row[] = [];
   const show = (): void => {
-    const rows = [...device.outbox.refused].filter((row) => store.guest()!.mayShow(row));
+    const rows = [...device.outbox.refused].filter((row) => store.guest()?.mayShow(row) !== false);
     if (rows.length === before.length && rows.every((row, i) => row === before[i])) return;
     before = rows;
     list.set(rows.map(writeOf).sort((a, b) => a.at - b.at));
   };
   device.watch(() => list.refresh(show));
-  show();
 }
 
-function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox, row: Row): RefusedWrite {
+function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox | undefined, row: Row): RefusedWrite {
   const { outbox } = device;
   const { key, write, refusal } = row;
   const at = row.madeAt ?? row.at;
   const bytes = write!.value && withoutDeadline(write!.value);
+  const isTooOld = refusal!.reason === "too-old";
   return {
     key,
     value: bytes === null ? undefined : parsed(bytes),
     deleted: bytes === null,
     at,
-    error: new AccessError(refusal!.message, refusal!),
+    error: isTooOld ? new WriteTooOldError(key) : new AccessError(refusal!.message, refusal!),
     async decode(given) {
       const options = bucketOptions(given);
       if (bytes === null) return undefined;
@@ -56,9 +56,12 @@ function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox, row:
     async retry() {
       store.assertOpen();
       if (!outbox.refused.has(row)) return;
-      const error = guest.refusalOf({ ...row, origin: guest.origin });
+      const error = guest?.refusalOf({ ...row, origin: guest.origin });
       if (error !== undefined) throw error;
-      await outbox.queue({ ...withNewDot(row), refusal: undefined, origin: guest.origin }, false);
+      // The chunks of a file that was deleted are gone too.
+      if (isTooOld && row.file !== undefined) await device.files.setProgress({ ...row.file, key }, undefined);
+      const origin = guest && { origin: guest.origin };
+      await outbox.queue({ ...withNewDot(row), refusal: undefined, since: UNSENT, ...origin }, false);
     },
     async discard() {
       store.assertOpen();

@@ -250,6 +250,7 @@ export const coordinatePut = message<CoordinatePut>("coordinate-put", {
     actor: fromForm(3, optional("whether there is an actor", actor), undefined),
     siblingsMax: fromForm(3, optional("whether siblings are limited", uint("a limit of siblings", 0, 1)), undefined),
     omittedChecksum: fromForm(5, optional("whether the value is omitted", uint32("a checksum")), undefined),
+    since: fromForm(5, optional("whether there is a stamp", uint("a generation")), undefined),
   }),
 });
 
@@ -285,26 +286,31 @@ const report = struct<RequestReport>({
 });
 
 const FAILURES = { quorum: {}, "too-many-siblings": { siblings }, "not-ready": {}, overloaded: {}, storage: {} };
-type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" | "denied" }>;
+type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" | "denied" | "too-old" }>;
 const olderFailure = variant<OlderFailure, "code">("code", "the code of a failure", FAILURES);
+const FAILURES_4 = { ...FAILURES, "operation-reused": {}, denied: { why: choice("the reason for a denial", DENIALS) } };
+type FailureIn4 = Exclude<RequestFailure, { readonly code: "too-old" }>;
+const failureIn4 = variant<FailureIn4, "code">("code", "the code of a failure", FAILURES_4);
 const newerFailure = variant<RequestFailure, "code">("code", "the code of a failure", {
-  ...FAILURES,
-  "operation-reused": {},
-  denied: { why: choice("the reason for a denial", DENIALS) },
+  ...FAILURES_4,
+  "too-old": { generation: optional("whether there is a generation", uint("a generation")) },
 });
 
 /**
  * Form 4 adds "operation-reused". An older peer gets "too-many-siblings" instead, which is the only other failure that
  * means nothing was written and is not retried on another coordinator. Form 4 also adds "denied", for guests only.
+ * Form 5 adds "too-old". Older builds get "too-many-siblings" for it too, and keep such a write in their outbox.
  */
 const failure: Field<RequestFailure> = {
   write(encoder, value, form, whole) {
-    if (form >= 4) newerFailure.write(encoder, value, form, whole);
-    else if (value.code !== "operation-reused" && value.code !== "denied")
+    if (form >= 5) newerFailure.write(encoder, value, form, whole);
+    else if (form === 4 && value.code !== "too-old") failureIn4.write(encoder, value, form, whole);
+    else if (value.code !== "operation-reused" && value.code !== "denied" && value.code !== "too-old")
       olderFailure.write(encoder, value, form, whole);
     else olderFailure.write(encoder, { code: "too-many-siblings", siblings: 1 }, form, whole);
   },
-  read: (decoder, form, whole) => (form >= 4 ? newerFailure : olderFailure).read(decoder, form, whole),
+  read: (decoder, form, whole) =>
+    (form >= 5 ? newerFailure : form === 4 ? failureIn4 : olderFailure).read(decoder, form, whole),
 };
 
 export const coordinateReply = message<CoordinateReply>("coordinate-reply", {

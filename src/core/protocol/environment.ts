@@ -54,7 +54,7 @@ export type Origin =
   | { readonly kind: "nobody" };
 
 /** Why the replica rejected a write. "moved" means that this node no longer stores the key. */
-export type Refusal = "storage" | "too-many-siblings" | "operation-reused" | "hints-full" | "moved";
+export type Refusal = "storage" | "too-many-siblings" | "operation-reused" | "too-old" | "hints-full" | "moved";
 
 /** The result that the replica reports to the calling mechanism. */
 export type Completion =

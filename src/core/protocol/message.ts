@@ -742,6 +742,11 @@ export interface ClientWrite {
    * that another write with the same operation id is not taken for this one.
    */
   readonly omittedChecksum?: number | undefined;
+  /**
+   * Since protocol 5: the generation that the writer knew no later than its first attempt; see
+   * `forgetting/old-writes.ts`.
+   */
+  readonly since?: number | undefined;
   /** Wall-clock time at the client's node. */
   readonly at: Millis;
   /** How many durable acknowledgements to wait for; undefined for the default of the bucket or the cluster. */
@@ -803,6 +808,8 @@ export type RequestFailure =
   | { readonly code: "overloaded" }
   | { readonly code: "storage" }
   | { readonly code: "operation-reused" }
+  /** `generation` is the stamp for a new write. It is absent if another coordinator may have stored this request. */
+  | { readonly code: "too-old"; readonly generation: number | undefined }
   | { readonly code: "denied"; readonly why: Denial };
 
 /** Why a member refuses a guest's request (`access/claims.ts`). The order defines the wire encoding. */

@@ -15,8 +15,9 @@ import { assert, unreachable } from "../../base/assert.ts";
 import { hintAddress, recordAddress } from "../ring/address.ts";
 import { durabilityOf } from "../protocol/config.ts";
 import { type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, sync } from "./dvvset.ts";
-import type { Generation } from "../forgetting/horizon.ts";
 import { pruned } from "../forgetting/markers.ts";
+import { type Generation, floorOf } from "../forgetting/horizon.ts";
+import { isTooOld } from "../forgetting/old-writes.ts";
 import { mergeCopies } from "./forks.ts";
 import type { ReadRecord, RecordRead, StoredRecord, Write } from "../protocol/effect.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
@@ -594,6 +595,7 @@ export class Replica {
         this.#write(state, place, { set: all, minted: before?.minted }, origin, durability);
       return;
     }
+    if (isTooOld(all, write, floorOf(this.#env.ring?.view))) return this.#refuse(state.key, origin, "too-old");
     const existing = write.actor ?? actorToContinue(before, all, write, this.#start);
     const actor = existing ?? ((this.#env.self + this.#env.random.hex(8)) as Actor);
     const { set: whole, dot, aheadMs } = mint(all, write, actor, checksum);

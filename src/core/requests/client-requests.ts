@@ -11,6 +11,7 @@
 
 import { type ForwardedRequest, HOPS_MAX, type ForwardingPlan } from "./forwarded-request.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import { horizonOf } from "../forgetting/horizon.ts";
 import { Backlog } from "../load/backlog.ts";
 import { BACKLOG_MS_MAX } from "../load/silence.ts";
 import { RequestQueue } from "../load/request-queue.ts";
@@ -116,7 +117,7 @@ export class ClientRequests {
     }
     this.#node.taken();
     const startedAt = this.#env.now;
-    const timed = this.#timed(what);
+    const timed = this.#timed(this.#stamped(what));
     this.#accept({
       kind: "client",
       request,
@@ -240,6 +241,13 @@ export class ClientRequests {
       this.#node.drop(own);
       this.#statistics.count("abandoned");
     }
+  }
+
+  /** A put without a stamp is a new write, whatever its timestamp, which a restore takes from its archive. */
+  #stamped(what: ForwardedRequest): ForwardedRequest {
+    const since = horizonOf(this.#env.ring?.view)?.generation;
+    if (what.kind === "get" || since === undefined || what.write.since !== undefined) return what;
+    return { ...what, write: { ...what.write, since } };
   }
 
   /**

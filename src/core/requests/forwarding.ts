@@ -52,6 +52,8 @@ interface Forwarded {
   readonly countsHere: boolean;
   readonly hops: number;
   relayed: boolean;
+  /** How many coordinators were sent the request and have not replied, even if their links are gone. */
+  unanswered: number;
   /** Light clients only: the last refusal. */
   refusal: ClientResult | undefined;
 }
@@ -108,6 +110,7 @@ export class Forwarding {
       slowAt: Infinity,
       hedged: false,
       relayed: false,
+      unanswered: 0,
       refusal: undefined,
     };
     this.#requests.set(request, forwarded);
@@ -124,6 +127,9 @@ export class Forwarding {
     const forwarded = this.#bySent.get(sent);
     const asked = forwarded?.sent.get(sent);
     if (forwarded === undefined || asked?.node !== from) return;
+    forwarded.unanswered--;
+    if (result.outcome === "failed" && result.failure.code === "too-old" && forwarded.unanswered > 0)
+      result = { ...result, failure: { code: "too-old", generation: undefined } };
     if (result.outcome !== "failed") this.#busy.onAnswer(from, asked.at, this.#env.now);
     if (result.outcome === "got" && !hasMoved(this.#env, from, asked.at))
       this.#hedging.record("coordinate-get", this.#env.now - asked.at);
@@ -318,6 +324,7 @@ export class Forwarding {
     if (what.kind === "put" && isLarge(what.write)) this.#largePuts.add(what.write.operation);
     if (this.#largePuts.size > LARGE_PUTS_REMEMBERED) this.#largePuts.delete(this.#largePuts.values().next().value!);
     this.#bySent.set(request, forwarded);
+    forwarded.unanswered++;
     // Wait longer than a coordinator waits for a slow replica. Otherwise one slow replica would double the work.
     const slowMs = 3 * config.slowReplyMs;
     forwarded.slowAt = now + slowMs;

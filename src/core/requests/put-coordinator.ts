@@ -14,6 +14,7 @@ import { assert, unreachable } from "../../base/assert.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
+import { horizonOf } from "../forgetting/horizon.ts";
 import { BusyNodes, isOverload, isQueue } from "../load/busy-nodes.ts";
 import { BACKLOG_MS_MAX, hasMoved, isInTransit } from "../load/silence.ts";
 import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.ts";
@@ -249,7 +250,9 @@ export class PutCoordinator {
               ? { code: "too-many-siblings", siblings: completion.siblings }
               : completion.refusal === "operation-reused"
                 ? { code: "operation-reused" }
-                : { code: completion.refusal === "moved" ? "not-ready" : "storage" };
+                : completion.refusal === "too-old"
+                  ? { code: "too-old", generation: horizonOf(this.#env.ring?.view)?.generation }
+                  : { code: completion.refusal === "moved" ? "not-ready" : "storage" };
           this.#fail(put, failure);
         } else this.#evaluate(put);
         break;

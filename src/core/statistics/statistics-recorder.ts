@@ -139,9 +139,10 @@ export class StatisticsRecorder {
     const minute = this.#minutes.at(this.#env.now);
     minute.requests++;
     // A reused operation id or a denial is the caller's mistake, and the cluster did respond, so it counts as answered.
-    if (result.outcome === "failed" && result.failure.code !== "operation-reused" && result.failure.code !== "denied") {
-      operations.failed[result.failure.code]++;
-      if (result.failure.code === "too-many-siblings") minute.answered++;
+    const code = result.outcome === "failed" ? result.failure.code : undefined;
+    if (code !== undefined && code !== "operation-reused" && code !== "denied" && code !== "too-old") {
+      operations.failed[code]++;
+      if (code === "too-many-siblings") minute.answered++;
       return operations;
     }
     operations.answered++;

@@ -13,6 +13,7 @@ import { Drafts } from "../../offline/drafts.ts";
 import { FileDelivery } from "../../offline/file-delivery.ts";
 import { Guesses } from "../../offline/guesses.ts";
 import { type DeliveryHost, OutboxDelivery } from "../../offline/outbox-delivery.ts";
+import { showRefusedWrites } from "../../offline/refused-writes.ts";
 import type { Guest } from "../access/guest.ts";
 import { LiveSource } from "../live.ts";
 import type { StoreHost } from "../parts.ts";
@@ -85,7 +86,7 @@ export function bucketHost(
       followed.review();
       delivery.onAccess();
     });
-    return (guestBuckets = new own.Buckets(storeHost, { ...requests, ...calls }, device, refusedWrites));
+    return (guestBuckets = new own.Buckets(storeHost, { ...requests, ...calls }, device));
   };
   const requests: RequestHost = {
     ...calls,
@@ -120,8 +121,9 @@ export function bucketHost(
     drafts,
     delivery,
   });
-  // Refused writes must be listed as soon as they are loaded, even if no call has been made.
+  // A guest's delivery must see the outbox's progress from the start, even if no call has been made.
   device.watch(guest);
+  showRefusedWrites(storeHost, device, () => guest()?.outbox, refusedWrites.emptyOnSignOut(closed, []));
   closed.addEventListener("abort", () => {
     device.outbox.count.end();
     refusedWrites.end();

@@ -1,16 +1,14 @@
 /** Adapts a store's bucket requests, followed keys and outbox to a guest. This code is in the guests' lazy chunk. */
 
-import type { PutResult, RefusedWrite } from "../../api.ts";
+import type { PutResult } from "../../api.ts";
 import { AccessError, OverloadedError, TooManySiblingsError } from "../../base/errors.ts";
 import type { WantedKeys } from "../../core/follow/followed.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/protocol/message.ts";
 import type { Device } from "../../offline/device.ts";
 import { GuestOutbox } from "../../offline/guest-outbox.ts";
-import { showRefusedWrites } from "../../offline/refused-writes.ts";
 import { encodeContext } from "../../wire/context.ts";
 import type { GuestHost } from "../access/guest-host.ts";
-import type { LiveSource } from "../live.ts";
 import type { StoreHost } from "../parts.ts";
 import { guestOperationIds } from "./guest-operation-ids.ts";
 import { GuestPacer } from "./guest-pacer.ts";
@@ -31,7 +29,7 @@ export class GuestBuckets implements GuestSupport {
   readonly #requests: RequestHost;
   readonly #device: Device;
 
-  constructor(store: StoreHost, requests: RequestHost, device: Device, refused: LiveSource<readonly RefusedWrite[]>) {
+  constructor(store: StoreHost, requests: RequestHost, device: Device) {
     this.#store = store;
     this.#guest = store.guest()!;
     this.#requests = requests;
@@ -39,7 +37,6 @@ export class GuestBuckets implements GuestSupport {
     this.ids = guestOperationIds(this.#guest);
     this.pacer = new GuestPacer(requests, () => (device.contact.isCutOff ? undefined : this.#guest.rights));
     this.outbox = new GuestOutbox(store, requests, device);
-    showRefusedWrites(store, device, this.outbox, refused.emptyOnSignOut(requests.closed, []));
   }
 
   assertAllowed(action: "read" | "write", key: Key): void {

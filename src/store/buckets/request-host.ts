@@ -6,6 +6,7 @@ import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
 import type { Timing } from "../../driver/silence-clock.ts";
 import type { Deadline } from "../../driver/time-limit.ts";
 import type { Draft, PlanOptions } from "../../offline/draft.ts";
+import type { Restamped } from "../../offline/write-stamps.ts";
 import type { DeleteFinds } from "../change-traits.ts";
 import type { GuestSupport } from "./guest-support.ts";
 import type { OperationIds } from "./operation-ids.ts";
@@ -56,6 +57,7 @@ export interface SendOptions extends Timed, Pick<WriteOptions, "isCallersId"> {
   readonly signal?: AbortSignal | undefined;
   /** The node that should coordinate. */
   readonly prefer?: NodeId | undefined;
+  readonly restamped?: Restamped | undefined;
 }
 
 export interface RequestHost {

@@ -234,6 +234,7 @@ const clientWrite: fc.Arbitrary<ClientWrite> = record({
   actor: maybe(actor),
   siblingsMax: maybe(fc.nat(1)),
   omittedChecksum: maybe(fc.nat()),
+  since: maybe(fc.nat()),
 });
 
 const lackOfRoom = fc.constantFrom("disk-full", "data-limit");
@@ -261,6 +262,7 @@ const report: fc.Arbitrary<RequestReport> = record({
 const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   record({ code: fc.constantFrom("quorum", "not-ready", "overloaded", "storage", "operation-reused") }),
   record({ code: fc.constant("too-many-siblings"), siblings: fc.nat(4_096) }),
+  record({ code: fc.constant("too-old"), generation: maybe(fc.nat()) }),
   record({ code: fc.constant("denied"), why: fc.constantFrom("rights", "value-bytes", "clock-entries", "claim") }),
 );
 
