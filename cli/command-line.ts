@@ -20,6 +20,7 @@ import { rewind } from "./rewind.ts";
 import { snapshot } from "./snapshot.ts";
 import { status } from "./status.ts";
 import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
+import { reclaim, usage } from "./usage.ts";
 import { watch } from "./watch.ts";
 
 const COMMANDS: Readonly<Record<string, Command>> = {
@@ -34,6 +35,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   rewind,
   purge,
   snapshot,
+  usage,
+  reclaim,
 };
 
 const TIMEOUT_MS_MAX = 86_400_000;

@@ -15,9 +15,13 @@ import type {
   GuestInfo,
   NamedRole,
   Person,
+  ReclaimOptions,
+  ReclaimReport,
   Revocation,
   Role,
   SignOutOptions,
+  UsageOptions,
+  UsageReport,
 } from "./api/access.ts";
 import type {
   ArchiveManifestInfo,
@@ -246,6 +250,25 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   revoke(whom: Revocation): Promise<AccessChangeReport>;
+  /**
+   * Reports the bytes that guests store, largest first, as `limits.storedBytes` counts them. Needs the secret; a guest
+   * finds its own usage in `status.guest`. Rejects with a `NotReadyError` if no member replies.
+   *
+   * ```ts
+   * const { persons } = await store.usage({ limit: 10 });
+   * ```
+   */
+  usage(options?: UsageOptions): Promise<UsageReport>;
+  /**
+   * Deletes the values and files that one person has written last, and leaves the siblings of other writers. Needs the
+   * secret. It reads all keys below the prefix, works on a full server, and is safe to repeat. Revoke the person first
+   * if it is not to write again.
+   *
+   * ```ts
+   * const { keys, bytes } = await store.reclaim({ user: "u17", prefix: "photos/", dryRun: true });
+   * ```
+   */
+  reclaim(options: ReclaimOptions): Promise<ReclaimReport>;
   /**
    * Returns the guests that are connected to this member, one entry per tab. The `status` event reports changes. Throws
    * an `AccessError` on a guest or light client.

@@ -350,6 +350,8 @@ export class TabringStore implements Store {
   roles: Store["roles"] = this.#access.roles;
   grant: Store["grant"] = this.#access.grant;
   revoke: Store["revoke"] = this.#access.revoke;
+  usage: Store["usage"] = this.#access.usage;
+  reclaim: Store["reclaim"] = this.#access.reclaim;
   guests: Store["guests"] = this.#access.guests;
   can: Store["can"] = this.#access.can;
   personOf: Store["personOf"] = personOf;

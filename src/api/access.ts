@@ -96,6 +96,59 @@ export interface AccessChangeReport {
   readonly unconfirmed: readonly NodeId[];
 }
 
+/** The options of {@link Store.usage}. */
+export interface UsageOptions {
+  /** Reports only this person. */
+  readonly person?: Person;
+  /** Reports only this user id, as passed to `grant`. */
+  readonly user?: string;
+  /** The number of persons to list, up to 10,000. Defaults to 100. */
+  readonly limit?: number | undefined;
+}
+
+/** The result of {@link Store.usage}. */
+export interface UsageReport {
+  /** The bytes of all persons concerned, including those that are not listed. One copy of each key counts. */
+  readonly bytes: number;
+  /** The persons that store anything, largest first. */
+  readonly persons: readonly PersonUsage[];
+  /** False if some data has no reachable holder, or a member is still counting its records. Ask again later. */
+  readonly complete: boolean;
+}
+
+/** What one person stores. */
+export interface PersonUsage {
+  /** The person, as in `author`. */
+  readonly person: Person;
+  /** Values, files, keys, clock entries, tombstones and history. */
+  readonly bytes: number;
+  /** The person's eight largest buckets, largest first. Replaced versions count under `$history`. */
+  readonly buckets: readonly { readonly name: string; readonly bytes: number }[];
+}
+
+/** The options of {@link Store.reclaim}. Pass either `person` or `user`. An unknown option causes an error. */
+export interface ReclaimOptions extends Pick<UsageOptions, "person" | "user"> {
+  /**
+   * Deletes only keys that start with this, as `bucket/key`. A file's key is `bucket/files/name`. Yjs documents are
+   * spared unless the prefix starts with `$yjs/`, because one writer's keys also hold the edits of others.
+   */
+  readonly prefix?: string;
+  /** Only reports what would be deleted. */
+  readonly dryRun?: boolean | undefined;
+  /** Stops the work. What has been deleted stays deleted. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The result of {@link Store.reclaim}. */
+export interface ReclaimReport {
+  /** The number of keys from which a value was deleted. Each chunk of a file is a key. */
+  readonly keys: number;
+  /** The size of those values. Their keys count as the person's until their tombstones are reaped. */
+  readonly bytes: number;
+  /** False if members that may hold further values were not reachable. */
+  readonly complete: boolean;
+}
+
 /** A role and its name. See {@link Store.roles}. */
 export interface NamedRole {
   /** The name passed to `setRole`. */
@@ -140,6 +193,11 @@ export interface GuestStatus extends Pick<GuestInfo, "role" | "scopes" | "grant"
    * - "unknown-role", "too-many-links": the guest is refused for now, and keeps trying.
    */
   readonly access: "pending" | "admitted" | "invalid-grant" | GuestRefusal;
+  /**
+   * The bytes that this person stores, and its role's `limits.storedBytes`. Absent without that limit, and until a
+   * member has reported in this visit. It follows the person's writes within a second, and others' within a minute.
+   */
+  readonly storage?: { readonly usedBytes: number; readonly limitBytes: number };
   /** When the grant expires by the members' clocks, in milliseconds since 1970. */
   readonly expiresAt: number;
   /** False if the browser refused to store the guest's identity. After a reload, the guest may be a new person. */

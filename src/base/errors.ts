@@ -36,6 +36,7 @@ export class TabringError extends Error {
 export type AccessReason =
   | "rights"
   | "limit"
+  | "quota"
   | "members-only"
   | "invalid-grant"
   | "revoked"

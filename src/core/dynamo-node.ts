@@ -17,7 +17,7 @@ export class DynamoNode extends MemberNode {
     this.addCollector(StatisticsCollector);
     this.addReaper(Reaping);
     this.addTables(Tables, options.savedTables ?? new Map());
-    this.addAccess(MemberAccess, options.savedAccess);
+    this.addAccess(MemberAccess, options.savedAccess, options.savedUsage ?? new Map());
   }
 }
 

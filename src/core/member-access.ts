@@ -4,25 +4,33 @@
  */
 
 import type { AccessList } from "./access/access-list.ts";
+import { parseJson } from "./access/access-message.ts";
 import { Gate, type GateParts } from "./access/gate.ts";
 import { GuestFollows } from "./access/guest-follows.ts";
-import type { GuestPass, LinkedGuest } from "./access/guest-protocol.ts";
+import type { AccessChange, GuestPass, LinkedGuest } from "./access/guest-protocol.ts";
 import { GuestRequests } from "./access/guest-requests.ts";
 import { GuestSessions } from "./access/guest-sessions.ts";
 import { ListReplication } from "./access/list-replication.ts";
+import { hasQuota } from "./access/older-list.ts";
 import { personIn } from "./access/person.ts";
+import { Quotas } from "./access/quotas.ts";
+import { UsageLedger } from "./access/usage-ledger.ts";
+import { usageMessageShape } from "./access/usage-message.ts";
+import { UsageSurvey } from "./access/usage-survey.ts";
 import type { FollowRelay } from "./follow/follow-relay.ts";
 import type { FailureDetector } from "./membership/failure-detector.ts";
 import type { PeerSender } from "./membership/peer-sender.ts";
 import type { Environment } from "./protocol/environment.ts";
-import type { Millis, NodeId } from "./protocol/identifiers.ts";
-import type { Message } from "./protocol/message.ts";
+import type { Millis, NodeId, Partition, RequestId } from "./protocol/identifiers.ts";
+import type { AccessMessage, Message } from "./protocol/message.ts";
+import type { MerkleForest } from "./repair/merkle-forest.ts";
 import type { ClientRequests } from "./requests/client-requests.ts";
 import type { ProtocolRange } from "./protocol/protocol-versions.ts";
 
 interface NodeParts {
   readonly detector: FailureDetector;
   readonly sender: PeerSender;
+  readonly forest: MerkleForest;
   readonly requests: ClientRequests;
   readonly followRelay: FollowRelay;
 }
@@ -39,21 +47,43 @@ export class MemberAccess {
   readonly #env: Environment;
   readonly #parts: NodeParts;
   readonly #follows: GuestFollows;
+  readonly #host: AccessHost;
+  readonly #survey: UsageSurvey;
+  readonly #quotas: Quotas;
+  readonly ledger: UsageLedger;
   readonly lists: ListReplication;
   readonly sessions: GuestSessions;
   readonly requests: GuestRequests;
   readonly gate: Gate;
 
   /** `saved` is the access list on the node's disk, if there is one. */
-  constructor(env: Environment, parts: NodeParts, saved: string | undefined, host: AccessHost) {
+  constructor(
+    env: Environment,
+    parts: NodeParts,
+    saved: string | undefined,
+    savedUsage: ReadonlyMap<Partition, string>,
+    host: AccessHost,
+  ) {
+    this.#host = host;
     this.#env = env;
     this.#parts = parts;
     const { detector } = parts;
     const wall = () => host.wall();
     const denied = (node: NodeId, message: Message) => this.gate.onDenied(node, message);
+    const versionWith = (peer: NodeId) => parts.sender.versionWith(peer);
+    const isReady = () => host.isReady();
+    this.ledger = new UsageLedger(env, parts.forest, savedUsage, () => this.#survey.onCounted());
+    this.#survey = new UsageSurvey(env, this.ledger, { isReady, versionWith });
+    this.#quotas = new Quotas(env, this.#survey, {
+      measured: () => this.requests.onMeasured(),
+      changed: (persons) => {
+        for (const { node, person } of this.guests()) if (persons.has(person)) this.sessions.sendStanding(node);
+      },
+    });
     this.lists = new ListReplication(env, saved, {
       wall,
-      isReady: () => host.isReady(),
+      isReady,
+      versionWith,
       linked: () => detector.up(),
       changed: () => this.sessions.onListChanged(),
     });
@@ -61,6 +91,8 @@ export class MemberAccess {
     this.sessions = new GuestSessions(env, this.lists, detector, {
       // Refusing a guest can be undone, so grants expire by the latest time that may be true.
       wall: () => host.wall() + host.doubtMs(),
+      versionWith,
+      storedBytesOf: (person) => this.#quotas.shownTo(person),
       // The overlay is not told, because transports count guests' links separately from those that members need.
       link: (node, protocol) => {
         detector.onConnected(node, protocol);
@@ -71,6 +103,7 @@ export class MemberAccess {
     this.requests = new GuestRequests(env, this.sessions, {
       wall,
       denied,
+      quotas: this.#quotas,
       coordinate: (from, asked) => parts.requests.onCoordinate(from, asked),
       answer: (to, reply, asked) => parts.sender.answer(to, reply, asked),
     });
@@ -105,8 +138,27 @@ export class MemberAccess {
     this.sessions.onConnected(node, pass, protocol);
   }
 
+  onChange(request: RequestId, change: AccessChange): void {
+    if (change.kind !== "usage") return this.lists.onChange(request, change);
+    this.#survey.start(change.person, (usage) => {
+      const result = { outcome: "changed", unconfirmed: [], usage } as const;
+      this.#env.emit({ kind: "answer", request, what: { kind: "access-changed", result } });
+    });
+  }
+
+  /** A message from a node that has the secret. */
+  onMessage(from: NodeId, message: AccessMessage): void {
+    if (!message.text.startsWith('{"type":"usage-')) return this.lists.onMessage(from, message);
+    const parsed = parseJson(usageMessageShape, message.text);
+    if (parsed !== undefined) this.#survey.onMessage(from, parsed);
+  }
+
   onTick(): void {
+    this.ledger.onTick();
+    this.#survey.onTick();
     if (!this.lists.isActive) return;
+    if (!this.ledger.isActive && this.#host.isReady() && this.list.roles.some(hasQuota)) this.ledger.activate();
+    this.#quotas.onTick();
     this.lists.onTick();
     this.sessions.onTick();
     this.#follows.onTick();

@@ -94,6 +94,8 @@ export interface NodeOptions {
   readonly savedTables?: SavedTables | undefined;
   /** The stored access list. Only for a `DynamoNode`, which calls `addAccess` itself. */
   readonly savedAccess?: string | undefined;
+  /** The stored usage of guests, by partition. Only for a `DynamoNode`. */
+  readonly savedUsage?: ReadonlyMap<Partition, string> | undefined;
 }
 
 export function needsOptInParts({ history, removeAfterMs }: Config): boolean {
@@ -210,6 +212,7 @@ export class NodeParts {
       ended: () => env.timers.set("buffer-ended", env.now + BUFFER_ENDED_AFTER_MS),
       stored: (key, set) => this.followServer.onStored(key, set),
       floor: () => floorOf(this.membership.durableView),
+      changed: (key, before, after, delta) => this.access?.ledger.onRecord(key, before, after, delta),
       isHidden: () => this.membership.hidden,
     });
     const followers: FollowReplies = {

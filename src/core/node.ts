@@ -130,9 +130,9 @@ export class MemberNode {
     this.tables ??= new TablesClass(this.#env, node, saved);
   }
 
-  /** `saved` is the access list on the node's disk. Until this call, the node serves no guests. */
-  addAccess(Access: typeof MemberAccess, saved: string | undefined): void {
-    this.#parts.access ??= new Access(this.#env, this.#parts, saved, {
+  /** Takes the access list and the guests' usage from the node's disk. Until this call, the node serves no guests. */
+  addAccess(Access: typeof MemberAccess, saved: string | undefined, usage: ReadonlyMap<number, string>): void {
+    this.#parts.access ??= new Access(this.#env, this.#parts, saved, usage, {
       wall: () => this.#wall ?? this.#wallAtZero + this.#now,
       doubtMs: () => this.#doubtMs,
       isReady: () => this.#phase !== "starting" && this.#phase !== "waiting",
@@ -293,6 +293,7 @@ export class MemberNode {
       store: (ticket, writes, asked) => {
         this.#parts.replica.flush();
         this.#parts.admission.onDiskAsked(ticket);
+        this.access?.ledger.onWrites(writes);
         const durability = durabilityOf(this.#config) === "strict" ? "strict" : asked;
         this.#effects.push({ kind: "store", ticket, writes, durability });
       },
@@ -351,11 +352,12 @@ export class MemberNode {
     },
     "change-access": ({ request, change }) => {
       if (this.access === undefined) this.#effects.push({ kind: "answer", request, what: NO_ACCESS });
-      else this.access.lists.onChange(request, change);
+      else this.access.onChange(request, change);
     },
     "client-statistics": ({ request, timeoutMs = this.#config.requestTimeoutMs }) =>
       this.#parts.collector!.start(request, timeoutMs),
     closing: () => {
+      this.access?.ledger.save();
       this.#parts.replica.flush();
       this.#parts.replica.sharedFlush.begin();
     },
@@ -392,6 +394,7 @@ export class MemberNode {
       this.#parts.scrub.onStored(ticket);
       this.#parts.historyPruner?.onStored(ticket);
       this.access?.lists.onStored(ticket, true);
+      this.access?.ledger.onStored(ticket);
       this.#maybeReady();
     },
     "storage-failed": ({ ticket, reason, noRoom }) => this.#onStorageFailed(ticket, reason, noRoom),
@@ -524,6 +527,7 @@ export class MemberNode {
       this.#onCompared(ticket, entries, done) ||
       this.#parts.sizes.onScanned(ticket, entries, done) ||
       this.#onScrubbed(ticket, entries, done) ||
+      this.access?.ledger.onScanned(ticket, entries, done) === true ||
       this.#parts.release.onScanned(ticket, entries, done);
     if (this.#phase === "starting" && this.#parts.handoff.started) this.#parts.followServer.onHintsListed();
     if (known) this.#maybeReady();
@@ -563,6 +567,7 @@ export class MemberNode {
       this.#parts.sizes.onFailed(ticket) ||
       this.#parts.scrub.onFailed(ticket) ||
       this.access?.lists.onStored(ticket, false) === true ||
+      this.access?.ledger.onFailed(ticket) === true ||
       this.#parts.release.onFailed(ticket);
     if (!known) this.#parts.replica.onStorageFailed(ticket, noRoom);
   }
@@ -741,7 +746,7 @@ export class MemberNode {
         ? this.#parts.followRelay.onWriting(from, message)
         : this.#parts.follower.onMessage(from, message),
     "follow-end": ({ id }, from) => this.#parts.followServer.onEnd(from, id),
-    "access-message": (message, from) => this.access?.lists.onMessage(from, message),
+    "access-message": (message, from) => this.access?.onMessage(from, message),
     "channel-message": (message) => this.#parts.channels.onMessage(message),
     "table-message": (message, from) => this.tables?.onMessage(from, message),
     "release-request": (message, from) => this.#parts.release.onRequest(from, message),

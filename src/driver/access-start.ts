@@ -9,12 +9,23 @@ import type { MemberNode } from "../core/node.ts";
 import { decodeTableRow, encodeTableRow } from "./table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
 
+/** A row that is corrupt or cannot be read is left out, and the node counts its partition again. */
+export async function readUsage(disk: NodeDisk): Promise<Map<number, string>> {
+  const rows = new Map<number, string>();
+  for (let after: string | undefined, done = false; !done;) {
+    const page = await disk.usageRows(after).catch(() => ({ entries: [], done: true }));
+    for (const [key, bytes] of page.entries) rows.set(Number((after = key).split("/")[1]), decodeTableRow(bytes) ?? "");
+    done = page.done;
+  }
+  return rows;
+}
+
 /** Returns an error to report if the stored list is corrupt. The node then starts with an empty list. */
-export function startAccess(node: MemberNode, disk: NodeDisk): Error | undefined {
+export function startAccess(node: MemberNode, disk: NodeDisk, usage: ReadonlyMap<number, string>): Error | undefined {
   // The list is stored like a table row: as a string with a checksum.
   const saved = disk.accessRow && (decodeTableRow(disk.accessRow) ?? "");
   disk.encodeTableRow = encodeTableRow;
-  node.addAccess(MemberAccess, saved);
+  node.addAccess(MemberAccess, saved, usage);
   if (saved !== "") return undefined;
   return new StorageError(
     "This node's copy of the roles and revocations is corrupt. Keys and tables are not affected. The node copies the " +

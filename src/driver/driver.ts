@@ -538,8 +538,8 @@ export class Driver {
 
   #startAccess(): Promise<void> {
     return (this.#accessStart ??= accessCode().then(
-      ({ startAccess }) => {
-        const corruption = startAccess(this.#member!, this.#disk!);
+      async ({ readUsage, startAccess }) => {
+        const corruption = startAccess(this.#member!, this.#disk!, await readUsage(this.#disk!));
         if (corruption !== undefined) this.#options.onRefused?.(corruption, undefined);
         for (const [peer, link] of this.#links) if (link.guest !== undefined) this.#onConnected(peer, link);
       },

@@ -75,6 +75,11 @@ export class NodeDisk {
     return this.#storage.scan("meta", { after, before: "table0", countMax, bytesMax: TABLE_PAGE_BYTES });
   }
 
+  /** Returns a page of the rows of `usage-ledger.ts`, which are stored like table rows. */
+  usageRows(after = "usage/"): Promise<ScanPage> {
+    return this.#storage.scan("meta", { after, before: "usage0", countMax: 4_096, bytesMax: TABLE_PAGE_BYTES });
+  }
+
   load({ ticket, reads }: EffectOf<"load">): void {
     const keys = reads.map(({ store, address }) => ({ store, key: address }));
     this.#storage.addRead(keys, (values) => {
@@ -94,6 +99,8 @@ export class NodeDisk {
       else if (write.store === "meta") encoded.push({ store: "meta", key: META_KEY, value: encodeMeta(write.meta) });
       else if (write.store === "access")
         encoded.push({ store: "meta", key: ACCESS_KEY, value: this.encodeTableRow(write.text) });
+      else if (write.store === "usage")
+        encoded.push({ store: "meta", key: `usage/${write.partition}`, value: this.encodeTableRow(write.text) });
       else if (write.store === "table") {
         const { key, text } = write;
         encoded.push({ store: "meta", key, value: text === null ? null : this.encodeTableRow(text) });

@@ -4,7 +4,7 @@
  * `tabring/files`.
  */
 
-import { AccessError } from "../base/errors.ts";
+import { AccessError, OverloadedError } from "../base/errors.ts";
 import { isDormant, isGone } from "../core/membership/membership.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { DvvSet } from "../core/replica/dvvset.ts";
@@ -213,9 +213,36 @@ export class FileDelivery {
         this.#reported.add(row);
         waitMs = REJECTED_MS;
       }
+      const isRefused = [...this.device.outbox.refused].some((each) => each.file?.prefix === file.prefix);
+      if (isRefused && error instanceof AccessError && error.reason === "quota")
+        await this.#takeBack(file).catch(() => undefined);
     }
     this.#retryAt.set(row, host.now() + waitMs);
     this.#resuming.delete(file.prefix);
     this.#resumeDue();
+  }
+
+  /**
+   * Deletes what was sent of a file that exceeds its person's quota. No collector would, because the device may still
+   * publish the file. The device keeps its own chunks, and a retry sends them again under a new actor.
+   */
+  async #takeBack(file: DeviceFile & { readonly record?: { readonly key: Key } | undefined }): Promise<void> {
+    const [host, { files }] = [this.#host, this.device];
+    const actor = (await files.progressOf(file))?.actor;
+    await files.setProgress(file, undefined);
+    const chunks = Array.from({ length: file.count }, (_, index) => `${file.prefix}${index}` as Key);
+    for (const key of [...chunks, ...(file.record ? [file.record.key] : [])])
+      for (let isDone = actor === undefined; !isDone && !host.closed.aborted;)
+        try {
+          const { set } = await host.read(key, {});
+          const context = set.clock.filter((entry) => entry.actor === actor);
+          const options = { operation: host.newOperation(), policy: "siblings" } as const;
+          const { write } = host.prepare(key, null, options, { at: host.wall() });
+          if (context.length > 0) await host.send(key, { ...write, context }, {});
+          isDone = true;
+        } catch (error) {
+          if (!(error instanceof OverloadedError) && !isAbsence(error)) throw error;
+          await pause(host, RETRY_MS, host.closed);
+        }
   }
 }

@@ -104,7 +104,7 @@ export class GuestOutbox implements GuestDelivery {
 
   #isFinal(row: Row, { reason }: AccessError): boolean {
     if (this.deferralOf(row) > 0) return false;
-    if (reason === "limit" || this.refusalOf(row) !== undefined) return true;
+    if (reason === "limit" || reason === "quota" || this.refusalOf(row) !== undefined) return true;
     if (reason !== "rights") return false;
     const denials = (this.#disputed.get(row) ?? 0) + 1;
     this.#disputed.set(row, denials);

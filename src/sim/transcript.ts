@@ -416,6 +416,7 @@ const effects: Formats<Effect, "kind"> = {
     const texts = writes.map((write) => {
       if (write.store === "meta") return `meta incarnation=${write.meta.incarnation}`;
       if (write.store === "access") return "access list";
+      if (write.store === "usage") return `usage of partition ${write.partition}`;
       if (write.store === "table") return `${write.key}${write.text === null ? " removed" : ""}`;
       if (write.store === "leaves") return `leaf ${write.leaf} ${write.change === "add" ? "changed" : "corrected"}`;
       const record = write.record === null ? "removed" : formatSet(write.record.set, names);

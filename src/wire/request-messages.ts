@@ -300,10 +300,13 @@ const newerFailure = variant<RequestFailure, "code">("code", "the code of a fail
  * Form 4 adds "operation-reused". An older peer gets "too-many-siblings" instead, which is the only other failure that
  * means nothing was written and is not retried on another coordinator. Form 4 also adds "denied", for guests only.
  * Form 5 adds "too-old". Older builds get "too-many-siblings" for it too, and keep such a write in their outbox.
+ * Form 5 adds the denial "stored-bytes"; an older guest gets that of another limit, which it also takes as final.
  */
 const failure: Field<RequestFailure> = {
   write(encoder, value, form, whole) {
     if (form >= 5) newerFailure.write(encoder, value, form, whole);
+    else if (form === 4 && value.code === "denied" && value.why === "stored-bytes")
+      failureIn4.write(encoder, { code: "denied", why: "value-bytes" }, form, whole);
     else if (form === 4 && value.code !== "too-old") failureIn4.write(encoder, value, form, whole);
     else if (value.code !== "operation-reused" && value.code !== "denied" && value.code !== "too-old")
       olderFailure.write(encoder, value, form, whole);

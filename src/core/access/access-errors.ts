@@ -64,6 +64,17 @@ export function refusalError(reason: GuestRefusal, role?: string): AccessError {
   return new AccessError(`${what} Acknowledged writes are safe. ${remedy}`, { reason, role });
 }
 
+/** The member has read the key from all reachable replicas, and has not found an earlier attempt there. */
+function quotaError(target: string, standing: (GuestStanding & { type: "admitted" }) | undefined): AccessError {
+  const [used, limit] = [standing?.storedBytes, standing?.definition.limits?.storedBytes];
+  const figures = used === undefined || limit === undefined ? "" : `: ${used} of ${limit} bytes are in use`;
+  return new AccessError(
+    `The write to ${JSON.stringify(target)} does not fit this person's storage quota${figures}. It was not stored; ` +
+      "reads and deletes still work. Delete values or files, or raise the role's `limits.storedBytes`.",
+    { reason: "quota", role: standing?.role, action: "write", target },
+  );
+}
+
 /** Explains a member's denial of a get or a put. */
 export function denialError(what: ForwardedRequest, why: Denial, standing: GuestStanding | undefined): AccessError {
   const rights = standing?.type === "admitted" ? new Rights(standing) : undefined;
@@ -73,8 +84,9 @@ export function denialError(what: ForwardedRequest, why: Denial, standing: Guest
   if (rights?.can(action, what.key) === false) return rightsError(rights, action, what.key, effect);
   if (rights !== undefined && bytes > rights.limits.valueBytes)
     return sizeError(rights, action, what.key, bytes, effect);
+  if (why === "stored-bytes") return quotaError(what.key, standing?.type === "admitted" ? standing : undefined);
   const isChanging = "The member has a different version of this guest's role. Retry in a moment.";
-  const explanations: Readonly<Record<Denial, string>> = {
+  const explanations: Readonly<Record<typeof why, string>> = {
     rights: isChanging,
     "value-bytes": isChanging,
     "clock-entries":

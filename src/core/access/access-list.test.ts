@@ -1,11 +1,11 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type AccessList, EMPTY_LIST, REVOCATIONS_MAX, admission, mergeLists, withChange } from "./access-list.ts";
-import type { AccessChange } from "./guest-protocol.ts";
+import type { ListChange } from "./guest-protocol.ts";
 
 const DAY_MS = 86_400_000;
 const hex = (n: number, digits = 20) => n.toString(16).padStart(digits, "0");
-const changed = (list: AccessList, change: AccessChange, wall = 0) => withChange(list, change, wall) as AccessList;
+const changed = (list: AccessList, change: ListChange, wall = 0) => withChange(list, change, wall) as AccessList;
 
 test("merging is commutative, associative and idempotent", () => {
   const ids = fc.array(fc.nat(5).map((n) => hex(n)));

@@ -9,9 +9,9 @@
 import type { Millis } from "../protocol/identifiers.ts";
 import { type Shape, integer, list, object, text } from "../protocol/shapes.ts";
 import {
-  type AccessChange,
   type AccessList,
   type GrantId,
+  type ListChange,
   type RoleEntry,
   type GuestPass,
   expiryOfGrant,
@@ -31,8 +31,14 @@ export const EMPTY_LIST: AccessList = { roles: [], persons: [], grants: [], clos
 // Only members send lists, and a merged list must never be rejected, so the size of a message is the only bound.
 const ids = list(Infinity, text(20, 20, ID));
 
+export const roleEntryShape: Shape<RoleEntry> = object({
+  name: text(1, 32, ROLE_NAME),
+  version: integer(0),
+  role: roleShape,
+});
+
 export const listShape: Shape<AccessList> = object({
-  roles: list(Infinity, object({ name: text(1, 32, ROLE_NAME), version: integer(0), role: roleShape })),
+  roles: list(Infinity, roleEntryShape),
   persons: ids,
   grants: ids,
   closedGrants: ids,
@@ -57,7 +63,7 @@ export function mergeLists(a: AccessList, b: AccessList): AccessList {
 }
 
 /** Applies a caller's change at wall-clock time `wall`, or says why it cannot be applied. */
-export function withChange(before: AccessList, change: AccessChange, wall: Millis): AccessList | "invalid" | "full" {
+export function withChange(before: AccessList, change: ListChange, wall: Millis): AccessList | "invalid" | "full" {
   if (change.kind === "compare") return before;
   if (change.kind === "merge") return mergeLists(before, change.list);
   if (change.kind === "set-role") {

@@ -27,6 +27,7 @@ export const standingShape: Shape<GuestStanding> = variant({
     version: integer(0),
     expiresInMs: integer(),
     personalGrant: or(undefined, text(1, TEXT_MAX)),
+    storedBytes: or(undefined, integer(0)),
   },
   refused: { why: oneOf(...GUEST_REFUSALS) },
 });

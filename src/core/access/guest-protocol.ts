@@ -41,6 +41,8 @@ export type GuestStanding =
       /** The time that the grant had left by the member's clock. The guest's clock may be wrong. */
       readonly expiresInMs: Millis;
       readonly personalGrant?: string | undefined;
+      /** What the person stores, if its role limits that and the member has measured it. */
+      readonly storedBytes?: number | undefined;
     })
   | { readonly type: "refused"; readonly why: GuestRefusal };
 
@@ -66,7 +68,27 @@ export interface AccessList {
   readonly expiredUpTo: Millis;
 }
 
-export type AccessChange =
+/** What guests store in the cluster, or in some of its partitions. */
+export interface UsageFigures {
+  readonly bytes: number;
+  /** Largest first, and so are the buckets. */
+  readonly persons: readonly {
+    readonly person: Person;
+    readonly bytes: number;
+    readonly buckets: readonly { readonly name: string; readonly bytes: number }[];
+  }[];
+  /** False if no holder of some partition has reported. */
+  readonly isComplete: boolean;
+  /** Whether a member has reported stale sums, because it is counting its records again. */
+  readonly isCounting: boolean;
+  /** The buckets for which a reporting member keeps history. */
+  readonly histories: readonly string[];
+}
+
+/** "usage" changes nothing. It is answered with the usage of one person, or of all. */
+export type AccessChange = ListChange | { readonly kind: "usage"; readonly person: Person | undefined };
+
+export type ListChange =
   | { readonly kind: "set-role"; readonly name: string; readonly role: Role }
   | { readonly kind: "revoke-person"; readonly person: Person }
   /** With `keepGuests`, only the shared grant is refused, and not the personal grants that were issued for it. */
@@ -81,7 +103,12 @@ export type AccessChangeResult =
    * The change is durable here, or for a light client on a member. `unconfirmed` lists the members that did not report
    * it as durable in time. A light client keeps no list, so it gets the members' `list`.
    */
-  | { readonly outcome: "changed"; readonly unconfirmed: readonly NodeId[]; readonly list?: AccessList }
+  | {
+      readonly outcome: "changed";
+      readonly unconfirmed: readonly NodeId[];
+      readonly list?: AccessList;
+      readonly usage?: UsageFigures;
+    }
   /** After "storage", the change is in force and spreads, but is not on this disk yet. Otherwise nothing changed. */
   | { readonly outcome: "failed"; readonly code: "not-ready" | "overloaded" | "full" | "invalid" | "storage" };
 

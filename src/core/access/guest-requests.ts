@@ -7,6 +7,7 @@
  *   rereading  that replica may lack a version that the guest has read, so all reachable replicas are read
  *   serving    the request itself is in flight
  *
+ * After its reads, a put under a quota may wait until its person's usage has been measured (`quotas.ts`).
  * The guest's rights are checked again at every stage, and before a value is sent.
  *
  * Limits: RUNNING_MAX requests in flight, QUEUED_MAX and QUEUED_BYTES_MAX waiting; an eighth of each for one person.
@@ -20,10 +21,13 @@ import type { ClientResult, CoordinateGet, CoordinatePut, CoordinateReply, Denia
 import { type Clock, type Sibling, clocksEqual, covers, joinClocks } from "../replica/dvvset.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { CLOCKS_DIFFER_MS } from "../replica/write-clock.ts";
+import { underPolicy } from "../requests/request-quorum.ts";
 import { denialOf, overfillsClock, verifiedContext } from "./claims.ts";
 import type { Budget } from "./guest-rates.ts";
 import type { Guest, GuestSessions } from "./guest-sessions.ts";
 import type { Person } from "./person.ts";
+import { growthOf } from "./put-growth.ts";
+import type { Quotas, Reservation } from "./quotas.ts";
 
 const RUNNING_MAX = 64;
 const QUEUED_MAX = 4_096;
@@ -55,10 +59,15 @@ interface Request {
   siblings: readonly Sibling[];
   /** The latest plausible timestamp among the versions that were read. */
   newestAt: Millis;
+  readonly arrivedAt: Millis;
+  /** Whether the last read failed. */
+  isUnread?: boolean;
+  reservation?: Reservation;
 }
 
 export interface GuestRequestActions {
   wall(): Millis;
+  readonly quotas: Pick<Quotas, "admit">;
   /** Starts a request as if the guest had sent it. Its reply must be passed to `onReply`. */
   coordinate(from: NodeId, asked: Asked): void;
   answer(to: NodeId, reply: CoordinateReply, asked: Epoch): void;
@@ -73,6 +82,9 @@ export class GuestRequests {
   readonly #queues = new Map<Person, Request[]>();
   readonly #running = new Map<RequestId, Request>();
   readonly #replies: CoordinateReply[] = [];
+  /** The puts among `#running` that wait for a measurement, as they are to be served. */
+  readonly #measuring = new Map<RequestId, CoordinatePut>();
+  #isMeasured = false;
   #queued = 0;
   #queuedBytes = 0;
 
@@ -96,7 +108,7 @@ export class GuestRequests {
     const deadline = now + Math.min(asked.ttlMs, config.requestTimeoutMs);
     const epoch = this.#env.epochOf(from);
     const terms = { from, person, epoch, asked, deadline, budget, startBy: (now + deadline) / 2 };
-    const request: Request = { ...terms, stage: "queued", found: [], siblings: [], newestAt: 0 };
+    const request: Request = { ...terms, stage: "queued", found: [], siblings: [], newestAt: 0, arrivedAt: now };
     if (!this.#isAllowed(request)) return;
     const queue = this.#queues.get(person) ?? [];
     const ownBytes = queue.reduce((sum, each) => sum + bytesOf(each), 0);
@@ -120,7 +132,13 @@ export class GuestRequests {
   }
 
   onTick(): void {
+    this.onMeasured();
     this.#startQueued();
+  }
+
+  /** A measurement may end in the middle of a decision, so the waiting puts continue in `settle`. */
+  onMeasured(): void {
+    this.#isMeasured = this.#measuring.size > 0;
   }
 
   /** Replies arrive in the middle of a coordinator's work, so the next stage waits for `settle`. */
@@ -131,12 +149,25 @@ export class GuestRequests {
   /** Handles one reply. Returns false if there was none. */
   settle(): boolean {
     const reply = this.#replies.shift();
-    if (reply === undefined) return false;
+    if (reply === undefined) return this.#resumeMeasured();
     const request = this.#running.get(reply.request)!;
     this.#running.delete(reply.request);
     if (reply.result.outcome === "got") request.budget.charge({ read: recordBytes(reply.result.set), written: 0 });
     if (request.stage === "serving") this.#onServed(request, reply.result);
     else this.#onRead(request, reply.result);
+    this.#startQueued();
+    return true;
+  }
+
+  #resumeMeasured(): boolean {
+    if (!this.#isMeasured) return false;
+    this.#isMeasured = false;
+    for (const [id, put] of [...this.#measuring]) {
+      const request = this.#running.get(id)!;
+      this.#measuring.delete(id);
+      this.#running.delete(id);
+      if (this.#mayContinue(request)) this.#admit(request, put);
+    }
     this.#startQueued();
     return true;
   }
@@ -173,6 +204,7 @@ export class GuestRequests {
     if (!this.#mayContinue(request)) return;
     // Without a quorum the put goes ahead with what is known, because the store must stay writable.
     if (result.outcome === "failed" && result.failure.code !== "quorum") return this.#answer(request, result);
+    request.isUnread = result.outcome === "failed";
     if (result.outcome === "got")
       [request.found, request.siblings] = [joinClocks(request.found, result.set.clock), result.set.siblings];
     const wall = Math.floor(this.#node.wall());
@@ -190,11 +222,41 @@ export class GuestRequests {
       if (replicas > 1) return this.#read(request, "rereading", replicas);
     }
     if (overfillsClock(write, request.found)) return this.#deny(request, "clock-entries");
-    request.budget.charge({ read: 0, written: storedBytes(asked, context, request) });
-    this.#serve(request, { ...asked, write: { ...write, context, at } });
+    this.#admit(request, { ...asked, write: { ...write, context, at } });
+  }
+
+  /** Serves a verified put if it fits its person's quota. */
+  #admit(request: Request, put: CoordinatePut): void {
+    const { person, found: clock, siblings } = request;
+    const limit = this.#sessions.admitted(request.from)!.rights.limits.storedBytes;
+    if (limit !== undefined) {
+      const write = underPolicy(this.#env.ring!.view, put.key, put.write);
+      const growth = (histories: readonly string[]) => growthOf(put.key, write, { clock, siblings }, histories);
+      const verdict = this.#node.quotas.admit(person, limit, request.arrivedAt, growth);
+      if (verdict === "full") return this.#onFull(request);
+      if (verdict === "wait") {
+        const id = this.#env.nextRequest();
+        this.#running.set(id, request);
+        this.#measuring.set(id, put);
+        return;
+      }
+      request.reservation = verdict;
+    }
+    request.budget.charge({ read: 0, written: storedBytes(put, put.write.context, request) });
+    this.#serve(request, put);
+  }
+
+  /** A stale or failed read makes a delete or a retry look like growth, so it is no reason for a refusal. */
+  #onFull(request: Request): void {
+    const replicas = this.#promptReplicasOf(request.asked.key);
+    if (request.stage !== "rereading" && replicas > 1) this.#read(request, "rereading", replicas);
+    else if (request.isUnread) this.#answer(request, OVERLOADED);
+    else this.#deny(request, "stored-bytes");
   }
 
   #onServed(request: Request, result: ClientResult): void {
+    request.reservation?.end(result);
+    this.onMeasured();
     // A put that has been stored must not be reported as denied, even if the role has changed since it began.
     if (request.asked.kind === "coordinate-put" || this.#isAllowed(request)) this.#answer(request, result);
   }

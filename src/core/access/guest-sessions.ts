@@ -15,8 +15,10 @@ import { type RoleEntry, admission } from "./access-list.ts";
 import { accessMessage } from "./access-message.ts";
 import { type GuestPass, type GuestRefusal, type LinkedGuest, expiryOfGrant } from "./guest-protocol.ts";
 import type { ListReplication } from "./list-replication.ts";
+import type { Person } from "./person.ts";
 import { Rights } from "./rights.ts";
 import { limitsOf } from "./role.ts";
+import { QUOTAS_SINCE } from "./usage-message.ts";
 import type { ProtocolRange } from "../protocol/protocol-versions.ts";
 
 /** Closing a link drops its queued messages, so a refusal needs this time to reach the guest. */
@@ -37,6 +39,8 @@ type Session = { readonly node: NodeId; readonly pass: GuestPass } & (
 
 export interface SessionActions {
   wall(): Millis;
+  versionWith(node: NodeId): number;
+  storedBytesOf(person: Person): number | undefined;
   /** Introduces the guest's link to the rest of the node, as that of a light client. */
   link(node: NodeId, protocol: ProtocolRange | undefined): void;
   /** The guest's rights have changed or, if undefined, ended. */
@@ -108,8 +112,16 @@ export class GuestSessions {
       const { rights, entry, pass } = session;
       const grant = { expiresInMs: Math.floor(this.#timeLeft(session)), personalGrant: pass.personalGrant };
       const standing = { type: "admitted", ...rights.terms, version: entry.version, ...grant } as const;
-      this.#env.send(node, accessMessage(standing), "foreground");
+      this.#env.send(node, accessMessage({ ...standing, ...this.#quotaFor(session) }), "foreground");
     }
+  }
+
+  /** An older guest would reject a standing whose role has an unknown limit. The limit applies to it all the same. */
+  #quotaFor({ node, pass, rights: { terms } }: Guest) {
+    const { storedBytes, ...limits } = terms.definition.limits ?? {};
+    if (storedBytes === undefined) return {};
+    if (this.#node.versionWith(node) < QUOTAS_SINCE) return { definition: { ...terms.definition, limits } };
+    return { storedBytes: this.#node.storedBytesOf(pass.person) };
   }
 
   #decide(session: Session): void {

@@ -2,6 +2,8 @@
  * Lets a light client read the members' access list and merge another into it, for exports and restores. The client has
  * proved that it knows the secret, so it uses the messages of `list-replication.ts` like a member without a disk.
  *
+ * It also asks a member for the usage of guests.
+ *
  * Limit: one list for each caller that is waiting, for at most GIVE_UP_MS of silence.
  */
 
@@ -14,12 +16,21 @@ import { reads } from "../protocol/protocol-versions.ts";
 import { type AccessList, EMPTY_LIST, mergeLists } from "./access-list.ts";
 import { accessMessage, listMessageShape, parseJson } from "./access-message.ts";
 import type { AccessChange, AccessChangeResult } from "./guest-protocol.ts";
+import type { Person } from "./person.ts";
+import { QUOTAS_SINCE, usageMessage, usageMessageShape } from "./usage-message.ts";
 
 /** A member drops messages while it loads its code for guests, and does not send one list twice in quick succession. */
 const REPEAT_MS: Millis = 250;
 /** After this time, one member's reply is enough. */
 const WAIT_MS: Millis = 2_000;
 const GIVE_UP_MS: Millis = 10_000;
+
+interface Survey {
+  readonly since: Millis;
+  readonly person: Person | undefined;
+  attempts: number;
+  askedAt: Millis;
+}
 
 interface Exchange {
   readonly since: Millis;
@@ -32,16 +43,21 @@ interface Exchange {
 export class ListClient {
   readonly #env: Environment;
   readonly #exchanges = new Map<RequestId, Exchange>();
+  readonly #surveys = new Map<RequestId, Survey>();
 
   constructor(env: Environment) {
     this.#env = env;
   }
 
   get memory(): unknown {
-    return this.#exchanges;
+    return [this.#exchanges, this.#surveys];
   }
 
   onChange(request: RequestId, change: AccessChange): void {
+    if (change.kind === "usage") {
+      this.#surveys.set(request, { since: this.#env.now, person: change.person, attempts: 0, askedAt: -Infinity });
+      return this.onTimer();
+    }
     if (change.kind !== "compare" && change.kind !== "merge")
       return this.#answer(request, { outcome: "failed", code: "invalid" });
     const list = change.kind === "merge" ? change.list : EMPTY_LIST;
@@ -50,6 +66,9 @@ export class ListClient {
   }
 
   onMessage(from: NodeId, { text }: AccessMessage): void {
+    const reply = this.#surveys.size > 0 ? parseJson(usageMessageShape, text) : undefined;
+    if (reply?.type === "usage-reply" && this.#surveys.has(reply.id))
+      return this.#answer(reply.id, { outcome: "changed", unconfirmed: [], usage: reply.usage });
     const message = parseJson(listMessageShape, text);
     if (message === undefined) return;
     for (const exchange of this.#exchanges.values()) {
@@ -68,7 +87,22 @@ export class ListClient {
     for (const exchange of this.#exchanges.values())
       for (const node of this.#members())
         if (!exchange.replied.has(node) && !this.#isQueued(node, exchange)) this.#ask(node, exchange);
-    if (this.#exchanges.size > 0) this.#env.timers.set("exchange", this.#env.now + REPEAT_MS);
+    for (const [request, survey] of this.#surveys) this.#continueSurvey(request, survey);
+    if (this.#exchanges.size + this.#surveys.size > 0) this.#env.timers.set("exchange", this.#env.now + REPEAT_MS);
+  }
+
+  /** Members are asked in turn. A report on all persons is costly, so the pauses double. */
+  #continueSurvey(id: RequestId, survey: Survey): void {
+    const env = this.#env;
+    const able = (env.ring?.view.members ?? []).filter(
+      ({ node, protocolMax }) => protocolMax >= QUOTAS_SINCE && env.reachable(node),
+    );
+    const movedAt = Math.max(survey.since, ...able.map(({ node }) => this.#movedAt(node)));
+    if (env.now - movedAt >= GIVE_UP_MS) return this.#answer(id, { outcome: "failed", code: "not-ready" });
+    if (able.length === 0 || env.now - survey.askedAt < (REPEAT_MS / 2) * 2 ** survey.attempts) return;
+    const { node } = able[survey.attempts++ % able.length]!;
+    survey.askedAt = env.now;
+    env.send(node, usageMessage({ type: "usage-request", id, person: survey.person }), "foreground");
   }
 
   #evaluate(): void {
@@ -110,6 +144,7 @@ export class ListClient {
 
   #answer(request: RequestId, result: AccessChangeResult): void {
     this.#exchanges.delete(request);
+    this.#surveys.delete(request);
     this.#env.emit({ kind: "answer", request, what: { kind: "access-changed", result } });
   }
 }

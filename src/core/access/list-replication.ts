@@ -14,9 +14,11 @@ import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { AccessMessage } from "../protocol/message.ts";
-import { type AccessList, EMPTY_LIST, listShape, mergeLists, withChange } from "./access-list.ts";
+import { type AccessList, EMPTY_LIST, mergeLists, withChange } from "./access-list.ts";
 import { type ListMessage, accessMessage, listMessageShape, parseJson } from "./access-message.ts";
-import type { AccessChange, AccessChangeResult } from "./guest-protocol.ts";
+import type { AccessChangeResult, ListChange } from "./guest-protocol.ts";
+import { olderList, parseStoredList, storedList } from "./older-list.ts";
+import { QUOTAS_SINCE } from "./usage-message.ts";
 
 /** How long a member waits for the others: to compare lists after its start, and to confirm a change. */
 const WAIT_MS: Millis = 2_000;
@@ -28,6 +30,7 @@ export interface ListActions {
   isReady(): boolean;
   /** The peers with a direct link, without light clients. */
   linked(): readonly NodeId[];
+  versionWith(peer: NodeId): number;
   /** The list or `isCompared` has changed. */
   changed(): void;
 }
@@ -35,6 +38,8 @@ export interface ListActions {
 interface Copy {
   readonly list: AccessList;
   readonly digest: number;
+  /** What builds without quotas get instead, if that differs. */
+  readonly older?: Copy;
 }
 
 interface Peer {
@@ -58,7 +63,7 @@ export class ListReplication {
   readonly #env: Environment;
   readonly #node: ListActions;
   readonly #peers = new Map<NodeId, Peer>();
-  readonly #waiting: { readonly request: RequestId; readonly change: AccessChange }[] = [];
+  readonly #waiting: { readonly request: RequestId; readonly change: ListChange }[] = [];
   readonly #confirmations = new Set<Confirmation>();
   #current: Copy;
   #durable: Copy;
@@ -72,7 +77,7 @@ export class ListReplication {
     this.#env = env;
     this.#node = actions;
     this.#isActive = saved !== undefined;
-    this.#current = this.#durable = copyOf((saved && parseJson(listShape, saved)) || EMPTY_LIST);
+    this.#current = this.#durable = copyOf((saved && parseStoredList(saved)) || EMPTY_LIST);
   }
 
   get list(): AccessList {
@@ -102,7 +107,7 @@ export class ListReplication {
     if (this.#comparingSince === undefined) this.onTick();
   }
 
-  onChange(request: RequestId, change: AccessChange): void {
+  onChange(request: RequestId, change: ListChange): void {
     this.activate();
     if (!this.#node.isReady()) return this.#answer(request, { outcome: "failed", code: "not-ready" });
     if (this.#waiting.length + this.#confirmations.size >= CHANGES_MAX)
@@ -124,11 +129,11 @@ export class ListReplication {
       this.#adopt(mergeLists(this.list, message.list));
     } else {
       peer.digest = message.digest;
-      peer.isCompared ||= message.digest === this.#current.digest;
+      peer.isCompared ||= this.#agrees(from);
       for (const { digests, unconfirmed } of this.#confirmations)
         if (digests.has(message.durable)) unconfirmed.delete(from);
     }
-    if (peer.digest !== this.#current.digest) this.#sendList(from);
+    if (!this.#agrees(from)) this.#sendList(from);
     else if (message.type === "list" || message.wantsReply) this.#sendDigest(from, false);
     this.#evaluate();
   }
@@ -172,13 +177,13 @@ export class ListReplication {
     return true;
   }
 
-  #apply(request: RequestId, change: AccessChange): void {
+  #apply(request: RequestId, change: ListChange): void {
     if (change.kind === "compare") return this.#answer(request, { outcome: "changed", unconfirmed: [] });
     const changed = withChange(this.list, change, this.#node.wall());
     if (typeof changed === "string") return this.#answer(request, { outcome: "failed", code: changed });
     const isNew = this.#adopt(changed);
     const unconfirmed = new Set(this.#others().map(({ node }) => node));
-    const digests = new Set([this.#current.digest]);
+    const digests = new Set([this.#current.digest, (this.#current.older ?? this.#current).digest]);
     this.#confirmations.add({ request, until: this.#env.now + WAIT_MS, digests, unconfirmed });
     // In a burst of changes only the first is pushed. The others follow together, when the digests turn out to differ.
     const isFirst = isNew && this.#storing?.copy === this.#current;
@@ -192,7 +197,7 @@ export class ListReplication {
     const copy = copyOf(list);
     if (copy.digest === this.#current.digest) return false;
     this.#current = copy;
-    for (const { digests } of this.#confirmations) digests.add(copy.digest);
+    for (const { digests } of this.#confirmations) digests.add(copy.digest).add((copy.older ?? copy).digest);
     this.#persist();
     this.#node.changed();
     return true;
@@ -201,7 +206,7 @@ export class ListReplication {
   #persist(): void {
     if (this.#storing !== undefined || this.#durable === this.#current) return;
     this.#storing = { ticket: this.#env.nextTicket(), copy: this.#current };
-    this.#env.store(this.#storing.ticket, [{ store: "access", text: JSON.stringify(this.list) }], "strict");
+    this.#env.store(this.#storing.ticket, [{ store: "access", text: storedList(this.list) }], "strict");
   }
 
   #evaluate(): void {
@@ -241,17 +246,26 @@ export class ListReplication {
     const { ring } = this.#env;
     // A peer that is not in the view may be a light client that has not introduced itself yet.
     if (ring === undefined || memberOf(ring.view, node) === undefined) return;
-    if (this.#peers.get(node)?.digest !== this.#current.digest) this.#sendDigest(node, true);
+    if (!this.#agrees(node)) this.#sendDigest(node, true);
+  }
+
+  #agrees(node: NodeId): boolean {
+    return this.#peers.get(node)?.digest === this.#copyFor(node, this.#current).digest;
+  }
+
+  #copyFor(node: NodeId, copy: Copy): Copy {
+    return copy.older !== undefined && this.#node.versionWith(node) < QUOTAS_SINCE ? copy.older : copy;
   }
 
   #sendDigest(to: NodeId, wantsReply: boolean): void {
-    this.#send(to, { type: "digest", digest: this.#current.digest, durable: this.#durable.digest, wantsReply });
+    const [current, durable] = [this.#copyFor(to, this.#current), this.#copyFor(to, this.#durable)];
+    this.#send(to, { type: "digest", digest: current.digest, durable: durable.digest, wantsReply });
   }
 
   /** A list can be large, so the same one is not sent again while it may still be in transit. */
   #sendList(to: NodeId): void {
     const { now, config } = this.#env;
-    const { list, digest } = this.#current;
+    const { list, digest } = this.#copyFor(to, this.#current);
     const sent = this.#peers.get(to)?.sent;
     if (sent?.digest === digest && now - sent.at < config.slowReplyMs) return;
     // A newer list waits too. The digests that follow the queued one show whether it is still needed.
@@ -276,5 +290,6 @@ export class ListReplication {
 const isLarge = (list: AccessList): boolean => JSON.stringify(list).length > BULK_ABOVE_BYTES;
 
 function copyOf(list: AccessList): Copy {
-  return { list, digest: hash52(JSON.stringify(list)) };
+  const older = olderList(list);
+  return { list, digest: hash52(JSON.stringify(list)), ...(older !== list && { older: copyOf(older) }) };
 }

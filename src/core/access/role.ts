@@ -36,7 +36,7 @@ export interface ReadWritePatterns {
   readonly write?: readonly string[] | undefined;
 }
 
-/** The limits for one person. Each member counts separately. */
+/** The limits for one person. Each member counts separately, except for `storedBytes`. */
 export interface RoleLimits {
   /** The largest value, channel message or table request. The default is 64 KiB. */
   readonly valueBytes: number;
@@ -52,6 +52,11 @@ export interface RoleLimits {
   readonly follows: number;
   /** The number of tabs and devices that are connected at once. The default is 8. */
   readonly links: number;
+  /**
+   * The bytes that the person may have in the whole cluster: values, files, keys, clock entries, tombstones and
+   * history. Unlimited by default. Items of tables have no author, so a role with this limit cannot write to tables.
+   */
+  readonly storedBytes?: number | undefined;
 }
 
 export const ROLE_NAME = /^[\w.-]{1,32}$/;
@@ -64,11 +69,12 @@ const LIMITS_MAX: Readonly<Record<keyof RoleLimits, number>> = {
   bytesPerSecond: 64 * 1_048_576,
   follows: 1_024,
   links: 64,
+  storedBytes: 2 ** 50,
 };
 
 export function limitsOf({ limits = {} }: Role): RoleLimits {
   const { valueBytes = 65_536, requestsPerSecond = 50, bytesPerSecond = 262_144, follows = 64, links = 8 } = limits;
-  return { valueBytes, requestsPerSecond, bytesPerSecond, follows, links };
+  return { valueBytes, requestsPerSecond, bytesPerSecond, follows, links, storedBytes: limits.storedBytes };
 }
 
 /** The part of a request that a get or put of one key counts as. A rate that the role states counts each in full. */
@@ -111,7 +117,10 @@ export function roleFault(name: unknown, role: unknown): string | undefined {
   if (typeof name !== "string" || !ROLE_NAME.test(name))
     return 'a role\'s name must have 1 to 32 letters, digits, "_", "." or "-"';
   try {
-    const { length } = JSON.stringify(roleShape(role, []));
+    const valid = roleShape(role, []);
+    if (valid.limits?.storedBytes !== undefined && valid.tables?.write?.length)
+      return "`limits.storedBytes` cannot count what guests write to tables; remove it or `tables.write`";
+    const { length } = JSON.stringify(valid);
     return length > ROLE_LENGTH_MAX
       ? `the role has ${length} characters, over the limit of ${ROLE_LENGTH_MAX}`
       : undefined;

@@ -55,6 +55,8 @@ export type Write =
   | { readonly store: "table"; readonly key: string; readonly text: string | null }
   /** Replaces the access list, as JSON. The host reads it at startup. */
   | { readonly store: "access"; readonly text: string }
+  /** Replaces the guests' usage in one partition; see `usage-ledger.ts`. The host reads it with the access list. */
+  | { readonly store: "usage"; readonly partition: Partition; readonly text: string }
   /** Adds to the sum of a Merkle leaf, modulo 2^52, or sets it; see `merkle-forest.ts`. A leaf without a sum is 0. */
   | { readonly store: "leaves"; readonly leaf: Leaf; readonly change: "add" | "set"; readonly digest: Digest };
 

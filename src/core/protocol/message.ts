@@ -813,7 +813,7 @@ export type RequestFailure =
   | { readonly code: "denied"; readonly why: Denial };
 
 /** Why a member refuses a guest's request (`access/claims.ts`). The order defines the wire encoding. */
-export const DENIALS = ["rights", "value-bytes", "clock-entries", "claim"] as const;
+export const DENIALS = ["rights", "value-bytes", "clock-entries", "claim", "stored-bytes"] as const;
 export type Denial = (typeof DENIALS)[number];
 
 /** Carries an access list or a guest's standing. The body is JSON, so its parser is loaded only when one arrives. */

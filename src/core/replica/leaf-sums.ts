@@ -31,7 +31,8 @@ export interface LeafChange {
   readonly counted: number | undefined;
   /** The digest of the record being stored; 0 if the record is being removed. */
   readonly digest: Digest;
-  /** The change of the leaf's sum, to be stored with the record. */
+  /** The change of the leaf's sum, and the write that stores it with the record. */
+  readonly delta: Digest;
   readonly writes: readonly Write[];
 }
 
@@ -69,10 +70,15 @@ export class LeafSums {
     const digest = digestOf(state);
     const delta = subtractDigests(digest, state.digest);
     state.digest = digest;
-    if (leaf === undefined) return { counted: undefined, digest, writes: [] };
+    if (leaf === undefined) return { counted: undefined, digest, delta, writes: [] };
     const counted = this.#forest.begin(leaf);
     this.#forest.add(leaf, delta);
-    return { counted, digest, writes: delta === 0 ? [] : [{ store: "leaves", leaf, change: "add", digest: delta }] };
+    return {
+      counted,
+      digest,
+      delta,
+      writes: delta === 0 ? [] : [{ store: "leaves", leaf, change: "add", digest: delta }],
+    };
   }
 
   onStored(state: Counted, { counted, digest }: LeafChange): void {

@@ -95,6 +95,8 @@ export interface Buffering {
 export interface ReplicaEvents extends Buffering {
   /** A record or a hint is on the disk. */
   stored(key: Key, set: DvvSet): void;
+  /** The store of a record begins. `delta` is the change of its leaf's sum. */
+  changed?(key: Key, before: DvvSet | undefined, after: DvvSet | undefined, delta: Digest): void;
   /** The tab is hidden, so its timers may be a second late. */
   isHidden?(): boolean;
   /** The floor on this node's disk. A node that pruned by a newer one could, after a crash, accept a stale retry. */
@@ -697,6 +699,7 @@ export class Replica {
       return;
     }
     const leafChange = this.#sums.begin(state);
+    this.#node.changed?.(state.key, before, record?.set, leafChange.delta);
     const address = recordAddress(state.key, state.position);
     const writes: Write[] = [{ store: "records", address, record }, ...leafChange.writes, ...kept];
     if (asked === "buffered" && record !== null && origin !== undefined && this.#mayBuffer(state.key, record)) {

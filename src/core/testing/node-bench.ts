@@ -216,7 +216,7 @@ export class Bench {
           return this.#later(node, { kind: "storage-failed", ticket: effect.ticket, reason: "full" });
         for (const write of effect.writes) {
           if (write.store === "meta") disk.meta = write.meta;
-          else if (write.store === "leaves" || write.store === "table") continue;
+          else if (write.store === "leaves" || write.store === "table" || write.store === "usage") continue;
           else if (write.store === "access") this.accessRows.set(node, write.text);
           else if (write.record === null) disk[write.store].delete(write.address);
           else disk[write.store].set(write.address, write.record);

@@ -73,6 +73,8 @@ export type Invariant =
   | "archive"
   // A point-in-time read finds what was current at that moment, where history covers it (backup-checker.ts).
   | "look-back"
+  // A member's sums of what guests store match its disk, and no person exceeds its quota (quota-checker.ts).
+  | "quota"
   // A follower eventually receives every change to the keys that it follows (follow-checker.ts).
   | "follow"
   // All results for one table item, or for several, are consistent with a single order of the requests. An operation is

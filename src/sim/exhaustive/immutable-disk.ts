@@ -108,7 +108,10 @@ export class ImmutableDisk implements WatchedDisk {
 
   /** The disk with this write applied. */
   written(write: Write): ImmutableDisk {
-    assert(write.store !== "table" && write.store !== "access", "bucket worlds support neither tables nor guests");
+    assert(
+      write.store !== "table" && write.store !== "access" && write.store !== "usage",
+      "bucket worlds support neither tables nor guests",
+    );
     if (write.store === "meta") return new ImmutableDisk(write.meta, this.#shelf, this.leaves, this.line, this.loads);
     if (write.store === "leaves") {
       const { leaf, change } = write;

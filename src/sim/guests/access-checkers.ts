@@ -9,10 +9,12 @@ import { AdmissionChecker } from "./admission-checker.ts";
 import { AuthorChecker } from "./author-checker.ts";
 import { DeliveryChecker, type GuestLink } from "./delivery-checker.ts";
 import { ListChecker } from "./list-checker.ts";
+import { QuotaChecker } from "./quota-checker.ts";
 
 export class AccessCheckers {
   readonly lists: ListChecker;
   readonly admissions: AdmissionChecker;
+  readonly quotas: QuotaChecker;
   readonly #deliveries: DeliveryChecker;
   readonly #authors: AuthorChecker;
   readonly #world: Simulator;
@@ -22,6 +24,7 @@ export class AccessCheckers {
     this.#world = world;
     this.lists = new ListChecker(world, count);
     this.admissions = new AdmissionChecker(world, count);
+    this.quotas = new QuotaChecker(world);
     this.#deliveries = new DeliveryChecker(world, count);
     this.#authors = new AuthorChecker(world, count);
   }
@@ -45,6 +48,7 @@ export class AccessCheckers {
   #onMember(member: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     this.lists.onStep(member, event, effects);
     this.admissions.onStep(member, event, effects);
+    this.quotas.onStep(member, event, effects);
     if (event.kind === "message-received" && isGuestId(event.from)) {
       const link = this.#link(member, event.from);
       this.#deliveries.onReceived(link, event.message);

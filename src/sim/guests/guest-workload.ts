@@ -106,7 +106,12 @@ export class GuestWorkload implements Workload {
     yield* waitFor(simulator, "convergence", SETTLE_MS_MAX, () => this.#operator.outstanding ?? this.outstanding);
     const { persons: revoked } = simulator.accessListOf(simulator.founder)!;
     yield* this.#service.check(classroom.honest.flatMap((who) => (revoked.includes(who.person) ? [] : tabs.of(who))));
-    yield* waitFor(simulator, "convergence", SETTLE_MS_MAX, () => ledger.convergence.unsettled());
+    yield* waitFor(
+      simulator,
+      "convergence",
+      SETTLE_MS_MAX,
+      () => ledger.convergence.unsettled() ?? this.#access.quotas.unsettled(),
+    );
     ledger.convergence.checkNothingLost();
     this.#callers.checkOutbox();
     this.#access.admissions.checkLinksClosed(plan.faults.endsAt);
@@ -138,6 +143,13 @@ export class GuestWorkload implements Workload {
   #setUp(): void {
     const { founder } = this.#testbed.simulator;
     this.#operator.widenRoles(founder);
+    // Any role with a quota makes all members count what guests store. Most clusters have none.
+    const change = {
+      kind: "set-role",
+      name: "limited",
+      role: { write: ["wall/"], limits: { storedBytes: 1 } },
+    } as const;
+    if (this.#testbed.seed % 9 === 4) this.#testbed.simulator.changeAccess(founder, change, () => undefined);
     if (this.#plan.hasTables) this.#operator.defineTables(founder, this.#plan.partitions ?? {});
   }
 

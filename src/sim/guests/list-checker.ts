@@ -7,8 +7,10 @@
  */
 
 import { type AccessList, EMPTY_LIST } from "../../core/access/access-list.ts";
-import type { AccessChange } from "../../core/access/guest-protocol.ts";
+import type { AccessChange, ListChange } from "../../core/access/guest-protocol.ts";
+import { olderList, parseStoredList } from "../../core/access/older-list.ts";
 import { roleShape } from "../../core/access/role.ts";
+import { QUOTAS_SINCE } from "../../core/access/usage-message.ts";
 import { hasDeparted } from "../../core/membership/membership.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
@@ -67,13 +69,17 @@ export class ListChecker {
   unsettled(): string | undefined {
     const members = this.#world.running.filter((node) => this.#world.accessListOf(node) !== undefined);
     const lists = members.flatMap((node) => [this.#world.accessListOf(node), this.#onDisk(node)]);
-    const { size } = new Set(lists.map((list) => JSON.stringify(list)));
+    const hasOlder = members.some((node) => this.#world.configOf(node).protocolMax < QUOTAS_SINCE);
+    const { size } = new Set(lists.map((list) => JSON.stringify(hasOlder ? olderList(list!) : list)));
     return size > 1 ? `the members have ${size} different access lists` : undefined;
   }
 
   #onChange(node: NodeId, request: RequestId, change: AccessChange): void {
-    if (change.kind === "compare" || change.kind === "merge") return;
+    if (change.kind === "compare" || change.kind === "merge" || change.kind === "usage") return;
     this.#requested.add(nameOf(change));
+    // Older builds get a role with a quota without its rights.
+    if (change.kind === "set-role" && change.role.limits?.storedBytes)
+      this.#requested.add(nameOf({ ...change, role: {} }));
     if (change.kind === "set-role") return;
     const members = (this.#world.viewOf(node)?.members ?? []).filter((member) => !hasDeparted(member));
     this.#revoking.set(request, { name: nameOf(change), members: members.map((member) => member.node) });
@@ -95,11 +101,11 @@ export class ListChecker {
 
   #onDisk(node: NodeId): AccessList {
     const { access } = this.#world.diskOf(node);
-    return access === undefined ? EMPTY_LIST : (JSON.parse(access) as AccessList);
+    return access === undefined ? EMPTY_LIST : parseStoredList(access)!;
   }
 }
 
-function nameOf(change: Exclude<AccessChange, { kind: "compare" | "merge" }>): string {
+function nameOf(change: Exclude<ListChange, { kind: "compare" | "merge" }>): string {
   if (change.kind === "set-role") return `the role ${change.name} as ${JSON.stringify(roleShape(change.role, []))}`;
   if (change.kind === "revoke-person") return `the revocation of person ${change.person}`;
   return `the ${change.keepGuests ? "closing" : "revocation"} of grant ${change.grant}`;

@@ -385,13 +385,21 @@ export const guestMutants = mutantsIn<Mutant>({
     },
   },
   "core/access/list-replication.ts": {
+    "older-member-gets-a-quota": {
+      trap: "An older member serves a role without its quota.",
+      bug: "Older members are sent the real list.",
+      caughtBy: ["scenario"],
+      scenario: "quota-and-older-builds",
+      find: "< QUOTAS_SINCE ? copy.older : copy",
+      replace: "< 0 ? copy.older : copy",
+    },
     "restart-forgets-a-revocation": {
       trap: "A restarted member admits a revoked guest.",
       bug: "Revoked persons are not read from the disk.",
       caughtBy: ["revocation"],
       guestSeed: 1,
-      find: "copyOf((saved && parseJson(listShape, saved)) || EMPTY_LIST)",
-      replace: "copyOf({ ...((saved && parseJson(listShape, saved)) || EMPTY_LIST), persons: [] })",
+      find: "copyOf((saved && parseStoredList(saved)) || EMPTY_LIST)",
+      replace: "copyOf({ ...((saved && parseStoredList(saved)) || EMPTY_LIST), persons: [] })",
     },
     "revocation-confirmed-from-memory": {
       trap: "A confirmed revocation is lost in a crash.",
@@ -414,8 +422,8 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "Differing digests start no exchange.",
       caughtBy: ["convergence"],
       guestSeed: 1,
-      find: "if (peer.digest !== this.#current.digest) this.#sendList(from);",
-      replace: "if (peer.digest !== this.#current.digest) return;",
+      find: "if (!this.#agrees(from)) this.#sendList(from);",
+      replace: "if (!this.#agrees(from)) return;",
     },
   },
   "core/tables/partition-guard.ts": {
@@ -476,6 +484,42 @@ export const guestMutants = mutantsIn<Mutant>({
       guestSeed: 5,
       find: '    case "recover":\n      return { why: "members-only" };',
       replace: '    case "recover":\n      return ask;',
+    },
+  },
+  "core/access/quotas.ts": {
+    "quota-ignores-puts-in-flight": {
+      trap: "A guest exceeds its quota by sending its puts at once.",
+      bug: "Only finished puts are counted.",
+      caughtBy: ["quota"],
+      scenario: "quota-spans-the-holders",
+      find: "account.added + account.reserved + needed",
+      replace: "account.added + needed",
+    },
+    "quota-forgets-an-absent-holder": {
+      trap: "A guest gets its quota again while a holder is away.",
+      bug: "An incomplete measurement is believed.",
+      caughtBy: ["quota"],
+      scenario: "quota-spans-the-holders",
+      find: "const isExact = isComplete && !isCounting;",
+      replace: "const isExact = true;",
+    },
+  },
+  "core/access/usage-ledger.ts": {
+    "ledger-trusts-its-saved-sums": {
+      trap: "A guest gets its quota again after a crash.",
+      bug: "Saved sums are not compared with the Merkle root.",
+      caughtBy: ["quota"],
+      scenario: "quota-survives-faults",
+      find: "root: Number(root)",
+      replace: "root: this.#forest.root(partition)",
+    },
+    "ledger-keeps-pruned-history": {
+      trap: "A guest pays for expired history forever.",
+      bug: "Removals from the history are ignored.",
+      caughtBy: ["scenario"],
+      scenario: "quota-survives-faults",
+      find: "each.root = STALE;",
+      replace: "each.root += 0;",
     },
   },
   "core/tables/guest-requests.ts": {

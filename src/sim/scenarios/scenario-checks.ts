@@ -94,6 +94,7 @@ export class ScenarioChecks {
     if (subject === "verdicts") return this.#cluster.notes.get("dormant") ?? 0;
     if (subject === "handed-on") return this.#cluster.notes.get(subject) ?? 0;
     if (subject === "unfinished") return unrestIn(this.#world) ?? "nothing";
+    if (subject === "usage") return this.#cluster.access!.quotas.unsettled() ?? "exact";
     if (subject === "load") return this.load[rest[0] ?? ""] ?? "nothing";
     if (subject === "links-lost") return this.#cluster.traffic.linksLost;
     if (subject === "copies") return this.#copies(rest[0] as Key, rest[1] ?? "");
@@ -119,6 +120,8 @@ export class ScenarioChecks {
       }
       case "answer":
         return this.#clients.answerAt(node);
+      case "stored":
+        return this.#cluster.access!.quotas.storedBy(node);
       case "standing": {
         const standing = this.#world.standingOf(node);
         return standing?.type === "refused" ? standing.why : (standing?.type ?? "none");

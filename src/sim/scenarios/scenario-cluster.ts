@@ -185,13 +185,13 @@ export class ScenarioCluster {
 
   #add(word: string, found: ClusterParameters | undefined, seed: NodeId | undefined): void {
     const [, name, capacity, zone, version] =
-      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([13]))?$/.exec(word) ?? [];
+      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([134]))?$/.exec(word) ?? [];
     if (name === undefined || name.length > 16 || this.nodes.has(name))
       throw new ScenarioError(
         `cannot add node "${word}": the syntax is invalid, or the name is too long or already in use`,
       );
     const own = { ...this.#config, capacity: Number(capacity ?? 1), zone: zone ?? name };
-    const config = version === undefined ? own : olderConfig(own, version === "1" ? 1 : 3);
+    const config = version === undefined ? own : olderConfig(own, Number(version) as 1 | 3 | 4);
     const node = this.simulator.add({ name, id: idOf(name), config, found, seeds: seed === undefined ? [] : [seed] });
     this.#first ??= node;
     this.nodes.set(name, node);

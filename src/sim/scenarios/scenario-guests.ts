@@ -63,7 +63,8 @@ export class ScenarioGuests {
   #setRole(member: string, [name = "", ...rest]: readonly string[]): void {
     const [read, write, tables] = ["read", "write", "tables"].map((right) => optionIn(rest, right)?.split(","));
     const [requestsPerSecond, bytesPerSecond] = ["requests", "bytes"].map((limit) => numbersOf(rest).get(limit));
-    const role = { read, write, tables: { write: tables }, limits: { requestsPerSecond, bytesPerSecond } };
+    const storedBytes = numbersOf(rest).get("stored");
+    const role = { read, write, tables: { write: tables }, limits: { requestsPerSecond, bytesPerSecond, storedBytes } };
     this.#change(member, { kind: "set-role", name, role });
   }
 

@@ -194,7 +194,8 @@ export class Host {
     const hasTables = reads(config.protocolMax, "table-message");
     const savedTables = hasTables ? this.storage.savedTables() : new Map<string, string>();
     const savedAccess = reads(config.protocolMax, "access-message") ? this.storage.access : undefined;
-    const node = options.makeNode({ id: this.id, config, meta, seed, seeds, savedTables, savedAccess }, light === true);
+    const saved = { savedTables, savedAccess, savedUsage: new Map(this.storage.usage) };
+    const node = options.makeNode({ id: this.id, config, meta, seed, seeds, ...saved }, light === true);
     this.#node = node;
     this.#step({ kind: "started", wall: this.wallMs });
     if (meta?.view === undefined && found !== undefined && this.#node === node)

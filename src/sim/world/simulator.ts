@@ -11,6 +11,7 @@ import { Prng } from "../../base/prng.ts";
 import type { AccessList } from "../../core/access/access-list.ts";
 import type { AccessChange, AccessChangeResult, GuestStanding } from "../../core/access/guest-protocol.ts";
 import { isGuestId } from "../../core/access/person.ts";
+import type { UsageLedger } from "../../core/access/usage-ledger.ts";
 import type { BucketProperties } from "../../core/membership/buckets.ts";
 import type { AnswerOf, BucketRefusal } from "../../core/protocol/answer.ts";
 import { isServer } from "../../core/membership/acquaintance.ts";
@@ -205,6 +206,11 @@ export class Simulator extends EventQueue {
   accessListOf(node: NodeId): AccessList | undefined {
     const access = this.#host(node).node?.access;
     return access !== undefined && "list" in access && this.#supportsGuests(node) ? access.list : undefined;
+  }
+
+  ledgerOf(node: NodeId): UsageLedger | undefined {
+    const access = this.#host(node).node?.access;
+    return access !== undefined && "ledger" in access ? access.ledger : undefined;
   }
 
   /** Undefined unless the node is a running guest that has received a member's decision. */

@@ -170,6 +170,8 @@ export class VirtualStorage {
   readonly #leaves = new Map<Leaf, Digest>();
   /** The stored entries of the tables, by key. A corrupt entry is undefined. */
   readonly tables = new Map<string, string | undefined>();
+  /** The rows of the usage ledger. Snapshots leave them out, because the node must not trust them anyway. */
+  readonly usage = new Map<number, string>();
   readonly #waiting: Commit[] = [];
   /**
    * Commits that are applied but not flushed, the earliest first. The disk has one log: a strict commit
@@ -497,6 +499,12 @@ export class VirtualStorage {
         const last = this.#access;
         unflushed.undo.push(() => (this.#access = last));
         this.#access = write.text;
+        continue;
+      }
+      if (write.store === "usage") {
+        const last = this.usage.get(write.partition) ?? "";
+        unflushed.undo.push(() => this.usage.set(write.partition, last));
+        this.usage.set(write.partition, write.text);
         continue;
       }
       if (write.store === "table") {

@@ -20,7 +20,11 @@ const RENEWING = "Access is being renewed.";
 const OLDER = "The members that replied run a build that does not admit this guest. Update them, or reload their tabs.";
 const NOT_REMEMBERED = "This browser could not store the guest's identity, so a reload may lose it.";
 
-export function withGuestStatus(base: StoreStatus, guest: Required<GuestStatus>, obstacles: Obstacles): StoreStatus {
+export function withGuestStatus(
+  base: StoreStatus,
+  guest: GuestStatus & Required<Omit<GuestStatus, "storage">>,
+  obstacles: Obstacles,
+): StoreStatus {
   const { whyClosed, isRefused, verdict, hasMetOlder, transport } = obstacles;
   const { connection, waiting, refused, loginFailure, remembered } = guest;
   if (whyClosed !== undefined) return { ...base, guest, reason: `Closed: ${whyClosed}.` };

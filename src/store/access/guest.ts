@@ -59,6 +59,7 @@ export class Guest implements StoreGuest {
   /** Set while the guest counts as connecting. */
   #endConnecting: (() => void) | undefined;
   #notified = "";
+  #usedBytes: number | undefined;
 
   constructor(credentials: Credentials) {
     this.person = credentials.person;
@@ -181,9 +182,11 @@ export class Guest implements StoreGuest {
     const isConnecting = this.#endConnecting !== undefined && (!this.#isRefused || this.#access === "pending");
     const connection = isOnline ? "online" : isConnecting ? "connecting" : "offline";
     const own = { role, scopes, grant: id, expiresAt: expiryOfGrant(id), remembered, loginFailure };
+    const [usedBytes, limitBytes] = [this.#usedBytes, this.rights?.limits.storedBytes];
+    const storage = usedBytes !== undefined && limitBytes !== undefined && { storage: { usedBytes, limitBytes } };
     return withGuestStatus(
       { ...base, person: this.person },
-      { connection, ...backlog, ...own, access: this.#access },
+      { connection, ...backlog, ...own, ...storage, access: this.#access },
       {
         whyClosed,
         verdict: this.verdict,
@@ -254,7 +257,10 @@ export class Guest implements StoreGuest {
     const isSame = JSON.stringify(terms) === JSON.stringify(this.rights?.terms);
     this.#renewal?.onAdmitted(credentials.grant.text, standing.expiresInMs);
     this.#store?.refusals.clear();
-    if (isSame && this.#decision === "admitted" && personalGrant === entry.personalGrant) return;
+    const usedBefore = this.#usedBytes;
+    this.#usedBytes = standing.storedBytes ?? usedBefore;
+    if (isSame && this.#decision === "admitted" && personalGrant === entry.personalGrant)
+      return this.#usedBytes === usedBefore ? undefined : this.#changed();
     if (!isSame) this.rights = new Rights(terms);
     this.#decision = "admitted";
     this.#hasRetried = false;

@@ -34,7 +34,7 @@ const EXPIRY_SECONDS_MAX = 2 ** 32 - 1;
 /** Anything longer is most likely a date, such as `Date.now() + HOUR_MS`, which would give access for decades. */
 const LIFETIME_MAX_MS = 20 * 366 * 86_400_000;
 
-const USER = kind(
+export const USER = kind(
   `a string of 1 to ${USER_LENGTH_MAX} characters`,
   (given) => typeof given === "string" && given !== "" && given.length <= USER_LENGTH_MAX,
 );
@@ -42,7 +42,7 @@ const LIFETIME = kind(
   "a duration in milliseconds, from 1,000 to 20 years",
   (given) => typeof given === "number" && given >= 1_000 && given <= LIFETIME_MAX_MS,
 );
-const PERSON = kind(
+export const PERSON = kind(
   "20 hexadecimal digits, such as an `author` or the result of `personOf`",
   (given) => typeof given === "string" && isPerson(given),
 );
@@ -119,7 +119,7 @@ function grantOptions(given: unknown): GrantOptions {
 }
 
 /** Stored keys contain persons, so each spelling of a user's id keeps its own. A revocation covers them all. */
-function personsOf(cluster: string, user: string): string[] {
+export function personsOf(cluster: string, user: string): string[] {
   return spellingsOf(user).map((spelling) => personOfUser(cluster, spelling));
 }
 

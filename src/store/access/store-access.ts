@@ -12,6 +12,8 @@ type MemberCall = "setRole" | "roles" | "grant" | "revoke";
 
 export const loadMemberCalls = onDemand("roles and grants", () => import("./member-calls.ts"));
 
+const loadUsageCalls = onDemand("usage reports", () => import("./usage-calls.ts"));
+
 const NOTHING = "Nothing was changed.";
 const ACTION = oneOf(
   ...(["read", "write", "list", "listen", "send", "presence"] satisfies AccessAction[]),
@@ -60,7 +62,7 @@ export function assertAllowed(host: StoreHost, action: AccessAction, target: str
   if (refusal !== undefined) throw refusal;
 }
 
-export function accessCalls(host: StoreHost): Pick<Store, MemberCall | "guests" | "can"> {
+export function accessCalls(host: StoreHost): Pick<Store, MemberCall | "usage" | "reclaim" | "guests" | "can"> {
   const assertMember = (call: string): void => {
     if (host.parts().light === true) throw membersOnly(host, call);
   };
@@ -72,7 +74,15 @@ export function accessCalls(host: StoreHost): Pick<Store, MemberCall | "guests" 
       const [first, second, third] = plainCopy(given);
       return (await loadMemberCalls())[call](host, first, second, third) as never;
     };
+  const withSecret = (call: "usage" | "reclaim") => async (options: unknown) => {
+    assertNotGuest(host, call);
+    host.assertOpen();
+    const given = plainCopy(options);
+    return (await loadUsageCalls())[call](host, given) as never;
+  };
   return {
+    usage: withSecret("usage"),
+    reclaim: withSecret("reclaim"),
     setRole: lazy("setRole"),
     roles: lazy("roles"),
     grant: lazy("grant"),
