@@ -122,6 +122,8 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/store.ts",
       "src/open/invite.ts",
       "src/node/",
+      // The rooms tell light clients from members by their ids.
+      "src/browser/light-ids.ts",
       "src/dynamodb/",
       "src/store/expiry.ts",
       "src/store/backup/archive.ts",
