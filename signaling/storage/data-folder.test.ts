@@ -101,6 +101,8 @@ describe("a folder with a corrupt database", () => {
 
   test.each<[string, (db: Buffer, records: string[]) => number]>([
     ["the header", () => 3],
+    ["the header's write version", () => 18],
+    ["the type of an index page", () => 3 * 4_096],
     ["the schema", (db) => db.indexOf("CREATE TABLE") + 2],
     ["a key", (db, [record]) => db.lastIndexOf(record!.slice(0, 11)) + 9],
     ["a key of an index", (db, [record]) => db.indexOf(record!.slice(0, 11)) + 9],

@@ -100,7 +100,7 @@ export function serveDatabase(load: NodeJS.Require): void {
   let check: { after: string; totals: readonly Totals[] } | undefined;
   /** The inodes and sizes of the files after the last change by this connection. */
   let ownFiles = "";
-  /** For `wipe`. It stays open, because closing any descriptor of a file drops the process's locks on it. */
+  /** For `pageAt`. It stays open, because closing any descriptor of a file drops the process's locks on it. */
   let descriptor: number | undefined;
   const statements = new Map<string, Sqlite.StatementSyncInstance>();
 
@@ -178,7 +178,7 @@ export function serveDatabase(load: NodeJS.Require): void {
 
   function pageAt(number: number): Buffer | undefined {
     const page = Buffer.allocUnsafe(PAGE_BYTES);
-    descriptor ??= openSync(path, "r+");
+    descriptor ??= openSync(path, mode === "read" ? "r" : "r+");
     return readSync(descriptor, page, 0, PAGE_BYTES, (number - 1) * PAGE_BYTES) === PAGE_BYTES ? page : undefined;
   }
 
@@ -212,6 +212,8 @@ export function serveDatabase(load: NodeJS.Require): void {
         const format = pragma("user_version") as number;
         if (format > FORMAT && format === pragma("application_id"))
           throw failure("FORMAT", `has the format ${format}, which this version cannot read`);
+        // With another write version, SQLite would read the file, and take the disk for read-only.
+        if (mode === "read" && pageAt(1)?.[18] !== 2) throw failure("CORRUPT", "its header is invalid");
         state = storedState();
       }
       ownFiles = files().id;

@@ -190,8 +190,9 @@ function unshared(value: Uint8Array): Uint8Array {
 }
 
 /** See https://sqlite.org/rescode.html. */
-function codeOf({ errcode, systemErrno, code }: Failure): string | undefined {
-  if (errcode === undefined) return code;
+function codeOf({ message, errcode, systemErrno, code }: Failure): string | undefined {
+  // The errors of the binding's iterators have only SQLite's text.
+  if (errcode === undefined) return message.includes("disk image is malformed") ? "CORRUPT" : code;
   const { ENOSPC, EDQUOT, EROFS, EACCES } = constants.errno;
   const primary = errcode & 0xff;
   // ERROR (our SQL no longer fits the schema), CORRUPT, TOOBIG, NOTADB, and IOERR_SHORT_READ.
