@@ -201,6 +201,8 @@ export function serveDatabase(load: NodeJS.Require): void {
     open() {
       db = new DatabaseSync(location, { readOnly: mode === "read", timeout: BUSY_MS });
       db.exec("PRAGMA cache_size = -16384; PRAGMA cell_size_check = ON; PRAGMA secure_delete = ON");
+      // A large statement would otherwise spill values into the system's temporary folder, which may be read-only.
+      db.exec("PRAGMA temp_store = MEMORY");
       if (mode === "draft") {
         db.exec(`PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; ${SCHEMA}`);
         state = { number: firstNumber, totals: noTotals() };
