@@ -1,6 +1,6 @@
 /**
- * Opens a server's data folder: its database and its identity. A new cluster is created only in a folder that has no trace
- * of an earlier one.
+ * Opens a server's data folder: its database and its identity. A new cluster is created only in a folder that has no
+ * trace of an earlier one.
  */
 
 import { existsSync } from "node:fs";
@@ -119,8 +119,8 @@ function checkCopy({ dataFolder, invite, leave, onNotice }: DataFolderOptions): 
 }
 
 /**
- * The commit to the database decides. After a crash before the identity file is replaced, the next start finds a retired
- * secret in that file and updates it.
+ * The commit to the database decides. After a crash before the identity file is replaced, the next start finds a
+ * retired secret in that file and updates it.
  */
 async function changeSecret(storage: FileStorage, options: DataFolderOptions): Promise<void> {
   const { dataFolder: folder, onNotice } = options;
@@ -143,7 +143,7 @@ async function changeSecret(storage: FileStorage, options: DataFolderOptions): P
   if (notice !== undefined) onNotice?.(notice);
 }
 
-/** The identity file has the newer secret if the database has lost the change, or was restored from an earlier backup. */
+/** The identity file has the newer secret if the database has lost the change, or was restored from a backup. */
 function currentSecret(stored: SeedIdentity, file: SeedIdentity | string, history: SecretHistory): string {
   const isSameNode = typeof file === "object" && file.publicKey === stored.publicKey;
   return isSameNode && !isRetired(history, file.secret) ? file.secret : stored.secret;

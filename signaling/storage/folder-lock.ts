@@ -91,7 +91,7 @@ async function isCopy(lock: Lock, holder: Holder, takeover: string): Promise<boo
   const own = (await readLock(takeover))!;
   // Some network file systems give a file a new inode number for each of its names.
   if (own.file !== own.holder?.file) return false;
-  // Linux shows which data file the holder has open. That also identifies a copy of a lock of 0.3.0, which names no inode.
+  // Linux shows which data file the holder has open. That also identifies a copied lock of 0.3.0, which names no inode.
   const descriptors = `/proc/${holder.pid}/fd`;
   for (const name of await readdir(descriptors).catch(() => [])) {
     const data = await readlink(join(descriptors, name)).catch(() => "");
