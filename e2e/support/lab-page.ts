@@ -216,9 +216,20 @@ export async function assertNoViolations(
   }
 }
 
-/** Checks that the page is not wider than the window. */
+/**
+ * Checks that the page is not wider than the window, and names the elements that stick out. Parts of the lab lay
+ * themselves out from measured sizes, which follow a resize by some frames, so this waits for the layout to settle.
+ */
 export async function assertWidth(page: Page, width: number, what?: string): Promise<void> {
-  expect(await page.evaluate(() => document.documentElement.scrollWidth), what).toBeLessThanOrEqual(width);
+  const overflow = (width: number): string[] => {
+    const { scrollWidth } = document.documentElement;
+    if (scrollWidth <= width) return [];
+    const outside = [...document.querySelectorAll("body *")].filter(
+      (element) => element.getBoundingClientRect().right > width + 1,
+    );
+    return [`${scrollWidth} px wide`, ...outside.slice(0, 5).map(({ outerHTML }) => outerHTML.slice(0, 200))];
+  };
+  await expect.poll(() => page.evaluate(overflow, width), what).toEqual([]);
 }
 
 /**
