@@ -112,5 +112,7 @@ function decoded(bytes: Uint8Array): Message | undefined {
 function failureOf(reply: Message): string | undefined {
   if (reply.kind === "replica-get-reply") return reply.outcome === "failed" ? "storage" : undefined;
   if (reply.kind === "replica-put-reply") return reply.outcome === "refused" ? "refused" : undefined;
-  return reply.kind === "coordinate-reply" && reply.result.outcome === "failed" ? reply.result.failure.code : undefined;
+  if (reply.kind !== "coordinate-reply" || reply.result.outcome !== "failed") return undefined;
+  // The client sends the put again with the lent dot, so nothing has failed.
+  return reply.result.failure.code === "lent" ? undefined : reply.result.failure.code;
 }

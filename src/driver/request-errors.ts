@@ -67,6 +67,7 @@ export function requestError(
       return quorumError(what, timeoutMs, report ?? unansweredReport(node.id, view, what, []), view, node);
     case "too-many-siblings":
       return new TooManySiblingsError(failure.siblings, what.key);
+    case "lent":
     case "not-ready":
       if (view === undefined) return new NotReadyError(NOT_JOINED);
       return new NotReadyError(node.inspect()?.phase === "starting" ? STARTING : MOVING);

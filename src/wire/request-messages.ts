@@ -44,7 +44,20 @@ import {
   when,
 } from "./fields.ts";
 import { readChoice, readUint, writeByte, writeChoice } from "./primitives.ts";
-import { actor, clock, dvvSet, key, nodeId, nodeIds, operationId, request, ring, ttlMs, value } from "./values.ts";
+import {
+  actor,
+  clock,
+  dvvSet,
+  key,
+  nodeId,
+  nodeIds,
+  operationId,
+  request,
+  ring,
+  singleDot,
+  ttlMs,
+  value,
+} from "./values.ts";
 
 // Single replicas
 
@@ -251,6 +264,8 @@ export const coordinatePut = message<CoordinatePut>("coordinate-put", {
     siblingsMax: fromForm(3, optional("whether siblings are limited", uint("a limit of siblings", 0, 1)), undefined),
     omittedChecksum: fromForm(5, optional("whether the value is omitted", uint32("a checksum")), undefined),
     since: fromForm(5, optional("whether there is a stamp", uint("a generation")), undefined),
+    after: fromForm(5, optional("whether the actor is lent", uint("a counter")), undefined),
+    lendAbove: fromForm(5, optional("whether a dot may be lent", uint("a number of entries")), undefined),
   }),
 });
 
@@ -285,15 +300,24 @@ const report = struct<RequestReport>({
   elapsedMs: millis("the time elapsed"),
 });
 
-const FAILURES = { quorum: {}, "too-many-siblings": { siblings }, "not-ready": {}, overloaded: {}, storage: {} };
-type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" | "denied" | "too-old" }>;
+const finality = optional("whether a rejection is final", choice("a final rejection", [true] as const));
+const isFinal = fromForm(5, finality, undefined);
+const FAILURES = {
+  quorum: {},
+  "too-many-siblings": { siblings, isFinal },
+  "not-ready": {},
+  overloaded: {},
+  storage: {},
+};
+type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" | "denied" | "too-old" | "lent" }>;
 const olderFailure = variant<OlderFailure, "code">("code", "the code of a failure", FAILURES);
 const FAILURES_4 = { ...FAILURES, "operation-reused": {}, denied: { why: choice("the reason for a denial", DENIALS) } };
-type FailureIn4 = Exclude<RequestFailure, { readonly code: "too-old" }>;
+type FailureIn4 = Exclude<RequestFailure, { readonly code: "too-old" | "lent" }>;
 const failureIn4 = variant<FailureIn4, "code">("code", "the code of a failure", FAILURES_4);
 const newerFailure = variant<RequestFailure, "code">("code", "the code of a failure", {
   ...FAILURES_4,
   "too-old": { generation: optional("whether there is a generation", uint("a generation")) },
+  lent: { dot: singleDot },
 });
 
 /**
@@ -301,10 +325,12 @@ const newerFailure = variant<RequestFailure, "code">("code", "the code of a fail
  * means nothing was written and is not retried on another coordinator. Form 4 also adds "denied", for guests only.
  * Form 5 adds "too-old". Older builds get "too-many-siblings" for it too, and keep such a write in their outbox.
  * Form 5 adds the denial "stored-bytes"; an older guest gets that of another limit, which it also takes as final.
+ * Form 5 adds "lent", which answers only a put of form 5.
  */
 const failure: Field<RequestFailure> = {
   write(encoder, value, form, whole) {
     if (form >= 5) newerFailure.write(encoder, value, form, whole);
+    else if (value.code === "lent") olderFailure.write(encoder, { code: "not-ready" }, form, whole);
     else if (form === 4 && value.code === "denied" && value.why === "stored-bytes")
       failureIn4.write(encoder, { code: "denied", why: "value-bytes" }, form, whole);
     else if (form === 4 && value.code !== "too-old") failureIn4.write(encoder, value, form, whole);

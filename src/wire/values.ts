@@ -142,6 +142,8 @@ function readDot(decoder: Decoder): Dot {
   return { actor: actor.read(decoder), counter: readUint(decoder, "a counter", 1) };
 }
 
+export const singleDot: PlainField<Dot> = { write: writeDot, read: readDot };
+
 /** Layout: `dot*`, sorted by actor. */
 export const clock: PlainField<Clock> = {
   write(encoder, dots) {

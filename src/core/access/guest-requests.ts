@@ -22,6 +22,7 @@ import { type Clock, type Sibling, clocksEqual, covers, joinClocks } from "../re
 import { recordBytes } from "../replica/record-size.ts";
 import { CLOCKS_DIFFER_MS } from "../replica/write-clock.ts";
 import { underPolicy } from "../requests/request-quorum.ts";
+import { SeenAttempts } from "../requests/sole-attempts.ts";
 import { denialOf, overfillsClock, verifiedContext } from "./claims.ts";
 import type { Budget } from "./guest-rates.ts";
 import type { Guest, GuestSessions } from "./guest-sessions.ts";
@@ -85,6 +86,7 @@ export class GuestRequests {
   /** The puts among `#running` that wait for a measurement, as they are to be served. */
   readonly #measuring = new Map<RequestId, CoordinatePut>();
   #isMeasured = false;
+  readonly #seen = new SeenAttempts();
   #queued = 0;
   #queuedBytes = 0;
 
@@ -95,7 +97,7 @@ export class GuestRequests {
   }
 
   get memory(): unknown {
-    return [this.#queues, this.#running];
+    return [this.#queues, this.#running, this.#seen.memory];
   }
 
   /** Whether a put of this key has been accepted and not answered yet. */
@@ -104,6 +106,7 @@ export class GuestRequests {
   }
 
   onRequest({ node: from, pass: { person } }: Guest, asked: Asked, budget: Budget): void {
+    if (this.#seen.isDuplicate(from, asked)) return;
     const { now, config } = this.#env;
     const deadline = now + Math.min(asked.ttlMs, config.requestTimeoutMs);
     const epoch = this.#env.epochOf(from);

@@ -14,7 +14,8 @@ import { crc32 } from "../../base/crc32.ts";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { ClientWrite, FollowNews, FollowVersion } from "../protocol/message.ts";
-import { type Dot, type DvvSet, counterOf } from "../replica/dvvset.ts";
+import type { Dot, DvvSet } from "../replica/dvvset.ts";
+import { dotOfWrite } from "../replica/mint.ts";
 
 const WRITES_MAX = 256;
 const BYTES_MAX = 16 * 1_048_576;
@@ -27,9 +28,10 @@ export class WrittenValues {
   readonly values = new Map<string, Uint8Array>();
 
   /** Returns the message for the relay; undefined if the value is too small to be worth one. */
-  add(key: Key, { value, actor, context }: ClientWrite): FollowVersion | undefined {
+  add(key: Key, write: ClientWrite): FollowVersion | undefined {
+    const { value, actor } = write;
     if (value === null || value.length <= BULK_ABOVE_BYTES || actor === undefined) return undefined;
-    const dot = { actor, counter: counterOf(context, actor) + 1 };
+    const dot = dotOfWrite(write);
     this.values.set(nameOf(key, dot), value);
     let bytes = [...this.values.values()].reduce((sum, { length }) => sum + length, 0);
     for (const [name, { length }] of this.values) {

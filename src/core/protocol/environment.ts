@@ -73,6 +73,8 @@ export type Completion =
       readonly set: DvvSet;
       readonly dot: Dot | undefined;
     }
+  /** Nothing was written. The writer is to send the write again with this dot; see `lent-actors.ts`. */
+  | { readonly kind: "lent"; readonly origin: Origin; readonly key: Key; readonly dot: Dot }
   /** The record is stored at this node with the given durability; "buffered" means in memory only. */
   | { readonly kind: "stored"; readonly origin: Origin; readonly key: Key; readonly durability: Durability }
   | {

@@ -7,7 +7,7 @@
  */
 
 import type { BucketEntry } from "../membership/buckets.ts";
-import type { Clock, DvvSet } from "../replica/dvvset.ts";
+import type { Clock, Dot, DvvSet } from "../replica/dvvset.ts";
 import type { Claim, Member } from "../membership/membership.ts";
 import type { ClusterParameters } from "./config.ts";
 import type { LoadEntry } from "../load/load.ts";
@@ -732,6 +732,16 @@ export interface ClientWrite {
    */
   readonly actor?: Actor | undefined;
   /**
+   * Since protocol 5: the actor is lent (`lent-actors.ts`), and the new dot follows this counter, whether or not the
+   * context covers it.
+   */
+  readonly after?: number | undefined;
+  /**
+   * Since protocol 5: no other node has been sent this write, so it can still get another dot. The coordinator lends
+   * one instead of adding an actor to a clock with at least this many spare entries.
+   */
+  readonly lendAbove?: number | undefined;
+  /**
    * The coordinator rejects a new write that would leave more siblings than this. With 1, the write must replace all
    * versions that the coordinator has. With 0, the write must already be stored, and is only replicated again. Older
    * builds ignore this field.
@@ -803,7 +813,10 @@ export type ClientResult =
 
 export type RequestFailure =
   | { readonly code: "quorum" }
-  | { readonly code: "too-many-siblings"; readonly siblings: number }
+  /** `isFinal`: the put had `lendAbove`, so no node has stored it, and its dot is unused. */
+  | { readonly code: "too-many-siblings"; readonly siblings: number; readonly isFinal?: true | undefined }
+  /** Answers a put with `lendAbove`. Nothing was written, and the writer sends the put again with this dot. */
+  | { readonly code: "lent"; readonly dot: Dot }
   | { readonly code: "not-ready" }
   | { readonly code: "overloaded" }
   | { readonly code: "storage" }

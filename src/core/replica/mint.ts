@@ -36,15 +36,28 @@ export function reusesOperation(all: DvvSet, { operation, value, siblingsMax }: 
   return earlier !== undefined && siblingsMax !== 0 && !isSameValue(earlier.value, value);
 }
 
+/** The dot of a write that names its actor. */
+export function dotOfWrite({ actor, after = 0, context }: Pick<ClientWrite, "actor" | "after" | "context">): Dot {
+  return { actor: actor!, counter: Math.max(after, counterOf(context, actor!)) + 1 };
+}
+
+/**
+ * Whether the write's lent dot follows dots that neither `all` nor its context covers. A node must not mint it then,
+ * because the clock entry would erase those versions although no write has replaced them.
+ */
+export function skipsDots(all: DvvSet, { actor, after = 0, context }: ClientWrite): boolean {
+  return actor !== undefined && after > 0 && Math.max(counterOf(all.clock, actor), counterOf(context, actor)) < after;
+}
+
 /**
  * Whether this put was minted before, because it is a retry or another coordinator was faster. `dot` is known only if
  * the node that accepted the put from the client chose it (`operation-dots.ts`).
  */
 export function earlierMint(all: DvvSet, write: ClientWrite): { readonly dot: Dot | undefined } | undefined {
-  const { actor, context, operation, siblingsMax, omittedChecksum } = write;
+  const { actor, operation, siblingsMax, omittedChecksum } = write;
   const isOther = (sibling: Sibling) => sibling.operation === operation && sibling.checksum !== omittedChecksum;
   if (siblingsMax === 0 && omittedChecksum !== undefined && all.siblings.some(isOther)) return undefined;
-  const chosen = actor === undefined ? undefined : { actor, counter: counterOf(context, actor) + 1 };
+  const chosen = actor === undefined ? undefined : dotOfWrite(write);
   const repeated = chosen !== undefined && covers(all.clock, chosen);
   if (repeated || all.siblings.some((sibling) => sibling.operation === write.operation))
     return { dot: repeated ? chosen : undefined };

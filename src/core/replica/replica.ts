@@ -24,13 +24,14 @@ import type { HintIndex } from "../handoff/hint-index.ts";
 import { type HistoryLedger, NO_PAST, type Past } from "../backup/history-ledger.ts";
 import { HeldReads } from "./held-reads.ts";
 import { KeyCache, type KeyState, type Place, bytesOf } from "./key-cache.ts";
+import { LentActors, needsLoan } from "./lent-actors.ts";
 import { type LeafChange, LeafSums, UNKNOWN_DIGEST } from "./leaf-sums.ts";
 import { type Digest, type Leaf, type MerkleForest, recordDigest } from "../repair/merkle-forest.ts";
 import { CLOCK_ENTRIES_WARN, SIBLINGS_WARN } from "../protocol/identifiers.ts";
 import type { Actor, AskedDurability, Durability, Key, Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
 import { isGone, memberOf } from "../membership/membership.ts";
 import type { ClientWrite, PutPurpose, NoRoom } from "../protocol/message.ts";
-import { actorToContinue, earlierMint, isBloated, mint, reusesOperation } from "./mint.ts";
+import { actorToContinue, earlierMint, isBloated, mint, reusesOperation, skipsDots } from "./mint.ts";
 import type { Completion, Origin, Refusal, Environment } from "../protocol/environment.ts";
 import { SharedFlush } from "./shared-flush.ts";
 import { BUFFER_MS, WriteBuffer } from "./write-buffer.ts";
@@ -119,6 +120,7 @@ export class Replica {
   readonly #touched: (key: Key) => void;
   readonly #history: HistoryLedger | undefined;
   readonly #keys: KeyCache<Work>;
+  readonly #lent: LentActors;
   readonly #loads = new Map<Ticket, { readonly state: State; readonly reads: readonly Place[] }>();
   readonly #stores = new Map<Ticket, StoreInFlight>();
   /** Identifies the current period of unbroken memory (`mint.ts`). Regenerated at each start and failed store. */
@@ -146,6 +148,7 @@ export class Replica {
     this.#history = history;
     this.#node = events;
     this.#keys = new KeyCache(env.config);
+    this.#lent = new LentActors(env);
     this.#start = env.random.hex(8);
   }
 
@@ -411,6 +414,7 @@ export class Replica {
     return {
       start: this.#start,
       keys: this.#keys.memory,
+      lent: this.#lent.memory,
       flush: this.sharedFlush.memory,
       softTo: this.#softTo,
       buffer: this.#buffer.memory,
@@ -606,6 +610,9 @@ export class Replica {
     if (aheadMs > CLOCKS_DIFFER_MS) this.#env.note({ what: "clocks-differ", key: state.key, byMs: aheadMs });
     const siblings = set.siblings.length;
     if (isBloated(all, set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
+    if (needsLoan(all, write))
+      return this.#env.complete({ kind: "lent", origin, key: state.key, dot: this.#lent.lend(state.key, all, write) });
+    if (skipsDots(all, write)) return this.#refuse(state.key, origin, "moved");
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });
     const entries = set.clock.length;

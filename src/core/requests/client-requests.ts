@@ -19,6 +19,7 @@ import { OperationDots } from "../replica/operation-dots.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import type { ClientResult, ClientWrite, CoordinateGet, CoordinatePut, CoordinateReply } from "../protocol/message.ts";
 import { underPolicy } from "./request-quorum.ts";
+import { SeenAttempts } from "./sole-attempts.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { StatisticsRecorder } from "../statistics/statistics-recorder.ts";
 import { WriteClock } from "../replica/write-clock.ts";
@@ -54,7 +55,7 @@ type Caller = {
   /** Undefined while the request is queued. */
   begunAt: Millis | undefined;
 } & (
-  | { readonly kind: "client"; readonly prefer: NodeId | undefined; retried: boolean }
+  | { readonly kind: "client"; readonly prefer: NodeId | undefined; retried: boolean; choseDot: boolean }
   | { readonly kind: "peer"; readonly from: NodeId; readonly epoch: Epoch; readonly hops: number }
 );
 
@@ -75,6 +76,7 @@ export class ClientRequests {
   readonly #lanes: Readonly<Record<"get" | "put", Lane>>;
   readonly #dots: OperationDots;
   readonly #clock = new WriteClock();
+  readonly #seen = new SeenAttempts();
 
   constructor(env: Environment, statistics: Statistics, actions: ClientRequestsActions, isLight = false) {
     this.#env = env;
@@ -92,7 +94,7 @@ export class ClientRequests {
 
   get memory(): unknown {
     const lanes = Object.values(this.#lanes).map(({ backlog, queue }) => [backlog.memory, queue.memory]);
-    return [this.#callers, this.#dots.memory, this.#clock.memory, lanes];
+    return [this.#callers, this.#dots.memory, this.#clock.memory, this.#seen.memory, lanes];
   }
 
   /** `prefer`: the node that answered the preceding read first. */
@@ -128,11 +130,13 @@ export class ClientRequests {
       begunAt: undefined,
       prefer,
       retried: false,
+      choseDot: false,
     });
   }
 
   /** A peer has forwarded a request to this node. */
   onCoordinate(from: NodeId, message: CoordinateGet | CoordinatePut): void {
+    if (this.#seen.isDuplicate(from, message)) return;
     this.#node.taken();
     const caller: Caller = {
       kind: "peer",
@@ -197,7 +201,19 @@ export class ClientRequests {
     if (countsHere && !this.#isElsewhere(what.key, prefer)) return this.#node.coordinate(own, what, timeoutMs);
     this.#statistics.count("forwarded");
     caller.what = this.#repeatable(what);
-    this.#node.forward(own, caller.what, { prefer, countsHere, hops: this.#isLight ? 0 : 1 }, timeoutMs);
+    caller.choseDot = caller.what !== what;
+    this.#forwardSole(own, caller, prefer, countsHere);
+  }
+
+  /** Forwards a request that no node has yet, under its present dot. `caller.what` remains the form for a repeat. */
+  #forwardSole(own: RequestId, caller: Caller & { kind: "client" }, prefer: NodeId | undefined, countsHere: boolean) {
+    let { what } = caller;
+    if (caller.choseDot && what.kind === "put") {
+      const lendAbove = this.#dots.lendAbove(what.key, this.#env.config.spareClockEntriesMax + 1);
+      what = { ...what, write: { ...what.write, lendAbove } };
+    }
+    const leftMs = Math.max(1, caller.startedAt + caller.timeoutMs - this.#env.now);
+    this.#node.forward(own, what, { prefer, countsHere, hops: this.#isLight ? 0 : 1 }, leftMs);
   }
 
   #answerPeer({ from, request, epoch }: Caller & { kind: "peer" }, result: ClientResult): void {
@@ -218,6 +234,14 @@ export class ClientRequests {
     if (caller.kind === "peer") {
       this.#end(request, caller, tookMs);
       return this.#answerPeer(caller, result);
+    }
+    if (caller.choseDot && caller.what.kind === "put" && result.outcome === "failed") {
+      const [{ key, write }, { failure, report }] = [caller.what, result];
+      if (failure.code === "too-many-siblings" && failure.isFinal) this.#dots.takeBack(key, write);
+      if (failure.code === "lent") {
+        caller.what = { kind: "put", key, write: this.#dots.borrow(key, write, failure.dot) };
+        return this.#forwardSole(request, caller, report?.coordinator, false);
+      }
     }
     const deadline = caller.startedAt + caller.timeoutMs;
     if (!this.#isLight && mayTryElsewhere(result) && !caller.retried && now < deadline) {

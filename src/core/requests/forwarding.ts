@@ -26,6 +26,8 @@ import { memberOf } from "../membership/membership.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { ClientResult, ClientWrite } from "../protocol/message.ts";
 import { putQuorum, unansweredReport } from "./request-quorum.ts";
+import { asRepeat } from "./sole-attempts.ts";
+import { counterOf } from "../replica/dvvset.ts";
 import type { Environment } from "../protocol/environment.ts";
 
 /** How long a light client waits before it asks all members again. */
@@ -42,7 +44,10 @@ export interface ForwardingActions {
 
 interface Forwarded {
   readonly request: RequestId;
-  readonly what: ForwardedRequest;
+  /** What the next node is sent. */
+  what: ForwardedRequest;
+  /** How often the request has been sent. */
+  attempts: number;
   deadline: Millis;
   readonly tried: Set<NodeId>;
   readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis; readonly isBare: boolean }>;
@@ -59,6 +64,16 @@ interface Forwarded {
 }
 
 const isLarge = ({ value }: ClientWrite): boolean => (value?.length ?? 0) > BULK_ABOVE_BYTES;
+
+/** A rejection says nothing about the other nodes that were sent the put. */
+function inDoubt(result: ClientResult): ClientResult {
+  if (result.outcome !== "failed" || result.failure.code !== "too-many-siblings") return result;
+  return { ...result, failure: { code: "too-many-siblings", siblings: result.failure.siblings } };
+}
+
+/** Whether a build before protocol 5, which derives a dot from the context alone, would mint another dot. */
+const needsAfter = ({ actor, after = 0, context }: ClientWrite): boolean =>
+  after > 0 && after > counterOf(context, actor!);
 
 type Clients = Pick<ClientRequests, "onAnswer" | "onProgress">;
 
@@ -102,6 +117,7 @@ export class Forwarding {
     const forwarded: Forwarded = {
       request,
       what,
+      attempts: 0,
       deadline: this.#env.now + timeoutMs,
       tried: new Set([this.#env.self, ...tried]),
       sent: new Map(),
@@ -123,10 +139,11 @@ export class Forwarding {
     } else this.#next(forwarded);
   }
 
-  onReply(from: NodeId, sent: RequestId, result: ClientResult): void {
+  onReply(from: NodeId, sent: RequestId, reply: ClientResult): void {
     const forwarded = this.#bySent.get(sent);
     const asked = forwarded?.sent.get(sent);
     if (forwarded === undefined || asked?.node !== from) return;
+    let result = forwarded.attempts > 1 ? inDoubt(reply) : reply;
     forwarded.unanswered--;
     if (result.outcome === "failed" && result.failure.code === "too-old" && forwarded.unanswered > 0)
       result = { ...result, failure: { code: "too-old", generation: undefined } };
@@ -135,7 +152,14 @@ export class Forwarding {
       this.#hedging.record("coordinate-get", this.#env.now - asked.at);
     forwarded.sent.delete(sent);
     this.#bySent.delete(sent);
-    if (asked.isBare && result.outcome === "failed" && result.failure.code === "too-many-siblings") {
+    if (forwarded.attempts > 1 && result.outcome === "failed" && result.failure.code === "lent") {
+      // Another node has been sent the put with its first dot, so the put must keep that dot.
+      forwarded.tried.delete(from);
+      if (forwarded.sent.size === 0) this.#next(forwarded);
+      return;
+    }
+    const rejection = result.outcome === "failed" && result.failure.code === "too-many-siblings" && result.failure;
+    if (asked.isBare && rejection && !rejection.isFinal) {
       forwarded.tried.delete(from);
       if (!this.#ask(forwarded, from, true)) this.#next(forwarded);
       return;
@@ -294,9 +318,12 @@ export class Forwarding {
 
   #ask(forwarded: Forwarded, node: NodeId, needsValue = false): boolean {
     const { ring, now, config } = this.#env;
-    const { what, tried, deadline } = forwarded;
+    const { tried, deadline } = forwarded;
     if (ring === undefined || tried.has(node) || !this.#env.reachable(node)) return false;
     tried.add(node);
+    const isOlder = !this.#env.reads(node, "still-working");
+    const what = isOlder ? asRepeat(forwarded.what) : forwarded.what;
+    if (isOlder && what.kind === "put" && needsAfter(what.write)) return false;
     // An older build does not support DW, and would acknowledge without strict commits.
     const strict = what.kind === "put" ? (putQuorum(ring.view, what.key, what.write).strict ?? 0) : 0;
     if (strict > 0 && !this.#env.reads(node, "recent-request")) return false;
@@ -319,6 +346,8 @@ export class Forwarding {
       "foreground",
     );
     if (!sent) return false;
+    forwarded.what = asRepeat(what);
+    forwarded.attempts++;
     this.#env.note({ what: "forwarded", key: what.key, to: node });
     forwarded.sent.set(request, { node, at: now, isBare: bare !== undefined });
     if (what.kind === "put" && isLarge(what.write)) this.#largePuts.add(what.write.operation);

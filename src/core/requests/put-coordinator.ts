@@ -24,6 +24,7 @@ import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from
 import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport, NoRoom } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import { type Quorum, ownersNeeded } from "./request-quorum.ts";
+import { HeldValues } from "./sole-attempts.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
@@ -95,6 +96,7 @@ export class PutCoordinator {
   /** The put that each request to a replica belongs to. */
   readonly #bySent = new Map<RequestId, Put>();
   readonly #busy: BusyNodes;
+  readonly #held = new HeldValues();
 
   /** `served` is called before each write to this node's own replica. */
   constructor(
@@ -135,19 +137,20 @@ export class PutCoordinator {
       owners: put.owners.memory,
       strict: put.strict.memory,
     }));
-    return [puts, this.#busy.memory];
+    return [puts, this.#busy.memory, this.#held.memory];
   }
 
   /** Starts a put. `request` is a local request id; `ClientRequests.onAnswer` is called with it exactly once. */
   start(
     request: RequestId,
     key: Key,
-    write: ClientWrite,
+    sent: ClientWrite,
     list: PreferenceList,
     { n, replicas: w, owners: pw, strict: dw = 0, buffered = false }: Quorum,
     timeoutMs: Millis,
   ): void {
     const { self, now } = this.#env;
+    const write = this.#held.restore(key, sent);
     const needed = quorumOf(w, n, list.counted.length);
     const owners = ownersNeeded(pw, list.owners.length, this.#env.ring?.view);
     const others = list.counted.filter((node) => node !== self);
@@ -229,6 +232,10 @@ export class PutCoordinator {
         put.dot = completion.dot;
         this.#replicate(put);
         break;
+      case "lent":
+        this.#held.hold(put.key, put.write);
+        this.#fail(put, { code: "lent", dot: completion.dot });
+        break;
       case "stored":
         put.ownInFlight = false;
         this.#busy.onAnswer(this.#env.self, put.startedAt, this.#env.now);
@@ -245,9 +252,10 @@ export class PutCoordinator {
         put.owners.withdraw(this.#env.self);
         if (put.ownCopyFor !== undefined && !this.#asksFor(put, put.ownCopyFor)) this.#refuse(put, put.ownCopyFor);
         if (put.set === undefined) {
+          const isFinal = put.write.lendAbove !== undefined && put.write.omittedChecksum === undefined;
           const failure: RequestFailure =
             completion.refusal === "too-many-siblings"
-              ? { code: "too-many-siblings", siblings: completion.siblings }
+              ? { code: "too-many-siblings", siblings: completion.siblings, ...(isFinal && { isFinal }) }
               : completion.refusal === "operation-reused"
                 ? { code: "operation-reused" }
                 : completion.refusal === "too-old"

@@ -140,7 +140,13 @@ export class StatisticsRecorder {
     minute.requests++;
     // A reused operation id or a denial is the caller's mistake, and the cluster did respond, so it counts as answered.
     const code = result.outcome === "failed" ? result.failure.code : undefined;
-    if (code !== undefined && code !== "operation-reused" && code !== "denied" && code !== "too-old") {
+    if (
+      code !== undefined &&
+      code !== "operation-reused" &&
+      code !== "denied" &&
+      code !== "too-old" &&
+      code !== "lent"
+    ) {
       operations.failed[code]++;
       if (code === "too-many-siblings") minute.answered++;
       return operations;

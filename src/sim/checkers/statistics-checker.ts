@@ -161,7 +161,8 @@ export class StatisticsChecker {
     book.open.delete(request);
     const code = result.outcome === "failed" ? result.failure.code : undefined;
     // The statistics do not count the rejection of a reused operation id as a failure.
-    const failure = code === "operation-reused" || code === "denied" || code === "too-old" ? undefined : code;
+    const failure =
+      code === "operation-reused" || code === "denied" || code === "too-old" || code === "lent" ? undefined : code;
     const atOnce = (event.kind === "client-get" || event.kind === "client-put") && event.request === request;
     const turnedAway = atOnce && (failure === "not-ready" || failure === "overloaded");
     book.told.push({

@@ -235,6 +235,8 @@ const clientWrite: fc.Arbitrary<ClientWrite> = record({
   siblingsMax: maybe(fc.nat(1)),
   omittedChecksum: maybe(fc.nat()),
   since: maybe(fc.nat()),
+  after: maybe(fc.nat()),
+  lendAbove: maybe(fc.nat()),
 });
 
 const lackOfRoom = fc.constantFrom("disk-full", "data-limit");
@@ -261,8 +263,9 @@ const report: fc.Arbitrary<RequestReport> = record({
 
 const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   record({ code: fc.constantFrom("quorum", "not-ready", "overloaded", "storage", "operation-reused") }),
-  record({ code: fc.constant("too-many-siblings"), siblings: fc.nat(4_096) }),
   record({ code: fc.constant("too-old"), generation: maybe(fc.nat()) }),
+  record({ code: fc.constant("too-many-siblings"), siblings: fc.nat(4_096), isFinal: maybe(fc.constant(true)) }),
+  record({ code: fc.constant("lent"), dot: record({ actor, counter: fc.integer({ min: 1 }) }) }),
   record({ code: fc.constant("denied"), why: fc.constantFrom("rights", "value-bytes", "clock-entries", "claim") }),
 );
 

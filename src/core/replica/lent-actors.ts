@@ -1,0 +1,76 @@
+/**
+ * Lends actors to writers, so that a script that runs every minute does not add an entry to a key's clock in each run.
+ *
+ * A writer offers a dot of a new actor (`operation-dots.ts`). If the clock already has many spare entries, the
+ * coordinator writes nothing, and replies with the next dot of an actor that it owns for this key. The writer then
+ * sends the put with that dot, to any coordinator and as often as it must.
+ *
+ * An actor is lent for one dot, and again only once that dot is in the record. This is the actor rule of `mint.ts`:
+ * the clock entry never claims a dot that the record has not seen. An actor whose dot never arrives, or whose entry has
+ * been forgotten, is not lent again. Nothing is stored, so a restart begins with new actors.
+ *
+ * Limits: POOLS_MAX pools of ACTORS_MAX actors each, evicting the least recently used.
+ */
+
+import { LatestMap } from "../../base/bounded-map.ts";
+import { personIn } from "../access/person.ts";
+import { memberOf } from "../membership/membership.ts";
+import type { Environment } from "../protocol/environment.ts";
+import type { Actor, Key, NodeId } from "../protocol/identifiers.ts";
+import type { ClientWrite } from "../protocol/message.ts";
+import { type Dot, type DvvSet, counterOf, covers, spareEntries } from "./dvvset.ts";
+import { skipsDots } from "./mint.ts";
+
+const POOLS_MAX = 32_768;
+const ACTORS_MAX = 64;
+const NODE_ID_CHARACTERS = 32;
+
+/** Whether the coordinator, which knows `all` of the key, replaces the write's dot with a lent one. */
+export function needsLoan(all: DvvSet, write: ClientWrite): boolean {
+  const { actor, after, context, lendAbove, policy } = write;
+  if (lendAbove === undefined || actor === undefined) return false;
+  if (after !== undefined) return skipsDots(all, write);
+  if (all.clock.length < lendAbove || counterOf(all.clock, actor) > 0) return false;
+  // The context would add the entry anyway. Under last-write-wins, the writer takes it out of the context again.
+  if (counterOf(context, actor) > 0 && policy !== "last-write-wins") return false;
+  return spareEntries(all).length >= lendAbove;
+}
+
+export class LentActors {
+  readonly #env: Pick<Environment, "random" | "ring">;
+  /** The dots that were lent last, newest first, by kind of writer and key. */
+  readonly #pools = new LatestMap<string, readonly Dot[]>(POOLS_MAX);
+
+  constructor(env: Pick<Environment, "random" | "ring">) {
+    this.#env = env;
+  }
+
+  get memory(): unknown {
+    return [...this.#pools];
+  }
+
+  /** Returns a dot that no other write has or will be given. */
+  lend(key: Key, { clock }: DvvSet, { actor: own, context }: ClientWrite): Dot {
+    const writer = own!.slice(0, NODE_ID_CHARACTERS) as NodeId;
+    const name = `${this.#kindOf(writer)} ${key}`;
+    const pool = this.#pools.get(name) ?? [];
+    const free = pool.filter(({ actor, counter }) => counterOf(clock, actor) === counter);
+    // Any coordinator can mint the next dot of an actor that the context covers; see `skipsDots`.
+    const last = free.find((dot) => covers(context, dot)) ?? free[0];
+    const dot = {
+      actor: last?.actor ?? ((writer + this.#env.random.hex(8)) as Actor),
+      counter: (last?.counter ?? 0) + 1,
+    };
+    this.#pools.set(name, [dot, ...pool.filter((each) => each !== last)].slice(0, ACTORS_MAX));
+    return dot;
+  }
+
+  /**
+   * An actor starts with the id of its first borrower, and is shared only among writers for which that id says the same.
+   * It names a guest as the author of a version, and tells `reaping.ts` that a light client may still repeat a put.
+   */
+  #kindOf(writer: NodeId): string {
+    const view = this.#env.ring?.view;
+    return personIn(writer) ?? (view !== undefined && memberOf(view, writer) !== undefined ? "member" : "light");
+  }
+}
