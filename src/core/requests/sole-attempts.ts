@@ -7,6 +7,7 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import { crc32 } from "../../base/crc32.ts";
+import { isGuestId } from "../access/person.ts";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { ClientWrite, CoordinateGet, CoordinatePut } from "../protocol/message.ts";
@@ -49,7 +50,8 @@ export class HeldValues {
   }
 
   hold(key: Key, write: ClientWrite): void {
-    if ((write.value?.length ?? 0) <= BULK_ABOVE_BYTES) return;
+    // The gate checks a guest's limits against the value in its put, so that value must be the one that is stored.
+    if ((write.value?.length ?? 0) <= BULK_ABOVE_BYTES || isGuestId(write.actor!)) return;
     this.#writes.set(write.operation + key, write);
     let bytes = [...this.#writes.values()].reduce((sum, { value }) => sum + value!.length, 0);
     for (const [name, { value }] of this.#writes) {

@@ -39,6 +39,16 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       replace: "const members = this.#env.listOf(records[0]!.key)!.counted;",
     },
   },
+  "core/replica/lent-actors.ts": {
+    "lent-before-its-dot-arrived": {
+      world: "two-borrowers",
+      trap: "Two puts get the same dot, and replicas lose one of them.",
+      bug: "The next dot of an actor is derived from the record, although it may have been lent already.",
+      caughtBy: ["unique-dots", "no-vanishing", "no-lost-write", "copies-kept"],
+      find: "pool.filter(({ actor, counter }) => counterOf(clock, actor) === counter)",
+      replace: "pool.map(({ actor }) => ({ actor, counter: counterOf(clock, actor) }))",
+    },
+  },
   "core/replica/replica.ts": {
     "reaped-though-a-hint-is-owed": {
       world: "reap-and-hint",

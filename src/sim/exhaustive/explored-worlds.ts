@@ -41,6 +41,9 @@ const reaping = (first: Place, more: Partial<Config> = {}) => ({
 const reapingPair = { ...two, ...reaping(a) };
 const timeToReap = { kind: "time-passes", ms: REAP_MS } as const;
 
+/** c forwards its puts, and is lent an actor as soon as a clock has a spare entry. */
+const lending = { ...pair, configOf: (): Partial<Config> => ({ spareClockEntriesMax: 0 }) };
+
 const KEY = "carts/ada";
 /** A key in a different partition from KEY. */
 const OTHER = "carts/bob";
@@ -295,6 +298,26 @@ const worlds: Readonly<Record<string, World>> = {
     prepared: [put(a), change(b)],
     clients: [[get(a), change(a)], [put(b)]],
     faults: [timeToReap],
+  },
+  "two-borrowers": {
+    ...lending,
+    about: "two puts borrow from one coordinator at once: an actor is lent again only after its dot has arrived",
+    prepared: [put(a), change(b)],
+    clients: [[put(c)], [put(c)]],
+  },
+  "loan-and-late-frame": {
+    ...lending,
+    about: "a put is lent a dot and replaced, and then the network delivers one of its attempts again",
+    prepared: [put(a), change(b)],
+    clients: [[put(c), change(c)]],
+    faults: [{ kind: "repeat", from: c, to: a }],
+  },
+  "lender-crash": {
+    ...lending,
+    about: "the lender crashes at any point, so its reply may be lost: the put has one dot at either coordinator",
+    prepared: [put(a), change(b), put(c)],
+    clients: [[put(c)]],
+    faults: [{ kind: "crash", node: a }],
   },
   "shorten-and-late-frame": {
     ...two,

@@ -1407,7 +1407,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "The store reports itself as healthy while its clients' requests fail.",
       bug: "A failed request is counted as answered.",
       caughtBy: ["statistics"],
-      find: "operations.failed[result.failure.code]++;",
+      find: "operations.failed[code]++;",
       replace: "operations.answered++;",
     },
     "time-out-at-its-deadline-not-counted": {

@@ -22,6 +22,7 @@ import { historyMutants } from "./history-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
+import { lendingMutants } from "./lending-mutants.ts";
 import { limitMutants } from "./limit-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
@@ -60,6 +61,7 @@ export const mutants = [
   ...linkMutants,
   ...slowRequestMutants,
   ...guestMutants,
+  ...lendingMutants,
   ...limitMutants,
   ...splitMutants,
   ...slowBackgroundMutants,

@@ -111,6 +111,8 @@ export class ScenarioChecks {
         return valuesOf(this.#recordOf(node, key));
       case "siblings":
         return this.#recordOf(node, key)?.siblings.length ?? 0;
+      case "entries":
+        return this.#recordOf(node, key)?.clock.length ?? 0;
       case "heard":
         return this.#cluster.heard.flatMap((one) => (one.node === node ? [one.text] : [])).join(" ") || "nothing";
       case "follows": {
