@@ -14,6 +14,7 @@ import { ChannelRouter } from "./channels/channel-router.ts";
 import { FollowRelay } from "./follow/follow-relay.ts";
 import { type FollowReplies, FollowServer } from "./follow/follow-server.ts";
 import { Follower } from "./follow/follower.ts";
+import { Fence } from "./forgetting/fence.ts";
 import { Generations } from "./forgetting/generations.ts";
 import { floorOf } from "./forgetting/horizon.ts";
 import { Sweep } from "./forgetting/sweep.ts";
@@ -151,6 +152,7 @@ export class NodeParts {
   readonly audit: ValueAudit;
   readonly generations: Generations;
   readonly sweep: Sweep;
+  readonly fence: Fence;
   reaping: Reaping | undefined;
   readonly reapWatch: ReapWatch;
   readonly recorder: StatisticsRecorder;
@@ -187,16 +189,20 @@ export class NodeParts {
       answersFor: (partition) => this.eligibility.answersFor(partition),
       isLight: (peer) => this.detector.isLight(peer),
       reply: (to, page, epoch) => {
-        if (to === env.self) host.ownPage(page);
+        if (to === env.self) host.ownPage(this.fence.outgoing(to, page)!);
         else this.sender.send(to, page, "background", epoch);
       },
     });
     this.membership = new LocalMembership(env, options.meta, {
       changed: () => host.ringChanged(),
-      merged: (strangers) => this.merge.begin(strangers),
+      merged: (strangers) => {
+        this.merge.begin(strangers);
+        this.fence.onMerged(strangers);
+      },
       returned: () => this.merge.onReturned(),
       leftQuorum: (partitions) => this.release.onLeftQuorum(partitions),
       caughtUp: () => this.recentWrites.caughtUp,
+      fence: () => this.fence.saved,
       ages: () => this.generations.ages,
       bucketSet: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "bucket-set", refusal } }),
       changeMade: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "report-change", refusal } }),
@@ -214,15 +220,16 @@ export class NodeParts {
       floor: () => floorOf(this.membership.durableView),
       changed: (key, before, after, delta) => this.access?.ledger.onRecord(key, before, after, delta),
       isHidden: () => this.membership.hidden,
+      tagged: (key, place, record, stored) => this.fence.tagged(key, place, record, stored),
     });
     const followers: FollowReplies = {
       reply: (to, reply, epoch) => {
-        if (to === env.self) this.follower.onMessage(to, reply);
+        if (to === env.self) this.follower.onMessage(to, this.fence.outgoing(to, reply)!);
         else this.sender.answer(to, reply, epoch);
       },
       tell: (to, news) => {
-        if (to === env.self) this.follower.onMessage(to, news);
-        else this.sender.send(to, news, "foreground");
+        if (to !== env.self) this.sender.send(to, news, "foreground");
+        else if (!this.fence.isFenced) this.follower.onMessage(to, news);
       },
     };
     const answersFor = (partition: Partition) => this.eligibility.answersFor(partition);
@@ -301,6 +308,7 @@ export class NodeParts {
             ? !this.membership.isFounding
             : !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer);
         },
+        outgoing: (peer, message) => this.fence.outgoing(peer, message),
         sent: (peer, message) => {
           this.slowPeers.onSent(peer, message);
           this.overlay.onSent(peer, message);
@@ -346,7 +354,7 @@ export class NodeParts {
     });
     this.generations = new Generations(env, this.membership, options.meta?.ages ?? [], {
       wall: () => host.wall(),
-      syncedOf: () => undefined,
+      syncedOf: (node) => this.fence.syncedOf(node),
       sweepAll: () => this.sweep.all(),
     });
     this.reapWatch = new ReapWatch(env, this.replica, this.detector, {
@@ -382,7 +390,21 @@ export class NodeParts {
       left: () => this.membership.left(Math.max(1, Math.round(host.wall()))),
       departed: (standing, by) => env.emit({ kind: "departed", standing, by }),
     });
-    this.eligibility = new Eligibility(env, this.membership, this.release, this.merge);
+    this.fence = new Fence(env, options.meta, this, {
+      wall: () => host.wall(),
+      isLight: (peer) => isGuestId(peer) || this.detector.isLight(peer),
+      hasLinks: () => this.detector.peers().some(({ linked }) => linked),
+      changed: () => {
+        // The node has missed writes, and may have some that the others lack.
+        if (!this.fence.isFenced) this.merge.onReturned();
+        host.ringChanged();
+      },
+      advanced: () => this.generations.onRing(),
+      watch: () => this.#watchWork(),
+      hintedKeys: () => this.hints.keys(),
+      isHinted: (key) => this.hints.targetsOf(key).size > 0 || this.handoff.concerns(key),
+    });
+    this.eligibility = new Eligibility(env, this.membership, this.release, this.merge, this.fence);
   }
 
   addReader(Reader: typeof PartitionReader): void {
@@ -407,7 +429,7 @@ export class NodeParts {
   #coordinate(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void {
     const list = this.#env.listOf(what.key);
     const view = this.membership.ring?.view;
-    if (list === undefined || view === undefined || this.#host.phase() === "gone") {
+    if (list === undefined || view === undefined || this.#host.phase() === "gone" || this.fence.isFenced) {
       this.requests.onAnswer(request, { outcome: "failed", failure: { code: "not-ready" }, report: undefined });
       return;
     }
@@ -419,6 +441,7 @@ export class NodeParts {
     if (what.kind === "get") this.gets.start(request, key, getQuorum(view, key, what.r, what.pr), list, timeoutMs);
     else {
       const write = underPolicy(view, key, what.write);
+      this.fence.onCoordinatedPut(key, write);
       this.puts.start(request, key, write, list, putQuorum(view, key, write), timeoutMs);
     }
   }
@@ -452,6 +475,13 @@ export class NodeParts {
     );
   }
 
+  /** Returns a function that tells whether the work that may now hold records in memory has ended. */
+  #watchWork(): () => boolean {
+    const idle = [this.treeServer, this.transferServer].map((server) => () => server.size === 0);
+    let waiting = [this.puts.watch(), this.gets.watch(), ...idle];
+    return () => (waiting = waiting.filter((hasEnded) => !hasEnded())).length === 0;
+  }
+
   /** A slow link has moved requests or replies. `env.progressAt` tells each part which of its peers are concerned. */
   #onRequestsMoved(isOwnLink: boolean): void {
     // A replica waits for no other node, so its `still-working` concerns another request. If that counted here, two
@@ -464,6 +494,7 @@ export class NodeParts {
   }
 
   #peerUp(peer: NodeId): void {
+    this.fence.onPeerUp(peer);
     if (this.detector.isLight(peer)) return this.access?.sessions.sendStanding(peer);
     this.access?.lists.onPeerUp(peer);
     this.gossip.onPeerUp(peer);
@@ -473,6 +504,7 @@ export class NodeParts {
 
   /** Called when a peer becomes reachable, over a direct link or through other members. */
   #peerReached(peer: NodeId, mayShareData = true): void {
+    this.fence.onPeerUp(peer);
     this.merge.onPeerUp();
     this.autoRemoval?.onPeerUp(peer);
     this.dormancy.onPeerUp(peer);
@@ -492,6 +524,7 @@ export class NodeParts {
   #peerDown(peer: NodeId): void {
     this.access?.lists.onPeerDown(peer);
     this.gossip.onPeerDown(peer);
+    this.fence.standings.onPeerDown(peer);
     this.dormancy.onPeerDown(peer);
     this.puts.onPeerDown(peer);
     this.gets.onPeerDown(peer);
@@ -531,6 +564,8 @@ export class NodeParts {
         return this.activation.onExchanged(peer, purpose.serial, settled);
       case "merge":
         return this.merge.onExchanged(peer, purpose.serial, settled);
+      case "pass":
+        return this.fence.pass?.onExchanged(peer, purpose.serial, settled);
       case "hand-over":
         return this.release.onExchanged(peer, partitions, purpose.round, settled);
       default:

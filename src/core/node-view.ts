@@ -192,6 +192,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     scrub: parts.scrub.memory,
     audit: parts.audit.memory,
     forgetting: [parts.generations.memory, parts.sweep.memory],
+    ...(parts.fence.isOn && { fence: parts.fence.memory }),
     reaping: parts.reaping?.memory,
     reapWatch: parts.reapWatch.memory,
     survey: parts.collector?.memory,

@@ -333,8 +333,10 @@ export class MemberNode {
     "client-purge": ({ since }) => this.#purge(since),
     "client-get": ({ request, key, r, pr, timeoutMs, limitMs }) =>
       this.#parts.requests.onClient(request, { kind: "get", key, r, pr }, undefined, timeoutMs, limitMs),
-    "client-put": ({ request, key, write, prefer, timeoutMs, limitMs }) =>
-      this.#parts.requests.onClient(request, { kind: "put", key, write }, prefer, timeoutMs, limitMs),
+    "client-put": ({ request, key, write, prefer, timeoutMs, limitMs }) => {
+      this.#parts.fence.onClientPut(write);
+      this.#parts.requests.onClient(request, { kind: "put", key, write }, prefer, timeoutMs, limitMs);
+    },
     "client-sizes": ({ request, partitions, timeoutMs }) => this.#parts.sizes.start(request, partitions, timeoutMs),
     "change-membership": ({ request, change, wallMs }) => this.#parts.membership.change(request, change, wallMs),
     "client-gather": ({ request, wanted }) => this.#parts.partitionReader!.start(request, wanted),
@@ -359,6 +361,7 @@ export class MemberNode {
     closing: () => {
       this.access?.ledger.save();
       this.#parts.replica.flush();
+      this.#parts.fence.onClosing();
       this.#parts.replica.sharedFlush.begin();
     },
     "client-abandoned": ({ request }) => {
@@ -390,6 +393,7 @@ export class MemberNode {
     stored: ({ ticket }) => {
       this.#parts.admission.onDiskAnswered(ticket, false);
       this.#parts.membership.onStored(ticket);
+      this.#parts.fence.onStored();
       this.#parts.replica.onStored(ticket);
       this.#parts.scrub.onStored(ticket);
       this.#parts.historyPruner?.onStored(ticket);
@@ -458,6 +462,7 @@ export class MemberNode {
     "catch-up": () => this.#parts.recentWrites.onTimer(),
     scrub: () => this.#parts.scrub.onTimer(),
     generations: () => this.#parts.generations.onTimer(),
+    fence: () => this.#parts.fence.onTimer(),
     reap: () => this.#parts.reaping?.onTimer(),
     "scrub-doubt": () => this.#parts.scrub.onDoubtTimer(),
     rebalance: () => this.#parts.membership.onRebalanceTimer(),
@@ -506,6 +511,9 @@ export class MemberNode {
     recent: (_, completion) => this.#parts.recentWrites.onCompletion(completion),
     "reap-watch": (_, completion) => this.#parts.reapWatch.onCompletion(completion),
     follow: (_, completion) => this.#parts.followServer.onCompletion(completion),
+    sync: (origin, completion) => this.#parts.fence.standings.onCompletion(origin, completion),
+    judge: (_, completion) => this.#parts.fence.judge?.onCompletion(completion),
+    "older-build": ({ ticket }, completion) => this.#parts.fence.olderBuilds.onCompletion(ticket, completion),
     nobody: () => undefined,
   };
 
@@ -526,6 +534,7 @@ export class MemberNode {
       this.#parts.historyPruner?.onScanned(ticket, entries, done) === true ||
       this.#onCompared(ticket, entries, done) ||
       this.#parts.sizes.onScanned(ticket, entries, done) ||
+      this.#parts.fence.judge?.onScanned(ticket, entries, done) === true ||
       this.#onScrubbed(ticket, entries, done) ||
       this.access?.ledger.onScanned(ticket, entries, done) === true ||
       this.#parts.release.onScanned(ticket, entries, done);
@@ -565,11 +574,14 @@ export class MemberNode {
       this.#parts.treeServer.onFailed(ticket) ||
       this.#parts.exchange.onFailed(ticket) ||
       this.#parts.sizes.onFailed(ticket) ||
+      this.#parts.fence.judge?.onFailed(ticket) === true ||
       this.#parts.scrub.onFailed(ticket) ||
       this.access?.lists.onStored(ticket, false) === true ||
       this.access?.ledger.onFailed(ticket) === true ||
       this.#parts.release.onFailed(ticket);
-    if (!known) this.#parts.replica.onStorageFailed(ticket, noRoom);
+    if (known) return;
+    this.#parts.fence.onStoreFailed();
+    this.#parts.replica.onStorageFailed(ticket, noRoom);
   }
 
   #maybeReady(): void {
@@ -580,6 +592,7 @@ export class MemberNode {
       this.#parts.historyPruner?.started !== false;
     if (this.#phase !== "starting" || !known) return;
     this.#setPhase("waiting");
+    if (this.#parts.forest.size + this.#parts.hints.size > 0) this.#parts.fence.onRecordsFound();
     this.#parts.antiEntropy.start();
     this.#timers.set("scrub", this.#now + this.#random.below(this.#config.scrubMs));
     this.#timers.set("gossip", this.#now + this.#random.below(this.#config.gossipMs));
@@ -601,6 +614,7 @@ export class MemberNode {
     if (ring === undefined || this.#phase === "starting") return;
     this.#note({ what: "view", members: ring.view.members.length });
     this.#onProtocol(this.#parts.membership.protocol);
+    this.#parts.fence.onRing();
     this.#parts.overlay.onRing();
     this.#parts.puts.onRing(ring, (key) => ring.partitionOf(key));
     // While two clusters merge, gets that are already in flight finish with the old ring.
@@ -631,6 +645,7 @@ export class MemberNode {
     const answersForAll =
       this.#parts.transfer.owed().length === 0 &&
       this.#parts.membership.unopened.size === 0 &&
+      !this.#parts.fence.isFenced &&
       !this.#parts.merge.isBehind;
     return answersForAll ? "member" : "joining";
   }
@@ -662,7 +677,8 @@ export class MemberNode {
     const isAdmitted = this.#parts.limits.admits(from, message);
     const isPremature = isAdmitted && dependsOnSender(message) && this.#parts.isUnidentified(from);
     if (isAdmitted && !isPremature) {
-      dispatch(this.#onPassed, message, from);
+      const passed = this.#parts.fence.incoming(from, message);
+      if (passed !== undefined) dispatch(this.#onPassed, passed, from);
       return;
     }
     // The sender's `light-hello` may have been lost. A light client answers gossip with another hello, so its retry
@@ -718,13 +734,18 @@ export class MemberNode {
       this.#parts.puts.onReply(from, message);
       this.#parts.handoff.onReply(from, request, merged);
       this.#parts.exchange.onReply(from, request, merged);
+      this.#parts.fence.judge?.onPutReply(from, message);
     },
     "replica-get": (message, from) => {
       this.#parts.onServed(message.key);
       this.#parts.admission.onForeground();
       this.#parts.replicaServer.onGet(from, message);
     },
-    "replica-get-reply": (message, from) => this.#parts.gets.onReply(from, message),
+    "replica-get-reply": (message, from) => {
+      const key = message.set && this.#parts.gets.keyOf(message.request);
+      if (key !== undefined) this.#parts.fence.onReplyToGet(key, message);
+      this.#parts.gets.onReply(from, message);
+    },
     "coordinate-get": (message, from) => this.#parts.requests.onCoordinate(from, message),
     "coordinate-put": (message, from) => this.#parts.requests.onCoordinate(from, message),
     "coordinate-reply": ({ request, result }, from) => this.#parts.forwarding.onReply(from, request, result),
@@ -784,6 +805,8 @@ export class MemberNode {
       this.#parts.reaping?.onDrop(message);
       this.#parts.reapWatch.onDrop(message);
     },
+    "sync-request": (message, from) => this.#parts.fence.onSync(from, message),
+    "sync-reply": (message, from) => this.#parts.fence.onSync(from, message),
     "statistics-request": ({ request }, from) => {
       const statistics = this.#parts.recorder.snapshot();
       this.#parts.sender.send(from, { kind: "statistics-reply", request, statistics }, "background");

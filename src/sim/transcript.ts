@@ -171,6 +171,8 @@ const messages: Formats<Message, "kind", string | undefined> = {
     const hint = message.hintFor === undefined ? "" : ` hint for ${names.node(message.hintFor)}`;
     return `${message.purpose} ${message.key} ${formatSet(message.set, names)}${hint}`;
   },
+  "sync-request": ({ keys }) => (keys.length === 0 ? "" : `${keys.length} keys`),
+  "sync-reply": ({ sets }) => (sets.length === 0 ? "" : `${sets.length} clocks`),
   "hint-offer": ({ key }) => key,
   "replica-put-reply": ({ outcome }) => outcome,
   "replica-get": ({ key }) => key,
@@ -247,6 +249,8 @@ const notes: Formats<Note, "what"> = {
   "tokens-swapped": (note) => `tokens-swapped ${note.tokens}`,
   dormant: (note, names) => `dormant ${names.node(note.node)}`,
   returned: () => "returned",
+  fenced: () => "is fenced, because the cluster has forgotten deletes that it may have missed",
+  unfenced: ({ deleted, setAside }) => `has judged its versions: ${deleted} deleted, ${setAside} set aside`,
   "grace-over": (note, names) => `grace-over ${names.node(note.node)}`,
   "hint-entrusted": (note, names) =>
     `hint-entrusted ${note.key} for ${names.node(note.target)} to ${names.node(note.to)}`,

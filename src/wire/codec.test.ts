@@ -1,6 +1,7 @@
 import { equalBytes } from "@noble/ciphers/utils.js";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { stamped } from "../core/forgetting/stamp.ts";
 import { type ClusterParameters, parametersFrom } from "../core/protocol/config.ts";
 import { toHex } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
@@ -373,7 +374,23 @@ describe("forms", () => {
   const kinds = Object.entries<fc.Arbitrary<Message>>(messageOfKind);
 
   /** "same" is the reply to a digest, and older peers never send one. */
-  const isSent = (sent: Message, version: number) => version >= 3 || !("outcome" in sent && sent.outcome === "same");
+  const isSent = (sent: Message, version: number) =>
+    sent.kind === "routed"
+      ? FORMS[sent.message.kind][0] <= version
+      : version >= 3 || !("outcome" in sent && sent.outcome === "same");
+
+  test("a stamp reaches a peer of protocol 5, also over a route, and is left out for an older one", () => {
+    const message = stamped(put(), { synced: 1_800_000_000, floor: 7, position: 2 ** 50 });
+    const sender = { node: "1".repeat(32) as NodeId, version: 1, epoch: 1 };
+    const routed = { kind: "routed", to: sender.node, epoch: 1, sender, relays: [], lane: "foreground" } as const;
+    for (const wrap of [
+      (inner: typeof message): Message => inner,
+      (inner: typeof message) => ({ ...routed, message: inner }),
+    ]) {
+      expect(decodeMessage(encodeMessage(wrap(message), 7)).message).toEqual(wrap(message));
+      expect(encodeMessage(wrap(message), 7, 4)).toEqual(encodeMessage(wrap(put()), 7, 4));
+    }
+  });
 
   test('an older peer is asked for "strict" instead of "soon", gets no digest, and cannot say "same"', () => {
     const read = (sent: Message, version: number) => decodeMessage(encodeMessage(sent, 7, version)).message;

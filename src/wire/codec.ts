@@ -4,6 +4,7 @@
  * - version, one byte: the protocol version in which the body of this kind last changed, called its form
  * - kind, one byte: see MESSAGES below
  * - epoch: the receiver's epoch if the sender knows it, otherwise 0. A receiver drops messages for an earlier epoch
+ * - stamp: only if the highest bit of the kind is set, which it is only for peers of protocol 5 and later
  * - body: the fields, in the order in which the `*-messages.ts` files declare them
  *
  * The encoding is canonical: any input that decodes re-encodes to the same bytes. The decoder rejects all other input
@@ -12,11 +13,13 @@
 
 import { assert, fail } from "../base/assert.ts";
 import { OversizedError, ProtocolVersionError, UnknownMessageError } from "../base/errors.ts";
+import { stampOf, stamped, takesStamp } from "../core/forgetting/stamp.ts";
 import type { Epoch } from "../core/protocol/identifiers.ts";
 import type { Message, RoutableMessage } from "../core/protocol/message.ts";
 import { formOf, FORMS, isRoutable, PROTOCOL_MIN, PROTOCOL_VERSION } from "../core/protocol/protocol-versions.ts";
 import { accessMessage } from "./access-messages.ts";
 import { channelMessage } from "./channel-messages.ts";
+import * as fence from "./fence-fields.ts";
 import type { Field } from "./fields.ts";
 import * as follow from "./follow-messages.ts";
 import { LARGE_MESSAGE_BYTES_MAX, messageBytesMax } from "../base/limits.ts";
@@ -103,6 +106,8 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   "reap-proof-reply": { id: 53, body: repair.reapProofReply },
   "reap-drop": { id: 54, body: repair.reapDrop },
   purge: { id: 127, body: repair.purge },
+  "sync-request": { id: 120, body: fence.syncRequest },
+  "sync-reply": { id: 121, body: fence.syncReply },
 
   "archive-request": { id: 30, body: transfer.archiveRequest },
   "archive-page": { id: 31, body: transfer.archivePage },
@@ -122,6 +127,9 @@ const MESSAGES: { readonly [K in Kind]: Entry<Extract<Message, { kind: K }>> } =
   "statistics-reply": { id: 49, body: statistics.statisticsReply },
 };
 
+const STAMPED = 0x80;
+const STAMPED_SINCE = 5;
+
 /** The decoder's lookup table, indexed by the kind's byte. */
 const DECODED: (Decoded | undefined)[] = new Array<undefined>(256).fill(undefined);
 interface Decoded {
@@ -132,6 +140,26 @@ interface Decoded {
 for (const [kind, { id, body }] of Object.entries<Entry<Message>>(MESSAGES) as [Kind, Entry<Message>][]) {
   assert(DECODED[id] === undefined, `two kinds of messages have the byte ${id}`);
   DECODED[id] = { kind, forms: FORMS[kind], body };
+  if (takesStamp(kind)) DECODED[id | STAMPED] = { kind, forms: FORMS[kind], body: withStamp(body) };
+}
+
+function withStamp(body: Field<Message>): Field<Message> {
+  return {
+    write(encoder, message, form) {
+      fence.stamp.write(encoder, stampOf(message)!, form, undefined);
+      body.write(encoder, message, form, undefined);
+    },
+    read(decoder, form) {
+      const stamp = fence.stamp.read(decoder, form, undefined);
+      return stamped(body.read(decoder, form, undefined), stamp);
+    },
+  };
+}
+
+function entryOf(message: Message, version: number): Entry<Message> {
+  const entry: Entry<Message> = MESSAGES[message.kind];
+  if (version < STAMPED_SINCE || stampOf(message) === undefined) return entry;
+  return { id: entry.id | STAMPED, body: DECODED[entry.id | STAMPED]!.body };
 }
 
 /**
@@ -148,7 +176,7 @@ export function encodeMessage(message: Message, epoch: Epoch, version: number = 
 export function lendMessage(message: Message, epoch: Epoch, version: number = PROTOCOL_VERSION): Uint8Array {
   const form = formOf(message.kind, version);
   if (form === undefined) fail(`a ${message.kind} for a node that reads up to version ${version}`);
-  const { id, body }: Entry<Message> = MESSAGES[message.kind];
+  const { id, body } = entryOf(message, version);
   const encoder = startEncoding();
   writeByte(encoder, form);
   writeByte(encoder, id);
@@ -194,7 +222,7 @@ export function kindOfMessage(bytes: Uint8Array): Message["kind"] | undefined {
 function innerMessage(): Field<RoutableMessage> {
   return {
     write(encoder, message, version) {
-      const { id, body }: Entry<Message> = MESSAGES[message.kind];
+      const { id, body } = entryOf(message, version);
       writeByte(encoder, id);
       body.write(encoder, message, formOf(message.kind, version)!, undefined);
     },
@@ -204,7 +232,8 @@ function innerMessage(): Field<RoutableMessage> {
       if (entry === undefined) throw new UnknownMessageError(id);
       const { kind, body } = entry;
       const form = formOf(kind, version);
-      if (form === undefined || !isRoutable({ kind })) throw malformed(`a ${kind} cannot be routed`);
+      if (form === undefined || !isRoutable({ kind }) || (id >= STAMPED && version < STAMPED_SINCE))
+        throw malformed(`a ${kind} cannot be routed`);
       return body.read(decoder, form, undefined) as RoutableMessage;
     },
   };

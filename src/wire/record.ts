@@ -12,6 +12,7 @@
 import { crc32 } from "../base/crc32.ts";
 import type { NodeMeta, StoredRecord } from "../core/protocol/effect.ts";
 import { MalformedMessageError, NewerFormatError } from "../base/errors.ts";
+import { savedFence } from "./fence-fields.ts";
 import { type Field, list, optional, struct, text, uint } from "./fields.ts";
 import {
   bytesLeft,
@@ -69,7 +70,7 @@ export function encodeMeta(meta: NodeMeta): Uint8Array {
     meta.view?.buckets.some(({ properties }) => properties.buffered === true) === true;
   const hasProfiles = meta.view?.members.some(({ profile }) => profile !== undefined) === true;
   const released = hasProfiles ? META_FORMAT_WITH_PROFILES : isNew ? META_FORMAT_WITH_LOGS : META_FORMAT_BEFORE;
-  return encodeGuarded(meta, nodeMeta, meta.ages === undefined ? released : META_FORMAT);
+  return encodeGuarded(meta, nodeMeta, meta.ages === undefined && meta.fence === undefined ? released : META_FORMAT);
 }
 
 /** @throws NewerFormatError, or MalformedMessageError with the code "damaged" for any other invalid input. */
@@ -81,23 +82,31 @@ export function decodeMeta(bytes: Uint8Array): NodeMeta {
 
 const start = text("the start of the node", 0, 3 * START_CHARACTERS_MAX);
 
-/** Layout: `set (actor start)?`. Hand-written because that is faster than `struct`. */
+/**
+ * Layout: `set (actor start)? arrival*`. Hand-written because that is faster than `struct`. Arrivals, one per sibling,
+ * are written only beside a node's state of format 5, at which older builds stop.
+ */
 const storedRecord: Field<StoredRecord> = {
-  write(encoder, { set, minted }) {
+  write(encoder, { set, minted, arrivals }) {
     dvvSet.write(encoder, set);
     writeBoolean(encoder, minted !== undefined);
-    if (minted === undefined) return;
-    actor.write(encoder, minted.actor);
-    start.write(encoder, minted.start);
+    if (minted !== undefined) {
+      actor.write(encoder, minted.actor);
+      start.write(encoder, minted.start);
+    }
+    if (arrivals !== undefined) for (const arrival of arrivals) writeUint(encoder, arrival);
   },
-  read: (decoder) => ({
-    set: dvvSet.read(decoder),
-    minted: readBoolean(decoder, "whether a dot was minted")
+  read(decoder) {
+    const set = dvvSet.read(decoder);
+    const minted = readBoolean(decoder, "whether a dot was minted")
       ? { actor: actor.read(decoder), start: start.read(decoder) }
-      : undefined,
-  }),
+      : undefined;
+    if (bytesLeft(decoder) === 0) return { set, minted };
+    return { set, minted, arrivals: set.siblings.map(() => readUint(decoder, "the arrival of a version")) };
+  },
 };
 
+const fence = optional("whether the cluster forgets", savedFence);
 const ages = list(
   "the ages of generations",
   1_024,
@@ -105,7 +114,7 @@ const ages = list(
   struct({ generation: uint("a generation"), ageMs: uint("an age") }),
 );
 
-/** Layout: `incarnation view? unopened-partition*`, from format 3 on also `caught-up buffering`, and from 5 on `age*`. */
+/** Layout: `incarnation view? unopened-partition*`, in format 3 also `caught-up buffering`, in 5 `age* fence?`. */
 const viewFormOf = (format: number): number => (format >= META_FORMAT_WITH_PROFILES ? PROFILES_SINCE : format - 1);
 const optionalView = optional("whether there is a view", view);
 const nodeMeta: Field<NodeMeta> = {
@@ -117,6 +126,7 @@ const nodeMeta: Field<NodeMeta> = {
     caughtUp.write(encoder, meta.caughtUp ?? [], format, whole);
     writeBoolean(encoder, meta.buffering === true);
     if (format >= 5) ages.write(encoder, meta.ages ?? [], format, whole);
+    if (format >= 5) fence.write(encoder, meta.fence, format, whole);
   },
   read(decoder, format, whole) {
     const incarnation = readUint(decoder, "the incarnation", 1);
@@ -128,7 +138,8 @@ const nodeMeta: Field<NodeMeta> = {
     const isBuffering = format >= 3 && readBoolean(decoder, "whether writes are acknowledged from memory");
     const buffering = isBuffering ? true : undefined;
     const aged = format >= 5 ? ages.read(decoder, format, whole) : [];
-    const meta = { incarnation, view: known, unopened, buffering };
+    const saved = format >= 5 ? fence.read(decoder, format, whole) : undefined;
+    const meta = { incarnation, view: known, unopened, buffering, ...(saved && { fence: saved }) };
     return { ...meta, ...(logs.length > 0 && { caughtUp: logs }), ...(aged.length > 0 && { ages: aged }) };
   },
 };

@@ -90,6 +90,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   light: "gossip",
   liveness: "gossip",
   unlink: "gossip",
+  sync: "gossip",
   still: "request",
   routed: "request",
   view: "gossip",

@@ -181,6 +181,8 @@ export class Gate {
       case "replica-put":
       case "replica-put-reply":
       case "hint-offer":
+      case "sync-request":
+      case "sync-reply":
       case "replica-get":
       case "replica-get-reply":
       case "coordinate-reply":

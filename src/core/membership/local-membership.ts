@@ -82,6 +82,8 @@ export interface LocalMembershipActions {
   caughtUp(): NodeMeta["caughtUp"];
   /** The ages of generations, to be stored in the metadata; see `generations.ts`. */
   ages?(): NonNullable<NodeMeta["ages"]>;
+  /** How far this node has synchronized, to be stored in the metadata; see `fence.ts`. */
+  fence?(): NodeMeta["fence"];
   /** Answers the caller that set a bucket: the change is durable here, or refused. */
   bucketSet(request: RequestId, refusal: BucketRefusal | undefined): void;
   /** Answers an operator: the change is durable here, or refused. */
@@ -103,6 +105,7 @@ type Announcement =
 interface Writing {
   readonly announcements: Announcement[];
   readonly view: View | undefined;
+  readonly fence?: NonNullable<NodeMeta["fence"]>;
 }
 
 export class LocalMembership {
@@ -121,6 +124,7 @@ export class LocalMembership {
   readonly #stores = new Map<Ticket, Writing>();
   /** The view as it is on disk. */
   #durableView: View | undefined;
+  #durableFence: NodeMeta["fence"];
   /**
    * The partitions that this node holds but is not serving reads for yet. Each maps to the version of this node's entry
    * that first announced it, or to Infinity until it is announced.
@@ -140,6 +144,7 @@ export class LocalMembership {
   constructor(env: Environment, meta: NodeMeta | undefined, actions: LocalMembershipActions) {
     this.#env = env;
     this.#node = actions;
+    this.#durableFence = meta?.fence;
     const view = meta?.view;
     const before = view === undefined ? undefined : memberOf(view, env.self);
     this.#mayHaveLost = meta?.buffering === true;
@@ -233,6 +238,7 @@ export class LocalMembership {
       stores: this.#stores,
       holding: this.#holding,
       durableView: this.#durableView,
+      ...(this.#durableFence && { durableFence: this.#durableFence }),
       unopened: this.#unopened,
       settingBuckets: this.#settingBuckets,
       buffering: this.#buffering,
@@ -321,6 +327,17 @@ export class LocalMembership {
   /** The view as it is on disk. */
   get durableView(): View | undefined {
     return this.#durableView;
+  }
+
+  /** The state of the fence as it is on disk. */
+  get durableFence(): NodeMeta["fence"] {
+    return this.#durableFence;
+  }
+
+  /** Stores the metadata now, so that it reaches the disk before any record of the same step. */
+  save(): void {
+    this.#changed = true;
+    this.persist();
   }
 
   /** Merges updates from gossip. `whole` is the complete view if the message had one; a new node joins with it. */
@@ -555,7 +572,9 @@ export class LocalMembership {
     if (this.#failures >= FAILURES_MAX && this.#env.timers.has("persist")) return;
     this.#changed = false;
     const ticket = this.#env.nextTicket();
-    this.#stores.set(ticket, { announcements: this.#onceDurable.splice(0), view: this.#ring?.view });
+    const fence = this.#node.fence?.();
+    const writing = { announcements: this.#onceDurable.splice(0), view: this.#ring?.view };
+    this.#stores.set(ticket, { ...writing, ...(fence && { fence }) });
     // The write is strict, because peers rely on what is announced next. It also flushes all earlier stores, in
     // particular the records of copied partitions.
     this.#env.store(ticket, [{ store: "meta", meta: this.#meta() }], "strict");
@@ -571,6 +590,7 @@ export class LocalMembership {
     this.#stores.delete(ticket);
     this.#failures = 0;
     this.#durableView = writing.view;
+    this.#durableFence = writing.fence;
     for (const announcement of writing.announcements) this.#announce(announcement);
   }
 
@@ -700,7 +720,8 @@ export class LocalMembership {
     const caughtUp = this.protocol >= 2 ? this.#node.caughtUp() : undefined;
     const meta = this.protocol >= 4 ? this.#membership() : withoutProfiles(this.#membership());
     const ages = this.#node.ages?.() ?? [];
-    return { ...meta, ...(caughtUp && { caughtUp }), ...(ages.length > 0 && { ages }) };
+    const fence = this.#node.fence?.();
+    return { ...meta, ...(caughtUp && { caughtUp }), ...(fence && { fence }), ...(ages.length > 0 && { ages }) };
   }
 
   /** The state as announced, plus the partitions that are about to be announced as held. */

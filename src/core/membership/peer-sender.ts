@@ -23,6 +23,8 @@ const COMPARISON = /^(known|tree|leaf)-(request|reply)$/;
 export interface PeerSenderEvents {
   /** Whether the peer is allowed to receive this message, which may contain records. */
   mayReceive(peer: NodeId, message: Message): boolean;
+  /** The message as it may leave a member of a cluster that forgets; see `Fence.outgoing`. */
+  outgoing?(peer: NodeId, message: Message): Message | undefined;
   sent(peer: NodeId, message: Message): void;
 }
 
@@ -54,7 +56,8 @@ export class PeerSender {
       this.#env.note({ what: "not-read", by: to, message: whole.kind });
       return false;
     }
-    const message = fitted(this.#env, whole, version);
+    const allowed = this.#events.outgoing === undefined ? whole : this.#events.outgoing(to, whole);
+    const message = allowed && fitted(this.#env, allowed, version);
     if (message === undefined || !this.#events.mayReceive(to, message)) return false;
     const overtakes = given === "background" && hasBacklog(this.#env, to) && COMPARISON.test(message.kind);
     const lane = overtakes ? "foreground" : given;

@@ -4,6 +4,7 @@
  */
 
 import type { GuestRefusal } from "../access/guest-protocol.ts";
+import type { SavedFence } from "../forgetting/saved-fence.ts";
 import type { KeyRange } from "../ring/key-range.ts";
 import type { Clock, DvvSet } from "../replica/dvvset.ts";
 import type { Answer } from "./answer.ts";
@@ -22,6 +23,8 @@ export interface StoredRecord {
   readonly set: DvvSet;
   /** The actor of this node's last dot in the record, and the period of unbroken memory it belongs to (`mint.ts`). */
   readonly minted: { readonly actor: Actor; readonly start: string } | undefined;
+  /** In a cluster that forgets: for each sibling, when it arrived at this node (`forgetting/arrivals.ts`). */
+  readonly arrivals?: readonly number[];
 }
 
 /**
@@ -71,8 +74,10 @@ export interface NodeMeta {
   readonly buffering?: boolean | undefined;
   /** How far this node has read its peers' write logs; see `recent-writes.ts`. Sorted by peer, never empty. */
   readonly caughtUp?: readonly CaughtUp[];
-  /** A keeping server's generations that have not reached the floor; see `generations.ts`. Oldest first, never empty. */
+  /** A keeper's generations that have not reached the floor; see `generations.ts`. Oldest first, never empty. */
   readonly ages?: readonly GenerationAge[];
+  /** In a cluster that forgets: how far this node has synchronized; see `forgetting/fence.ts`. */
+  readonly fence?: SavedFence;
 }
 
 export interface GenerationAge {
@@ -159,6 +164,10 @@ export type Note =
   | { readonly what: "dormant"; readonly node: NodeId; readonly silentMs: Millis }
   /** This node has learned that it was declared dormant, or that the cluster may have forgotten it. */
   | { readonly what: "returned" }
+  /** The cluster has forgotten deletes that this node may have missed, so it serves nothing until it has checked. */
+  | { readonly what: "fenced" }
+  /** The check has dropped this many versions as deleted, and set aside this many that it could not judge. */
+  | { readonly what: "unfenced"; readonly deleted: number; readonly setAside: number }
   | { readonly what: "hint-entrusted"; readonly key: Key; readonly target: NodeId; readonly to: NodeId }
   | {
       readonly what: "minted";

@@ -50,6 +50,12 @@ export type Origin =
   | { readonly kind: "reap-watch"; readonly watch: string; readonly key: Key }
   /** A follower requests changes; see `follow-server.ts`. */
   | { readonly kind: "follow"; readonly ticket: Ticket; readonly key: Key }
+  /** A fenced peer asks for a clock; see `standings.ts`. */
+  | { readonly kind: "sync"; readonly from: NodeId; readonly request: RequestId }
+  /** This node is fenced, and revises a record; see `judge.ts`. */
+  | { readonly kind: "judge" }
+  /** An older build has sent a value from before the floor; see `older-builds.ts`. */
+  | { readonly kind: "older-build"; readonly ticket: Ticket }
   /** No mechanism waits for the completion. */
   | { readonly kind: "nobody" };
 

@@ -437,6 +437,30 @@ export interface ReapDrop {
   readonly records: readonly ReapedRecord[];
 }
 
+/**
+ * In a cluster that forgets, tells the receiver how far the sender has synchronized. The numbers are in the stamp
+ * (`forgetting/stamp.ts`), and the reply has the receiver's.
+ */
+export interface SyncRequest {
+  readonly kind: "sync-request";
+  readonly request: RequestId;
+  /** The newest generation that the sender has stored as begun. */
+  readonly begun: number;
+  /** The receiver's positions between which it has confirmed versions of the sender (`forgetting/arrivals.ts`). */
+  readonly witnessed: { readonly from: number; readonly to: number } | undefined;
+  /** From a fenced member: the keys whose versions it has to judge. */
+  readonly keys: readonly Key[];
+}
+export interface SyncReply {
+  readonly kind: "sync-reply";
+  readonly request: RequestId;
+  readonly begun: number;
+  /** Whether the sender still has everything that it had at the witnessed positions. */
+  readonly remembers: boolean;
+  /** The sender's record of each key, without values. Empty if it does not hold or cannot read one of them. */
+  readonly sets: readonly DvvSet[];
+}
+
 /** What a node stores of a partition: hints for others, its records, and replaced records. */
 export type ArchiveStore = "hints" | "records" | "history";
 
@@ -653,6 +677,8 @@ export type Message =
   | ReapProofRequest
   | ReapProofReply
   | ReapDrop
+  | SyncRequest
+  | SyncReply
   | ArchiveRequest
   | ArchivePage
   | FollowRequest

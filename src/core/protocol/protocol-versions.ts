@@ -27,6 +27,7 @@
  *       a put carries the generation of its first attempt, and may be refused as "too-old"; a relay omits tombstones
  *       `limits.storedBytes`, its denial, and requests for the usage of guests
  *       coordinators lend actors
+ *       in a cluster that forgets, messages with records have a stamp; `sync-request`
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
@@ -97,6 +98,8 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "reap-proof-reply": [2],
   "reap-drop": [2],
   purge: [5],
+  "sync-request": [5],
+  "sync-reply": [5],
   "archive-request": [2],
   "archive-page": [2],
   "follow-request": [3, 4, 5],

@@ -30,6 +30,7 @@ export type NodeTimer =
   | "departure"
   | "detector"
   | "exchange"
+  | "fence"
   | "flush"
   | "follow"
   | "gather"

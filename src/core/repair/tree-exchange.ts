@@ -50,7 +50,7 @@ export type Purpose =
   | { readonly kind: "anti-entropy" }
   | { readonly kind: "recent-writes" | "values" }
   | { readonly kind: "transfer" }
-  | { readonly kind: "opening" | "merge"; readonly serial: number }
+  | { readonly kind: "opening" | "merge" | "pass"; readonly serial: number }
   | { readonly kind: "hand-over"; readonly round: number };
 
 export interface ExchangeEnd {
@@ -197,7 +197,7 @@ export class TreeExchange {
       direction,
       purpose,
       partitions,
-      puts: ["anti-entropy", "recent-writes", "values"].includes(purpose.kind) ? "repair" : "transfer",
+      puts: ["anti-entropy", "recent-writes", "values", "pass"].includes(purpose.kind) ? "repair" : "transfer",
       open: [],
       question: undefined,
       leaves: [],

@@ -62,6 +62,7 @@ type Work =
   | { readonly kind: "reap"; readonly digest: Digest }
   | { readonly kind: "mark"; readonly digest: Digest; readonly set: DvvSet }
   | { readonly kind: "prune" }
+  | { readonly kind: "revise"; readonly place: Place; readonly record: StoredRecord | null; readonly origin: Origin }
   | { readonly kind: "drop-damaged" };
 
 type State = KeyState<Work>;
@@ -92,6 +93,8 @@ export interface Buffering {
   /** The buffer is empty again. */
   ended(): void;
 }
+export type StoredVersions = Pick<State, "record" | "hints">;
+
 /** What a replica reports to its node. */
 export interface ReplicaEvents extends Buffering {
   /** A record or a hint is on the disk. */
@@ -100,6 +103,8 @@ export interface ReplicaEvents extends Buffering {
   changed?(key: Key, before: DvvSet | undefined, after: DvvSet | undefined, delta: Digest): void;
   /** The tab is hidden, so its timers may be a second late. */
   isHidden?(): boolean;
+  /** Adds this node's notes on its versions to a record or hint that is about to be stored (`arrivals.ts`). */
+  tagged?(key: Key, place: Place, record: StoredRecord, before: StoredVersions): StoredRecord;
   /** The floor on this node's disk. A node that pruned by a newer one could, after a crash, accept a stale retry. */
   floor?(): Generation;
 }
@@ -280,6 +285,11 @@ export class Replica {
   /** Drops what the floor has passed, as any other work on the key does first. Has no completion. */
   prune(key: Key): void {
     this.#enter(key, { kind: "prune" });
+  }
+
+  /** Only on a fenced node: replaces or drops a record or hint. Completes with "stored" or "refused". */
+  revise(key: Key, place: Place, record: StoredRecord | null, origin: Origin): void {
+    this.#enter(key, { kind: "revise", place, record, origin });
   }
 
   /** True if the key has no queued or in-flight work, no pending reload, and no hint. */
@@ -518,6 +528,11 @@ export class Replica {
       }
       case "prune":
         break;
+      case "revise":
+        // The history would show the dropped versions as current until now, although they were replaced long ago.
+        if (work.place === "record") state.record = undefined;
+        this.#write(state, work.place, work.record, work.origin, "strict");
+        break;
       case "drop-damaged":
         if (state.damaged) this.#write(state, "record", null, undefined, "relaxed");
         else if (state.record !== undefined) this.#write(state, "record", state.record, undefined, "relaxed");
@@ -566,7 +581,7 @@ export class Replica {
     }
     const before = at(state, place);
     const set = pruned(work.set, this.#floor);
-    if (set === EMPTY && work.set !== EMPTY) return this.#whenDurable(state, place, origin, durability);
+    if (set === EMPTY && this.#floor > 0) return this.#whenDurable(state, place, origin, durability);
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
     const merged = before === undefined ? set : mergeCopies(before.set, set);
     const changed = before === undefined || !equal(merged, before.set);
@@ -665,11 +680,13 @@ export class Replica {
   #write(
     state: State,
     place: Place,
-    record: StoredRecord | null,
+    given: StoredRecord | null,
     origin: Origin | undefined,
     asked: AskedDurability,
     alongside = NO_PAST,
   ): void {
+    const isNew = given !== null && given.arrivals === undefined;
+    const record = isNew ? (this.#node.tagged?.(state.key, place, given, state) ?? given) : given;
     const before = at(state, place)?.set;
     // A dropped hint has been delivered, so it needs no history entry. A dropped record may have been replaced at the
     // new owners before it arrived there, so it is kept in the history here.

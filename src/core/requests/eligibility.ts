@@ -3,6 +3,7 @@
  * ownership changes, former owners and new owners may each do only some of these.
  */
 
+import type { Fence } from "../forgetting/fence.ts";
 import type { ClusterMerge } from "../membership/cluster-merge.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -19,18 +20,27 @@ export class Eligibility {
   readonly #membership: Membership;
   readonly #release: Release;
   readonly #merge: Merge;
+  readonly #fence: Pick<Fence, "isFenced">;
 
-  constructor(env: Environment, membership: Membership, release: Release, merge: Merge) {
+  constructor(
+    env: Environment,
+    membership: Membership,
+    release: Release,
+    merge: Merge,
+    fence: Pick<Fence, "isFenced">,
+  ) {
     this.#env = env;
     this.#membership = membership;
     this.#release = release;
     this.#merge = merge;
+    this.#fence = fence;
   }
 
   /** See `Environment.mayStore`. */
   mayStore(key: Key): boolean {
     const { ring, self } = this.#env;
     if (ring === undefined || this.#release.isClosing(ring.partitionOf(key))) return false;
+    if (this.#fence.isFenced) return false;
     const list = ring.listOf(key);
     return list.owners.includes(self) || list.counted.includes(self);
   }
@@ -44,6 +54,7 @@ export class Eligibility {
   answersFor(partition: Partition): boolean {
     const { ring, self } = this.#env;
     if (ring?.preferenceList(partition).counted.includes(self) !== true || this.#merge.isApart(partition)) return false;
+    if (this.#fence.isFenced) return false;
     return !this.#release.isClosing(partition) && !this.#membership.unopened.has(partition);
   }
 

@@ -120,6 +120,17 @@ export class GetCoordinator {
     return [...this.#gets.values()].some((get) => get.key === key);
   }
 
+  /** Returns a function that tells whether all gets that are in flight now have ended. */
+  watch(): () => boolean {
+    const requests = [...this.#gets.keys()];
+    return () => !requests.some((request) => this.#gets.has(request));
+  }
+
+  /** The key of the get that has sent this request to a replica. */
+  keyOf(sent: RequestId): Key | undefined {
+    return this.#bySent.get(sent)?.key;
+  }
+
   get memory(): unknown {
     return [...this.#gets.values()].map(({ timer: _, ...get }) => ({
       ...get,

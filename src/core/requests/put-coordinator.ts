@@ -130,6 +130,12 @@ export class PutCoordinator {
     );
   }
 
+  /** Returns a function that tells whether all puts that are in flight now have ended. */
+  watch(): () => boolean {
+    const requests = [...this.#puts.keys()];
+    return () => !requests.some((request) => this.#puts.has(request));
+  }
+
   get memory(): unknown {
     const puts = [...this.#puts.values()].map(({ neededOf: _, timer: __, ...put }) => ({
       ...put,

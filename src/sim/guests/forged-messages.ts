@@ -110,6 +110,8 @@ function bodiesFrom(sources: ForgerySources): Bodies {
       hops: prng.below(4),
     },
     "coordinate-put": put,
+    "sync-request": { request, begun: 1, witnessed: undefined, keys: [key] },
+    "sync-reply": { request, begun: 1, remembers: true, sets: [set] },
     "hint-offer": { request, ring, ttlMs, key, salt: self, hash: contentHash(known, self) },
     "coordinate-reply": {
       request,

@@ -503,6 +503,18 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     records: fc.array(record({ key, set: dvvSet }), { maxLength: 4 }),
     answered: fc.nat(64),
   }),
+  "sync-request": record({
+    request: uint,
+    begun: uint,
+    witnessed: fc.option(record({ from: uint, to: uint }), { nil: undefined }),
+    keys: fc.array(key, { maxLength: 3 }),
+  }),
+  "sync-reply": record({
+    request: uint,
+    begun: uint,
+    remembers: fc.boolean(),
+    sets: fc.array(dvvSet, { maxLength: 3 }),
+  }),
   "hint-offer": record({ request: uint, ring: fc.nat(), ttlMs: fc.nat(), key, salt: nodeId, hash: nodeId }),
   "sizes-request": record({ request: uint, partitions }),
   "sizes-reply": record({
