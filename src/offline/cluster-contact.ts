@@ -4,6 +4,7 @@
 
 import type { Store } from "../api.ts";
 import { Prng } from "../base/prng.ts";
+import { floorOf } from "../core/forgetting/horizon.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
 import { isDormant, isGone, isKeeper, presentMembers } from "../core/membership/membership.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
@@ -58,10 +59,20 @@ export class ClusterContact {
   /**
    * Whether a key that is unknown to a quorum really does not exist. A ring that has continued without some members may
    * lack data that only they hold, and the cached record is then the better answer. But if tombstones are reaped, a
-   * deleted key looks the same. A light client cannot tell whether tombstones are reaped, so it trusts the members.
+   * deleted key looks the same, and so does one that was forgotten, in which case a keeping server has the data. A
+   * light client cannot tell whether tombstones are reaped, so it trusts the members.
    */
   get trustsAbsence(): boolean {
-    return this.isLight || this.view?.members.some(isGone) !== true || (this.reapAfterMs < Infinity && this.reaches(2));
+    if (this.isLight || this.view?.members.some(isGone) !== true) return true;
+    return (this.reapAfterMs < Infinity || (floorOf(this.view) > 0 && !this.missesServer)) && this.reaches(2);
+  }
+
+  /**
+   * Whether even one holder's reply includes all that the keeping servers had at the floor. A member that is alone
+   * takes over partitions whose data it has never had.
+   */
+  knowsPast(key: Key): boolean {
+    return !this.missesServer && (this.isLinked || this.replicates(key));
   }
 
   /** Whether a write that is sent now may leave this node. For a member, this is as old as the last `count`. */
@@ -92,8 +103,12 @@ export class ClusterContact {
   /** Whether this node's replica has the key, in a ring so small that those of the browser's other tabs have it too. */
   replicates(key: Key): boolean {
     const { view } = this;
-    if (view === undefined || this.isLight || this.presentHolders > view.parameters.n) return false;
-    return ringOf(view).listOf(key).counted.includes(this.#host.parts().node);
+    return view !== undefined && !this.isLight && this.presentHolders <= view.parameters.n && this.holds(key);
+  }
+
+  holds(key: Key): boolean {
+    const { view } = this;
+    return view !== undefined && !this.isLight && ringOf(view).listOf(key).counted.includes(this.#host.parts().node);
   }
 
   /** Whether a quorum of writers is all holders, so that a put's coordinator knows as much as a read would find. */

@@ -93,7 +93,7 @@ export class DeviceRequests {
         }
       }
       const { first, report, reached } = got ?? { first: host.self(), report: this.#unanswered(), reached: false };
-      const overlaid = device.over(key, got?.set ?? EMPTY, reached ? since : undefined);
+      const overlaid = device.over(key, got?.set ?? EMPTY, reached ? since : undefined, { isAnswered: !!got });
       const { stored } = overlaid;
       const isAnswer = got !== undefined && this.#guesses.isAnswer(got);
       if (isAnswer) this.#guesses.settle(key, stored);

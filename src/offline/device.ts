@@ -6,8 +6,10 @@
  */
 
 import type { GetOptions, PutOptions } from "../api.ts";
+import type { Generation } from "../core/forgetting/horizon.ts";
+import { pruned } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
-import { type DvvSet, EMPTY, covers, equal, sync } from "../core/replica/dvvset.ts";
+import { type DvvSet, EMPTY, covers, equal, isDeleted, sync } from "../core/replica/dvvset.ts";
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 import { within } from "../driver/time-limit.ts";
@@ -32,6 +34,16 @@ const MET = "met";
 
 /** The `RecordCache.tick` as of which the nodes' reply is complete. Undefined if the reply is incomplete. */
 export type CompleteSince = number | undefined;
+
+/** Where a record comes from, if that is not a read that has just been answered. */
+export interface Source {
+  /** False if no holder has replied, so that an empty record says nothing. */
+  readonly isAnswered?: boolean;
+  /** The generation as of which the record is known. */
+  readonly generation?: Generation | undefined;
+  /** The record is from a list, which may leave out deleted keys. */
+  readonly isListed?: boolean;
+}
 
 export interface Overlaid {
   readonly set: DvvSet;
@@ -68,6 +80,7 @@ export class Device {
     this.#writer = new DeviceWriter(clock, () => this.cache.clear(true));
     this.cache = new RecordCache(this.#writer, {
       wall: () => clock.wall(),
+      floor: () => this.stamps.floor,
       isReplicated: (key) => contact.replicates(key),
       grown: () => this.#reader?.onGrowth(),
     });
@@ -179,19 +192,34 @@ export class Device {
   }
 
   /** Caches the nodes' reply for a key, and returns it merged with what the device knows. */
-  over(key: Key, received: DvvSet, since: CompleteSince): Overlaid {
+  over(key: Key, reply: DvvSet, since: CompleteSince, source: Source = {}): Overlaid {
+    const { cache, contact, stamps } = this;
+    const { isAnswered = true, generation = stamps.generation, isListed = false } = source;
+    const { floor } = stamps;
+    const received = pruned(reply, floor);
     if (this.#disk === undefined && this.outbox.rowsOf(key).length === 0)
       return { set: received, isLocal: false, stored: received, isCached: false };
     // A complete reply replaces the cached record. Merging would keep a value whose tombstone has been reaped.
-    const isNewer = since !== undefined && this.cache.isConfirmedSince(key, since);
-    const replaces = since !== undefined && !isNewer && this.contact.trustsAbsence;
-    const known = replaces ? received : sync(received, this.cache.get(key));
+    const [cached, isOutdated] = [pruned(cache.get(key), floor), cache.isOutdated(key)];
+    const isNewer = since !== undefined && !isOutdated && cache.isConfirmedSince(key, since);
+    const isOmitted = isListed && contact.isLight && received === EMPTY && isDeleted(cached) && !isOutdated;
+    const replaces = since !== undefined && !isNewer && !isOmitted && contact.trustsAbsence;
+    const supersedes = isOutdated && isAnswered && generation >= floor && contact.knowsPast(key);
+    const known = replaces || supersedes ? received : sync(received, cached);
     // An incomplete reply must not overwrite a record that it could not be merged with.
-    const isKept = replaces || !this.cache.unread.has(key);
-    if (this.#disk !== undefined && isKept) this.cache.set(key, known, { isConfirmed: replaces });
+    const isKept = replaces || !cache.unread.has(key);
+    // A member caches the tombstones of other holders, or it would download them again at its next visit.
+    const isUnneeded = isListed && isDeleted(known) && !this.#hasCached(key) && (contact.isLight || contact.holds(key));
+    const knownSince = equal(known, received) ? generation : cache.sinceOf(key);
+    if (this.#disk !== undefined && isKept && !isUnneeded)
+      cache.set(key, known, { isConfirmed: replaces, since: knownSince ?? generation });
     const set = this.outbox.over(key, known);
     const confirmed = isNewer ? known : received;
     return { set, isLocal: !equal(set, confirmed), stored: known, isCached: !equal(known, confirmed) };
+  }
+
+  #hasCached(key: Key): boolean {
+    return this.cache.get(key) !== EMPTY || this.cache.unread.has(key);
   }
 
   /**
@@ -227,10 +255,14 @@ export class Device {
    */
   wrote(key: Key, record: DvvSet, hadRow: boolean, siblings = 1): void {
     if (this.#disk === undefined) return;
-    const known = sync(this.cache.get(key), record);
+    const { cache, stamps } = this;
+    // Beside a write that is just confirmed, an outdated value would pass for a confirmed one.
+    const isSuperseded = cache.isOutdated(key) && this.contact.knowsPast(key);
+    const known = pruned(sync(isSuperseded ? EMPTY : cache.get(key), record), stamps.floor);
+    const since = equal(known, record) ? stamps.generation : (cache.sinceOf(key) ?? 0);
     // A guess must not be cached without the real value beside it, or the next offline update would build on it.
     const isPartial = known.siblings.length < siblings && record.siblings.some(isCommon);
-    this.cache.set(key, isPartial ? EMPTY : known, { isConfirmed: true, isAnnounced: hadRow });
+    cache.set(key, isPartial ? EMPTY : known, { isConfirmed: true, isAnnounced: hadRow, since });
   }
 
   /** Returns the keys with this prefix that are in the cache or the outbox. */

@@ -7,6 +7,7 @@
  */
 
 import { MalformedMessageError } from "../base/errors.ts";
+import type { Generation } from "../core/forgetting/horizon.ts";
 import { isFileChunk } from "../core/replica/key-cache.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, equal, sync } from "../core/replica/dvvset.ts";
@@ -34,15 +35,20 @@ interface Cached {
   /** The value of `RecordCache.tick` when nodes last confirmed the record. 0 if unconfirmed since the store opened. */
   readonly tick: number;
   readonly isOnDisk: boolean;
+  /** The generation in which nodes last had all of the record. */
+  readonly since: Generation;
 }
 
 interface Saved {
   readonly record: Uint8Array;
   readonly usedAt: Millis;
+  /** Absent in records that 0.3.0 has saved. */
+  readonly since?: Generation;
 }
 
 interface CacheHost {
   wall(): Millis;
+  floor(): Generation;
   /** Whether the tab's own replica has the key. */
   isReplicated(key: Key): boolean;
   /** A record is being saved. */
@@ -77,8 +83,17 @@ export class RecordCache {
     return (this.#records.get(key)?.tick ?? 0) > tick;
   }
 
+  sinceOf(key: Key): Generation | undefined {
+    return this.#records.get(key)?.since;
+  }
+
+  /** Whether the record is so old that a delete of it may have been forgotten. Merging it could then bring it back. */
+  isOutdated(key: Key): boolean {
+    return (this.sinceOf(key) ?? Infinity) < this.#host.floor();
+  }
+
   /** Replaces the key's record. An empty record removes the key. */
-  set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false } = {}): void {
+  set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false, since = 0 } = {}): void {
     const before = this.#records.get(key);
     // A few photos would evict everything else, so chunks have their own cache (`device-files.ts`).
     if (set.siblings.length === 0 || isFileChunk(key)) return this.#remove(key);
@@ -93,10 +108,10 @@ export class RecordCache {
       !this.#host.isReplicated(key);
     if (isOnDisk && !isSaved) this.#host.grown();
     if ((isOnDisk && !isSaved) || isAnnounced) {
-      const value = (): Saved => ({ record: encodeRecord({ set, minted: undefined }), usedAt });
+      const value = (): Saved => ({ record: encodeRecord({ set, minted: undefined }), usedAt, since });
       this.#writer.set(cachedName(key), { value, isAnnounced, isOptional: true, isUnsaved: !isOnDisk });
     }
-    this.#keep(key, set, { usedAt, tick: isConfirmed ? ++this.tick : (before?.tick ?? 0), isOnDisk });
+    this.#keep(key, set, { usedAt, tick: isConfirmed ? ++this.tick : (before?.tick ?? 0), isOnDisk, since });
   }
 
   /** Takes the result of reading the unread records whose names begin with `prefix`. Returns their keys. */
@@ -120,16 +135,23 @@ export class RecordCache {
       return value !== UNREAD;
     });
     const changed: Key[] = [];
-    for (const [name, { record, usedAt }] of (saved as [string, Saved][]).sort((a, b) => a[1].usedAt - b[1].usedAt)) {
+    const floor = this.#host.floor();
+    for (const [name, value] of (saved as [string, Saved][]).sort((a, b) => a[1].usedAt - b[1].usedAt)) {
+      const { record, usedAt, since: savedSince = 0 } = value;
       const key = keyOf(name);
       this.unread.delete(key);
       const before = this.#records.get(key);
       // This tab is about to delete the record.
       if (before === undefined && this.#writer.isPending(name)) continue;
+      if (before !== undefined && savedSince < floor && before.since >= floor) continue;
       try {
-        const set = sync(this.get(key), decodeRecord(record).set);
+        const loaded = decodeRecord(record).set;
+        const set = savedSince >= floor && this.isOutdated(key) ? loaded : sync(this.get(key), loaded);
+        const own = before?.since ?? savedSince;
+        const since = equal(set, loaded) ? savedSince : equal(set, this.get(key)) ? own : Math.min(own, savedSince);
         if (!equal(set, this.get(key))) changed.push(key);
-        this.#keep(key, set, { usedAt, tick: isConfirmed ? ++this.tick : (before?.tick ?? 0), isOnDisk: true });
+        const tick = isConfirmed ? ++this.tick : (before?.tick ?? 0);
+        this.#keep(key, set, { usedAt, tick, isOnDisk: true, since });
       } catch (error) {
         if (!(error instanceof MalformedMessageError)) throw error;
         this.#writer.set(name, {});
@@ -146,14 +168,14 @@ export class RecordCache {
       else this.#remove(key);
   }
 
-  #keep(key: Key, set: DvvSet, { usedAt, tick, isOnDisk }: Omit<Cached, "set" | "bytes">): void {
+  #keep(key: Key, set: DvvSet, { usedAt, tick, isOnDisk, since }: Omit<Cached, "set" | "bytes">): void {
     const bytes = set.siblings.reduce(
       (sum, { value }) => sum + (value?.length ?? 0),
       key.length + 32 * set.clock.length,
     );
     this.#bytes += bytes - (this.#records.get(key)?.bytes ?? 0);
     this.#records.delete(key);
-    this.#records.set(key, { set, bytes, usedAt, tick, isOnDisk });
+    this.#records.set(key, { set, bytes, usedAt, tick, isOnDisk, since });
     this.#evict();
   }
 

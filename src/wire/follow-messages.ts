@@ -89,6 +89,7 @@ export const followRequest = message<FollowRequest>("follow-request", {
   since: optional("whether a position is known", struct<NonNullable<FollowRequest["since"]>>({ log: logId, position })),
   window: fromForm(4, optional("whether there is a window", bounds), undefined),
   known: fromForm(5, optional("whether records are known", known), undefined),
+  omitsDeleted: fromForm(5, optional("whether tombstones may be omitted", boolean("whether they are")), undefined),
 });
 
 const outcome = choice<FollowPage["outcome"]>("the outcome of a page", ["page", "restart", "refused"]);

@@ -10,6 +10,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { withoutMarkers } from "../forgetting/markers.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type {
@@ -22,7 +23,7 @@ import type {
 } from "../protocol/message.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import { recordDigest } from "../repair/merkle-forest.ts";
-import { type DvvSet, equal } from "../replica/dvvset.ts";
+import { type DvvSet, equal, isDeleted } from "../replica/dvvset.ts";
 import { ExpectedEchoes } from "./echoes.ts";
 import { emptyPage } from "./empty-page.ts";
 import type { FollowReplies } from "./follow-server.ts";
@@ -45,8 +46,10 @@ interface Relayed {
   /** The approximate size of `records` in memory. */
   bytes: number;
   readonly request: RequestId;
-  /** Identifies this set of records. It changes if the window is followed again, so that clients refetch everything. */
-  readonly log: string;
+  /** Identifies this set of records. It changes if the window is listed again, so that clients refetch everything. */
+  log: string;
+  /** While the window is listed again, no updates are sent either. */
+  isRelisting?: boolean;
   /** Ordered by the position of each record's last change, ascending. */
   readonly records: Map<Key, { readonly set: DvvSet; readonly position: number }>;
   /** The keys in the window's order, for clients that have some of the records. Dropped when the keys change. */
@@ -139,6 +142,10 @@ export class FollowRelay {
     const relayed = this.#byRequest.get(request);
     if (relayed === undefined) return false;
     const { wanted } = relayed;
+    if (state.listing !== relayed.state.listing && (relayed.hasAnswered || relayed.records.size > 0)) {
+      relayed.records.clear();
+      Object.assign(relayed, { log: this.#env.random.hex(8), bytes: 0, sorted: undefined, isRelisting: true });
+    }
     if (state.progressAt !== relayed.state.progressAt && state.waits)
       for (const { to, asked } of relayed.waiting) {
         // A client renews nothing while it waits, and a window that lost its last lease would be gathered again.
@@ -150,8 +157,11 @@ export class FollowRelay {
     if (state.until !== relayed.state.until)
       for (const key of relayed.records.keys()) if (isBeyond(wanted, key, state.until)) dropRecord(relayed, key);
     relayed.state = state;
-    const clients = new Set(relayed.hasAnswered ? [...relayed.leases.values()].map(({ node }) => node) : []);
+    const isPushing = relayed.hasAnswered && relayed.isRelisting !== true;
+    const clients = new Set(isPushing ? [...relayed.leases.values()].map(({ node }) => node) : []);
     for (const { key, set } of records) {
+      // A marker is of no use to a reader, so it waits for the key's next change or listing.
+      if (differsInMarkers(relayed.records.get(key)?.set, set)) continue;
       dropRecord(relayed, key);
       relayed.bytes += heldBytes(set);
       relayed.records.set(key, { set, position: (relayed.position = ++this.#position) });
@@ -246,13 +256,14 @@ export class FollowRelay {
     const { complete, waits, until } = relayed.state;
     if (!complete && waits) return;
     const waiting = relayed.waiting.splice(0);
-    const announced = `${complete} ${until}`;
+    const announced = `${complete} ${until} ${relayed.log}`;
     if (relayed.hasAnswered && announced !== relayed.announced)
       for (const { node, id } of relayed.leases.values())
         if (id !== undefined && this.#env.reads(node, "follow-renewed"))
           this.#node.tell(node, { kind: "follow-renewed", request: 0, changes: [], stale: [id], serves: [], upTo: 0 });
     relayed.announced = announced;
     relayed.hasAnswered = true;
+    relayed.isRelisting = false;
     for (const { to, epoch, asked } of waiting) this.#node.reply(to, this.#pageFor(relayed, asked), epoch);
   }
 
@@ -268,9 +279,12 @@ export class FollowRelay {
     const content = new PageRecords(wanted, known);
     let last = { cursor: "", position: 0 };
     let next: string | undefined;
+    // Only a complete listing supersedes what the client has.
+    const omitsDeleted = asked.omitsDeleted === true && asked.since === undefined && state.complete;
     for (const key of known ? (relayed.sorted ??= sortIn(wanted, [...records.keys()])) : records.keys()) {
       const { set, position } = records.get(key)!;
       if (known ? asked.after !== "" && !isBeyond(wanted, key, asked.after) : position <= after) continue;
+      if (omitsDeleted && isDeleted(set)) continue;
       const isFull = content.records.length === RECORDS_PER_PAGE_MAX || content.bytes >= config.transferPageBytesMax;
       next = isFull ? last.cursor : content.endBefore(key);
       if (next !== undefined) break;
@@ -295,6 +309,12 @@ export class FollowRelay {
       upTo: hasMore && asked.since !== undefined ? last.position : this.#position,
     };
   }
+}
+
+function differsInMarkers(before: DvvSet | undefined, set: DvvSet): boolean {
+  const clock = withoutMarkers(set.clock);
+  if (before === undefined || clock === set.clock) return false;
+  return equal({ ...before, clock: withoutMarkers(before.clock) }, { ...set, clock });
 }
 
 function dropWaiting({ waiting }: Relayed, lease: string): void {

@@ -23,6 +23,11 @@ export interface WantedKeys {
   readonly reverse?: boolean | undefined;
   /** Only up to this many keys, not counting deleted ones. */
   readonly limit?: number | undefined;
+  /**
+   * Light clients only: a complete listing may leave out deleted keys, because the caller drops what a listing lacks.
+   * Later deletes are still reported. A member needs the tombstones to merge the pages of several holders.
+   */
+  readonly omitsDeleted?: boolean | undefined;
 }
 
 export interface KeyWindow extends WantedKeys {
@@ -51,8 +56,9 @@ export interface Followed {
   /** True if the result is incomplete because this node, or a member it needs, has reached `followedMax`. */
   readonly limited?: boolean | undefined;
   /**
-   * On a light client, the number of times that a member has begun to list the keys. Each listing yields every record
-   * again, and supersedes the earlier ones once it is complete, because a restored server has lost records.
+   * The number of times that the keys have been listed. Each listing yields every record again, and supersedes the
+   * earlier ones once it is complete, because a restored server has lost records, and a forgotten delete leaves none.
+   * Undefined on a member whose cluster has forgotten nothing.
    */
   readonly listing?: number | undefined;
   /** While the result is incomplete, this changes every few seconds as long as pages are arriving, however slowly. */

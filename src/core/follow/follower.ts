@@ -10,13 +10,15 @@
  * only for windows that turn out to be stale.
  *
  * A listing leaves out the records that the follower already has (`known-ranges.ts`), so a member lists its own replica
- * before it asks the others.
+ * before it asks the others. All windows are listed again when the floor rises (`forgetting/horizon.ts`): that drops
+ * what the members have forgotten, including a value whose delete this follower has missed.
  *
  * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values;
  * per member, LATER_PAGES_MAX requests for the later pages of lists, which are known to be large.
  */
 
 import { isGuestId } from "../access/person.ts";
+import { type Generation, floorOf } from "../forgetting/horizon.ts";
 import { isInTransit } from "../load/silence.ts";
 import { presentMembers } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -141,6 +143,7 @@ export class Follower {
   #tickAt: Millis = 0;
   /** When the ring last changed. Members that are still unlinked long after that are not waited for. */
   #ringAt: Millis | undefined;
+  #floor: Generation | undefined;
 
   constructor(env: Environment, actions: FollowerActions) {
     this.#env = env;
@@ -164,6 +167,7 @@ export class Follower {
     const following = new Following(wanted, cached);
     following.changedAt = this.#env.now;
     following.request = request;
+    this.#setFloor(following);
     following.id = this.#env.nextRequest();
     following.unsettledAt = this.#ringAt ?? this.#env.now;
     if (request >= 0) this.#callers++;
@@ -252,12 +256,41 @@ export class Follower {
   onRing(): void {
     this.#ringAt = this.#env.now;
     this.#areSendersKnown = false;
+    const [before, floor] = [this.#floor, floorOf(this.#env.ring?.view)];
+    this.#floor = floor;
     for (const following of this.#followings.values()) {
       if (following.told?.complete === true) following.unsettledAt = this.#env.now;
       following.state = undefined;
+      // A light client's request that preceded its first view is answered from the current floor.
+      if (floor > following.floor && (before !== undefined || !this.#isLight)) this.#listAgain(following);
+      following.floor = floor;
       this.#updateSources(following);
       this.#notifyCaller(following);
     }
+  }
+
+  /** A light client counts a listing when its first page arrives. */
+  #setFloor(following: Following): void {
+    following.floor = floorOf(this.#env.ring?.view);
+    if (following.floor > 0 && !this.#isLight) following.listing = (following.listing ?? 0) + 1;
+  }
+
+  #listAgain(following: Following): void {
+    this.#setFloor(following);
+    if (!this.#isLight) following.forget();
+    // Reset all sources before querying any, because this node may reply synchronously.
+    for (const source of following.sources.values()) this.#reset(source);
+    for (const [node, source] of following.sources)
+      if (source.asked === undefined && source.log === undefined) this.#requestPage(following, node, source);
+  }
+
+  #reset(source: Source): void {
+    this.#forgetRequest(source);
+    source.serves = undefined;
+    source.after = "";
+    source.begunAt = undefined;
+    source.log = undefined;
+    source.values = undefined;
   }
 
   onTimer(): void {
@@ -442,7 +475,8 @@ export class Follower {
     if (source.log === undefined && source.after === "") source.known = this.#knownAt(following, node);
     const known = source.known?.rangesAfter(source.after);
     const asked = { request, ...windowIn(following), after: source.after, since: source.log, ...(known && { known }) };
-    if (!this.#send(node, { kind: "follow-request", ...asked })) this.#forgetRequest(source);
+    const omission = following.omitsDeleted && { omitsDeleted: true };
+    if (!this.#send(node, { kind: "follow-request", ...asked, ...omission })) this.#forgetRequest(source);
   }
 
   #mustQueue({ sources, isOneKey }: Following, node: NodeId, { log, after }: Source): boolean {
@@ -559,11 +593,7 @@ export class Follower {
     }
     // A member that restarted between two pages has also lost the lease, so start over.
     if (page.outcome === "restart" || page.log !== (source.begunAt?.log ?? page.log)) {
-      source.serves = undefined;
-      source.after = "";
-      source.begunAt = undefined;
-      source.log = undefined;
-      source.values = undefined;
+      this.#reset(source);
       this.#requestPage(following, from, source);
       return;
     }

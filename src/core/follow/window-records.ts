@@ -7,8 +7,10 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import type { Generation } from "../forgetting/horizon.ts";
+import { pruned } from "../forgetting/markers.ts";
 import type { Key } from "../protocol/identifiers.ts";
-import { type DvvSet, equal, isDeleted, sync } from "../replica/dvvset.ts";
+import { type DvvSet, EMPTY, equal, isDeleted, sync } from "../replica/dvvset.ts";
 import {
   type Followed,
   type KeyWindow,
@@ -25,7 +27,10 @@ export class WindowRecords implements KeyWindow {
   readonly after: Key | undefined;
   readonly reverse: boolean;
   readonly limit: number | undefined;
+  readonly omitsDeleted: boolean;
   until: Key | undefined;
+  /** A member prunes its records only as it gets to them, so the follower prunes what it receives. */
+  floor: Generation = 0;
   readonly known = new Map<Key, DvvSet>();
   readonly news = new Set<Key>();
   /** How many of the known keys are not deleted. */
@@ -33,17 +38,20 @@ export class WindowRecords implements KeyWindow {
   /** Records from the caller's cache or an earlier listing. They count only once a member has confirmed them. */
   readonly unconfirmed = new Map<Key, DvvSet>();
 
-  constructor({ prefix, isOneKey, after, reverse = false, limit }: WantedKeys, cached: readonly KeyedRecord[] = []) {
+  constructor(wanted: WantedKeys, cached: readonly KeyedRecord[] = []) {
+    const { prefix, isOneKey, after, reverse = false, limit, omitsDeleted = false } = wanted;
     for (const { key, set } of cached) this.unconfirmed.set(key, set);
     this.prefix = prefix;
     this.isOneKey = isOneKey;
     this.after = after;
     this.reverse = reverse;
     this.limit = limit;
+    this.omitsDeleted = omitsDeleted;
   }
 
-  merge(key: Key, set: DvvSet): void {
-    if (!contains(this, key)) return;
+  merge(key: Key, received: DvvSet): void {
+    const set = pruned(received, this.floor);
+    if (!contains(this, key) || (set === EMPTY && received !== EMPTY)) return;
     const before = this.known.get(key);
     const merged = before === undefined ? set : sync(before, set);
     if (before !== undefined && equal(before, merged)) return;
@@ -80,7 +88,8 @@ export class WindowRecords implements KeyWindow {
     let left = this.until === undefined ? (this.limit ?? Infinity) : Infinity;
     for (const key of sortIn(this, [...new Set([...this.known.keys(), ...this.unconfirmed.keys()])])) {
       if (left === 0 || !contains(this, key)) continue;
-      const set = this.known.get(key) ?? this.unconfirmed.get(key)!;
+      const set = pruned(this.known.get(key) ?? this.unconfirmed.get(key)!, this.floor);
+      if (set === EMPTY || (this.omitsDeleted && isDeleted(set))) continue;
       records.push({ key, set });
       left -= presence(set);
     }

@@ -526,6 +526,8 @@ export interface FollowRequest extends FollowedWindow {
   readonly since: { readonly log: string; readonly position: LogPosition } | undefined;
   /** Since protocol 5: the records after `after` that the sender has. Ignored with `since`. */
   readonly known?: KnownRanges | undefined;
+  /** Since protocol 5: see `WantedKeys.omitsDeleted`. Only a relay looks at it. */
+  readonly omitsDeleted?: boolean | undefined;
 }
 /** See `follow/known-ranges.ts`. */
 export interface KnownRanges {

@@ -205,3 +205,18 @@ test("under random disconnections, delays and refusals, a light client answers e
     }),
   );
 });
+
+test("a put that is too old may be stamped again only if no other coordinator may have stored it", () => {
+  const tooOld = (generation: number | undefined): ClientResult => ({
+    outcome: "failed",
+    failure: { code: "too-old", generation },
+    report: undefined,
+  });
+  for (const isLost of [false, true]) {
+    const fixture = member().forward(put);
+    if (isLost) fixture.lose(1);
+    else fixture.replyForwarded(1, failed("not-ready"));
+    fixture.replyForwarded(2, tooOld(7));
+    expect(fixture.answers).toEqual([tooOld(isLost ? undefined : 7)]);
+  }
+});

@@ -100,7 +100,8 @@ export const applicationMutants = mutantsIn<Mutant>({
       trap: "A live list keeps showing writes that a restored server has lost.",
       bug: "A light client merges a restarted member's records into those that it had.",
       ...by(4, "convergence"),
-      find: "following.forget();",
+      find: "following.forget();\n      following.listing",
+      replace: "following.listing",
     },
   },
   "store/access/personal-data.ts": {

@@ -128,10 +128,12 @@ export function bucketHost(
     device.outbox.count.end();
     refusedWrites.end();
   });
+  const seen = new SeenVersions(() => device.stamps.floor);
   const followed: FollowedPrefixes = new FollowedPrefixes({
     ...requests,
     device,
     onRead: (key, set) => expired.onRead(key, set),
+    onGone: (key) => seen.forget(key),
     follow: (...wanted) => driver().follow(...wanted),
     readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
     readPrefix: async (prefix, signal) => (await prefixReader()).readPrefix(driver(), prefix, signal),
@@ -159,7 +161,7 @@ export function bucketHost(
       read: (key, timeoutMs, signal) => driver().get(key, undefined, timeoutMs, signal),
     }),
     expired,
-    seen: new SeenVersions(),
+    seen,
     device,
     drafts,
     kept: new DeviceRequests(requests, storeHost, { device, drafts, guesses, delivery }),

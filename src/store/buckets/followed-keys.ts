@@ -10,12 +10,25 @@
  */
 
 import type { Live } from "../../api.ts";
+import { OverloadedError } from "../../base/errors.ts";
 import { type Followed, type WantedKeys, contains, isBeyond } from "../../core/follow/followed.ts";
+import type { Generation } from "../../core/forgetting/horizon.ts";
+import { pruned, withoutMarkers } from "../../core/forgetting/markers.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { type Clock, type DvvSet, EMPTY, descends, equal, sync } from "../../core/replica/dvvset.ts";
+import {
+  type Clock,
+  type DvvSet,
+  EMPTY,
+  clocksEqual,
+  descends,
+  equal,
+  isDeleted,
+  sync,
+} from "../../core/replica/dvvset.ts";
 import { deadlineOf, readableAt } from "../expiry.ts";
-import type { CompleteSince, Device } from "../../offline/device.ts";
-import { type RequestHost, pause } from "./kept-requests.ts";
+import type { CompleteSince, Device, Overlaid } from "../../offline/device.ts";
+import { UNSENT } from "../../offline/outbox-row.ts";
+import { type RequestHost, isAbsence, pause } from "./kept-requests.ts";
 import type { Version } from "./versions.ts";
 
 const LINGER_MS: Millis = 3_000;
@@ -37,6 +50,8 @@ export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
   readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
   onRead(key: Key, set: DvvSet): void;
+  /** A listing lacks a key whose value was shown, so the key may have a tombstone that this store has not seen. */
+  onGone(key: Key): void;
   readonly device: Device;
 }
 
@@ -103,6 +118,8 @@ export class FollowedKeys {
   readonly #timers = new Map<string, () => void>();
   readonly #stop = new AbortController();
   #liveSince: CompleteSince;
+  /** The generation in which the records were listed. Undefined until there are any. */
+  #generation: Generation | undefined;
   #older = false;
   #isPolling = false;
 
@@ -130,7 +147,7 @@ export class FollowedKeys {
     for (const { cancel } of this.#own.values()) cancel?.();
     this.#own.clear();
     this.#records.clear();
-    this.until = this.#liveSince = undefined;
+    this.until = this.#liveSince = this.#generation = undefined;
     this.isWidening = this.isStuck = this.isLimited = this.hasAnswers = this.#older = false;
     this.refusal = refusal;
     this.state = refusal === undefined ? "loading" : "offline";
@@ -207,10 +224,30 @@ export class FollowedKeys {
 
   /** The key's record without the outbox's entries. `isLive` means that the members are pushing its changes. */
   recordOf(key: Key): { readonly set: DvvSet; readonly isLive: boolean } {
-    const { stored } = this.#host.device.over(key, this.#records.get(key) ?? EMPTY, this.#liveSince);
+    const { stored } = this.#overlaid(key);
     // Before the members have reported it, the window may show a record that the cache has evicted since.
     const set = this.#liveSince === undefined ? sync(stored, this.shown.get(key)?.stored ?? EMPTY) : stored;
-    return { set, isLive: this.state === "live" && !this.#older };
+    return { set, isLive: this.state === "live" && !this.#older && !this.#isOutdated };
+  }
+
+  /** Whether the records may lack a delete that the members have forgotten. A new listing is then under way. */
+  get #isOutdated(): boolean {
+    return (this.#generation ?? Infinity) < this.#host.device.stamps.floor;
+  }
+
+  get #omitsDeleted(): boolean {
+    return !this.isOneKey && this.#host.device.contact.isLight;
+  }
+
+  #overlaid(key: Key): Overlaid {
+    const { device } = this.#host;
+    const record = this.#records.get(key);
+    const isAnswered =
+      record !== undefined ||
+      this.#liveSince !== undefined ||
+      (this.state === "offline" && this.hasAnswers && device.cache.isOutdated(key) && device.contact.holds(key));
+    const source = { isAnswered, generation: this.#generation, isListed: !this.isOneKey };
+    return device.over(key, record ?? EMPTY, this.#liveSince, source);
   }
 
   /** The device's cache or outbox has changed for these keys. */
@@ -266,11 +303,13 @@ export class FollowedKeys {
     let isSettled = false;
     let listing: Listing | undefined;
     let progressAt: Millis | undefined;
-    for await (const followed of this.#host.follow(this.#wanted, attempt, this.#cached())) {
+    const wanted = { ...this.#wanted, ...(this.#omitsDeleted && { omitsDeleted: true }) };
+    for await (const followed of this.#host.follow(wanted, attempt, this.#cached())) {
       const { records, complete, waits, answered, older, until, unreached = [], limited = false } = followed;
       if (attempt.aborted) return;
       if (records.length > 0 || followed.progressAt !== progressAt) this.#awaitMore();
       progressAt = followed.progressAt;
+      if (records.length > 0 || answered) this.#generation ??= this.#host.device.stamps.generation;
       // Older builds are read in full, so a limit saves nothing.
       if (older && this.#wanted.limit !== undefined) return this.#restartFollowing(undefined);
       if (followed.listing !== listing?.number)
@@ -289,6 +328,7 @@ export class FollowedKeys {
       if (complete && listing?.records !== undefined) {
         this.#merge([], "live", this.#replace(listing.records, listing.since));
         listing.records = undefined;
+        if (this.#omitsDeleted) void this.#findDeletes(listing.since, attempt);
       } else
         this.#merge(held?.flat() ?? records, complete ? "live" : waits || older ? this.state : "offline", [], waits);
       if (hasGrown) this.showAgain(this.#host.device.keys(this.prefix));
@@ -339,20 +379,48 @@ export class FollowedKeys {
   #replace(records: ReadonlyMap<Key, DvvSet>, since: CompleteSince): Key[] {
     const { device } = this.#host;
     const changed = [...new Set([...this.shown.keys(), ...records.keys()])].filter((key) => {
-      const known = [this.#records.get(key) ?? EMPTY, ...(device.isOpen ? [device.cache.get(key)] : [])];
-      return known.some((set) => !equal(set, records.get(key) ?? EMPTY));
+      const [listed, cached] = [records.get(key) ?? EMPTY, device.cache.get(key)];
+      if (!equal(listed, this.#records.get(key) ?? EMPTY)) return true;
+      if (!device.isOpen || equal(listed, cached)) return false;
+      // Neither a list nor the cache needs to have a tombstone.
+      return this.isOneKey || hasValue(listed) || hasValue(cached) || device.cache.isOutdated(key);
     });
+    for (const key of this.#omitsDeleted ? changed : [])
+      if (!records.has(key) && hasValue(this.shown.get(key)?.stored ?? EMPTY)) this.#host.onGone(key);
+    this.#generation = device.stamps.generation;
     this.#records.clear();
     for (const [key, set] of records) if (this.has(key)) this.#records.set(key, set);
     this.#liveSince = since;
     return changed;
   }
 
+  /**
+   * A write that this device sends again may have been deleted since, and only its tombstone would hide it. So the keys
+   * of such writes are read if a listing lacks them.
+   */
+  async #findDeletes(since: CompleteSince, signal: AbortSignal): Promise<void> {
+    const { device } = this.#host;
+    const isInDoubt = (key: Key) =>
+      (device.cache.isConfirmedSince(key, since!) && hasValue(device.cache.get(key))) ||
+      device.rowsToRead(key).some((row) => row.write?.value && row.since !== UNSENT);
+    const keys = [...this.shown.keys()].filter((key) => !this.#records.has(key) && isInDoubt(key));
+    for (let key = keys.pop(); key !== undefined && !signal.aborted; key = keys.pop())
+      try {
+        const set = this.#records.has(key) ? EMPTY : await this.#host.readKey(key, signal);
+        if (isDeleted(set) && !signal.aborted) this.#merge([{ key, set }], this.state);
+      } catch (error) {
+        // A guest may be allowed to list a key that it cannot read.
+        if (!isAbsence(error) && !(error instanceof OverloadedError)) continue;
+        keys.push(key);
+        await pause(this.#host, POLL_MS, signal);
+      }
+  }
+
   #merge(records: Followed["records"], state: State, replaced: readonly Key[] = [], waits = false): void {
     if (this.#stop.signal.aborted) return;
     const changed = records.flatMap(({ key, set }) => {
       const before = this.#records.get(key) ?? EMPTY;
-      const merged = sync(before, set);
+      const merged = this.#isOutdated ? set : sync(pruned(before, this.#host.device.stamps.floor), set);
       if (!this.has(key) || equal(before, merged)) return [];
       this.#records.set(key, merged);
       if (!waits || !equal(merged, this.shown.get(key)?.stored ?? EMPTY)) return [key];
@@ -368,7 +436,8 @@ export class FollowedKeys {
     if (state !== this.state) {
       this.#liveSince = state === "live" ? this.#host.device.cache.tick : undefined;
       // Once the result is complete, cached records must be reconciled with it.
-      if (state === "live") for (const { address, isLocal } of this.shown.values()) if (isLocal) changed.push(address);
+      for (const { address, isLocal } of this.shown.values())
+        if (isLocal && (state === "live" || this.#host.device.cache.isOutdated(address))) changed.push(address);
     }
     this.state = state;
     if (state !== "loading") this.#timers.get("loading")?.();
@@ -377,11 +446,18 @@ export class FollowedKeys {
 
   #show(keys: readonly Key[]): void {
     const wall = this.#host.wall();
-    for (const key of keys) this.#showKey(key, wall);
+    const changed = keys.filter((key) => {
+      const before = this.shown.get(key);
+      this.#showKey(key, wall);
+      const after = this.shown.get(key);
+      if (before === undefined || after === undefined || !differsInPast(before, after)) return true;
+      this.shown.set(key, Object.assign(before, after));
+      return false;
+    });
     let next = Infinity;
     for (const deadline of this.#deadlines.values()) next = Math.min(next, deadline);
     if (next < Infinity) this.#arm("expiry", Math.max(0, Math.min(next - wall, DEADLINES_MS)), () => this.expire());
-    for (const watcher of [...this.#watchers]) watcher(keys);
+    for (const watcher of [...this.#watchers]) watcher(changed);
   }
 
   #showKey(address: Key, wall: Millis): void {
@@ -389,7 +465,7 @@ export class FollowedKeys {
     // The members report nothing about a key beyond the window, and the cache must not conclude that it is absent.
     if (!this.has(address)) return void this.shown.delete(address);
     const { device } = this.#host;
-    const { set, isLocal, stored: record } = device.over(address, this.#records.get(address) ?? EMPTY, this.#liveSince);
+    const { set, isLocal, stored: record } = this.#overlaid(address);
     const own = this.#own.get(address);
     if (own !== undefined) {
       const { write, stored, cancel } = own;
@@ -419,4 +495,16 @@ export class FollowedKeys {
     if (!this.#stop.signal.aborted && !this.#host.closed.aborted)
       this.#timers.set(name, this.#host.after(ms, callback));
   }
+}
+
+function hasValue({ siblings }: DvvSet): boolean {
+  return siblings.some(({ value }) => value !== null);
+}
+
+/** Whether the key's clock has only gained markers or lost forgotten entries, which is no change for a reader. */
+function differsInPast(before: Shown, after: Shown): boolean {
+  if (clocksEqual(before.clock, after.clock) || !descends(before.clock, withoutMarkers(after.clock))) return false;
+  const facts = ({ versions, isLocal }: Shown) =>
+    `${isLocal} ${versions.map(({ operation, at, value }) => `${operation} ${at} ${value?.length}`).join()}`;
+  return facts(before) === facts(after);
 }

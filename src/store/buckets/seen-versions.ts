@@ -7,6 +7,8 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import { SIBLINGS_MAX } from "../../base/limits.ts";
+import type { Generation } from "../../core/forgetting/horizon.ts";
+import { pruned } from "../../core/forgetting/markers.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Clock, type Sibling, covers, joinClocks } from "../../core/replica/dvvset.ts";
 
@@ -20,6 +22,16 @@ interface Seen {
 
 export class SeenVersions {
   readonly #keys = new BoundedMap<Key, Seen>(KEYS_MAX);
+  readonly #floor: () => Generation;
+
+  constructor(floor: () => Generation) {
+    this.#floor = floor;
+  }
+
+  /** The key's next write then finds out what it has to replace. */
+  forget(key: Key): void {
+    this.#keys.delete(key);
+  }
 
   of(key: Key): Seen | undefined {
     return this.#keys.get(key);
@@ -30,7 +42,8 @@ export class SeenVersions {
     const before = this.#keys.get(key) ?? { clock: [], unplaced: [] };
     this.#keys.delete(key);
     this.#keys.set(key, {
-      clock: joinClocks(before.clock, clock),
+      // A page that stays open would otherwise collect the entries of all writers for ever.
+      clock: pruned({ clock: joinClocks(before.clock, clock), siblings: [] }, this.#floor()).clock,
       unplaced: [...before.unplaced, ...unplaced].slice(-SIBLINGS_MAX),
     });
   }

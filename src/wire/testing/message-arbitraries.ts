@@ -566,6 +566,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     after: address,
     since: maybe(record({ log: logId, position: uint })),
     window: maybe(windowBounds),
+    omitsDeleted: maybe(fc.boolean()),
     known: maybe(
       record({ ranges: fc.array(record({ key, digest: fc.nat() }), { maxLength: 3 }), isAll: fc.boolean() }),
     ),

@@ -1,0 +1,214 @@
+/** Tests outboxes, caches and live values in a cluster that forgets: nothing is lost, and nothing comes back. */
+
+import { describe, expect, onTestFinished, test } from "vitest";
+import type { Live } from "../api.ts";
+import { add, counter } from "../crdt.ts";
+import { nodeId } from "../memory-cluster.ts";
+import { CACHED } from "./record-cache.ts";
+import { ROW, type Row } from "./outbox-row.ts";
+import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
+
+const notes = ({ store }: Tab) => store.bucket<string>("notes");
+const cachedKeys = ({ device }: Tab) => [...device!.values.keys()].filter((name) => name.startsWith(CACHED));
+const backlog = ({ store }: Tab) => [store.unspread.current, store.refusedWrites.current.length];
+
+function subscribed<Source extends Live<unknown>>(live: Source): Source {
+  onTestFinished(live.subscribe(() => undefined));
+  return live;
+}
+
+async function serverAnd(kind: "light client" | "member") {
+  const cluster = await OfflineCluster.withServers(1, kind === "member" ? 1 : 0);
+  const server = cluster.tabs[0]!;
+  const tab = cluster.tabs[1] ?? (await cluster.light());
+  const { during, pass } = cluster;
+  const loseNextAcknowledgement = (): void => {
+    const stop = server.store.on("trace", ({ note }) => {
+      if (note.what !== "minted") return;
+      stop();
+      tab.isOffline = true;
+      cluster.memory.hub.cut(nodeId(server.node), nodeId(tab.node));
+    });
+  };
+  return {
+    cluster,
+    server,
+    tab,
+    during,
+    valuesOf: async (key: string) => (await during(notes(server).get(key))).values,
+    forget: async (...keys: string[]): Promise<void> => {
+      for (const key of keys) await during(notes(server).delete(key));
+      await during(server.store.purge());
+      await pass(2_000);
+    },
+    loseNextAcknowledgement,
+    putUnconfirmed: async (key: string, value: string): Promise<void> => {
+      loseNextAcknowledgement();
+      expect(await during(notes(tab).put(key, value))).toMatchObject({ local: true });
+      await pass(20_000);
+    },
+  };
+}
+
+describe("a write whose acknowledgement was lost", () => {
+  test.each(["online", "offline", "by 0.3.0"])(
+    "is refused once its delete is forgotten, and can be retried (made %s)",
+    async (made) => {
+      const world = await serverAnd("light client");
+      const { cluster, tab, during, valuesOf, forget, putUnconfirmed, loseNextAcknowledgement } = world;
+      if (made === "offline") {
+        await cluster.setOffline(tab, true);
+        await during(notes(tab).put("a", "mine"));
+        loseNextAcknowledgement();
+        await cluster.setOffline(tab, false, 40_000);
+      } else await putUnconfirmed("a", "mine");
+      expect(await valuesOf("a")).toEqual(["mine"]);
+      for (const [name, row] of tab.device!.values)
+        if (made === "by 0.3.0" && name.startsWith(ROW)) delete (row as Row).since;
+      await cluster.crash(tab);
+      await forget("a");
+      const reported: string[] = [];
+      tab.store.on("undeliverable", ({ error }) => reported.push(error.name));
+      await cluster.setOffline(tab, false);
+      expect(await valuesOf("a")).toEqual([]);
+      expect([backlog(tab), reported]).toEqual([[0, 1], ["WriteTooOldError"]]);
+      await cluster.reload(tab);
+      const [refused] = tab.store.refusedWrites.current;
+      expect(refused).toMatchObject({ key: "notes/a", value: "mine", error: { code: "write-too-old" } });
+      await during(refused!.retry());
+      await cluster.pass(5_000);
+      expect([await valuesOf("a"), backlog(tab)]).toEqual([["mine"], [0, 0]]);
+    },
+  );
+
+  test("is confirmed however old it is if the key still has it", async () => {
+    const { cluster, tab, valuesOf, forget, putUnconfirmed } = await serverAnd("light client");
+    await putUnconfirmed("a", "mine");
+    await forget();
+    await cluster.setOffline(tab, false);
+    expect([await valuesOf("a"), backlog(tab)]).toEqual([["mine"], [0, 0]]);
+  });
+
+  test("is not shown by a list that lacks its tombstone", async () => {
+    const { cluster, server, tab, during, putUnconfirmed } = await serverAnd("light client");
+    const live = subscribed(notes(tab).live());
+    await putUnconfirmed("a", "mine");
+    await during(notes(server).delete("a"));
+    await cluster.setOffline(tab, false);
+    expect([live.current, live.state, backlog(tab)]).toEqual([[], "live", [0, 0]]);
+  });
+});
+
+test("an edit that was sent into a dead link is applied if the value that it replaces is still there", async () => {
+  const { cluster, tab, during, valuesOf, forget } = await serverAnd("light client");
+  await during(notes(tab).put("a", "first"));
+  await cluster.setOffline(tab, true, 0);
+  await during(notes(tab).put("a", "second"));
+  await cluster.pass(20_000);
+  await forget();
+  await cluster.setOffline(tab, false);
+  expect([await valuesOf("a"), backlog(tab)]).toEqual([["second"], [0, 0]]);
+});
+
+test("a new write succeeds just after a purge that the writer has not heard of", async () => {
+  const { cluster, server, during, valuesOf } = await serverAnd("light client");
+  const tabs = [cluster.tabs[1]!, await cluster.light(null)];
+  await during(server.store.purge());
+  await during(Promise.all(tabs.map((tab, i) => notes(tab).put(`${i}`, "new", i === 0 ? {} : { w: 1 }))));
+  expect([await valuesOf("0"), await valuesOf("1")]).toEqual([["new"], ["new"]]);
+});
+
+describe.each(["light client", "member"] as const)("a %s that was away while the cluster forgot", (kind) => {
+  test("delivers the writes that it has made offline", async () => {
+    const { cluster, tab, during, valuesOf, forget } = await serverAnd(kind);
+    await cluster.setOffline(tab, true);
+    await during(notes(tab).put("a", "offline"));
+    await cluster.reload(tab);
+    await forget();
+    await cluster.setOffline(tab, false, 40_000);
+    expect([await valuesOf("a"), backlog(tab)]).toEqual([["offline"], [0, 0]]);
+  });
+
+  test.each([false, true])("neither shows nor writes back what was deleted (reload: %s)", async (reloads) => {
+    const { cluster, server, tab, during, forget } = await serverAnd(kind);
+    const likes = ({ store }: Tab) => store.bucket("likes", counter());
+    for (const key of "abc") await during(notes(server).put(key, "old"));
+    await during(likes(server).update("n", add(5)));
+    const follow = () => [subscribed(notes(tab).live()), subscribed(likes(tab).live("n"))] as const;
+    let [list, count] = follow();
+    await cluster.pass(2_000);
+    expect([list.current.length, count.current?.total]).toEqual([3, 5]);
+    await cluster.setOffline(tab, true);
+    await during(likes(server).delete("n"));
+    await forget("a", "b");
+    await during(notes(server).put("b", "new"));
+    if (reloads) await cluster.reload(tab);
+    if (reloads) [list, count] = follow();
+    await cluster.setOffline(tab, false, 40_000);
+    expect(list.current).toMatchObject([
+      { key: "b", value: "new", conflict: false },
+      { key: "c", value: "old" },
+    ]);
+    expect([count.current, cachedKeys(tab).length]).toEqual([undefined, 2]);
+    await during(likes(tab).update("n", add(1)));
+    expect((await during(likes(server).get("n"))).value?.total).toBe(1);
+  });
+});
+
+test("a relay that stays open drops forgotten tombstones, and its clients' pages do not change", async () => {
+  const { cluster, server, tab, during, forget } = await serverAnd("light client");
+  for (const key of "ab") await during(notes(server).put(key, "old"));
+  const live = notes(tab).live();
+  let changes = 0;
+  onTestFinished(live.subscribe(() => void changes++));
+  await cluster.pass(1_000);
+  await during(notes(server).delete("a"));
+  await cluster.pass(1_000);
+  expect(cachedKeys(tab)).toHaveLength(2);
+  changes = 0;
+  await forget();
+  await cluster.pass(30_000);
+  expect([changes, cachedKeys(tab).length]).toEqual([0, 1]);
+  await during(notes(server).put("a", "again"));
+  await cluster.pass(1_000);
+  expect(live.current.map(({ value }) => value)).toEqual(["again", "old"]);
+});
+
+describe("a list with many deleted keys", () => {
+  async function inbox(kind: "light client" | "member") {
+    const world = await serverAnd(kind);
+    const keys = Array.from({ length: 300 }, (_, i) => `${1_000 + i}`);
+    await world.during(notes(world.server).putMany(keys.map((key) => [key, "mail"] as const)));
+    await world.during(notes(world.server).deleteMany(keys.filter((_, i) => i % 100 !== 50)));
+    return world;
+  }
+
+  test("costs a light client only its live keys, also when it returns", async () => {
+    const { cluster, tab, during } = await inbox("light client");
+    const bytesOfList = async (): Promise<number> => {
+      const line = cluster.memory.hub.throttle(nodeId(tab.node), null, cluster.memory.clock);
+      const before = line.down.bytes;
+      expect((await during(notes(tab).list())).map(({ key }) => key)).toEqual(["1050", "1150", "1250"]);
+      return line.down.bytes - before;
+    };
+    expect(await bytesOfList()).toBeLessThan(1_500);
+    await cluster.reload(tab);
+    await cluster.pass(1_000);
+    expect(await bytesOfList()).toBeLessThan(500);
+    expect(cachedKeys(tab)).toHaveLength(3);
+    await cluster.pass(5_000);
+    expect((await during(notes(tab).list({ limit: 1, after: "1050" }))).map(({ key }) => key)).toEqual(["1150"]);
+  });
+
+  test.each(["light client", "member"] as const)("keeps the meaning of a %s's writes", async (kind) => {
+    const { cluster, server, tab, during } = await inbox(kind);
+    subscribed(notes(tab).live());
+    await cluster.pass(2_000);
+    expect(cachedKeys(tab)).toHaveLength(3);
+    expect(await during(notes(tab).create("1000", "again"))).toMatchObject({ created: false });
+    await cluster.setOffline(tab, true);
+    await during(notes(server).delete("1050"));
+    await cluster.setOffline(tab, false);
+    for (const key of ["1001", "1050"]) expect(await during(notes(tab).put(key, "new"))).toMatchObject({ siblings: 1 });
+  });
+});
