@@ -48,7 +48,7 @@ export const reclaim: Command = {
   operands: ["[BUCKET/PREFIX]"],
   details: `Deletes what the person has written last, in all buckets or below the prefix, and leaves the siblings of
 other writers. Yjs documents are spared unless the prefix starts with $yjs/. It works on a full server, and is safe to
-run again. Try it with --preview first.
+run again. Try it with --preview first. Deleted keys keep a little space until "tabring purge".
 
   tabring reclaim --user u17 --preview
   tabring reclaim photos/files/2026/ --person 3f9c0a51d2e47b86a1c0`,

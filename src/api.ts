@@ -262,7 +262,7 @@ export interface Store extends AsyncDisposable {
   /**
    * Deletes the values and files that one person has written last, and leaves the siblings of other writers. Needs the
    * secret. It reads all keys below the prefix, works on a full server, and is safe to repeat. Revoke the person first
-   * if it is not to write again.
+   * if it is not to write again. `purge` then frees the space of the tombstones.
    *
    * ```ts
    * const { keys, bytes } = await store.reclaim({ user: "u17", prefix: "photos/", dryRun: true });

@@ -45,7 +45,7 @@ async function untilRefused(write: (index: number) => Promise<unknown>): Promise
   return undefined;
 }
 
-test("a guest that deletes long keys that never existed stops at its quota, also after a restart", async () => {
+test("a guest that deletes long keys that never existed stops at its quota until they are purged", async () => {
   const folder = await newFolder();
   let server = await start(folder);
   await server.store.setRole("user", { write: ["notes/{self}/"], limits: { valueBytes: 100, storedBytes: 50_000 } });
@@ -68,6 +68,9 @@ test("a guest that deletes long keys that never existed stops at its quota, also
   expect(await fill("b")).toBe(used);
   const ada = await guestOf(server, "ada");
   await ada.put(`notes/${ada.status.person}/today`, Uint8Array.of(1));
+  await server.store.purge();
+  await expect.poll(async () => (await server.store.usage({ user: "eve" })).bytes, { timeout: 30_000 }).toBe(0);
+  expect(await fill("c")).toBe(used);
 });
 
 test("an operator finds the guest that has filled the server, and frees the space", async () => {

@@ -490,7 +490,7 @@ export const guestMutants = mutantsIn<Mutant>({
     "quota-ignores-puts-in-flight": {
       trap: "A guest exceeds its quota by sending its puts at once.",
       bug: "Only finished puts are counted.",
-      caughtBy: ["quota"],
+      caughtBy: ["scenario"],
       scenario: "quota-spans-the-holders",
       find: "account.added + account.reserved + needed",
       replace: "account.added + needed",
@@ -498,7 +498,7 @@ export const guestMutants = mutantsIn<Mutant>({
     "quota-forgets-an-absent-holder": {
       trap: "A guest gets its quota again while a holder is away.",
       bug: "An incomplete measurement is believed.",
-      caughtBy: ["quota"],
+      caughtBy: ["scenario"],
       scenario: "quota-spans-the-holders",
       find: "const isExact = isComplete && !isCounting;",
       replace: "const isExact = true;",
@@ -508,7 +508,7 @@ export const guestMutants = mutantsIn<Mutant>({
     "ledger-trusts-its-saved-sums": {
       trap: "A guest gets its quota again after a crash.",
       bug: "Saved sums are not compared with the Merkle root.",
-      caughtBy: ["quota"],
+      caughtBy: ["scenario"],
       scenario: "quota-survives-faults",
       find: "root: Number(root)",
       replace: "root: this.#forest.root(partition)",
