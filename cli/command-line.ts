@@ -17,6 +17,7 @@ import { purge } from "./purge.ts";
 import { put, remove } from "./put.ts";
 import { restore } from "./restore.ts";
 import { rewind } from "./rewind.ts";
+import { setAside } from "./set-aside.ts";
 import { snapshot } from "./snapshot.ts";
 import { status } from "./status.ts";
 import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
@@ -34,6 +35,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   restore,
   rewind,
   purge,
+  "set-aside": setAside,
   snapshot,
   usage,
   reclaim,

@@ -44,6 +44,7 @@ import type { MembershipPlan, NodeInfo, OperatorChange } from "./api/membership.
 import type { Invite } from "./api/open-store-options.ts";
 import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } from "./api/requests.ts";
 import type { SchemaOptions, TypedBucketOptions } from "./api/schemas.ts";
+import type { SetAsideValue } from "./api/set-aside.ts";
 import type { Canary, ClusterStatistics } from "./api/statistics.ts";
 import type { StoreStatus } from "./api/status.ts";
 import type { HistorySpan, RestoreTableOptions, TableRestored } from "./api/table-history.ts";
@@ -78,6 +79,7 @@ export type * from "./api/membership.ts";
 export type * from "./api/open-store-options.ts";
 export type * from "./api/requests.ts";
 export type * from "./api/schemas.ts";
+export type * from "./api/set-aside.ts";
 export type * from "./api/statistics.ts";
 export type * from "./api/status.ts";
 export type * from "./api/table-history.ts";
@@ -571,6 +573,18 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   purge(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<void>;
+  /**
+   * Lists the values that members have set aside, in key order. A member that returns after the cluster has forgotten
+   * its deletes does that with each value of which it cannot tell whether it was deleted, and gets the warning
+   * "set-aside". Any node can list them, but no guest.
+   *
+   * Rejects with an `IncompleteListError` if too few members reply.
+   *
+   * ```ts
+   * for (const entry of await store.setAside()) console.log(entry.key, new Date(entry.at));
+   * ```
+   */
+  setAside(options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<SetAsideValue[]>;
   /**
    * Forcibly removes members that will not return. Use it when this node is waiting for them, or when reads fail
    * without them. This node continues with the data that is available. Partitions that only the removed members held

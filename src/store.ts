@@ -109,6 +109,7 @@ import { decodeContext, encodeContext } from "./wire/context.ts";
 
 const loadBucketNames = onDemand("listBuckets", () => import("./store/buckets/bucket-names.ts"));
 const loadPurge = onDemand("purge", () => import("./store/purge.ts"));
+const loadSetAside = onDemand("setAside", () => import("./store/set-aside.ts"));
 const loadClusterMetrics = onDemand("statistics", () => import("./store/cluster-figures.ts"));
 
 /** Status changes within this interval are reported as one event. */
@@ -421,6 +422,14 @@ export class TabringStore implements Store {
     const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, loadPurge());
     return code.purge(this.#host, leftMs, signal);
   }
+
+  setAside: Store["setAside"] = async (options) => {
+    assertNotGuest(this.#host, "setAside");
+    const { timeoutMs, signal } = parseOptions("setAside", options, TIMED_AND_STOPPABLE);
+    this.#assertOpen();
+    const [code, leftMs] = await loadedWithin(this.#parts.clock, timeoutMs, loadSetAside());
+    return code.listSetAside(this, this[INTERNALS], leftMs, signal);
+  };
 
   plan: Store["plan"] = async (change: OperatorChange | { kind: "recover" }, options?: { timeoutMs?: number }) => {
     assertNotGuest(this.#host, "plan");

@@ -34,6 +34,9 @@ export interface StoreEvents {
    * - "doubtful": this node's copy of the tables is untrusted, because it is corrupt or was rolled back. The node
    *   cannot vote until it has a new copy.
    *
+   * "set-aside" fires when this node has returned after a long absence, and has `count` values of which it cannot tell
+   * whether they were deleted. `key` is empty, and `setAside()` lists them.
+   *
    * The remaining kinds concern links:
    * - "rtc-refused": the browser rejected the STUN or TURN address in `key`, or WebRTC altogether if `key` is empty.
    *   `status.rtcRefusal` has the reason.
@@ -45,6 +48,7 @@ export interface StoreEvents {
       | "many-siblings"
       | "long-clock"
       | "clocks-differ"
+      | "set-aside"
       | "left-behind"
       | "diverged"
       | "doubtful"

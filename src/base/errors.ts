@@ -671,11 +671,11 @@ export class ChangedArchiveError extends ArchiveError {
 export class IncompleteListError extends TabringError {
   /** The required nodes that did not reply, as far as they are known. */
   readonly unreached: readonly string[];
-  constructor(bucket: string, unreached: readonly string[] = [], option = '`offline: "keep"`') {
+  constructor(bucket: string, unreached: readonly string[] = [], option: string | null = '`offline: "keep"`') {
     super(
       "incomplete-list",
       `Too few nodes replied to list all keys of ${bucket}. Nothing was changed and all data is safe. ` +
-        `Open the tabs or devices that hold the data, or set ${option} to accept a partial list.`,
+        `Open the tabs or devices that hold the data${option ? `, or set ${option} to accept a partial list` : ""}.`,
     );
     this.unreached = unreached;
   }

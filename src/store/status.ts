@@ -57,6 +57,7 @@ export function warningOf(note: Note): StoreEvents["warning"] | undefined {
   if (note.what === "many-siblings") return { kind: note.what, key: note.key, count: note.siblings };
   if (note.what === "long-clock") return { kind: note.what, key: note.key, count: note.entries };
   if (note.what === "too-many-neighbours") return { kind: note.what, key: "", count: note.count };
+  if (note.what === "unfenced" && note.setAside > 0) return { kind: "set-aside", key: "", count: note.setAside };
   if (note.what === "clocks-differ") return { kind: note.what, key: note.key, count: note.byMs };
   if (
     note.what === "table" &&

@@ -1,0 +1,58 @@
+/** `Store.setAside`: lists the reserved keys of `core/forgetting/set-aside.ts`. A lazy chunk. */
+
+import type { SetAsideValue, Store } from "../api.ts";
+import { utf8Decode } from "../base/bytes.ts";
+import { IncompleteListError, TimedOutError } from "../base/errors.ts";
+import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../core/forgetting/set-aside.ts";
+import type { Millis } from "../core/protocol/identifiers.ts";
+import { readWindow } from "./buckets/key-window.ts";
+import type { StoreHost } from "./parts.ts";
+import type { StoreInternals } from "./internals.ts";
+
+type Requests = Pick<Store, "get" | "put" | "delete">;
+
+export async function listSetAside(
+  store: Requests,
+  internals: StoreInternals,
+  leftMs: Millis | undefined,
+  signal: AbortSignal | undefined,
+): Promise<SetAsideValue[]> {
+  const [host] = internals;
+  signal?.throwIfAborted();
+  const stop = new AbortController();
+  signal?.addEventListener("abort", () => stop.abort(signal.reason), { signal: stop.signal });
+  const expire = (): void => stop.abort(new TimedOutError("the members to list the values that were set aside"));
+  const cancel = leftMs === undefined ? undefined : host.parts().clock.after(leftMs, expire);
+  const wanted = { prefix: SET_ASIDE_KEYS, isOneKey: false };
+  const { records, complete, unreached } = await readWindow(internals, wanted, stop.signal).finally(() => {
+    cancel?.();
+    stop.abort();
+  });
+  if (complete !== true) throw new IncompleteListError("the values that were set aside", unreached, null);
+  const entries = [...records].flatMap(([listed, { siblings }]) => {
+    // A tombstone beside the value means that the entry was removed while another member set the version aside.
+    const { value, at } = siblings.find((sibling) => sibling.value === null) ?? siblings[0] ?? { value: null, at: 0 };
+    const key = value === null ? undefined : utf8Decode(value);
+    return key === undefined ? [] : [entryOf(store, host, listed.slice(SET_ASIDE_KEYS.length), key, at)];
+  });
+  return entries.sort((a, b) => (a.key === b.key ? a.at - b.at : a.key < b.key ? -1 : 1));
+}
+
+function entryOf(store: Requests, host: StoreHost, id: string, key: string, at: number): SetAsideValue {
+  const discard = async (): Promise<void> => {
+    // The value goes first, so that a failure leaves an entry that can be discarded again.
+    for (const own of [SET_ASIDE_VALUES + id, SET_ASIDE_KEYS + id]) {
+      const { values, context } = await store.get(own);
+      if (values.length > 0) await store.delete(own, { context });
+    }
+  };
+  const read = async () => (await store.get(SET_ASIDE_VALUES + id)).values[0];
+  const restore = async (): Promise<void> => {
+    const { values, expiresAt } = await store.get(SET_ASIDE_VALUES + id);
+    const expiry = expiresAt !== undefined && { expiresMs: Math.max(1, Math.ceil(expiresAt - host.wall())) };
+    // With one operation id, a repetition or a second caller adds no sibling.
+    if (values[0] !== undefined) await store.put(key, values[0], { operation: id, ...expiry });
+    await discard();
+  };
+  return { id, key, at, read, restore, discard };
+}
