@@ -178,7 +178,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       transport,
       clock,
       random,
-      // The "keeper:" zone tells the ring to place every key on this node.
+      // The "keeper:" zone tells the ring to place keys on this node before any tab.
       zone: capacity > 0 ? `keeper:${node}` : "seed",
       capacity,
       expects: own.quorum,

@@ -3,10 +3,21 @@
 import type { Store, TableVotes } from "../../src/api.ts";
 import { acquaintanceOf, isServer } from "../../src/core/membership/acquaintance.ts";
 import { hasDeparted } from "../../src/core/membership/membership.ts";
+import { ringOf } from "../../src/core/ring/ring.ts";
 
-/** Whether the node can serve every key by itself. */
-export function hasAllData({ status, inspector }: Store): boolean {
-  return status.partitionsHeld === status.parameters?.partitions && inspector.view?.unopened === 0;
+/** Whether more than N servers keep data, so that each has only a share of the keys. */
+export function isSharded({ inspector }: Store): boolean {
+  const view = inspector.view?.view;
+  return view !== undefined && ringOf(view).isSharded;
+}
+
+/** Whether the node can serve every key by itself or, if the servers share the keys, every key of its share. */
+export function hasAllData(store: Store): boolean {
+  const { status, inspector } = store;
+  const holdsAll =
+    status.partitionsHeld === status.parameters?.partitions ||
+    (isSharded(store) && status.partitionsOwned > 0 && inspector.view?.owed === 0);
+  return holdsAll && inspector.view?.unopened === 0;
 }
 
 /** Whether the tables, if there are any, would outlast all tabs. */
@@ -27,10 +38,12 @@ export function noticeKeeping(store: Store, notice: (text: string) => void, rule
   store.on("status", ({ state, parameters, partitionsOwned }) => {
     if (parameters === undefined || state === "closed" || state === "leaving") return;
     let text = complete;
-    if (partitionsOwned < parameters.partitions)
+    if (isSharded(store))
       text =
-        "This server keeps only part of the data. To keep all of it, every member must run this version of Tabring, " +
-        `and at most ${parameters.n} servers may keep data.`;
+        `This server has its share of the data now. Each key is on ${parameters.n} of the servers, ` +
+        "so a snapshot of one server is partial.";
+    if (partitionsOwned < parameters.partitions && !isSharded(store))
+      text = "This server does not get its full share of the data until every member runs this version of Tabring.";
     else if (!hasAllData(store))
       text = "This server does not have all data yet. Open the tabs that have it, and leave them open.";
     // Only a change of the rule is reported. Votes that pass through tabs at other times return by themselves.

@@ -1,7 +1,7 @@
 /**
  * Takes a server out of its cluster permanently (`--leave`). The node's own departure (`core/membership/departure.ts`)
  * loses nothing, but would hand the data to whichever tabs are open. So it starts only once another server keeps all
- * data. Until then this server works as usual, and neither wait has a time limit.
+ * data, or its share of it. Until then this server works as usual, and neither wait has a time limit.
  */
 
 import type { Store } from "../../src/api.ts";
@@ -9,6 +9,7 @@ import { TabringError } from "../../src/base/errors.ts";
 import { isServer } from "../../src/core/membership/acquaintance.ts";
 import { isKeeper } from "../../src/core/membership/membership.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { isSharded } from "./keeping-notices.ts";
 
 const CHECK_MS = 100;
 const PROGRESS_MS = 10_000;
@@ -50,9 +51,9 @@ async function leaveToSuccessor(store: Store, notice: (text: string) => void): P
 
 function hasSuccessor(store: Store): boolean {
   const partitions = store.status.parameters?.partitions;
-  return store
-    .nodes()
-    .some((other) => !other.self && isKeeper(other) && other.state === "active" && other.partitionsHeld === partitions);
+  const others = store.nodes().filter((other) => !other.self && isKeeper(other) && other.state === "active");
+  // If the servers share the keys, at least N of them remain, so no tab becomes an owner.
+  return others.some(({ partitionsHeld }) => partitionsHeld === partitions || isSharded(store));
 }
 
 function progressOf(store: Store): string {

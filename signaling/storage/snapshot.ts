@@ -9,7 +9,8 @@ import { mkdir, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { StorageError } from "../../src/base/errors.ts";
-import { holds, memberOf } from "../../src/core/membership/membership.ts";
+import { type Member, holds, isKeeper, memberOf } from "../../src/core/membership/membership.ts";
+import { type Ring, ringOf } from "../../src/core/ring/ring.ts";
 import { IDENTITY_KEY, nodeOf, parseIdentity, writeIdentityFile } from "../node/seed-identity.ts";
 import { buildDatabase, inspect, installDatabase } from "./database-opening.ts";
 import { Database, hasTables, pagesOf } from "./database.ts";
@@ -106,6 +107,10 @@ async function copyReleased(from: string, to: string, options: SnapshotOptions):
   }
 }
 
+function holdsItsShare(ring: Ring, own: Member): boolean {
+  return ring.isSharded && isKeeper(own) && ring.view.claims.every((_, p) => holds(own, p) || !ring.owns(own.node, p));
+}
+
 async function copy(source: Database, from: string, to: string, options: SnapshotOptions): Promise<Snapshot> {
   const { isPartialOk = false, signal } = options;
   signal?.throwIfAborted();
@@ -114,7 +119,9 @@ async function copy(source: Database, from: string, to: string, options: Snapsho
   const view = (await nodeStateOf(source))?.view;
   const own = view && memberOf(view, nodeOf(identity));
   const isComplete = view !== undefined && own !== undefined && view.claims.every((_, p) => holds(own, p));
-  if (!isComplete && !isPartialOk)
+  // If more than N servers share the keys, no snapshot can have more than a share. The caller reports it as partial.
+  const hasShare = view !== undefined && own !== undefined && holdsItsShare(ringOf(view), own);
+  if (!isComplete && !hasShare && !isPartialOk)
     throw refusal(
       `The server of ${from} does not hold all data of the buckets`,
       "Run it with --keep until it has all data, or pass --partial to save what it has",

@@ -411,12 +411,16 @@ export class PartitionReader {
   }
 
   /** Members that have left since the requested time, with their departure times. Their history is gone. */
-  #departed({ wanted, coveredFrom }: Part): Map<NodeId, Millis> {
+  #departed({ wanted, coveredFrom, quorum }: Part): Map<NodeId, Millis> {
     const departed = new Map<NodeId, Millis>();
     if (!wanted.stores.includes("history")) return departed;
     const members = this.#env.ring?.view.members ?? [];
-    // A server that keeps data was sent every write, so its history covers that of dormant members.
-    const hasKeeper = members.some((member) => isKeeper(member) && coveredFrom.has(member.node));
+    // A server that keeps the partition was sent every write, so its history covers that of dormant members. If N
+    // servers are dormant, however, they may have been the only owners.
+    const keepers = members.filter(isKeeper);
+    const hasKeeper =
+      keepers.some(({ node }) => coveredFrom.has(node) && quorum.has(node)) &&
+      keepers.filter(isDormant).length < this.#env.ring!.view.parameters.n;
     for (const member of members) {
       if (hasKeeper && isDormant(member)) continue;
       const { at = 0 } = member.departure ?? {};

@@ -136,6 +136,47 @@ test("a server that keeps data owns every partition, even without tokens, once a
   expect(placementDigest(upgraded.view)).not.toBe(placementDigest(mixed.view));
 });
 
+test("more than N servers share the partitions once all members support it, and a new one only takes", () => {
+  const viewOf = (servers: number, tabReads: number) => ({
+    parameters: parametersFrom({}),
+    members: [
+      memberEntry(0, { zone: "tab", protocolMax: tabReads, version: tabReads }),
+      ...Array.from({ length: servers }, (_, n) => memberEntry(n + 1, { zone: `keeper:${n}`, protocolMax: 5 })),
+    ],
+    claims: Array.from({ length: 256 }, () => ({ owner: memberEntry(0).node, version: 1 })),
+    buckets: [],
+  });
+  const owned = (ring: Ring) =>
+    ring.view.members.map(({ node: id }) => ring.view.claims.filter((_, p) => ring.owns(id, p)).length);
+  const mixed = new Ring(viewOf(4, 4));
+  expect(owned(mixed)).toEqual([0, 256, 256, 256, 0]);
+  const four = new Ring(mergeView(mixed.view, viewOf(4, 5).members, undefined), mixed);
+  // Exact, because every release from now on must compute the same owners.
+  expect(owned(four)).toMatchInlineSnapshot(`
+    [
+      0,
+      194,
+      194,
+      191,
+      189,
+    ]
+  `);
+  expect(placementDigest(four.view)).not.toBe(placementDigest(mixed.view));
+  const five = new Ring(viewOf(5, 5));
+  expect(owned(five)).toMatchInlineSnapshot(`
+    [
+      0,
+      141,
+      157,
+      150,
+      152,
+      168,
+    ]
+  `);
+  const gainers = five.view.claims.flatMap((_, p) => five.ownersOf(p).filter((id) => !four.owns(id, p)));
+  expect(new Set(gainers)).toEqual(new Set([memberEntry(5).node]));
+});
+
 test("the walk for the owners ends at the third zone, however far that is", () => {
   const all = Array.from({ length: 64 }, (_, n) => memberEntry(n, { zone: n < 50 ? "school" : `home ${n}` }));
   const ring = new Ring({

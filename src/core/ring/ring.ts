@@ -4,7 +4,8 @@
  *
  * The walk goes clockwise over the tokens; `placement.ts` defines where it begins. The first N distinct nodes are the
  * owners, with preference for nodes in a zone that is not used yet. Servers that keep data ("keepers") come first in
- * every walk, so that they have every key when all tabs are closed.
+ * every walk, so that they have every key when all tabs are closed. With more than N keepers, each partition orders
+ * them by rendezvous hashing. Tokens play no part in that, so visiting tabs never move data between servers.
  *
  * Quorum membership depends on data rather than on tokens: every node that holds the partition is a quorum member. A
  * new owner receives writes immediately, but counts only once it has its copy. A former owner counts until it has
@@ -14,6 +15,7 @@
 import type { Key, NodeId, Partition, RingDigest } from "../protocol/identifiers.ts";
 import { crc32 } from "../../base/crc32.ts";
 import { utf8Encode } from "../../base/bytes.ts";
+import { rendezvousOrder } from "../../base/rendezvous.ts";
 import { bucketsDigest } from "../membership/buckets.ts";
 import { type Claim, type Member, type View, holds, isDormant, isKeeper, stays } from "../membership/membership.ts";
 import { sharedVersion } from "../protocol/protocol-versions.ts";
@@ -37,6 +39,8 @@ export class Ring {
   readonly digest: RingDigest;
   /** Derived from the view alone. */
   readonly placement: Placement;
+  /** True if there are more than N keepers and each of them owns only a share of the partitions. */
+  readonly isSharded: boolean;
   readonly #members: ReadonlyMap<NodeId, Member>;
   readonly #keepers: readonly NodeId[];
   readonly #lists: (PreferenceList | undefined)[];
@@ -49,6 +53,7 @@ export class Ring {
     this.digest = digestOf(view);
     this.#members = new Map(view.members.map((member) => [member.node, member]));
     this.#keepers = keepersOf(view);
+    this.isSharded = isSharded(view);
     const same = before !== undefined && sameTokens(before.view, view);
     this.placement = same ? before.placement : placementOf(view);
     const taken = same ? this.#reusableLists(before) : undefined;
@@ -81,6 +86,7 @@ export class Ring {
   #reusableLists(before: Ring): (PreferenceList | undefined)[] | undefined {
     const { claims, members } = this.view;
     if (before.#members.size !== members.length || before.#keepers.join() !== this.#keepers.join()) return undefined;
+    if (before.isSharded !== this.isSharded) return undefined;
     const lists = before.#lists.slice();
     for (const member of members) {
       const old = before.#members.get(member.node);
@@ -100,7 +106,8 @@ export class Ring {
 
   #walk(partition: Partition, nodesMax?: number): NodeId[] {
     const walked = this.placement.walk(partition, nodesMax);
-    if (this.#keepers.length > 0) return [...new Set([...this.#keepers, ...walked])];
+    const keepers = this.isSharded ? rendezvousOrder(partition, this.#keepers) : this.#keepers;
+    if (keepers.length > 0) return [...new Set([...keepers, ...walked])];
     if (walked.length > 0) return walked;
     // All token owners can briefly be dormant when the two sides of a network partition reconnect. With an empty list
     // of owners, a node would conclude that all owners have its records and hints, and would drop them.
@@ -151,6 +158,11 @@ function keepersOf(view: View): NodeId[] {
   return keepers.length > 0 && sharedVersion(view, 3) === 3 ? keepers : [];
 }
 
+/** Builds before protocol 5 give every partition to the first N keepers, so all do that while one is a member. */
+function isSharded(view: View): boolean {
+  return keepersOf(view).length > view.parameters.n && sharedVersion(view, 5) === 5;
+}
+
 const rings = new WeakMap<View, Ring>();
 
 /** The ring of a view, for observers that have only the view. Cached per view. */
@@ -195,7 +207,8 @@ export function digestOf(view: View): RingDigest {
  */
 export function placementDigest(view: View): number {
   // Without keepers the checksum is 0, which leaves the digest of the claims unchanged.
-  const claims = (claimsDigest(view.claims) ^ crc32(utf8Encode(keepersOf(view).join()))) >>> 0;
+  const keepers = keepersOf(view).join() + (isSharded(view) ? " sharded" : "");
+  const claims = (claimsDigest(view.claims) ^ crc32(utf8Encode(keepers))) >>> 0;
   const going = view.members.filter((member) => !stays(member)).map((member) => member.node);
   if (view.parameters.placement === 3)
     return going.length === 0 ? claims : crc32(utf8Encode(JSON.stringify([claims, going])));

@@ -295,7 +295,8 @@ export function claimsAfterGiving(view: View, giver: NodeId): readonly Claim[] {
       .filter((node) => share.has(node))
       .reduce((best, node) => (over(node) < over(best) ? node : best));
     const tooMany = over(giver) > 0 && counts.get(giver)! > Math.ceil(share.get(giver) ?? 0);
-    const tooFew = giver === most && counts.get(least)! < Math.floor(share.get(least)!);
+    // While dormant tabs keep their tokens, all servers may be short, and would pass one token around forever.
+    const tooFew = giver === most && over(giver) > 0 && counts.get(least)! < Math.floor(share.get(least)!);
     if (least === giver || !(tooMany || tooFew)) break;
     const own = owners.flatMap((owner, i) => (owner === giver ? [i] : []));
     const place =

@@ -1326,6 +1326,22 @@ export const mutants = mutantsIn<Mutant>({
       find: "this.#keepers = keepersOf(view);",
       replace: "this.#keepers = keepersOf(view).slice(0, 0);",
     },
+    "first-keepers-own-everything": {
+      trap: "A fourth server adds no capacity.",
+      bug: "All partitions order the servers in the same way.",
+      caughtBy: ["scenario"],
+      scenario: "servers-share-the-keys",
+      find: "rendezvousOrder(partition, this.#keepers)",
+      replace: "rendezvousOrder(0, this.#keepers)",
+    },
+    "keepers-share-beside-an-older-build": {
+      trap: "Members disagree about the owners of a key.",
+      bug: "Servers share the partitions although an older member gives them all to the first N.",
+      caughtBy: ["scenario"],
+      scenario: "servers-share-the-keys",
+      find: "&& sharedVersion(view, 5) === 5;",
+      replace: "&& sharedVersion(view, 5) > 0;",
+    },
     "newcomers-count-at-once": {
       trap: "A read misses older data.",
       bug: "A new owner counts towards quorums before it has the data.",
