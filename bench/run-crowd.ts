@@ -22,6 +22,8 @@ const WRITES = 20;
 const JOINS_AT_ONCE = 100;
 /** Tabring's links become quiet after ten seconds without traffic. */
 const SETTLE_MS = 11_000;
+/** Tabring's clients move to their own server within 30 s, and leave the old one 2 s later. */
+const SPREAD_MS = 35_000;
 const GIVE_UP_MS = 300_000;
 
 const text = { type: "string" } as const;
@@ -78,6 +80,9 @@ async function measure(system: CrowdSystem): Promise<void> {
       await allShow(visitors.slice(-length), `key${KEYS - 1}`, valueOf("first"));
     }
   });
+  const spread = () =>
+    phase(system, "per visitor until all have their own server", guests, () => setTimeout(SPREAD_MS));
+  if (servers > 1) await spread();
   await phase(system, "per write that all receive", WRITES, async () => {
     for (let i = 0; i < WRITES; i++) {
       await visitors[i % guests]!.put(`key${i}`, valueOf("second"));
@@ -100,6 +105,7 @@ async function measure(system: CrowdSystem): Promise<void> {
     await allShow(visitors, "after", "the restart");
     for (let i = 0; i < WRITES; i++) await allShow(visitors, `key${i}`, valueOf("second"));
   });
+  if (servers > 1) await spread();
   const stored = (await system.answers?.()) ?? {};
   const lost = [...answers].filter(([key, value]) => stored[key] !== value).length;
   if (lost > 0) throw new Error(`${lost} of ${answers.size} acknowledged writes are lost.`);

@@ -189,3 +189,25 @@ test("tabs at two servers link directly, use the STUN server that they are told,
   expect(await ada.status()).toMatchObject({ seed: "connected" });
   stun.close();
 });
+
+test("a light client uses one of two servers, fails over, and finds the other again after a reload", async () => {
+  const first = await start("home");
+  const second = await start("fallback", { invite: first.invite });
+  await expect.poll(() => first.store.status.state, PATIENT).toBe("online");
+  await expect.poll(() => first.store.status.reachable, PATIENT).toBe(2);
+  // The page comes from the second server, and its link names only the first.
+  const link = inviteLink({ ...first.invite, seeds: first.invite.seeds.slice(0, 1), light: true }, second.address);
+  const phone = await open(link.href);
+  const links = () =>
+    phone.page.evaluate(() => window.tabring!.store.nodes().flatMap(({ link: kind }) => (kind ? [kind] : [])));
+  await expect.poll(() => phone.status(), PATIENT).toMatchObject({ role: "light", state: "online", reachable: 2 });
+  await expect.poll(links, PATIENT).toEqual(["websocket"]);
+  await write(phone, ["a"]);
+  await first.close();
+  await write(phone, ["b"]);
+  await expect.poll(() => phone.linkTo(second.store.status.node), PATIENT).toBe("websocket");
+  await phone.page.reload();
+  await phone.opened();
+  await second.store.bucket("notes").put("c", "c");
+  await expect.poll(() => listed(phone).catch(String), PATIENT).toEqual(["a", "b", "c"]);
+});

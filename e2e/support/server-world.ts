@@ -74,11 +74,20 @@ export async function world(onTestFinished: TestContext["onTestFinished"]) {
       return store;
     },
   };
-  const guest = async ({ cluster, seeds, grant }: GuestInvite, keyring = new MemoryKeyring()) => {
+  const guest = async (
+    { cluster, seeds, grant }: GuestInvite,
+    keyring = new MemoryKeyring(),
+    options: Partial<WebRtcTransportOptions> = {},
+  ) => {
     const own = new Guest(await Credentials.open({ grant, keyring, cache: false, random }));
-    return hosts.tab({ cluster, seeds, secret: "" }, { ...own.newNode(random), secret: undefined }, "light", {
-      guest: own,
-    });
+    return hosts.tab(
+      { cluster, seeds, secret: "" },
+      { ...own.newNode(random), secret: undefined, ...options },
+      "light",
+      {
+        guest: own,
+      },
+    );
   };
   return { ...hosts, guest };
 }

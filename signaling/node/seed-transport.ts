@@ -60,6 +60,8 @@ export interface SeedTransportOptions {
   readonly meter?: Record<"onReceived" | "onSent", (peer: NodeId, bytes: Uint8Array) => void> | undefined;
 }
 
+/** A lost link to a server is announced only if it stays lost this long, because clients then look elsewhere. */
+const LOSS_MS = 1_000;
 /** The delay before retrying a link to another server. */
 const DIAL_AGAIN_MS = 5_000;
 /** One core must keep up with this rate of joins, or the return of a crowd would time out the links that are up. */
@@ -88,6 +90,7 @@ export class SeedTransport implements StoreTransport {
   #cut: Parameters<StoreTransport["setCut"]>[0] = "none";
   #iceServers: readonly IceServer[] = [];
   #lastSession = 0;
+  #cancelLossUpdate: (() => void) | undefined;
   readonly #redials = new Map<NodeId, () => void>();
 
   constructor(options: SeedTransportOptions) {
@@ -198,6 +201,7 @@ export class SeedTransport implements StoreTransport {
     const handlers = this.#handlers;
     this.#handlers = undefined;
     for (const cancel of this.#redials.values()) cancel();
+    this.#cancelLossUpdate?.();
     const peers = [...this.#up.keys()];
     for (const links of [this.#opened, this.#up]) for (const { runner } of links.values()) runner.close("closed");
     this.#opened.clear();
@@ -354,7 +358,16 @@ export class SeedTransport implements StoreTransport {
     if (error !== undefined) this.#handlers?.refused(error, peer);
     if (this.#up.get(peer) !== link) return;
     this.#up.delete(peer);
+    this.#onGone(link);
     this.#handlers?.lost(peer, reason);
+  }
+
+  #onGone(link: SeedLink | undefined): void {
+    if (link?.address === undefined || this.#handlers === undefined) return;
+    this.#cancelLossUpdate ??= this.#options.clock.after(LOSS_MS, () => {
+      this.#cancelLossUpdate = undefined;
+      this.#sendUpdates();
+    });
   }
 
   #linkOf(peer: NodeId, session: Session): SeedLink | undefined {
@@ -365,6 +378,7 @@ export class SeedTransport implements StoreTransport {
   #drop(links: Map<NodeId, SeedLink>, peer: NodeId): SeedLink | undefined {
     const link = links.get(peer);
     links.delete(peer);
+    this.#onGone(link);
     link?.runner.close("disconnected");
     return link;
   }
@@ -373,6 +387,7 @@ export class SeedTransport implements StoreTransport {
   #abandon(links: Map<NodeId, SeedLink>, peer: NodeId): boolean {
     const link = links.get(peer);
     links.delete(peer);
+    this.#onGone(link);
     link?.runner.abandon();
     return link !== undefined;
   }

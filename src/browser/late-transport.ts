@@ -15,6 +15,7 @@ import type { Cut } from "./cuttable-channel.ts";
 import { EarlySocket, openEarly } from "./early-sockets.ts";
 import { mayBeMember } from "./light-ids.ts";
 import { SAME_BROWSER, SameBrowserRoom } from "./same-browser-room.ts";
+import { serverMemory } from "./server-memory.ts";
 import { preloadWebRtc } from "./simple-peer.ts";
 import type { WebRtcTransport, WebRtcTransportOptions } from "./webrtc-transport.ts";
 
@@ -26,11 +27,12 @@ const linkCode = onDemand("links", () => import("./webrtc-transport.ts"));
  * Starts to load the code for links and to connect to the servers, before the node's id is known. Returns functions
  * that close the sockets which no transport has adopted.
  */
-export function preconnect(seeds: readonly string[]): (() => void)[] {
+export function preconnect(cluster: string, seeds: readonly string[], isMember: boolean): (() => void)[] {
   if (seeds.length === 0 || seeds.includes(SAME_BROWSER)) return [];
   // The transport's `open` reports any failure.
   linkCode().catch(() => {});
-  return seeds.map(openEarly);
+  // A client starts with a single server; see `server-choice.ts`.
+  return (isMember ? seeds : [serverMemory(cluster, seeds).read()?.home ?? seeds[0]!]).map(openEarly);
 }
 
 export class LateTransport implements Transport {
@@ -94,6 +96,10 @@ export class LateTransport implements Transport {
     await (this.#real ?? this.#room)?.close();
   }
 
+  get servers(): Transport["servers"] {
+    return this.#real?.servers;
+  }
+
   get seedState(): WebRtcTransport["seedState"] {
     if (this.#room !== undefined) return SAME_BROWSER;
     return this.#real?.seedState ?? (this.#options.seeds.length === 0 ? "none" : "connecting");
@@ -154,6 +160,7 @@ export class LateTransport implements Transport {
     if (this.#handlers === undefined) return;
     const real = (this.#real = new Real({
       socket: EarlySocket,
+      memory: serverMemory(this.#options.cluster, this.#options.seeds),
       ...this.#options,
       ...(this.#room && { signaling: this.#room }),
     }));

@@ -1,6 +1,7 @@
 /**
- * Presents the cluster's rooms on all its servers as a single room. A tab stays connected to every server that it was
- * configured with or has learned of, so it meets the tabs on each and fails over immediately when one stops.
+ * Presents the cluster's rooms on all its servers as a single room. A member stays connected to every server that it
+ * was configured with or has learned of, so it meets the tabs on each and fails over immediately when one stops. A
+ * light client or guest is connected only to the servers of its {@link ServerChoice}.
  *
  * All traffic for a given node goes through one server, because a link's frames must stay in order. When that server
  * changes, the node is first reported as absent, which ends its relayed link.
@@ -8,13 +9,16 @@
 
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { SERVERS_MAX, isLoopback } from "../wire/signaling-news.ts";
+import { mayBeMember } from "./light-ids.ts";
+import { ServerChoice, type ServerChoiceOptions } from "./server-choice.ts";
 import { SignalingClient, type SignalingClientOptions, nodeKeyOf } from "./signaling-client.ts";
 import type { Signaling, SignalingHandlers } from "./signaling.ts";
 
 /** How long a connection may take to join after it has replaced another one. */
 const TWIN_MS = 10_000;
 
-export interface ServerRoomsOptions extends SignalingClientOptions {
+export interface ServerRoomsOptions
+  extends SignalingClientOptions, Pick<ServerChoiceOptions, "memory" | "moveWithinMs"> {
   /** WebSocket addresses. */
   readonly seeds: readonly string[];
 }
@@ -30,17 +34,20 @@ interface Room {
 
 export class ServerRooms implements Signaling {
   readonly place = "server";
+  readonly choice: ServerChoice | undefined;
   readonly #options: ServerRoomsOptions;
   /** Keyed by address, in the order of discovery. */
   readonly #rooms = new Map<string, Room>();
   readonly #routes = new Map<NodeId, Room>();
   #handlers: SignalingHandlers | undefined;
   #suspended = false;
+  #chosen: readonly string[] = [];
   #stopTimer: () => void = () => {};
 
   constructor(options: ServerRoomsOptions) {
     // Two addresses may lead to one server, which must recognize both connections as this node's.
     this.#options = { ...options, nodeKey: nodeKeyOf(options) };
+    if (!mayBeMember(options.self)) this.choice = new ServerChoice(options, (addresses) => this.#use(addresses));
   }
 
   get refusal(): Signaling["refusal"] {
@@ -58,12 +65,13 @@ export class ServerRooms implements Signaling {
 
   start(handlers: SignalingHandlers): void {
     this.#handlers = handlers;
+    if (this.choice !== undefined) return this.choice.start();
     for (const address of new Set(this.#options.seeds)) this.#enter(address);
   }
 
   learn(node: NodeId, address: string): void {
     const { seeds } = this.#options;
-    if (this.#handlers === undefined || this.#suspended) return;
+    if (this.#handlers === undefined || this.#suspended || this.choice !== undefined) return;
     if (this.#rooms.has(address) || this.#routes.get(node)?.seed === node) return;
     // A server's "localhost" address means a different machine on another device.
     if (isLoopback(address) && !seeds.some(isLoopback)) return;
@@ -90,6 +98,7 @@ export class ServerRooms implements Signaling {
     this.suspend();
     this.#suspended = false;
     for (const { client } of this.#rooms.values()) client.restart();
+    if (this.choice !== undefined) this.#use(this.#chosen);
   }
 
   wake(): void {
@@ -103,10 +112,23 @@ export class ServerRooms implements Signaling {
   }
 
   close(): void {
+    this.choice?.close();
     this.#stopTimer();
     for (const room of this.#rooms.values()) room.isTwin = false;
     for (const { client } of this.#rooms.values()) client.close();
     this.#handlers = undefined;
+  }
+
+  #use(addresses: readonly string[]): void {
+    this.#chosen = addresses;
+    this.#handlers?.chosen?.();
+    if (this.#handlers === undefined || this.#suspended) return;
+    for (const [address, { client }] of this.#rooms) {
+      if (addresses.includes(address)) continue;
+      this.#rooms.delete(address);
+      client.close();
+    }
+    for (const address of addresses) if (!this.#rooms.has(address)) this.#enter(address);
   }
 
   #enter(address: string): void {
@@ -114,8 +136,13 @@ export class ServerRooms implements Signaling {
     const room: Room = { client, members: undefined, seed: undefined, isTwin: false };
     this.#rooms.set(address, room);
     client.start({
-      joined: (members, seed) => this.#onRoom(room, new Set(members), seed),
+      joined: (members, seed) => {
+        this.choice?.onJoined(address, seed);
+        this.#onRoom(room, new Set(members), seed);
+      },
+      failed: () => this.choice?.onDown(address),
       down: () => {
+        this.choice?.onDown(address);
         this.#onRoom(room, undefined, undefined);
         if (!room.isTwin) this.#wakeTwins();
       },

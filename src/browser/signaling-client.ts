@@ -2,8 +2,8 @@
  * The WebSocket client for the signaling server. It joins the cluster's room, reports the room's members, and carries
  * signals and relay envelopes.
  *
- * States: connecting (up to 5 s for each step), joined, waiting to retry (250 ms, doubling up to 10 s, plus up to
- * 25% jitter), suspended (no socket until `restart`, to simulate a server outage), closed.
+ * States: connecting (up to 5 s for each step), joined, waiting to retry (250 ms, doubling up to 10 s, with 50%
+ * jitter either way), suspended (no socket until `restart`, to simulate a server outage), closed.
  *
  * A socket that died while the device slept still looks open, and a page cannot see the server's pings. So after 30 s
  * without a message the client sends a signal to itself, which every server version echoes, and replaces the socket if
@@ -297,10 +297,12 @@ export class SignalingClient implements Signaling {
   #retry(): void {
     if (this.#handlers === undefined) return;
     this.#isWaiting = true;
-    const [chance = 0] = this.#options.random(1);
+    // The clients of a restarted server must not return in waves.
+    const [chance = 0] = new Int8Array(this.#options.random(1));
     this.#stopTimer();
-    this.#stopTimer = this.#options.clock.after(this.#retryMs * (1 + chance / 1_024), () => this.#connect());
+    this.#stopTimer = this.#options.clock.after(this.#retryMs * (1 + chance / 256), () => this.#connect());
     this.#retryMs = Math.min(RETRY_MS_MAX, 2 * this.#retryMs);
+    this.#handlers.failed?.();
   }
 
   #pollBuffer(): void {

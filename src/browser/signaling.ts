@@ -2,6 +2,7 @@
 
 import { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import type { ServerChoice } from "./server-choice.ts";
 
 /** The server, or this browser's room, refused this node. The node's data is not affected. */
 export class SignalingError extends TabringError {
@@ -25,11 +26,17 @@ export interface SignalingHandlers {
   refused(error: TabringError): void;
   /** This node is no longer in the room. */
   down(): void;
+  /** An attempt to join has failed, or the connection was lost. Another attempt follows. */
+  failed?(): void;
+  /** `Signaling.choice` may allow other links now. */
+  chosen?(): void;
 }
 
 /** The signaling operations that the transport uses. None of them throws. */
 export interface Signaling {
   readonly place: "server" | "same-browser";
+  /** Set for a light client or guest of servers. */
+  readonly choice?: ServerChoice | undefined;
   start(handlers: SignalingHandlers): void;
   /** Returns false if nothing was sent, because this node is not in the room or the target is absent. */
   signal(to: NodeId, session: string, payload: string): boolean;

@@ -44,6 +44,7 @@ import { type LinkEnvironment, PeerLink } from "./peer-link.ts";
 import { PeerSearch } from "./peer-search.ts";
 import { connectWithSimplePeer, type RtcFactory } from "./rtc-connection.ts";
 import { SAME_BROWSER, SameBrowserRoom } from "./same-browser-room.ts";
+import { ONE_SERVER_SINCE_PROTOCOL } from "./server-choice.ts";
 import { ServerRooms, type ServerRoomsOptions } from "./server-rooms.ts";
 import { formatSignalPayload, parseRtcSignal, parseSignalPayload, type RtcSignal } from "./signal-payload.ts";
 import type { Signaling } from "./signaling.ts";
@@ -95,6 +96,8 @@ export class WebRtcTransport implements Transport {
   readonly #seedsMet = new Set<NodeId>();
   /** Peers that refused this node, or were refused by it, since it joined the room. They are not greeted again. */
   readonly #unwelcome = new Set<NodeId>();
+  /** The servers that a client did not dial because it uses another. They are dialled once it needs them. */
+  readonly #passedOver = new Set<NodeId>();
   /** For a guest: the grant with which the peers in `#unwelcome` were tried. */
   #triedGrant: string | undefined;
   readonly #search: PeerSearch;
@@ -186,6 +189,7 @@ export class WebRtcTransport implements Transport {
       },
       refused: (error) => this.#handlers?.refused(error, undefined),
       down: () => this.#onDown(),
+      chosen: () => this.#onChosen(),
     });
     return Promise.resolve();
   }
@@ -193,6 +197,7 @@ export class WebRtcTransport implements Transport {
   connect(peer: NodeId, ifPresent = false): void {
     if (this.#handlers === undefined || peer === this.#options.self || this.#isCut(peer)) return;
     if (this.#links.has(peer) || this.#attempts.has(peer) || !mayLink(this.#options.self, peer)) return;
+    if (this.#signaling?.choice?.allows(peer) === false) return void this.#passedOver.add(peer);
     if (!this.#isSeed(peer)) {
       if (this.#seedsMet.has(peer)) return;
       if (this.#isFull(peer) && !this.#makeRoomFor(peer)) return;
@@ -246,6 +251,10 @@ export class WebRtcTransport implements Transport {
 
   linkOf(peer: NodeId): LinkInfo["kind"] | undefined {
     return this.#links.get(peer)?.kind;
+  }
+
+  get servers(): Transport["servers"] {
+    return this.#signaling?.choice;
   }
 
   /** See `StoreStatus.seed`. */
@@ -317,7 +326,18 @@ export class WebRtcTransport implements Transport {
     if (this.#seedsMet.size < SEEDS_MAX) this.#seedsMet.add(seed);
   }
 
-  #onServerUpdate({ servers, iceServers }: ServerNews): void {
+  #onChosen(): void {
+    for (const peer of [...this.#attempts.keys(), ...this.#links.keys()])
+      if (this.#signaling?.choice?.allows(peer) === false) this.disconnect(peer);
+    const passedOver = [...this.#passedOver];
+    this.#passedOver.clear();
+    for (const peer of passedOver) if (this.#isSeed(peer)) this.connect(peer);
+    this.#handlers?.seedChanged?.();
+  }
+
+  #onServerUpdate(link: PeerLink, news: ServerNews): void {
+    const { servers, iceServers } = news;
+    this.#signaling?.choice?.onNews(link.peer, news, link.protocol.max);
     for (const { node, address } of servers) {
       this.#noteSeed(node);
       this.#signaling?.learn?.(node, address);
@@ -452,6 +472,7 @@ export class WebRtcTransport implements Transport {
     const attempt = this.#attempts.get(peer);
     if (attempt !== undefined) return attempt;
     if (!mayLink(this.#options.self, peer) || this.#isFull(peer)) return undefined;
+    if (this.#signaling?.choice?.allows(peer) === false) return undefined;
     return countOf(this.#attempts, poolOf(peer)) < ANSWERS_MAX ? this.#attempt(peer) : undefined;
   }
 
@@ -571,6 +592,7 @@ export class WebRtcTransport implements Transport {
     if (guest !== undefined) return this.#handlers?.connected(link.peer, { kind, protocol, guest });
     this.#search.onLinked(link.peer);
     if (kind === "websocket" && protocol.max < NEWS_SINCE_PROTOCOL) this.#ice.handedOut([]);
+    if (kind === "websocket" && protocol.max < ONE_SERVER_SINCE_PROTOCOL) this.#signaling?.choice?.widen();
     this.#handlers?.connected(link.peer, { kind, protocol });
     for (const other of [...this.#attempts.values()]) other.onNewWay();
   }
@@ -602,7 +624,7 @@ export class WebRtcTransport implements Transport {
       const traffic = readLinkTraffic(link.peer, bytes);
       if (traffic?.kind === "node") this.#handlers?.received(link.peer, traffic.bytes);
       else if (traffic?.kind === "route") this.#onRoute(link, traffic.route);
-      else if (traffic !== undefined) this.#onServerUpdate(traffic.news);
+      else if (traffic !== undefined) this.#onServerUpdate(link, traffic.news);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
       link.close(error.code);
@@ -615,6 +637,7 @@ export class WebRtcTransport implements Transport {
     // Code that failed to load is not the peer's fault.
     const isRefusal = error !== undefined && error.code !== "not-ready";
     if (isRefusal && !isGuestId(peer)) this.#unwelcome.add(peer);
+    if (isRefusal && link.kind === "websocket") this.#signaling?.choice?.widen();
     if (error !== undefined) this.#handlers?.refused(error, peer);
     const attempt = this.#attempts.get(peer);
     if (attempt?.link === link) attempt.onLinkEnded(error);
@@ -659,6 +682,7 @@ export class WebRtcTransport implements Transport {
   #forgetLink(peer: NodeId): void {
     this.#links.delete(peer);
     this.#byMembers.forget(peer);
+    this.#signaling?.choice?.onLinkLost(peer);
   }
 
   /** While a peer is cut off, it is not dialled, and no signals pass in either direction. */

@@ -216,16 +216,20 @@ export class LightClient {
     return this.#recorder.snapshot();
   }
 
-  inspect(): NodeView {
+  /** `indirect`: the servers that this client's own server reaches, which count as up. */
+  inspect(indirect: readonly NodeId[] = []): NodeView {
     const { ring, metrics } = this.#refresh;
+    const routed = [...indirect, ...this.#absent.others(this.#wanted, this.#detector.up().length > 0)];
     return {
       id: this.#id,
       phase: this.#phase,
       view: ring?.view,
       ringDigest: ring?.digest,
-      peers: withRouted(this.#detector.peers(), this.#absent.others(this.#wanted, this.#detector.up().length > 0)).map(
-        (peer) => ({ ...peer, slow: false, protocol: this.#sender.versionWith(peer.node) }),
-      ),
+      peers: withRouted(this.#detector.peers(), routed).map((peer) => ({
+        ...peer,
+        slow: false,
+        protocol: this.#sender.versionWith(peer.node),
+      })),
       hints: [],
       hintsOwed: 0,
       transfers: [],

@@ -49,6 +49,7 @@ import type * as MemberCode from "./member-start.ts";
 import type { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 import type { Clock, LinkInfo, Storage, Transport } from "./ports.ts";
+import { ServerLinks } from "./server-links.ts";
 import { forGuest } from "./guest-errors.ts";
 import {
   type AskedNode,
@@ -155,6 +156,7 @@ interface RequestOptions {
 
 export class Driver {
   readonly #options: DriverOptions;
+  readonly #servers: ServerLinks;
   /** Measures default timeouts. */
   readonly silence: SilenceClock;
   /** Undefined for a light client, and until a member's code is loaded. */
@@ -191,6 +193,7 @@ export class Driver {
     this.#options = options;
     this.silence = new SilenceClock(options.clock);
     this.#input = options.input ?? new FreezableInput();
+    this.#servers = new ServerLinks(options.transport, options.clock, () => this.inspect());
     this.#input.open((event) => this.#take(event));
   }
 
@@ -289,7 +292,9 @@ export class Driver {
     if (Client !== undefined) this.#client?.addListClient(Client);
     if (this.#lacksAccess()) await this.#startAccess();
     const read = ({ result }: AnswerOf<"access-changed">) => result;
-    return this.#submit({ kind: "change-access", change }, read, { closedMessage: CLOSED_IN_ACCESS });
+    return this.#servers.withAll(() =>
+      this.#submit({ kind: "change-access", change }, read, { closedMessage: CLOSED_IN_ACCESS }),
+    );
   }
 
   /** Whether this member has found a sign that the cluster has roles. */
@@ -337,7 +342,7 @@ export class Driver {
   ): Promise<AnswerOf<"report-statistics">> {
     this.#member?.addCollector(Collector);
     const read = (answer: AnswerOf<"report-statistics">) => answer;
-    return this.#submit({ kind: "client-statistics", timeoutMs }, read, { signal });
+    return this.#servers.withAll(() => this.#submit({ kind: "client-statistics", timeoutMs }, read, { signal }));
   }
 
   /**
@@ -370,7 +375,9 @@ export class Driver {
     const request = this.#callers.nextRequest();
     let event: CallerEvent = { kind: "client-gather", wanted };
     let isOver = false;
+    const { linked, release } = this.#servers.holdAll();
     try {
+      if (linked !== undefined) await linked;
       while (!isOver) {
         const { what } = await this.#submit(event, (answer: AnswerOf<"gathered">) => answer, { request });
         isOver = what.outcome !== "page";
@@ -378,6 +385,7 @@ export class Driver {
         event = { kind: "client-gather-more" };
       }
     } finally {
+      release();
       if (!isOver) this.#step({ kind: "client-abandoned", request });
     }
   }
@@ -410,7 +418,7 @@ export class Driver {
 
   /** The state of the node as plain data; undefined before the disk is open. */
   inspect(): NodeView | undefined {
-    return this.#node?.inspect();
+    return this.#member?.inspect() ?? this.#client?.inspect(this.#options.transport.servers?.indirect);
   }
 
   /** The node's view of the cluster. Cheap, unlike `inspect`. */
@@ -442,6 +450,7 @@ export class Driver {
     if (this.#closed) return;
     this.#input.thaw();
     this.#step({ kind: "closing" });
+    this.#servers.close();
     this.#closed = true;
     this.#cancelTimer?.();
     this.#callers.rejectAll();
@@ -738,6 +747,7 @@ export class Driver {
         return this.#options.onDeparted?.(effect.standing, effect.by);
       case "note":
         if (effect.note.what === "phase") this.#onStarted();
+        this.#servers.onNote(effect.note);
         if (effect.note.what === "guest") this.#onVerdict(effect.note);
         if (effect.note.what === "parameters-differ") this.#onMismatchedPeer(effect.note.peer, effect.note.difference);
         return this.#options.onNote?.(effect.note, this.#at);

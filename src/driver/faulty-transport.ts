@@ -73,6 +73,10 @@ export class FaultyTransport implements Transport {
     });
   }
 
+  get servers(): Transport["servers"] {
+    return this.#transport.servers;
+  }
+
   connect: Transport["connect"] = (peer, ifPresent) => this.#transport.connect(peer, ifPresent);
 
   setAdmitted(guest: NodeId, isAdmitted: boolean): void {

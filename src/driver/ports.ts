@@ -158,6 +158,8 @@ export interface LinkInfo {
 
 /** Links to peers. Messages arrive whole and in the order that `send` describes, or the link is lost. */
 export interface Transport {
+  /** Set for a light client or guest that connects to one of several servers. */
+  readonly servers?: ClientServers | undefined;
   open(handlers: TransportHandlers): Promise<void>;
   /**
    * Opens a link unless one exists or is being opened. Success is reported through the handlers; a failure may go
@@ -178,6 +180,22 @@ export interface Transport {
   readonly borrowsBytes?: boolean;
   /** Idempotent. Peers soon see `lost`. */
   close(): Promise<void>;
+}
+
+/** What a light client's node knows about the cluster's servers. */
+export interface ServerState {
+  /** The servers that have not left the cluster and are not leaving it. */
+  readonly members: readonly NodeId[];
+  /** The linked peers that respond. */
+  readonly up: readonly NodeId[];
+  /** True while a call needs a link to every server. */
+  readonly needsAll: boolean;
+}
+
+export interface ClientServers {
+  /** The other servers that the client's own server reaches. `seedChanged` reports a change. */
+  readonly indirect: readonly NodeId[];
+  update(state: ServerState): void;
 }
 
 /** A jump of the system's wall clock that a node does not believe; see `guarded-clock.ts`. */

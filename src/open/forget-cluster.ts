@@ -3,6 +3,7 @@
 import type { Store } from "../api.ts";
 import type { IdentityHost } from "../browser/page-checks.ts";
 import { pageClock } from "../browser/page-clock.ts";
+import { serverMemory } from "../browser/server-memory.ts";
 import { checkForgetting, clusterSlots, forgetCluster as deleteSlots } from "../browser/slots.ts";
 import { deliverOutbox } from "../offline/last-delivery.ts";
 import { takeCouriers } from "./couriers.ts";
@@ -48,6 +49,7 @@ export async function forgetCluster(
   const before = reopen === undefined ? [] : ((await clusterSlots()).get(cluster) ?? []);
   if (reopen !== undefined) await leaveAll(reopen);
   const { deleted, held } = await deleteSlots(cluster, options);
+  serverMemory(cluster, []).write(undefined);
   // A node that left has already deleted its own database, so it is missing from `deleted`.
   const all = new Set([...before, ...deleted].filter((slot) => !held.includes(slot)));
   // The outbox is kept as long as a tab holds a slot.

@@ -96,7 +96,7 @@ async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
   parseParameters({ ...options, light: true });
   assertPage();
   signal?.throwIfAborted();
-  return whilePreparing(options, [guestCode, loadLightClient], async () => {
+  return whilePreparing({ ...options, light: true }, [guestCode, loadLightClient], async () => {
     const identifying = guestCode().then((code) => code.identifyGuest(options, loginListeners));
     const identified = untilAborted(identifying, signal);
     if (typeof options.grant === "function" && !(WATCHED_LOGIN in options.grant))
@@ -113,13 +113,13 @@ async function openGuest(options: GuestStoreOptions): Promise<TabringStore> {
  * for links, and the connections to the servers. Whoever needs a chunk later reports its failure.
  */
 async function whilePreparing(
-  { seeds, signal }: Pick<OpenStoreOptions, "seeds" | "signal">,
+  { cluster, seeds, signal, light }: Pick<OpenStoreOptions, "cluster" | "seeds" | "signal" | "light">,
   chunks: readonly (() => Promise<unknown>)[],
   open: () => Promise<TabringStore>,
 ): Promise<TabringStore> {
   if (signal?.aborted === true) return open();
   for (const load of chunks) load().catch(() => {});
-  const closers = preconnect(seeds);
+  const closers = preconnect(cluster, seeds, light !== true);
   try {
     return await open();
   } finally {
