@@ -2,8 +2,10 @@
 
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { Live } from "../api.ts";
+import { opened, storedKeys, type } from "../bindings/yjs/testing/editors.ts";
 import { add, counter } from "../crdt.ts";
 import { nodeId } from "../memory-cluster.ts";
+import { archiveOf } from "../store/backup/testing/archives.ts";
 import { CACHED } from "./record-cache.ts";
 import { ROW, type Row } from "./outbox-row.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
@@ -22,9 +24,9 @@ async function serverAnd(kind: "light client" | "member") {
   const server = cluster.tabs[0]!;
   const tab = cluster.tabs[1] ?? (await cluster.light());
   const { during, pass } = cluster;
-  const loseNextAcknowledgement = (): void => {
+  const loseNextAcknowledgement = (after = "minted"): void => {
     const stop = server.store.on("trace", ({ note }) => {
-      if (note.what !== "minted") return;
+      if (note.what !== after) return;
       stop();
       tab.isOffline = true;
       cluster.memory.hub.cut(nodeId(server.node), nodeId(tab.node));
@@ -153,6 +155,64 @@ describe.each(["light client", "member"] as const)("a %s that was away while the
     await during(likes(tab).update("n", add(1)));
     expect((await during(likes(server).get("n"))).value?.total).toBe(1);
   });
+});
+
+test("a member's write that its own node has spread is refused once its delete is forgotten", async () => {
+  const { cluster, tab, during, valuesOf, forget, loseNextAcknowledgement } = await serverAnd("member");
+  await cluster.setOffline(tab, true);
+  await during(notes(tab).put("a", "mine"));
+  loseNextAcknowledgement("merged");
+  await cluster.setOffline(tab, false, 40_000);
+  expect([await valuesOf("a"), backlog(tab)]).toEqual([["mine"], [1, 0]]);
+  await cluster.crash(tab);
+  await forget("a");
+  await cluster.setOffline(tab, false, 40_000);
+  expect([await valuesOf("a"), backlog(tab)]).toEqual([[], [0, 1]]);
+});
+
+test("a guest drops a forgotten value, lists its old write as refused, and delivers its unsent one", async () => {
+  const { cluster, server, during, valuesOf, forget } = await serverAnd("light client");
+  const { hub } = cluster.memory;
+  await during(server.store.setRole("pupil", { write: ["notes/"] }));
+  const { grant } = await during(server.store.grant({ role: "pupil", expiresMs: 3_600_000 }));
+  const guest = { store: await cluster.memory.guest(50, grant) } as Tab;
+  const live = subscribed(notes(guest).live());
+  await during(notes(guest).put("seen", "old"));
+  hub.cut(nodeId(server.node), guest.store.status.node);
+  await during(notes(guest).put("sent", "mine"));
+  await cluster.pass(20_000);
+  await during(notes(guest).put("unsent", "mine"));
+  await forget("seen");
+  hub.heal();
+  hub.transports.get(guest.store.status.node)!.connect(nodeId(server.node));
+  await cluster.pass(40_000);
+  expect(guest.store.refusedWrites.current).toMatchObject([{ key: "notes/sent", error: { reason: "too-old" } }]);
+  expect([live.current.map(({ key }) => key), await valuesOf("unsent")]).toEqual([["unsent"], ["mine"]]);
+});
+
+test("a Yjs provider does not save pieces again whose deletes were forgotten while it was away", async () => {
+  const { cluster, server, tab, during, forget } = await serverAnd("light client");
+  const provider = await during(opened(tab.store));
+  onTestFinished(() => provider.destroy());
+  type(provider, "removed");
+  await cluster.pass(5_000);
+  await cluster.setOffline(tab, true);
+  const keys = await during(storedKeys(server.store));
+  expect(keys).toHaveLength(1);
+  const { context } = await during(server.store.get(`$yjs/${keys[0]}`));
+  await during(server.store.delete(`$yjs/${keys[0]}`, { context }));
+  await forget();
+  await cluster.setOffline(tab, false, 40_000);
+  expect(await during(storedKeys(server.store))).toEqual([]);
+});
+
+test("a restore writes versions that are dated before the floor", async () => {
+  const { server, during, valuesOf, forget } = await serverAnd("light client");
+  await during(notes(server).put("a", "archived"));
+  const archive = await during(archiveOf(server.store));
+  await forget("a");
+  await during(server.store.restore(archive));
+  expect(await valuesOf("a")).toEqual(["archived"]);
 });
 
 test("a relay that stays open drops forgotten tombstones, and its clients' pages do not change", async () => {

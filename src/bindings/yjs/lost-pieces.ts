@@ -16,16 +16,26 @@ export class LostPieces {
   /** The pieces that have disappeared or shrunk. Usually a compaction has replaced them. */
   readonly suspects = new Set<Piece>();
   readonly #applied = new Map<string, Piece>();
+  /** The cluster's generation (`core/forgetting/horizon.ts`) in which each piece was applied. */
+  readonly #since = new WeakMap<Piece, number>();
+
+  /** Whether the piece is so old that it may have been deleted without leaving a tombstone. */
+  predates(piece: Piece, floor: number): boolean {
+    return this.#since.get(piece)! < floor;
+  }
 
   /** Takes the store's current pieces, and those of them that the document has just applied. */
-  update(current: readonly Piece[], applied: readonly Piece[]): void {
+  update(current: readonly Piece[], applied: readonly Piece[], since: number): void {
     const sizes = new Map(current.map((piece) => [keyOf(piece), bytesOf(piece)]));
     for (const [key, piece] of this.#applied) {
       if ((sizes.get(key) ?? -1) >= bytesOf(piece)) continue;
       this.suspects.add(piece);
       this.#applied.delete(key);
     }
-    for (const piece of applied) this.#applied.set(keyOf(piece), piece);
+    for (const piece of applied) {
+      this.#applied.set(keyOf(piece), piece);
+      this.#since.set(piece, since);
+    }
   }
 
   /** Loads the current pieces into the empty document, and returns the suspects that have more than those. */

@@ -294,7 +294,7 @@ export class StoredDocument {
     for (const part of fresh.flat()) this.#applied.add(part);
     for (const { key, local } of fresh.flat()) if (local) this.#noteUnconfirmed(key, "loaded");
     const applied = this.#apply(fresh).filter((piece) => !piece.some(isUnsentDraft));
-    this.#lost.update(this.#pieces, applied);
+    this.#lost.update(this.#pieces, applied, this.#host.files().device.stamps.generation);
   }
 
   /** Reports the content of pieces that have disappeared without a compaction or a delete. */
@@ -309,7 +309,8 @@ export class StoredDocument {
         for (const piece of this.#lost.compare(this.#pieces, new Y.Doc(), `$yjs/${this.#prefix}`)) {
           const { key } = piece[0]!;
           const { value, siblings } = await this.#retry(() => this.#bucket.get(key));
-          const isDeleted = value === undefined && siblings.length > 0;
+          const { floor } = this.#host.files().device.stamps;
+          const isDeleted = value === undefined && (siblings.length > 0 || this.#lost.predates(piece, floor));
           if (!isDeleted && !this.#refused.has(`$yjs/${key}`)) updates.push(joined(piece));
           suspects.delete(piece);
         }
