@@ -26,7 +26,7 @@ import {
 import type { ForgettingObstacle, GenerationAge } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
-import { type Generation, type Horizon, horizonEntries, horizonOf } from "./horizon.ts";
+import { type Generation, type Horizon, floorOf, horizonEntries, horizonOf } from "./horizon.ts";
 import {
   BUCKETS_BESIDE_HORIZON_MAX,
   FORGET_AFTER_MS,
@@ -57,7 +57,7 @@ export interface GenerationsActions {
 
 export type Blockers = readonly { readonly node: NodeId; readonly why: ForgettingObstacle }[];
 
-type Membership = Pick<LocalMembership, "setReserved" | "onAged">;
+type Membership = Pick<LocalMembership, "durableView" | "setReserved" | "onAged">;
 
 export class Generations {
   readonly #env: Environment;
@@ -220,7 +220,8 @@ export class Generations {
       if (!this.#haveSynced(awaited, floor) || isBlockedByOlder) return false;
       this.#raise({ floor });
     }
-    if (purged > 0 && this.#horizon.floor >= purged) {
+    // Records are pruned only by a floor that is on the disk.
+    if (purged > 0 && floorOf(this.#membership.durableView) >= purged) {
       this.#purge = undefined;
       this.#node.sweepAll();
     }
@@ -246,11 +247,13 @@ export class Generations {
 
   #haveSynced(members: readonly Member[], generation: Generation): boolean {
     const late = members.filter(({ node }) => (this.#node.syncedOf(node) ?? 0) < generation);
+    // The others cannot finish their passes without a server that is out of reach.
+    const absent = late.filter(({ node }) => !this.#env.reachable(node));
     // Members need a moment to catch up with every step, which is no reason to name them.
     if (this.#recheckMs >= Math.min(this.#tickMs, 16 * RECHECK_MS))
-      for (const { node, protocolMax } of late) {
+      for (const { node, protocolMax } of absent.length > 0 ? absent : late) {
         if (this.#blockedBy.some((blocker) => blocker.node === node)) continue;
-        const why = protocolMax < FORGETTING_SINCE ? "older" : this.#env.reachable(node) ? "not-quiet" : "unreachable";
+        const why = absent.length > 0 ? "unreachable" : protocolMax < FORGETTING_SINCE ? "older" : "not-quiet";
         this.#blockedBy = [...this.#blockedBy, { node, why }];
       }
     return late.length === 0;

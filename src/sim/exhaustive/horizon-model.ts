@@ -49,7 +49,7 @@ interface State {
   /** The generation of the first write's first attempt, until its client has repeated it. */
   readonly since: number | undefined;
   readonly backup: Node | "restored" | undefined;
-  /** Bits of the writes that a later write has seen, that the first server has seen replaced, and that are set aside. */
+  /** Bits of the writes that a later write has seen, that the first server saw replaced, and that are set aside. */
   readonly replaced: number;
   readonly buried: number;
   readonly setAside: number;
