@@ -28,7 +28,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ...docs("dynamodb", "frameworks", "inspector", "playwright"),
   ],
   Operate: [
-    ...docs("operations", "deployment", "node", "cli", "upgrades", "large-rings", "performance"),
+    ...docs("operations", "deployment", "forgetting", "node", "cli", "upgrades", "large-rings", "performance"),
     "SECURITY.md",
   ],
   Reference: [...docs("guarantees", "errors", "reference"), "CHANGELOG.md"],

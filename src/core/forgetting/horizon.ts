@@ -1,6 +1,6 @@
 /**
  * The horizon of a cluster that forgets: how far its generations have advanced, and below which one it has dropped
- * tombstones and clock entries. `README.md` in this folder explains the mechanism.
+ * tombstones and clock entries. `src/core/README.md` explains the mechanism.
  *
  * The numbers are the versions of reserved bucket entries in the view. Every build gossips and stores those entries,
  * light clients receive them, and a merge keeps the higher version, which is exactly what these numbers need.

@@ -1,5 +1,5 @@
 /**
- * A model of forgetting (`core/forgetting/README.md`) for the explorer. It has one key, and uses the real records,
+ * A model of forgetting (`core/forgetting/horizon.ts`) for the explorer. It has one key, and uses the real records,
  * markers and pruning. Everything else is reduced to its rule: an exchange between two nodes is one atomic action, and
  * a generation can reach the floor at any moment. That makes whole lives of a cluster small enough to enumerate, with
  * members that are away for any time, a restored disk, and a client that repeats a put whose reply it never got.
