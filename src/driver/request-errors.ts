@@ -14,6 +14,7 @@ import {
   WriteTooOldError,
 } from "../base/errors.ts";
 import type { AnswerOf, BucketRefusal } from "../core/protocol/answer.ts";
+import type { Dot } from "../core/replica/dvvset.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { Denial, RequestReport, NoRoom } from "../core/protocol/message.ts";
 import type { View } from "../core/membership/membership.ts";
@@ -53,6 +54,13 @@ export function newStampAfter(error: unknown): number | undefined {
   return newStamps.get(error as object);
 }
 
+const loans = new WeakMap<object, Dot | undefined>();
+
+/** If a guest's put was denied because of its actor, returns the dot that the member has lent it instead. */
+export function loanIn(error: unknown): Dot | undefined {
+  return loans.get(error as object);
+}
+
 export function requestError(
   what: ForwardedRequest,
   timeoutMs: Millis,
@@ -80,8 +88,11 @@ export function requestError(
       newStamps.set(error, failure.generation);
       return error;
     }
-    case "denied":
-      return node.denialError?.(what, failure.why) ?? new AccessError(DENIED, { reason: "rights", target: what.key });
+    case "denied": {
+      const error = node.denialError?.(what, failure.why);
+      if (error !== undefined) loans.set(error, failure.dot);
+      return error ?? new AccessError(DENIED, { reason: "rights", target: what.key });
+    }
     case "storage":
       return new StorageError(what.kind === "get" ? NOT_READ : NOT_STORED);
     default:

@@ -22,12 +22,13 @@ import { BULK_ABOVE_BYTES } from "../core/protocol/link-progress.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { EMPTY, covers, descends, equal, joinClocks } from "../core/replica/dvvset.ts";
+import { loanIn } from "../driver/request-errors.ts";
 import { type Deadline, within } from "../driver/time-limit.ts";
 import type { StoreHost } from "../store/parts.ts";
 import { encodeContext } from "../wire/context.ts";
 import type { Device } from "./device.ts";
 import type { Base, Draft } from "./draft.ts";
-import type { Drafts } from "./drafts.ts";
+import type { Committed, Drafts } from "./drafts.ts";
 import type { Guesses } from "./guesses.ts";
 import type { OutboxDelivery } from "./outbox-delivery.ts";
 import { type Row, UNSENT, asStored, dotOf, needsRead, rowOf, stampOf } from "./outbox-row.ts";
@@ -141,8 +142,22 @@ export class DeviceRequests {
   }
 
   async #commit(draft: Draft, given: ClientWrite, options: WriteOptions & { readonly endsAt: Deadline }) {
+    const committed = this.#drafts.commit(draft, given, options.conditions ?? {});
+    try {
+      return await this.#send(draft, committed, options);
+    } catch (error) {
+      const dot = loanIn(error);
+      if (dot === undefined || !this.#device.isUsable) throw error;
+      const borrowed = this.#drafts.borrow(draft, committed, dot);
+      // After a reload, the former entry would be lent another dot, and could bring back a replaced value.
+      await this.#briefly(this.#device.flush(), options.endsAt);
+      return this.#send(draft, borrowed, options);
+    }
+  }
+
+  async #send(draft: Draft, committed: Committed, options: WriteOptions & { readonly endsAt: Deadline }) {
     const [host, device, delivery, { key }] = [this.#host, this.#device, this.#delivery, draft];
-    const { write, row, coversLater } = this.#drafts.commit(draft, given, options.conditions ?? {});
+    const { write, row, coversLater } = committed;
     const isUnchecked = needsRead(row) && options.isChecked !== true;
     const { outbox, stamps } = device;
     const isOwn = outbox.holds.isOwn(row) || (draft.row === undefined && !outbox.has(row));

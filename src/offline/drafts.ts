@@ -11,14 +11,24 @@ import { OperationReusedError } from "../base/errors.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
-import { type Clock, type DvvSet, counterOf, covers, joinClocks } from "../core/replica/dvvset.ts";
+import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks } from "../core/replica/dvvset.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { Device } from "./device.ts";
 import type { Draft, Planner } from "./draft.ts";
 import { HELD_MS_MAX } from "./holds.ts";
-import { type Conditions, type Row, UNSENT, dotOf, released, rowOf, widened } from "./outbox-row.ts";
+import {
+  type Conditions,
+  type Row,
+  UNSENT,
+  dotOf,
+  released,
+  rowOf,
+  rowUnderLoan,
+  underLoan,
+  widened,
+} from "./outbox-row.ts";
 
-interface Committed {
+export interface Committed {
   readonly write: ClientWrite;
   readonly row: Row;
   /** The write supersedes the drafts of later calls, so it must not be sent until the disk has their successors. */
@@ -125,6 +135,17 @@ export class Drafts {
     if (isHeld) draft.uncount?.();
     this.planAgain(key);
     return { write: dotted, row, coversLater };
+  }
+
+  /** Moves a committed write, which a member has denied, to the dot that the member has lent. */
+  borrow(draft: Draft, { write, row: denied }: Committed, dot: Dot): Committed {
+    const { outbox } = this.#device;
+    const [held, saved] = [this.#heldRow(draft), outbox.find(draft.key, write.operation)];
+    const row = rowUnderLoan(saved?.write === undefined ? denied : saved, dot);
+    if (held !== undefined && outbox.hold(row, held)) draft.row = row;
+    else if (saved !== undefined) outbox.amend(saved, row);
+    this.planAgain(draft.key);
+    return { write: underLoan(write, dot), row };
   }
 
   /** Notes the time at which a committed write is first sent, if its entry needs that. Returns the entry. */

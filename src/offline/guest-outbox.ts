@@ -10,13 +10,14 @@
 import { AccessError, OverloadedError } from "../base/errors.ts";
 import { Rights } from "../core/access/rights.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
-import { counterOf } from "../core/replica/dvvset.ts";
+import { type Dot, counterOf } from "../core/replica/dvvset.ts";
+import { loanIn } from "../driver/request-errors.ts";
 import { termsText } from "../store/access/keyring.ts";
 import type { GuestDelivery } from "../store/buckets/guest-support.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import type { StoreHost } from "../store/parts.ts";
 import type { Device } from "./device.ts";
-import type { Origin, Row } from "./outbox.ts";
+import { type Origin, type Row, rowUnderLoan } from "./outbox-row.ts";
 
 /** Delivery pauses this long when the guest exceeds its rates, which members measure per second. */
 const THROTTLED_MS: Millis = 1_000;
@@ -86,6 +87,9 @@ export class GuestOutbox implements GuestDelivery {
 
   async onFailure(row: Row, error: unknown): Promise<boolean> {
     if (error instanceof OverloadedError) return this.#throttle();
+    const dot = loanIn(error);
+    // The record of a file's upload names the dot of its manifest, so that dot must stay.
+    if (dot !== undefined && !row.isStored && row.file === undefined) return this.#borrow(row, dot);
     if (!(error instanceof AccessError) || !this.#isFinal(row, error)) return false;
     const hasArrived = row.isStored || (await this.#hasArrived(row));
     if (hasArrived === undefined) return this.#throttle();
@@ -94,6 +98,14 @@ export class GuestOutbox implements GuestDelivery {
     const { message, reason, role, action, target, allowed } = error;
     if (hasArrived) outbox.remove(row);
     else outbox.refuse(row, { message, reason, role, action, target, allowed });
+    return true;
+  }
+
+  /** The disk must have the lent dot before it is sent, or the next visit would send the write under another one. */
+  async #borrow(row: Row, dot: Dot): Promise<true> {
+    const { outbox } = this.#device;
+    if (outbox.rowsOf(row.key).includes(row)) outbox.amend(row, rowUnderLoan(row, dot));
+    await this.#device.flush();
     return true;
   }
 

@@ -15,6 +15,7 @@ import { sinceOf } from "../core/forgetting/old-writes.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY, counterOf, joinClocks, update } from "../core/replica/dvvset.ts";
+import { dotOfWrite } from "../core/replica/mint.ts";
 import type { DeviceFile } from "./device-files.ts";
 
 /** The names of all entries on the device's disk start with this. */
@@ -120,6 +121,19 @@ export function dotOf({ clock, write }: Row): Dot {
 export function widened(row: Row, clock: Clock): Row {
   const write = { ...row.write!, context: joinClocks(row.write!.context, clock) };
   return { ...row, write, clock: joinClocks(row.clock, clock) };
+}
+
+/**
+ * The same write under a lent dot. It covers its former dot, under which other tabs may have shown it, and the earlier
+ * dots of the lent actor, which the lender has chosen among those that the write replaces.
+ */
+export function underLoan<Write extends NonNullable<Row["write"]>>(write: Write, { actor, counter }: Dot): Write {
+  const former = joinClocks(write.context, [dotOfWrite(write)]);
+  return { ...write, actor, context: joinClocks(former, counter > 1 ? [{ actor, counter: counter - 1 }] : []) };
+}
+
+export function rowUnderLoan(row: Row, dot: Dot): Row {
+  return { ...row, write: underLoan(row.write!, dot), clock: joinClocks(row.clock, [dot]) };
 }
 
 /** The entry once a node has stored its write. */

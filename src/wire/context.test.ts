@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { crc32 } from "../base/crc32.ts";
 import type { Clock } from "../core/replica/dvvset.ts";
-import { InvalidContextError, OversizedError } from "../base/errors.ts";
+import { InvalidContextError } from "../base/errors.ts";
 import type { Actor, Key, NodeId } from "../core/protocol/identifiers.ts";
 import { CONTEXT_BYTES_MAX, decodeContext, encodeContext } from "./context.ts";
 import * as arbitrary from "./testing/message-arbitraries.ts";
@@ -67,11 +67,11 @@ describe("refused", () => {
     expect(() => decodeContext(ada, new Uint8Array(CONTEXT_BYTES_MAX + 1))).toThrow(/over/);
   });
 
-  test("a clock that is too long for a context", () => {
-    const long = Array.from({ length: 42_000 }, (_, i) => ({
+  test("a clock beyond the limits of release 0.3.0 is not refused", () => {
+    const long = Array.from({ length: 70_000 }, (_, i) => ({
       actor: i.toString(16).padStart(48, "0") as Actor,
       counter: 1,
     }));
-    expect(() => encodeContext({ key: ada, clock: long, first })).toThrow(OversizedError);
+    expect(decodeContext(ada, encodeContext({ key: ada, clock: long, first })).clock).toHaveLength(70_000);
   });
 });

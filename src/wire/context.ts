@@ -11,13 +11,12 @@
 import { crc32 } from "../base/crc32.ts";
 import { positionOf } from "../core/ring/address.ts";
 import type { Clock } from "../core/replica/dvvset.ts";
-import { InvalidContextError, MalformedMessageError, OversizedError } from "../base/errors.ts";
-import type { Key, NodeId } from "../core/protocol/identifiers.ts";
+import { InvalidContextError, MalformedMessageError } from "../base/errors.ts";
+import { CLOCK_ENTRIES_MAX, type Key, type NodeId } from "../core/protocol/identifiers.ts";
 import {
   type Decoder,
   finishDecoding,
   finishEncoding,
-  lengthOf,
   readByte,
   readHex,
   readUint32,
@@ -29,8 +28,8 @@ import {
 } from "./primitives.ts";
 import { clock, nodeId } from "./values.ts";
 
-/** Enough for over 41,000 actors of one key. A warning is issued much earlier, at CLOCK_ENTRIES_WARN. */
-export const CONTEXT_BYTES_MAX = 1_048_576;
+/** Enough for every clock that can be decoded. An entry has an actor of 24 bytes, and a counter of at most 8. */
+export const CONTEXT_BYTES_MAX = 32 * CLOCK_ENTRIES_MAX + 64;
 const FORMAT = 1;
 const KEY_DIGEST_BYTES = 8;
 
@@ -40,7 +39,6 @@ export interface ReadContext {
   readonly first: NodeId;
 }
 
-/** @throws OversizedError over {@link CONTEXT_BYTES_MAX}. */
 export function encodeContext(context: ReadContext & { readonly key: Key }): Uint8Array {
   const encoder = startEncoding();
   writeByte(encoder, FORMAT);
@@ -48,14 +46,6 @@ export function encodeContext(context: ReadContext & { readonly key: Key }): Uin
   nodeId.write(encoder, context.first);
   clock.write(encoder, context.clock);
   writeUint32(encoder, crc32(encoder.bytes, 0, 0, encoder.at));
-  const length = lengthOf(encoder);
-  if (length > CONTEXT_BYTES_MAX) {
-    throw new OversizedError(
-      `The context of this key would have ${length} bytes, over the limit of ${CONTEXT_BYTES_MAX}: too many nodes ` +
-        "have written the key. " +
-        "Stored data is unaffected. Copy the value to a new key and use that instead.",
-    );
-  }
   return finishEncoding(encoder);
 }
 

@@ -311,7 +311,12 @@ const FAILURES = {
 };
 type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" | "denied" | "too-old" | "lent" }>;
 const olderFailure = variant<OlderFailure, "code">("code", "the code of a failure", FAILURES);
-const FAILURES_4 = { ...FAILURES, "operation-reused": {}, denied: { why: choice("the reason for a denial", DENIALS) } };
+const loan = fromForm(5, optional("whether a dot is lent", singleDot), undefined);
+const FAILURES_4 = {
+  ...FAILURES,
+  "operation-reused": {},
+  denied: { why: choice("the reason for a denial", DENIALS), dot: loan },
+};
 type FailureIn4 = Exclude<RequestFailure, { readonly code: "too-old" | "lent" }>;
 const failureIn4 = variant<FailureIn4, "code">("code", "the code of a failure", FAILURES_4);
 const newerFailure = variant<RequestFailure, "code">("code", "the code of a failure", {

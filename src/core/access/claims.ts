@@ -3,15 +3,20 @@
  * believe all four. These functions make sure that a false claim can harm only the guest's own writes.
  */
 
+import { withoutMarkers } from "../forgetting/markers.ts";
 import type { ClientWrite, CoordinateGet, CoordinatePut, Denial } from "../protocol/message.ts";
 import { type Clock, counterOf } from "../replica/dvvset.ts";
+import { isLentToGuest } from "../replica/lent-actors.ts";
 import { operationPrefix, personIn } from "./person.ts";
 import type { Rights } from "./rights.ts";
 
-/** A guest cannot add an actor to a clock of this length. The key thus stays far below the limits of the decoders. */
+/** A guest cannot add an actor of its own to a clock of this length. The gate lends it one instead. */
 export const GUEST_CLOCK_ENTRIES_MAX = 16_384;
 /** One person gets only a part of those entries, so that it cannot lock the other guests out of a shared key. */
 export const PERSON_CLOCK_ENTRIES_MAX = 4_096;
+/** Not even a lent actor is added to a clock of this length. Tabs of 0.3.0 can still read the key. */
+const LENT_CLOCK_ENTRIES_MAX = 40_960;
+const RESERVE_SHARE = 1 / 32;
 const COUNTER_MAX = 2 ** 32 - 1;
 
 /** Why the request is refused, as far as that can be decided without reading the key. */
@@ -41,9 +46,17 @@ export function verifiedContext({ context, actor: own }: ClientWrite, found: Clo
   });
 }
 
-export function overfillsClock({ actor }: ClientWrite, found: Clock): boolean {
+/**
+ * Whether the write would add an actor beyond the guests' limits. Lent actors have a reserve of their own, because an
+ * honest guest needs only one for each start of a member. A person's part of that reserve shrinks as it fills, so that
+ * it takes hundreds of persons to use it up.
+ */
+export function overfillsClock({ actor }: Pick<ClientWrite, "actor">, clock: Clock): boolean {
+  if (counterOf(clock, actor!) > 0) return false;
+  const found = withoutMarkers(clock);
   // The markers of forks (`replica/forks.ts`) start with the person too.
   const own = found.filter((entry) => entry.actor.startsWith(personIn(actor!)!));
-  const isFull = found.length >= GUEST_CLOCK_ENTRIES_MAX || own.length >= PERSON_CLOCK_ENTRIES_MAX;
-  return isFull && !own.some((entry) => entry.actor === actor);
+  if (found.length < GUEST_CLOCK_ENTRIES_MAX && own.length < PERSON_CLOCK_ENTRIES_MAX) return false;
+  const reserve = (LENT_CLOCK_ENTRIES_MAX - found.length) * RESERVE_SHARE;
+  return !isLentToGuest(actor!) || own.filter((entry) => isLentToGuest(entry.actor)).length >= reserve;
 }

@@ -17,8 +17,16 @@
 import { utf8Length } from "../../base/bytes.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { ClientResult, CoordinateGet, CoordinatePut, CoordinateReply, Denial } from "../protocol/message.ts";
-import { type Clock, type Sibling, clocksEqual, covers, joinClocks } from "../replica/dvvset.ts";
+import type {
+  ClientResult,
+  ClientWrite,
+  CoordinateGet,
+  CoordinatePut,
+  CoordinateReply,
+  Denial,
+} from "../protocol/message.ts";
+import { type Clock, type Dot, type Sibling, clocksEqual, covers, joinClocks } from "../replica/dvvset.ts";
+import { LentActors } from "../replica/lent-actors.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { CLOCKS_DIFFER_MS } from "../replica/write-clock.ts";
 import { underPolicy } from "../requests/request-quorum.ts";
@@ -87,17 +95,19 @@ export class GuestRequests {
   readonly #measuring = new Map<RequestId, CoordinatePut>();
   #isMeasured = false;
   readonly #seen = new SeenAttempts();
+  readonly #lent: LentActors;
   #queued = 0;
   #queuedBytes = 0;
 
   constructor(env: Environment, sessions: Pick<GuestSessions, "admitted">, actions: GuestRequestActions) {
     this.#env = env;
+    this.#lent = new LentActors(env);
     this.#sessions = sessions;
     this.#node = actions;
   }
 
   get memory(): unknown {
-    return [this.#queues, this.#running, this.#seen.memory];
+    return [this.#queues, this.#running, this.#seen.memory, this.#lent.memory];
   }
 
   /** Whether a put of this key has been accepted and not answered yet. */
@@ -224,8 +234,16 @@ export class GuestRequests {
       const replicas = this.#promptReplicasOf(asked.key);
       if (replicas > 1) return this.#read(request, "rereading", replicas);
     }
-    if (overfillsClock(write, request.found)) return this.#deny(request, "clock-entries");
+    if (overfillsClock(write, request.found))
+      return this.#deny(request, "clock-entries", this.#loanFor(request, write));
     this.#admit(request, { ...asked, write: { ...write, context, at } });
+  }
+
+  /** A dot with which the write would be admitted. Undefined if there is none, or the guest's build cannot use it. */
+  #loanFor({ from, asked, found }: Request, write: ClientWrite): Dot | undefined {
+    if (!this.#env.reads(from, "still-working")) return undefined;
+    const dot = this.#lent.lendToGuest(asked.key, found, write);
+    return overfillsClock(dot, found) ? undefined : dot;
   }
 
   /** Serves a verified put if it fits its person's quota. */
@@ -302,9 +320,13 @@ export class GuestRequests {
     return why === undefined;
   }
 
-  #deny(request: Request, why: Denial): void {
-    this.#node.denied(request.from, request.asked);
-    this.#answer(request, { outcome: "failed", failure: { code: "denied", why }, report: undefined });
+  #deny(request: Request, why: Denial, dot?: Dot): void {
+    if (dot === undefined) this.#node.denied(request.from, request.asked);
+    this.#answer(request, {
+      outcome: "failed",
+      failure: { code: "denied", why, ...(dot && { dot }) },
+      report: undefined,
+    });
   }
 
   #answer({ from, asked: { request }, epoch }: Request, result: ClientResult): void {

@@ -37,7 +37,11 @@ export const SIBLINGS_WARN = 25;
 export const SIBLINGS_DECODED_MAX = 4_096;
 /** A client's write to a key with this many clock entries emits a trace event. */
 export const CLOCK_ENTRIES_WARN = 64;
-export const CLOCK_ENTRIES_MAX = 65_536;
+/**
+ * The most entries that a decoder accepts. Release 0.3.0 stops at 65,536, but could store more than it could read, and
+ * the markers of `forgetting/markers.ts` double a clock for a while.
+ */
+export const CLOCK_ENTRIES_MAX = 1_048_576;
 /** The largest cluster that the membership and its decoders accept. */
 export const MEMBERS_MAX = 1_024;
 /** The maximum number of departed members in a view, counted within MEMBERS_MAX. Older departures are forgotten. */

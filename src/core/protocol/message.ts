@@ -851,7 +851,8 @@ export type RequestFailure =
   | { readonly code: "operation-reused" }
   /** `generation` is the stamp for a new write. It is absent if another coordinator may have stored this request. */
   | { readonly code: "too-old"; readonly generation: number | undefined }
-  | { readonly code: "denied"; readonly why: Denial };
+  /** Since protocol 5, "clock-entries" may come with a lent dot, under which the guest can send the write again. */
+  | { readonly code: "denied"; readonly why: Denial; readonly dot?: Dot | undefined };
 
 /** Why a member refuses a guest's request (`access/claims.ts`). The order defines the wire encoding. */
 export const DENIALS = ["rights", "value-bytes", "clock-entries", "claim", "stored-bytes"] as const;

@@ -65,7 +65,14 @@ function compareDots(a: Dot, b: Dot): number {
 
 /** How many dots of `actor` the clock covers. */
 export function counterOf(clock: Clock, actor: Actor): number {
-  for (const entry of clock) if (entry.actor === actor) return entry.counter;
+  // Callers ask once for each entry of another clock, so a long clock is searched by bisection.
+  let [low, high] = [0, clock.length];
+  while (high - low > 8) {
+    const middle = (low + high) >>> 1;
+    if (clock[middle]!.actor <= actor) low = middle;
+    else high = middle;
+  }
+  for (; low < high; low++) if (clock[low]!.actor === actor) return clock[low]!.counter;
   return 0;
 }
 

@@ -18,12 +18,16 @@ import { memberOf } from "../membership/membership.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Actor, Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
-import { type Dot, type DvvSet, counterOf, covers, spareEntries } from "./dvvset.ts";
+import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks, spareEntries } from "./dvvset.ts";
 import { skipsDots } from "./mint.ts";
 
 const POOLS_MAX = 32_768;
 const ACTORS_MAX = 64;
 const NODE_ID_CHARACTERS = 32;
+/** Follows the node id in an actor that a gate has lent, so that every gate can count such actors. */
+const GUEST_MARK = "1e47ed";
+
+export const isLentToGuest = (actor: Actor): boolean => actor.startsWith(GUEST_MARK, NODE_ID_CHARACTERS);
 
 /** Whether the coordinator, which knows `all` of the key, replaces the write's dot with a lent one. */
 export function needsLoan(all: DvvSet, write: ClientWrite): boolean {
@@ -50,7 +54,7 @@ export class LentActors {
   }
 
   /** Returns a dot that no other write has or will be given. */
-  lend(key: Key, { clock }: DvvSet, { actor: own, context }: ClientWrite): Dot {
+  lend(key: Key, clock: Clock, { actor: own, context }: ClientWrite, mark = ""): Dot {
     const writer = own!.slice(0, NODE_ID_CHARACTERS) as NodeId;
     const name = `${this.#kindOf(writer)} ${key}`;
     const pool = this.#pools.get(name) ?? [];
@@ -58,11 +62,20 @@ export class LentActors {
     // Any coordinator can mint the next dot of an actor that the context covers; see `skipsDots`.
     const last = free.find((dot) => covers(context, dot)) ?? free[0];
     const dot = {
-      actor: last?.actor ?? ((writer + this.#env.random.hex(8)) as Actor),
+      actor: last?.actor ?? ((writer + mark + this.#env.random.hex(8).slice(mark.length)) as Actor),
       counter: (last?.counter ?? 0) + 1,
     };
     this.#pools.set(name, [dot, ...pool.filter((each) => each !== last)].slice(0, ACTORS_MAX));
     return dot;
+  }
+
+  /**
+   * Lends to a guest at its limit (`access/claims.ts`). An outbox entry derives its dot from its context alone, so the
+   * actor must be one whose last dot the write replaces.
+   */
+  lendToGuest(key: Key, found: Clock, write: ClientWrite): Dot {
+    const replaced = write.policy === "last-write-wins" ? joinClocks(found, write.context) : write.context;
+    return this.lend(key, replaced, write, GUEST_MARK);
   }
 
   /**

@@ -626,7 +626,12 @@ export class Replica {
     const siblings = set.siblings.length;
     if (isBloated(all, set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
     if (needsLoan(all, write))
-      return this.#env.complete({ kind: "lent", origin, key: state.key, dot: this.#lent.lend(state.key, all, write) });
+      return this.#env.complete({
+        kind: "lent",
+        origin,
+        key: state.key,
+        dot: this.#lent.lend(state.key, all.clock, write),
+      });
     if (skipsDots(all, write)) return this.#refuse(state.key, origin, "moved");
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });

@@ -24,6 +24,8 @@ import {
   useOf,
 } from "./read-modify-write.ts";
 
+const ARGUMENTS_MAX = 16_384;
+
 /** One call of `create`. */
 export class Creation<Value> {
   readonly #steps: BucketSteps<Value>;
@@ -108,7 +110,9 @@ export class Creation<Value> {
     const { host, versions } = this.#steps;
     // After an expiry, the id must include the clock. Otherwise an equal value would count as a retry of the expired
     // one.
-    const operation = host.ids().common(...(callersId ? [callersId] : [address, toHex(md5Of(value)), ...clock]));
+    // A very long clock would overflow the stack as a list of arguments.
+    const seen = clock.length > ARGUMENTS_MAX ? [clock] : clock;
+    const operation = host.ids().common(...(callersId ? [callersId] : [address, toHex(md5Of(value)), ...seen]));
     const guess = versions.showsNewest || versions.lastWriteWins ? "initial" : "initial-merged";
     // Force the "siblings" policy: last-write-wins would replace whatever was written since the read.
     return {

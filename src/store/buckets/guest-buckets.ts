@@ -1,12 +1,19 @@
 /** Adapts a store's bucket requests, followed keys and outbox to a guest. This code is in the guests' lazy chunk. */
 
 import type { PutResult } from "../../api.ts";
+import { BoundedMap } from "../../base/bounded-map.ts";
 import { AccessError, OverloadedError, TooManySiblingsError } from "../../base/errors.ts";
+import { GUEST_CLOCK_ENTRIES_MAX } from "../../core/access/claims.ts";
+import { personIn } from "../../core/access/person.ts";
 import type { WantedKeys } from "../../core/follow/followed.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/protocol/message.ts";
+import { type Clock, type Dot, covers, joinClocks } from "../../core/replica/dvvset.ts";
+import { dotOfWrite } from "../../core/replica/mint.ts";
+import { loanIn } from "../../driver/request-errors.ts";
 import type { Device } from "../../offline/device.ts";
 import { GuestOutbox } from "../../offline/guest-outbox.ts";
+import { underLoan } from "../../offline/outbox-row.ts";
 import { encodeContext } from "../../wire/context.ts";
 import type { GuestHost } from "../access/guest-host.ts";
 import type { StoreHost } from "../parts.ts";
@@ -19,11 +26,15 @@ import type { OperationIds } from "./operation-ids.ts";
 import { RejectedDots } from "./rejected-dots.ts";
 import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "./request-host.ts";
 
+const MOVED_KEYS_MAX = 256;
+
 export class GuestBuckets implements GuestSupport {
   readonly ids: OperationIds;
   readonly outbox: GuestOutbox;
   readonly pacer: GuestPacer;
   readonly rejected = new RejectedDots();
+  /** The last write of each key that was lent a dot. */
+  readonly #moved = new BoundedMap<Key, { readonly from: Dot; readonly to: Dot }>(MOVED_KEYS_MAX);
   readonly #store: StoreHost;
   readonly #guest: GuestHost;
   readonly #requests: RequestHost;
@@ -71,16 +82,30 @@ export class GuestBuckets implements GuestSupport {
     const row = this.#device.outbox.find(key, given.operation);
     const refusal = this.#guest.ended ?? (row && this.outbox.writerRefusalOf(row));
     if (refusal !== undefined) throw refusal;
-    const write = given.actor === undefined ? this.#withDot(key, given) : given;
+    if (given.actor !== undefined) return this.#send(key, given, options, false);
+    const write = this.#withDot(key, given);
+    return this.#send(key, write, options, true).catch((error: unknown) => {
+      // A caller that has chosen the dot must move its outbox entry to the lent one itself.
+      const dot = loanIn(error);
+      if (dot === undefined) throw error;
+      return this.#send(key, underLoan(write, dot), options, true);
+    });
+  }
+
+  async #send(key: Key, write: ClientWrite, options: SendOptions, choseDot: boolean): Promise<Acknowledged> {
     const bytes = key.length + (write.value?.length ?? 0);
     this.pacer.onRequest(bytes);
     try {
-      return await this.#requests.send(key, write, options);
+      const seen = this.#contextOf(key, write);
+      const context = seen.length > GUEST_CLOCK_ENTRIES_MAX ? await this.#shortened(key, write, seen, options) : seen;
+      return await this.#requests.send(key, context === write.context ? write : { ...write, context }, options);
     } catch (error) {
+      const to = loanIn(error);
+      if (to !== undefined) this.#moved.set(key, { from: dotOfWrite(write), to });
       if (error instanceof OverloadedError) this.pacer.onUnstored(bytes);
       const hasLostRace = error instanceof TooManySiblingsError && write.siblingsMax === 1;
       // After an overload, a caller that has chosen the dot sends the same write again.
-      if (hasLostRace || (error instanceof OverloadedError && write !== given)) this.rejected.add(key, write);
+      if (hasLostRace || (error instanceof OverloadedError && choseDot)) this.rejected.add(key, write);
       return this.#explain(error);
     }
   }
@@ -103,6 +128,25 @@ export class GuestBuckets implements GuestSupport {
         "the role's `limits.follows`.",
       { reason: "limit", role, target },
     );
+  }
+
+  /** A write that was built on one that has since been lent a dot must replace it under that dot too. */
+  #contextOf(key: Key, { actor, context }: ClientWrite): Clock {
+    const { from, to } = this.#moved.get(key) ?? {};
+    return from !== undefined && from.actor === actor && to!.actor !== actor && covers(context, from)
+      ? joinClocks(context, [to!])
+      : context;
+  }
+
+  /**
+   * A very long context would not fit into a guest's message. It is cut to the entries that cover present versions or
+   * are the person's own. A smaller context can only leave a sibling.
+   */
+  async #shortened(key: Key, { actor }: ClientWrite, context: Clock, { endsAt }: SendOptions): Promise<Clock> {
+    const mayRead = this.#guest.refusal("read", key) === undefined;
+    const siblings = mayRead ? (await this.read(key, { r: 1, pr: 0, endsAt })).set.siblings : [];
+    const needed = new Set([actor, ...siblings.flatMap(({ dots }) => dots.map((dot) => dot.actor))]);
+    return context.filter((entry) => needed.has(entry.actor) || personIn(entry.actor) === this.#guest.person);
   }
 
   #withDot(key: Key, write: ClientWrite): ClientWrite {

@@ -266,7 +266,11 @@ const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   record({ code: fc.constant("too-old"), generation: maybe(fc.nat()) }),
   record({ code: fc.constant("too-many-siblings"), siblings: fc.nat(4_096), isFinal: maybe(fc.constant(true)) }),
   record({ code: fc.constant("lent"), dot: record({ actor, counter: fc.integer({ min: 1 }) }) }),
-  record({ code: fc.constant("denied"), why: fc.constantFrom("rights", "value-bytes", "clock-entries", "claim") }),
+  record({
+    code: fc.constant("denied"),
+    why: fc.constantFrom("rights", "value-bytes", "clock-entries", "claim"),
+    dot: maybe(record({ actor, counter: fc.integer({ min: 1 }) })),
+  }),
 );
 
 const clientResult: fc.Arbitrary<ClientResult> = fc.oneof(
