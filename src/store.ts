@@ -283,9 +283,9 @@ export class TabringStore implements Store {
     const bytes = value && withDeadline(value, deadline);
     const stored = bytes === value ? value : parseValue(bytes);
     assertAllowed(this.#host, "write", key, stored?.length);
-    const { policy } = options;
+    const { policy, actor } = options;
     const write = { value: stored, context: context?.clock ?? [], operation, at, siblingsMax, w, pw, dw, policy };
-    return { write, prefer: context?.first };
+    return { write: actor === undefined ? write : { ...write, actor }, prefer: context?.first };
   }
 
   #send(key: Key, write: ClientWrite, options: SendOptions): Promise<Acknowledged> {

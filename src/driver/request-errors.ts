@@ -56,7 +56,7 @@ export function newStampAfter(error: unknown): number | undefined {
 
 const loans = new WeakMap<object, Dot | undefined>();
 
-/** If a guest's put was denied because of its actor, returns the dot that the member has lent it instead. */
+/** If a put was turned down because of its actor, returns the dot that the member has lent it instead. */
 export function loanIn(error: unknown): Dot | undefined {
   return loans.get(error as object);
 }
@@ -75,7 +75,11 @@ export function requestError(
       return quorumError(what, timeoutMs, report ?? unansweredReport(node.id, view, what, []), view, node);
     case "too-many-siblings":
       return new TooManySiblingsError(failure.siblings, what.key);
-    case "lent":
+    case "lent": {
+      const error = new NotReadyError(MOVING);
+      loans.set(error, failure.dot);
+      return error;
+    }
     case "not-ready":
       if (view === undefined) return new NotReadyError(NOT_JOINED);
       return new NotReadyError(node.inspect()?.phase === "starting" ? STARTING : MOVING);

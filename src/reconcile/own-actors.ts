@@ -8,19 +8,38 @@
  * later step of the same actor. A merge treats the first result as replaced, so the change counts once even if both
  * results were stored, and running it again adds no actor to the value.
  *
+ * A script would add an actor in each of its runs. It therefore borrows the dot of its write, and continues the actor
+ * that is named after that dot's actor. No other writer has that dot, and the value includes the earlier ones.
+ *
  * Limit: ACTORS_MAX actors, with least-recently-used eviction. A new actor replaces an evicted one when needed.
  */
 
 import { LatestMap } from "../base/bounded-map.ts";
 
 const ACTORS_MAX = 10_000;
+/** The steps under a lent dot are numbered from its counter times this, so that two dots never have the same step. */
+const STEPS_PER_LOAN = 1_024;
+
+interface Loan {
+  readonly actor: string;
+  readonly counter: number;
+}
+
+interface Running {
+  /** The actor of the change's first step in the last run, and that actor's step in the value before it. */
+  from: Step | undefined;
+  isFirstStep: boolean;
+  loan: Loan | undefined;
+  lentSteps: number;
+  /** The number of actors in the value, if this run has added one. */
+  joined: number;
+}
 
 /** The id of one change. */
 export type Step = readonly [actor: string, step: number];
 
 export class OwnActors {
-  /** While a change runs: the actor of its first step in the last run, and that actor's step in the value before it. */
-  #running: { from: Step | undefined; isFirstStep: boolean } | undefined;
+  #running: Running | undefined;
   readonly #generateId: () => string;
   readonly #latest = new LatestMap<string, number>(ACTORS_MAX);
 
@@ -31,10 +50,14 @@ export class OwnActors {
 
   /** Returns a new, unique id for a change to a value that includes the changes in `seen`. */
   next(seen: readonly Step[]): Step {
+    const outer = this.#running;
+    if (outer?.loan !== undefined && ++outer.lentSteps < STEPS_PER_LOAN)
+      return [lentActor(seen, outer.loan), outer.loan.counter * STEPS_PER_LOAN + outer.lentSteps];
     const running = this.#running?.isFirstStep === true ? this.#running : undefined;
     const [actor, step] = this.#repeated(seen, running?.from) ??
       seen.find(([actor, step]) => this.#latest.get(actor) === step) ?? [this.#generateId(), 0];
     if (running !== undefined) [running.from, running.isFirstStep] = [[actor, step], false];
+    if (outer !== undefined && step === 0) outer.joined = seen.length;
     const next = (this.#latest.get(actor) ?? 0) + 1;
     this.#latest.set(actor, next);
     return [actor, next];
@@ -47,10 +70,10 @@ export class OwnActors {
 
   /** Returns a function that runs one change, any number of times. Each run discards the result of the one before. */
   readonly newRuns = () => {
-    const running = { from: undefined, isFirstStep: true };
-    return <Result>(run: () => Result): Result => {
+    const running: Running = { from: undefined, isFirstStep: true, loan: undefined, lentSteps: 0, joined: 0 };
+    const runs = <Result>(run: () => Result, loan?: Loan): Result => {
       const outer = this.#running;
-      running.isFirstStep = true;
+      Object.assign(running, { isFirstStep: true, loan, lentSteps: 0, joined: 0 });
       this.#running = running;
       try {
         return run();
@@ -58,6 +81,7 @@ export class OwnActors {
         this.#running = outer;
       }
     };
+    return Object.assign(runs, { joined: () => running.joined });
   };
 
   /** Returns `from` if the value has exactly those steps of its actor that the discarded run started from. */
@@ -65,4 +89,14 @@ export class OwnActors {
     if (from === undefined || !this.owns(from)) return undefined;
     return (seen.find(([actor]) => actor === from[0])?.[1] ?? 0) === from[1] ? from : undefined;
   }
+}
+
+/**
+ * The value's latest actor for this lender's actor. After a delete there is none, and the new one gets another name: a
+ * merge with a concurrent value would take its steps to include the deleted ones.
+ */
+function lentActor(seen: readonly Step[], { actor, counter }: Loan): string {
+  const prefix = actor.slice(-16);
+  const [latest] = seen.filter(([name]) => name.startsWith(prefix)).sort((a, b) => b[1] - a[1]);
+  return latest?.[0] ?? prefix + counter.toString(16);
 }

@@ -24,4 +24,9 @@ export type DeleteFinds = (found: { readonly hasValue: boolean; readonly isMissi
 export const CODEC_RUNS = Symbol.for("tabring.codec-runs");
 
 /** Runs one call's change, in such a way that each run supersedes the earlier ones. */
-export type Runs = <Result>(run: () => Result) => Result;
+export interface Runs {
+  /** `loan` is the lent dot under which the result will be written. */
+  <Result>(run: () => Result, loan?: { readonly actor: string; readonly counter: number }): Result;
+  /** If the last run has added a writer to the value, how many it had before. Otherwise 0. */
+  readonly joined?: () => number;
+}

@@ -766,7 +766,7 @@ export interface ClientWrite {
   readonly after?: number | undefined;
   /**
    * Since protocol 5: no other node has been sent this write, so it can still get another dot. The coordinator lends
-   * one instead of adding an actor to a clock with at least this many spare entries.
+   * one instead of adding an actor to a clock with at least this many spare entries. With 0, it always lends one.
    */
   readonly lendAbove?: number | undefined;
   /**

@@ -53,7 +53,7 @@ export class LentActors {
     return [...this.#pools];
   }
 
-  /** Returns a dot that no other write has or will be given. */
+  /** Returns a dot that no other write has or will be given. `clock` covers the actor's earlier dots. */
   lend(key: Key, clock: Clock, { actor: own, context }: ClientWrite, mark = ""): Dot {
     const writer = own!.slice(0, NODE_ID_CHARACTERS) as NodeId;
     const name = `${this.#kindOf(writer)} ${key}`;

@@ -24,8 +24,8 @@ import type { ClientWrite } from "../protocol/message.ts";
 
 const KEYS_MAX = 4_096;
 /** After this many loans for one key, a node adds its own actor, unless the clock has SPARE_ENTRIES_MAX spare entries. */
-const LOANS_MAX = 16;
-const SPARE_ENTRIES_MAX = 1_024;
+export const LOANS_MAX = 16;
+export const SPARE_ENTRIES_MAX = 1_024;
 
 export class OperationDots {
   readonly #self: NodeId;

@@ -14,7 +14,7 @@
 import { assert, unreachable } from "../../base/assert.ts";
 import { hintAddress, recordAddress } from "../ring/address.ts";
 import { durabilityOf } from "../protocol/config.ts";
-import { type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, sync } from "./dvvset.ts";
+import { type Clock, type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, sync } from "./dvvset.ts";
 import { pruned } from "../forgetting/markers.ts";
 import { type Generation, floorOf } from "../forgetting/horizon.ts";
 import { isTooOld } from "../forgetting/old-writes.ts";
@@ -617,6 +617,8 @@ export class Replica {
       return;
     }
     if (isTooOld(all, write, floorOf(this.#env.ring?.view))) return this.#refuse(state.key, origin, "too-old");
+    // The writer only asks for a dot. It computes its value from what its context covers; see `borrowed-dots.ts`.
+    if (write.lendAbove === 0 && write.actor !== undefined) return this.#lend(state.key, write.context, work);
     const existing = write.actor ?? actorToContinue(before, all, write, this.#start);
     const actor = existing ?? ((this.#env.self + this.#env.random.hex(8)) as Actor);
     const { set: whole, dot, aheadMs } = mint(all, write, actor, checksum);
@@ -625,13 +627,7 @@ export class Replica {
     if (aheadMs > CLOCKS_DIFFER_MS) this.#env.note({ what: "clocks-differ", key: state.key, byMs: aheadMs });
     const siblings = set.siblings.length;
     if (isBloated(all, set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
-    if (needsLoan(all, write))
-      return this.#env.complete({
-        kind: "lent",
-        origin,
-        key: state.key,
-        dot: this.#lent.lend(state.key, all.clock, write),
-      });
+    if (needsLoan(all, write)) return this.#lend(state.key, all.clock, work);
     if (skipsDots(all, write)) return this.#refuse(state.key, origin, "moved");
     if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });
@@ -643,6 +639,10 @@ export class Replica {
     this.#env.complete({ kind: "minted", origin, key: state.key, set, dot });
     const minted = write.actor === undefined ? { actor, start: this.#start } : before?.minted;
     this.#write(state, place, set === whole ? { set, minted } : recordOf(set, minted), origin, durability);
+  }
+
+  #lend(key: Key, arrived: Clock, { write, origin }: Work & { kind: "mint" }): void {
+    this.#env.complete({ kind: "lent", origin, key, dot: this.#lent.lend(key, arrived, write) });
   }
 
   /**

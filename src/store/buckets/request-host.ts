@@ -47,6 +47,8 @@ export interface WriteOptions extends PlanOptions, Timed {
   readonly isCallersId?: boolean;
   /** The call's draft in the outbox. */
   readonly draft?: Draft | undefined;
+  /** A lent actor, whose earlier dots the context covers; see `borrowed-dots.ts`. */
+  readonly actor?: ClientWrite["actor"];
   readonly finds?: DeleteFinds | undefined;
   /** The members have just said that they do not know the key, so a guess needs no further read before it is sent. */
   readonly isChecked?: boolean;

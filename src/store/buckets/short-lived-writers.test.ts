@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import type { Store } from "../../api.ts";
+import { add as plus, counter, excluding, including, record, setOf } from "../../crdt.ts";
 import { testCluster } from "../../testing.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -87,4 +88,39 @@ test("a writer that stays takes its own actor, so that its puts need one round t
     for (let i = 0; i < 40; i++) await jobs(store).put("last", i);
   });
   expect(await entries()).toBe(before + 1);
+});
+
+const hits = (store: Store) => store.bucket("jobs", counter());
+const sizeOf = async (store: Store) => (await store.get("jobs/last")).values[0]!.length;
+
+test.each<[string, (store: Store, run: number) => Promise<unknown>]>([
+  ["counter", (store) => hits(store).update("last", plus(1))],
+  ["set", (store, run) => store.bucket("jobs", setOf<string>()).update("last", (run % 2 ? including : excluding)("a"))],
+  ["record", (store, run) => store.bucket("jobs", record<{ run: number }>()).update("last", () => ({ run }))],
+])("scripts add no writers to a %s that has many", async (_, script) => {
+  const { member, runs } = await room();
+  await runs(2 * WARM_UP, script);
+  const before = await sizeOf(member);
+  await runs(8, script);
+  // Only the numbers may get longer.
+  expect(await sizeOf(member)).toBeLessThanOrEqual(before + 4);
+});
+
+test("additions under lent actors all count, across a partition and after a delete", async () => {
+  const { cluster, member, open, runs } = await room(2);
+  const addOne = (store: Store) => hits(store).update("last", plus(1));
+  const total = async () => (await hits(member).get("last")).value?.total;
+  await runs(WARM_UP, addOne);
+  const racers = [await open(), await open(), await open()];
+  await Promise.all([...racers, ...racers].map(addOne));
+  const [first, second, third] = racers.map((store) => cluster.stores.indexOf(store)) as [number, number, number];
+  cluster.cut([0, first, third], [1, second]);
+  await cluster.pass(20_000);
+  await Promise.all([...racers.map(addOne), cluster.pass(20_000)]);
+  cluster.heal();
+  await cluster.pass(20_000);
+  expect(await total()).toBe(WARM_UP + 9);
+  await hits(member).delete("last");
+  await runs(2, addOne);
+  expect(await total()).toBe(2);
 });

@@ -2,10 +2,11 @@
 
 import type { BucketGetResult, BucketPutResult } from "../../api.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { clocksEqual, descends } from "../../core/replica/dvvset.ts";
+import { type Dot, clocksEqual, descends } from "../../core/replica/dvvset.ts";
 import type { Draft, Planner } from "../../offline/draft.ts";
 import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
 import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REMOVES, type Runs } from "../change-traits.ts";
+import { borrowDot } from "./borrowed-dots.ts";
 import type { Found } from "./bucket-drafts.ts";
 import type { ReadOptions } from "./request-host.ts";
 import { NamedUpdate } from "./named-update.ts";
@@ -88,7 +89,12 @@ export class Update<Value> {
       const earlier = got && (await named?.earlierOutcome(got, { endsAt, draft }));
       if (earlier !== undefined) return earlier;
       const isTaken = this.#isFinal(address, draft, found);
-      const { value, bytes, options } = isTaken ? this.#last! : this.#attemptOn(address, found, named, got);
+      const own = isTaken ? this.#last! : this.#attemptOn(address, found, named, got);
+      const isConditional = followed !== undefined || (versions.showsNewest && tries < CHANGES_MAX);
+      // A put that is rejected would waste the lent actor.
+      const writers = isConditional || draft !== undefined ? 0 : (this.#runs.joined?.() ?? 0);
+      const loan = writers > 0 ? await borrowDot(host, address, found.clock, writers, { ...given, endsAt }) : undefined;
+      const { value, bytes, options } = loan === undefined ? own : this.#attemptOn(address, found, named, got, loan);
       const context = isTaken ? options.context : found.context;
       const asked = {
         ...options,
@@ -98,7 +104,6 @@ export class Update<Value> {
         draft,
         isChecked: isChecked(host, got),
       };
-      const isConditional = followed !== undefined || (versions.showsNewest && tries < CHANGES_MAX);
       const make = isConditional ? steps.writeFirst : steps.write;
       const writing = steps.showing(address, bytes, asked, () => make(address, bytes, asked));
       const result = await (named?.record(found, bytes, writing) ?? writing);
@@ -143,16 +148,17 @@ export class Update<Value> {
     found: Found,
     named: NamedUpdate<Value> | undefined,
     decoded?: Pick<BucketGetResult<Value>, "value" | "expiresAt">,
+    loan?: Dot,
   ): Attempt<Value> {
     const { host, versions, encode } = this.#steps;
     const [change, last] = [this.#change, this.#last];
     const isGuess = found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true);
-    const isSame = last?.address === address && isSameRecord(last.found, found);
+    const isSame = loan === undefined && last?.address === address && isSameRecord(last.found, found);
     if (isSame && last.isGuess === isGuess) return last;
     const { value: before, expiresAt: deadline } = decoded ?? versions.read(address, found.siblings);
     const asGuess = change[CHANGE_AS_GUESS];
     const isKept = isSame && asGuess === undefined;
-    const value = isKept ? last.value : this.#runs(() => ((isGuess && asGuess) || change)(before));
+    const value = isKept ? last.value : this.#runs(() => ((isGuess && asGuess) || change)(before), loan);
     const bytes = isKept ? last.bytes : encode(address, value);
     const guessId = () => named?.guessId ?? host.ids().common(host.newOperation());
     const operation = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
@@ -160,6 +166,7 @@ export class Update<Value> {
       ...this.#given,
       operation,
       context: found.context,
+      ...(loan && { actor: loan.actor }),
       // The value keeps its deadline unless the caller gives `expiresMs`.
       deadline,
       // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
