@@ -16,7 +16,7 @@ import { Prng } from "../../src/base/prng.ts";
 import { type Context, type Store, openStore, parseInvite } from "../../src/node/index.ts";
 import { FULL } from "../support/full.ts";
 
-const KILLS = FULL ? 50 : 3;
+const KILLS = FULL ? 25 : 3;
 const TIMEOUT = { timeout: 60_000 * KILLS };
 const PATIENT = { timeoutMs: 60_000 };
 

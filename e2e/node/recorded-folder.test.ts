@@ -1,4 +1,4 @@
-/** Runs the current server on data folders written by protocol versions 3 and 4 (`tool/record/record-server.mjs`). */
+/** Runs the current server on data folders written by protocol versions 3 to 5 (`tool/record/record-server.mjs`). */
 
 import { cp, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -42,7 +42,7 @@ async function recordedFolder(version: number) {
   return { ...facts, start };
 }
 
-test.each([3, 4])("a folder of version %i keeps its identity, buckets and tables across a restart", async (version) => {
+test.each([3, 4, 5])("a folder of version %i keeps its identity and data across a restart", async (version) => {
   const { start, cursor } = await recordedFolder(version);
   const first = await start();
   await expectRecordedBuckets(first.store);
@@ -57,8 +57,8 @@ test.each([3, 4])("a folder of version %i keeps its identity, buckets and tables
   if (version >= 4) expect(await recordedPartitions(store)).toBe(2);
 });
 
-test("the role and the revocations in a folder of version 4 apply to the grants that it issued", async () => {
-  const { start, grants } = await recordedFolder(4);
+test.each([4, 5])("the role and the revocations in a folder of version %i apply to its grants", async (version) => {
+  const { start, grants } = await recordedFolder(version);
   const { store, invite } = await start();
   const { cluster, seeds } = invite;
   for (const grant of [grants.revokedLink, grants.revokedUser, grants.closedLink])
@@ -76,8 +76,8 @@ test("the role and the revocations in a folder of version 4 apply to the grants 
   await expect(guest.table("stock").get({ isbn: "emma" })).rejects.toMatchObject(denied);
 });
 
-test("the table history in a folder of version 4 restores each state of a dropped table", async () => {
-  const { start, moments } = await recordedFolder(4);
+test.each([4, 5])("the table history in a folder of version %i restores a dropped table", async (version) => {
+  const { start, moments } = await recordedFolder(version);
   const { store } = await start();
   const states = [];
   for (const [i, at] of moments.entries()) {

@@ -1,11 +1,11 @@
 /**
  * `node --import tsx tool/record/record-server.mjs TREE FOLDER`: records a data folder as the server in the checkout
- * TREE writes it with `--keep`. The log has a compacted part and later entries, for both buckets and tables.
- * The folder also has roles, revocations and table history. FOLDER.json receives the server's node id and invite, the
- * grants, and the times that a test needs. `e2e/node/recorded-folder.test.ts` opens the result.
+ * TREE writes it with `--keep`. The folder has buckets, tables, roles, revocations and table history. FOLDER.json
+ * receives the server's node id and invite, the grants, and the times that a test needs.
+ * `e2e/node/recorded-folder.test.ts` opens the result.
  */
 
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { writeAccess, writeBuckets, writeHistory, writeTableKinds, writeTables } from "./recorded-contents.mjs";
@@ -31,7 +31,6 @@ await first.store.bucket("filler").put("replaced", "soon");
 await first.store.bucket("filler").delete("replaced");
 await first.close();
 
-// The log now has replaced values, so the server compacts it when it starts again.
 const server = await start();
 const { store } = server;
 const cursor = await writeTables(store);
@@ -45,3 +44,5 @@ const facts = { node, cluster, secret, cursor, grants, moments, closedAt: Date.n
 writeFileSync(`${dataFolder}.json`, `${JSON.stringify(facts, null, 2)}\n`);
 // The server hides its data folder from git, but this folder will be committed.
 rmSync(join(dataFolder, ".gitignore"));
+// The rest of this file is reserved disk space, which the next start takes again.
+truncateSync(join(dataFolder, "tabring.db.end"), 64);
