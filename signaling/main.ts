@@ -8,6 +8,7 @@
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { setFlagsFromString } from "node:v8";
 import { TabringError } from "../src/base/errors.ts";
 import { serveAccessCalls } from "../src/bindings/access-relay.ts";
 import { emitHintUpdates } from "../src/bindings/hint-news.ts";
@@ -74,6 +75,9 @@ async function main(): Promise<void> {
   if (args.includes("--version") || args.includes("-v"))
     return say((createRequire(import.meta.url)("tabring/package.json") as { version: string }).version);
   const settings = settingsFrom(args);
+  // On a machine with much memory, V8 lets the heap grow to four times the live objects before it collects them. The
+  // flag affects the whole process, so `startServer` leaves it to the program.
+  setFlagsFromString("--heap-growing-percent=50");
   const { port, host, data, keep, staticFolder, invite, address, https = false, iceServers = [] } = settings;
   const pages = staticFolder ?? (isFolder(DEMO) ? DEMO : undefined);
   const server = await startServer({

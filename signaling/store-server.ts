@@ -192,6 +192,9 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       merges: own.merges,
       tableVotes: own.tableVotes,
       tableArchive,
+      // The operating system caches the database, so a larger cache saves little, and would dominate the memory use.
+      cachedRecordsMax: 16_384,
+      cachedBytesMax: 16 * 1_048_576,
       ...limits.node,
       discard: async () => {
         const advice = await renewIdentity(dataFolder, notice).then(
