@@ -13,12 +13,13 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { ChildServer } from "../../signaling/testing/child-server.ts";
+import type { Store } from "../../src/api.ts";
 import { Prng } from "../../src/base/prng.ts";
-import { files } from "../../src/files.ts";
-import { type Store, openStore, parseInvite } from "../../src/node/index.ts";
+import type * as FilesModule from "../../src/files.ts";
+import type * as ClientModule from "../../src/node/index.ts";
 import { Scope } from "../scope.ts";
 import { fileName, fill, keyName } from "./fill.ts";
 
@@ -49,6 +50,10 @@ const prng = Prng.fromNumber(1);
 const scope = new Scope();
 
 async function start(checkout: string, data: string) {
+  // Each server gets the client of its own package, because an unreleased protocol differs between commits.
+  const load = (path: string): Promise<unknown> => import(pathToFileURL(join(checkout, "dist/src", path)).href);
+  const { openStore, parseInvite } = (await load("node/index.js")) as typeof ClientModule;
+  const { files } = (await load("files.js")) as typeof FilesModule;
   const flags = ["--port", "0", "--data", data, "--keep", "--data-limit", "1000GiB"];
   const startedAt = performance.now();
   const child = new ChildServer([join(checkout, "dist/signaling/main.js"), ...flags]);
@@ -65,15 +70,15 @@ async function start(checkout: string, data: string) {
   await store.get(keyName(0));
   const started = `${((performance.now() - startedAt) / 1_000).toFixed(2)} s (${cpuSeconds().toFixed(2)} s of CPU)`;
   const stop = () => store.close().then(() => child.ended("SIGTERM"));
-  return { store, cpuSeconds, peak, started, stop };
+  return { store, photos: () => files(store, "photos"), cpuSeconds, peak, started, stop };
 }
 
 async function prepare(name: string, checkout: string, folder: string, fileCount: number) {
   const data = join(folder, name);
   if (!existsSync(data)) {
     const empty = await start(checkout, data);
-    await empty.store.put(keyName(0), VALUE);
-    await files(empty.store, "photos").put(fileName(0), file);
+    await empty.store.put(keyName(0), VALUE, PATIENT);
+    await empty.photos().put(fileName(0), file);
     await empty.stop();
     await fill(checkout, data, keys, fileCount);
   }
@@ -93,8 +98,7 @@ const REQUESTS = {
   },
 };
 
-async function moveFiles(store: Store): Promise<void> {
-  const photos = files(store, "photos");
+async function moveFiles(photos: FilesModule.Files): Promise<void> {
   for (let i = 0; i < FILES_MOVED; i++) {
     await photos.put(`new-${randomBytes(8).toString("hex")}`, file);
     // A download verifies the hash of each chunk.
@@ -122,7 +126,7 @@ async function run(): Promise<void> {
   const median = (all: number[]) => Math.round(all.toSorted((a, b) => a - b)[all.length >> 1]!);
   for (const { name, micros, peak } of servers)
     console.log(`${name}: ${median(micros.put)} µs of CPU per put, ${median(micros.get)} per get; ${peak()}`);
-  await moveFiles(own.store);
+  await moveFiles(own.photos());
   console.log(`this: after uploading and downloading ${FILES_MOVED} files of ${FILE_MB} MB each, ${own.peak()}`);
   console.log(`Node ${process.versions.node}, load average ${loadavg()[0]!.toFixed(1)}`);
 }
