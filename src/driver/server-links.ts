@@ -4,6 +4,7 @@
  */
 
 import { isServer } from "../core/membership/acquaintance.ts";
+import { stays } from "../core/membership/membership.ts";
 import type { NodeView } from "../core/node-view.ts";
 import type { Note } from "../core/protocol/effect.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
@@ -68,9 +69,7 @@ export class ServerLinks {
 
   #update(): void {
     if (this.#transport.servers === undefined) return;
-    const servers = this.#inspect()?.view?.members.filter(isServer) ?? [];
-    // A dormant server counts, because the server that declared it dormant may be the one that is cut off.
-    const members = servers.filter(({ departure }) => (departure?.standing ?? "dormant") === "dormant");
+    const members = this.#inspect()?.view?.members.filter((member) => isServer(member) && stays(member)) ?? [];
     const state = { members: members.map(({ node }) => node), up: this.#up(), needsAll: this.#needsAll };
     this.#transport.servers.update(state);
   }

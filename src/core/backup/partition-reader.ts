@@ -415,12 +415,8 @@ export class PartitionReader {
     const departed = new Map<NodeId, Millis>();
     if (!wanted.stores.includes("history")) return departed;
     const members = this.#env.ring?.view.members ?? [];
-    // A server that keeps the partition was sent every write, so its history covers that of dormant members. If N
-    // servers are dormant, however, they may have been the only owners.
-    const keepers = members.filter(isKeeper);
-    const hasKeeper =
-      keepers.some(({ node }) => coveredFrom.has(node) && quorum.has(node)) &&
-      keepers.filter(isDormant).length < this.#env.ring!.view.parameters.n;
+    // A server that keeps the partition was sent every write, so its history covers that of dormant members.
+    const hasKeeper = members.some((each) => isKeeper(each) && coveredFrom.has(each.node) && quorum.has(each.node));
     for (const member of members) {
       if (hasKeeper && isDormant(member)) continue;
       const { at = 0 } = member.departure ?? {};

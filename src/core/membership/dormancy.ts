@@ -203,8 +203,6 @@ export class Dormancy {
     blockers: ReadonlySet<NodeId>,
   ): Millis | undefined {
     if (member.holders.every((bits) => bits === 0)) return PROMPT_MS;
-    // The other servers would copy this one's share whenever it restarts, and drop it again afterwards.
-    if (isKeeper(member) && this.#env.ring?.isSharded === true) return undefined;
     const keepers = reached.filter(isKeeper);
     if (blockers.has(member.node)) return keepers.length > 0 ? PROMPT_MS : BLOCKING_MS;
     if (!keepers.some(({ node }) => node === this.#env.self)) return undefined;

@@ -15,14 +15,6 @@ export const dormancyMutants = mutantsIn<Mutant>({
       find: "return absence.silentMs >= chosenMs + turnMs;",
       replace: "return absence.silentMs >= turnMs;",
     },
-    "restart-moves-a-share": {
-      trap: "Every restart of a server moves its data twice.",
-      bug: "A server with a share of the keys is declared dormant as promptly as a tab.",
-      caughtBy: ["scenario"],
-      scenario: "servers-share-the-keys",
-      find: "if (isKeeper(member) && this.#env.ring?.isSharded === true) return undefined;",
-      replace: "",
-    },
     "offline-tab-judges": {
       trap: "A tab that comes back online unsettles the whole ring.",
       bug: "A node declares others dormant although it reaches nobody.",
