@@ -215,8 +215,24 @@ test("a restore writes versions that are dated before the floor", async () => {
   expect(await valuesOf("a")).toEqual(["archived"]);
 });
 
-test("a relay that stays open drops forgotten tombstones, and its clients' pages do not change", async () => {
-  const { cluster, server, tab, during, forget } = await serverAnd("light client");
+test.each([false, true])("a member's cache adds no forgotten value to a read (offline: %s)", async (isOffline) => {
+  const cluster = await OfflineCluster.withServers(1, 2);
+  const [server, tab, visitor] = cluster.tabs as [Tab, Tab, Tab];
+  const { during } = cluster;
+  await during(notes(tab).put("a", "old"));
+  // While a member is dormant, an absent key may be one that only that member has.
+  await during(visitor.store.close());
+  await cluster.pass(120_000);
+  expect(tab.store.status.dormant).toBe(1);
+  await during(notes(server).delete("a"));
+  await during(server.store.purge());
+  await cluster.pass(2_000);
+  if (isOffline) await cluster.setOffline(tab, true, 0);
+  expect((await during(notes(tab).get("a"))).values).toEqual([]);
+});
+
+test.each(["light client", "member"] as const)("an open %s drops forgotten tombstones unnoticed", async (kind) => {
+  const { cluster, server, tab, during, forget } = await serverAnd(kind);
   for (const key of "ab") await during(notes(server).put(key, "old"));
   const live = notes(tab).live();
   let changes = 0;
