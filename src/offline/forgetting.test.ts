@@ -2,10 +2,13 @@
 
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { Live } from "../api.ts";
+import { utf8Encode } from "../base/bytes.ts";
 import { opened, storedKeys, type } from "../bindings/yjs/testing/editors.ts";
+import type { Actor, Key, OperationId } from "../core/protocol/identifiers.ts";
 import { add, counter } from "../crdt.ts";
 import { nodeId } from "../memory-cluster.ts";
 import { archiveOf } from "../store/backup/testing/archives.ts";
+import { INTERNALS } from "../store/internals.ts";
 import { CACHED } from "./record-cache.ts";
 import { ROW, type Row } from "./outbox-row.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
@@ -248,6 +251,24 @@ test.each(["light client", "member"] as const)("an open %s drops forgotten tombs
   await during(notes(server).put("a", "again"));
   await cluster.pass(1_000);
   expect(live.current.map(({ value }) => value)).toEqual(["again", "old"]);
+});
+
+test.each(["light client", "member"] as const)("a %s's live value ignores a shortened clock", async (kind) => {
+  const { cluster, server, tab, during, forget } = await serverAnd(kind);
+  const key = "lists/a" as Key;
+  const driver = server.store[INTERNALS][0].driver();
+  for (let i = 10; i < 30; i++) {
+    const [actor, operation] = [`${i}`.repeat(24) as Actor, `${i}`.repeat(16) as OperationId];
+    const write = { value: utf8Encode("[1]"), context: (await during(driver.get(key))).set.clock, at: i, w: 1 };
+    await during(driver.put(key, { ...write, actor, operation }, undefined, undefined));
+  }
+  const live = subscribed(tab.store.bucket<number[]>("lists").live("a"));
+  await cluster.pass(1_000);
+  const before = live.current;
+  await forget();
+  expect((await during(driver.get(key))).set.clock).toHaveLength(1);
+  expect(before).toEqual([1]);
+  expect(live.current).toBe(before);
 });
 
 describe("a list with many deleted keys", () => {

@@ -15,6 +15,8 @@
 import { assert } from "../../base/assert.ts";
 import { crc32 } from "../../base/crc32.ts";
 import { isGuestId } from "../access/person.ts";
+import { floorOf } from "../forgetting/horizon.ts";
+import { sinceOf } from "../forgetting/old-writes.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type ForwardedRequest, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
@@ -278,6 +280,10 @@ export class Forwarding {
   }
 
   #exhaust(forwarded: Forwarded): void {
+    const { what, unanswered } = forwarded;
+    // This node's own refusal would let the writer stamp the put again, although a silent coordinator may have it.
+    if (what.kind === "put" && unanswered > 0 && sinceOf(what.write) < floorOf(this.#env.ring?.view))
+      return this.onTimeout(forwarded.request);
     this.#end(forwarded);
     this.#node.exhausted(forwarded.request, forwarded.what, Math.max(1, forwarded.deadline - this.#env.now));
   }
