@@ -79,8 +79,8 @@ export class LentActors {
   }
 
   /**
-   * An actor starts with the id of its first borrower, and is shared only among writers for which that id says the same.
-   * It names a guest as the author of a version, and tells `reaping.ts` that a light client may still repeat a put.
+   * An actor starts with the id of its first borrower, so only writers of the same kind share it. That id names a guest
+   * as the author of a version, and tells `reaping.ts` that a light client may still repeat a put.
    */
   #kindOf(writer: NodeId): string {
     const view = this.#env.ring?.view;

@@ -23,7 +23,7 @@ import type { Actor, Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
 
 const KEYS_MAX = 4_096;
-/** After this many loans for one key, a node adds its own actor, unless the clock has SPARE_ENTRIES_MAX spare entries. */
+/** After this many loans for one key, a node adds its own actor, up to SPARE_ENTRIES_MAX spare entries. */
 export const LOANS_MAX = 16;
 export const SPARE_ENTRIES_MAX = 1_024;
 

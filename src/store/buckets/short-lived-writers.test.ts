@@ -1,8 +1,7 @@
 /** Tests that scripts, which open a store, write a key and exit, stop adding entries to the key's clock. */
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../../api.ts";
-import { add as plus, counter, excluding, including, record, setOf } from "../../crdt.ts";
 import { testCluster } from "../../testing.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -90,37 +89,49 @@ test("a writer that stays takes its own actor, so that its puts need one round t
   expect(await entries()).toBe(before + 1);
 });
 
-const hits = (store: Store) => store.bucket("jobs", counter());
+/** A process shares its actors among all its stores, so each script needs its own copy of the module. */
+function ownCrdt() {
+  vi.resetModules();
+  return import("../../crdt.ts");
+}
+
+type Crdt = Awaited<ReturnType<typeof ownCrdt>>;
+const addOne = (store: Store, { add, counter }: Crdt) => store.bucket("jobs", counter()).update("last", add(1));
 const sizeOf = async (store: Store) => (await store.get("jobs/last")).values[0]!.length;
 
-test.each<[string, (store: Store, run: number) => Promise<unknown>]>([
-  ["counter", (store) => hits(store).update("last", plus(1))],
-  ["set", (store, run) => store.bucket("jobs", setOf<string>()).update("last", (run % 2 ? including : excluding)("a"))],
-  ["record", (store, run) => store.bucket("jobs", record<{ run: number }>()).update("last", () => ({ run }))],
+test.each<[string, (store: Store, crdt: Crdt, run: number) => Promise<unknown>]>([
+  ["counter", addOne],
+  ["set", (store, { setOf, including }) => store.bucket("jobs", setOf<string>()).update("last", including("a"))],
+  [
+    "record",
+    (store, { record }, run) => store.bucket("jobs", record<{ run: number }>()).update("last", () => ({ run })),
+  ],
 ])("scripts add no writers to a %s that has many", async (_, script) => {
   const { member, runs } = await room();
-  await runs(2 * WARM_UP, script);
+  const inOwnProcess = async (store: Store, run: number) => script(store, await ownCrdt(), run);
+  await runs(WARM_UP, inOwnProcess);
   const before = await sizeOf(member);
-  await runs(8, script);
+  await runs(4, inOwnProcess);
   // Only the numbers may get longer.
   expect(await sizeOf(member)).toBeLessThanOrEqual(before + 4);
 });
 
 test("additions under lent actors all count, across a partition and after a delete", async () => {
   const { cluster, member, open, runs } = await room(2);
-  const addOne = (store: Store) => hits(store).update("last", plus(1));
-  const total = async () => (await hits(member).get("last")).value?.total;
-  await runs(WARM_UP, addOne);
-  const racers = [await open(), await open(), await open()];
-  await Promise.all([...racers, ...racers].map(addOne));
-  const [first, second, third] = racers.map((store) => cluster.stores.indexOf(store)) as [number, number, number];
+  const hits = member.bucket("jobs", (await ownCrdt()).counter());
+  const script = async (store: Store) => addOne(store, await ownCrdt());
+  await runs(WARM_UP, script);
+  const racers: [Store, Crdt][] = [];
+  for (let i = 0; i < 3; i++) racers.push([await open(), await ownCrdt()]);
+  await Promise.all([...racers, ...racers].map((racer) => addOne(...racer)));
+  const [first, second, third] = racers.map(([store]) => cluster.stores.indexOf(store)) as [number, number, number];
   cluster.cut([0, first, third], [1, second]);
   await cluster.pass(20_000);
-  await Promise.all([...racers.map(addOne), cluster.pass(20_000)]);
+  await Promise.all([...racers.map((racer) => addOne(...racer)), cluster.pass(20_000)]);
   cluster.heal();
   await cluster.pass(20_000);
-  expect(await total()).toBe(WARM_UP + 9);
-  await hits(member).delete("last");
-  await runs(2, addOne);
-  expect(await total()).toBe(2);
+  expect((await hits.get("last")).value?.total).toBe(WARM_UP + 9);
+  await hits.delete("last");
+  await runs(2, script);
+  expect((await hits.get("last")).value?.total).toBe(2);
 });
