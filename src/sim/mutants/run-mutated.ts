@@ -16,6 +16,7 @@ import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { combinedMutants } from "./combined-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
+import { fenceMutants } from "./fence-mutants.ts";
 import { idleMutants } from "./idle-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
@@ -51,6 +52,7 @@ const SCRATCH = join(PROJECT, "test-results", "mutants");
 export const mutants = [
   ...bucketMutants,
   ...dormancyMutants,
+  ...fenceMutants,
   ...idleMutants,
   ...tableMutants,
   ...itemMutants,

@@ -1,5 +1,6 @@
 /** Implements the scenario commands that print, check or wait for state: `owners`, `disk`, `check` and `until`. */
 
+import { SET_ASIDE_KEYS } from "../../core/forgetting/set-aside.ts";
 import { bucketNamed } from "../../core/membership/buckets.ts";
 import { dormantMembers } from "../../core/membership/dormant-entries.ts";
 import { isGone } from "../../core/membership/membership.ts";
@@ -109,6 +110,12 @@ export class ScenarioChecks {
         return valuesOf(this.#clients.get(node, key, more));
       case "disk":
         return valuesOf(this.#recordOf(node, key));
+      case "set-aside":
+        return [...this.#world.diskOf(node).all("records")].filter(([at]) => at.includes(SET_ASIDE_KEYS)).length;
+      case "lags": {
+        const [own, other] = [node, this.#cluster.node(word)].map((one) => this.#world.diskOf(one).meta?.fence?.synced);
+        return (own ?? 0) < (other ?? 0) ? "yes" : "no";
+      }
       case "siblings":
         return this.#recordOf(node, key)?.siblings.length ?? 0;
       case "entries":

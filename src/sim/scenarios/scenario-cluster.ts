@@ -69,6 +69,8 @@ export class ScenarioCluster {
   readonly loadingMs = new Map<NodeId, Millis>();
   /** `GroupChecker` models a single group, so it stops when the script defines a partitioned table. */
   hasPartitions = false;
+  /** The checkers of records assume that no disk has a version whose tombstone is gone, so they stop at `forget`. */
+  #forgets = false;
   readonly #shortcuts: ShortcutChecker;
   readonly #dormancy: DormancyChecker;
   readonly #links: LinkChecker;
@@ -124,8 +126,9 @@ export class ScenarioCluster {
             `${simulator.nameOf(from)} sent ${simulator.nameOf(node)} a ${kind}`,
           );
         },
-        applied: (node, store, address, before, after) =>
-          this.durability.onApplied(node, store, address, before, after),
+        applied: (node, store, address, before, after) => {
+          if (!this.#forgets) this.durability.onApplied(node, store, address, before, after);
+        },
         ended: (node, buffered) => this.durability.onEnded(node, buffered),
       },
     });
@@ -222,6 +225,14 @@ export class ScenarioCluster {
     this.simulator.restart(node);
   }
 
+  /** Restarts the keeper with this `forgetAfterMs`. */
+  forget(keeper: NodeId, forgetAfterMs: Millis): void {
+    this.#forgets = true;
+    this.simulator.close(keeper);
+    this.simulator.reconfigure(keeper, { ...this.simulator.configOf(keeper), forgetAfterMs });
+    this.simulator.restart(keeper);
+  }
+
   wipe(words: readonly string[]): void {
     const [name = "", successor = ""] = words;
     const node = this.node(name);
@@ -291,8 +302,8 @@ export class ScenarioCluster {
     const effects = effectsEndToEnd(made);
     this.#answers.onStep(node, received, effects);
     this.access?.onStep(node, event, effects);
-    this.records.onStep(node, effects);
-    this.durability.onStep(node, event, effects);
+    if (!this.#forgets) this.records.onStep(node, effects);
+    if (!this.#forgets) this.durability.onStep(node, event, effects);
     this.#shortcuts.onStep(node, event, effects);
     this.#hedging.onStep(node, event, effects, this.#config.slowReplyMs, this.simulator.nameOf(node));
     this.transcript.onStep(node, event, effects);

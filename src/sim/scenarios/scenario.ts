@@ -139,6 +139,7 @@ class Scenario {
       fail: () => fail(cluster, rest),
       clock: () => clients.setClock(rest),
       build: () => cluster.build(rest),
+      forget: () => cluster.forget(cluster.node(rest[0]), duration(rest[1])),
       wait: () => world.runUntil(world.now + duration(rest[0])),
       until: () => checks.runUntil(rest.length === 2 ? [rest[0]!, "role", "=", rest[1]!] : rest),
       within: () => checks.runUntil(rest.slice(1), duration(rest[0])),
