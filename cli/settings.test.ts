@@ -105,13 +105,14 @@ test("--ice takes STUN addresses, or a file that is read again", async ({ onTest
 test("the node's flags take units, and repeated list flags accumulate", () => {
   const args =
     "--data-limit 1.5GiB --salvage --history carts=24h,notes=90s --history=drafts=7d --reap-after 500ms " +
-    "--remove-after 10m --quorum n=5,w=3 --writes-protocol 3 --connection-limit 2500";
+    "--remove-after 10m --quorum n=5,w=3 --writes-protocol 3 --connection-limit 2500 --forget-after never";
   expect(settingsFrom(args.split(" "), {}).node).toEqual({
     dataBytesMax: 1_610_612_736,
     connectionsMax: 2_500,
     salvage: true,
     history: { carts: { keepMs: 86_400_000 }, notes: { keepMs: 90_000 }, drafts: { keepMs: 604_800_000 } },
     reapAfterMs: 500,
+    forgetAfterMs: Infinity,
     removeAfterMs: 600_000,
     quorum: { n: 5, w: 3 },
     writesProtocol: 3,
