@@ -44,7 +44,7 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       world: "two-borrowers",
       trap: "Two puts get the same dot, and replicas lose one of them.",
       bug: "The next dot of an actor is derived from the record, although it may have been lent already.",
-      caughtBy: ["unique-dots", "no-vanishing", "no-lost-write", "copies-kept"],
+      caughtBy: ["durable-before-ack", "unique-dots"],
       find: "pool.filter(({ actor, counter }) => counterOf(clock, actor) === counter)",
       replace: "pool.map(({ actor }) => ({ actor, counter: counterOf(clock, actor) }))",
     },
