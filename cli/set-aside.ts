@@ -10,9 +10,9 @@ import { cipherOf, recordOf, shownValue, unsealed } from "./values.ts";
 export const setAside: Command = {
   summary: "list, restore or discard values that were set aside",
   operands: ["[ID]"],
-  details: `A member that returns after --forget-after may have values of which nobody can tell whether they were deleted.
-They are set aside. Lists each with its id, time, key and value. With --restore, writes it to its key again; if the key
-has a value by now, the two become siblings. Exits with 3 if there is no such id.
+  details: `A member that returns after --forget-after sets aside the values that may or may not have been
+deleted. Lists each with its id, time, key and value. With --restore, writes it to its key again; if the key has a value
+by now, the two become siblings. Exits with 3 if there is no such id.
 
   tabring set-aside
   tabring set-aside 5d41402abc4b2a76b9719d911017c592 --restore

@@ -17,6 +17,10 @@ import { Follower } from "./follow/follower.ts";
 import { Fence } from "./forgetting/fence.ts";
 import { Generations } from "./forgetting/generations.ts";
 import { floorOf } from "./forgetting/horizon.ts";
+import { Judge } from "./forgetting/judge.ts";
+import { OlderBuilds } from "./forgetting/older-builds.ts";
+import { Pass } from "./forgetting/pass.ts";
+import { Standings } from "./forgetting/standings.ts";
 import { Sweep } from "./forgetting/sweep.ts";
 import { HintIndex } from "./handoff/hint-index.ts";
 import { HintedHandoff } from "./handoff/hinted-handoff.ts";
@@ -77,6 +81,7 @@ import { Transfer } from "./transfer/transfer.ts";
 
 /** After this long without buffered writes, the node records on disk that its write buffer is empty. */
 const BUFFER_ENDED_AFTER_MS = 10_000;
+const FENCE_MECHANISMS = { Judge, OlderBuilds, Pass, Standings };
 
 export interface NodeOptions {
   readonly id: NodeId;
@@ -390,7 +395,7 @@ export class NodeParts {
       left: () => this.membership.left(Math.max(1, Math.round(host.wall()))),
       departed: (standing, by) => env.emit({ kind: "departed", standing, by }),
     });
-    this.fence = new Fence(env, options.meta, this, {
+    this.fence = new Fence(env, options.meta, this, FENCE_MECHANISMS, {
       wall: () => host.wall(),
       isLight: (peer) => isGuestId(peer) || this.detector.isLight(peer),
       hasLinks: () => this.detector.peers().some(({ linked }) => linked),

@@ -15,8 +15,7 @@
 import type { StoredRecord } from "../protocol/effect.ts";
 import type { Key, Millis, NodeId, OperationId, RequestId } from "../protocol/identifiers.ts";
 import { type Clock, type DvvSet, type Sibling, covers } from "../replica/dvvset.ts";
-import type { Place } from "../replica/key-cache.ts";
-import type { StoredVersions } from "../replica/replica.ts";
+import type { Place, StoredVersions } from "../replica/key-cache.ts";
 import { GAPS_MAX, type SavedArrivals, type Span, type Witness } from "./saved-fence.ts";
 
 const OPEN_MAX = 1_024;

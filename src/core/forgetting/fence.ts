@@ -19,18 +19,18 @@ import type { Key, Millis, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite, Message, SyncReply, SyncRequest } from "../protocol/message.ts";
 import { FANOUT, type MerkleForest } from "../repair/merkle-forest.ts";
 import type { TreeExchange } from "../repair/tree-exchange.ts";
-import type { Place } from "../replica/key-cache.ts";
+import type { Place, StoredVersions } from "../replica/key-cache.ts";
 import type { ReplicaServer } from "../replica/replica-server.ts";
-import type { Replica, StoredVersions } from "../replica/replica.ts";
+import type { Replica } from "../replica/replica.ts";
 import { Arrivals } from "./arrivals.ts";
 import { type Generation, floorOf, horizonOf } from "./horizon.ts";
-import { Judge } from "./judge.ts";
+import type { Judge } from "./judge.ts";
 import { sinceOf } from "./old-writes.ts";
-import { OlderBuilds } from "./older-builds.ts";
-import { Pass, type WorkInFlight } from "./pass.ts";
+import type { OlderBuilds } from "./older-builds.ts";
+import type { Pass, WorkInFlight } from "./pass.ts";
 import type { SavedFence } from "./saved-fence.ts";
 import { type Stamp, recordsOf, roleOf, stampOf, stamped, takesStamp, voided } from "./stamp.ts";
-import { Standings } from "./standings.ts";
+import type { Standings } from "./standings.ts";
 
 const POLL_MS = 100;
 /** How long a store waits for a keeper's acknowledgement before a comparison confirms it instead. */
@@ -51,6 +51,14 @@ export interface FenceParts {
   readonly membership: Pick<LocalMembership, "durableView" | "durableFence" | "incarnation" | "save" | "leaveQuorum">;
 }
 
+/** The mechanisms that the fence creates when it needs them. */
+export interface FenceMechanisms {
+  readonly Judge: typeof Judge;
+  readonly OlderBuilds: typeof OlderBuilds;
+  readonly Pass: typeof Pass;
+  readonly Standings: typeof Standings;
+}
+
 export interface FenceActions extends WorkInFlight {
   wall(): Millis;
   isLight(peer: NodeId): boolean;
@@ -64,6 +72,7 @@ export interface FenceActions extends WorkInFlight {
 export class Fence {
   readonly #env: Environment;
   readonly #parts: FenceParts;
+  readonly #mechanisms: FenceMechanisms;
   readonly #node: FenceActions;
   readonly #isKeeper: boolean;
   readonly #before: SavedFence | undefined;
@@ -87,7 +96,14 @@ export class Fence {
   #wakeAt: Millis = Infinity;
   #saveAt: Millis = Infinity;
 
-  constructor(env: Environment, meta: NodeMeta | undefined, parts: FenceParts, actions: FenceActions) {
+  constructor(
+    env: Environment,
+    meta: NodeMeta | undefined,
+    parts: FenceParts,
+    mechanisms: FenceMechanisms,
+    actions: FenceActions,
+  ) {
+    this.#mechanisms = mechanisms;
     this.#env = env;
     this.#parts = parts;
     this.#node = actions;
@@ -95,12 +111,12 @@ export class Fence {
     this.#before = meta?.fence;
     this.#synced = meta?.fence?.synced ?? 0;
     this.#isNew = meta?.view === undefined;
-    this.olderBuilds = new OlderBuilds(env, parts.replica, {
+    this.olderBuilds = new mechanisms.OlderBuilds(env, parts.replica, {
       floor: () => this.#floor,
       pass: (from, put) => (this.isFenced ? this.#refuse(from, put) : parts.replicaServer.onPut(from, put)),
       refuse: (from, put) => this.#refuse(from, put),
     });
-    this.standings = new Standings(env, parts.replica, {
+    this.standings = new mechanisms.Standings(env, parts.replica, {
       begun: () => horizonOf(parts.membership.durableView)?.begun ?? 0,
       witnessed: (keeper) => {
         const witness = this.#arrivals?.witnesses.find((one) => one.keeper === keeper);
@@ -373,7 +389,7 @@ export class Fence {
 
   #begin(arrivals: Arrivals): void {
     this.#arrivals = arrivals;
-    this.pass = new Pass(this.#env, this.#parts, arrivals, this.#node, {
+    this.pass = new this.#mechanisms.Pass(this.#env, this.#parts, arrivals, this.#node, {
       synced: () => this.#synced,
       standingOf: (node) => this.standings.of(node),
       raise: (synced) => {
@@ -408,7 +424,7 @@ export class Fence {
     const fencedAt = (this.#putAt = this.#env.now);
     this.pass!.reset();
     this.#hasDrained = this.#node.watch();
-    this.judge = new Judge(this.#env, this.#parts.replica, arrivals, {
+    this.judge = new this.#mechanisms.Judge(this.#env, this.#parts.replica, arrivals, {
       floor: () => this.#floor,
       judgeOf: (key) => this.#judgeOf(key),
       isRemembered: () => arrivals.witnesses.every(({ keeper }) => this.standings.isRememberedBy(keeper) === true),

@@ -27,7 +27,7 @@ import { isSetAside, setAsideRecords } from "./set-aside.ts";
 import { stamped } from "./stamp.ts";
 import { type Past, verdictOn } from "./verdict.ts";
 
-export const KEYS_PER_PAGE = 256;
+const KEYS_PER_PAGE = 256;
 const AGAIN_MS = 500;
 
 export interface JudgeActions {

@@ -202,3 +202,6 @@ export class KeyCache<Work> {
     state.older = state.newer = undefined;
   }
 }
+
+/** A key's record and hints. */
+export type StoredVersions = Pick<KeyState<unknown>, "record" | "hints">;

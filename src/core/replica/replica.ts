@@ -23,7 +23,7 @@ import type { ReadRecord, RecordRead, StoredRecord, Write } from "../protocol/ef
 import type { HintIndex } from "../handoff/hint-index.ts";
 import { type HistoryLedger, NO_PAST, type Past } from "../backup/history-ledger.ts";
 import { HeldReads } from "./held-reads.ts";
-import { KeyCache, type KeyState, type Place, bytesOf } from "./key-cache.ts";
+import { KeyCache, type KeyState, type Place, type StoredVersions, bytesOf } from "./key-cache.ts";
 import { LentActors, needsLoan } from "./lent-actors.ts";
 import { type LeafChange, LeafSums, UNKNOWN_DIGEST } from "./leaf-sums.ts";
 import { type Digest, type Leaf, type MerkleForest, recordDigest } from "../repair/merkle-forest.ts";
@@ -93,8 +93,6 @@ export interface Buffering {
   /** The buffer is empty again. */
   ended(): void;
 }
-export type StoredVersions = Pick<State, "record" | "hints">;
-
 /** What a replica reports to its node. */
 export interface ReplicaEvents extends Buffering {
   /** A record or a hint is on the disk. */

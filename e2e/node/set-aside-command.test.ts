@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../src/core/forgetting/set-aside.ts";
-import { TableCluster } from "../src/store/tables/testing/table-cluster.ts";
-import type { Call } from "./command.ts";
-import { setAside } from "./set-aside.ts";
+import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../../src/core/forgetting/set-aside.ts";
+import { TableCluster } from "../../src/store/tables/testing/table-cluster.ts";
+import type { Call } from "../../cli/command.ts";
+import { setAside } from "../../cli/set-aside.ts";
 
 const [FIRST, SECOND] = ["1".repeat(32), "2".repeat(32)];
 const bytes = (text: string) => new TextEncoder().encode(text);
