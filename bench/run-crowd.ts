@@ -13,13 +13,14 @@ import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { type CrowdSystem, type Usage, type Visitor, traffic } from "./crowd/system.ts";
 
 const KEYS = 100;
-const WRITES = 20;
-const JOINS_AT_ONCE = 100;
+const WRITES = 10;
+const JOINS_AT_ONCE = 50;
 /** Tabring's links become quiet after ten seconds without traffic. */
 const SETTLE_MS = 11_000;
 /** Tabring's clients move to their own server within 30 s, and leave the old one 2 s later. */
@@ -125,8 +126,15 @@ if (values.only === undefined) {
     values.only === "tabring"
       ? (await import("./crowd/tabring.ts")).tabring(folder, servers)
       : (await import("./crowd/y-websocket.ts")).yWebsocket();
+  const stalls = monitorEventLoopDelay({ resolution: 100 });
+  stalls.enable();
   try {
     await measure(system);
+  } catch (error) {
+    const open = [...traffic.values()].map(({ sockets }) => sockets).join(" and ");
+    const stalledMs = Math.round(stalls.max / 1e6);
+    console.error(`${open} connections were open. The visitors' own process stalled for up to ${stalledMs} ms.`);
+    throw error;
   } finally {
     await Promise.all(system.servers.map((server) => server.kill()));
     await rm(folder, { recursive: true });
