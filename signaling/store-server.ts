@@ -10,6 +10,7 @@ import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import * as memberCode from "../src/driver/member-start.ts";
 import { TabringStore } from "../src/store.ts";
+import { removeLeftovers } from "../src/store/leftovers.ts";
 import { TableArchive } from "./table-history/table-archive.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { DYNAMODB_PATH, Endpoint, serveDisabled } from "./dynamodb/endpoint.ts";
@@ -195,6 +196,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       // The operating system caches the database, so a larger cache saves little, and would dominate the memory use.
       cachedRecordsMax: 16_384,
       cachedBytesMax: 16 * 1_048_576,
+      onLeftovers: removeLeftovers,
       ...limits.node,
       discard: async () => {
         const advice = await renewIdentity(dataFolder, notice).then(

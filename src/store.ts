@@ -612,6 +612,7 @@ export class TabringStore implements Store {
       onNote: (note, atMs) => {
         this.#listeners.tell("trace", { atMs, note });
         this.#channels.onNote(note);
+        if (note.what === "leftovers") parts.onLeftovers?.(this, this.#host, note.keys);
         const warning = warningOf(note);
         if (warning !== undefined) this.#listeners.tell("warning", warning);
         if (changesStatus(note)) this.#queueStatus();

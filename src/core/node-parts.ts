@@ -354,6 +354,7 @@ export class NodeParts {
     this.audit = new ValueAudit(env, this.exchange);
     this.scrub = new Scrub(env, this.forest, this.replica, corrected, (leaves) => this.audit.onScanned(leaves));
     this.sweep = new Sweep(env, this.replica, this.scrub, {
+      wall: () => host.wall(),
       marking: () => this.generations.marking,
       swept: () => this.generations.onSwept(),
     });

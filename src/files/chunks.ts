@@ -86,6 +86,27 @@ export class Chunks {
     return report.answered.length >= wanted;
   }
 
+  /** Asks all holders. Returns the context of a chunk that has a value, and otherwise undefined. */
+  async find(upload: Upload, index: number): Promise<Context | undefined> {
+    const [bucket, key] = [this.#bucket, keyOf(upload, index)];
+    const read = () => bucket.store.get(`${bucket.name}/${key}`, { r: bucket.holdersOf(key).all.length });
+    const { values, context } = await bucket.retrying(() => bucket.slots.run(read), undefined, 0);
+    return values.length > 0 ? context : undefined;
+  }
+
+  /** Deletes only the versions that `find` has found, and returns their size. */
+  async removeFound(upload: Upload, found: readonly (Context | undefined)[]): Promise<number> {
+    const bucket = this.#bucket;
+    let bytes = 0;
+    for (const [index, context] of found.entries()) {
+      if (context === undefined) continue;
+      const key = `${bucket.name}/${keyOf(upload, index)}`;
+      await bucket.retrying(() => bucket.store.delete(key, { context, policy: "siblings" }));
+      bytes += Math.min(upload.chunkBytes, upload.size - index * upload.chunkBytes);
+    }
+    return bytes;
+  }
+
   /** Deletes the chunks that reads find, and returns their size. It does not unseal them, so altered ones go too. */
   async remove(upload: Upload, signal?: AbortSignal): Promise<number> {
     const bucket = this.#bucket;

@@ -1,9 +1,12 @@
 /**
  * Removes the chunks that no file needs. A manifest that cannot be seen may be behind a network partition, on a dormant
- * member or in an outbox, so its absence proves nothing. An upload is retired only on one of two proofs:
+ * member or in an outbox, so its absence proves nothing. An upload is retired only on one of these proofs:
  *
  * - Its name's clock covers the dots that its manifest had, and the manifest is not among the siblings.
  * - It was closed before it was committed; see `upload-records.ts`.
+ * - In a cluster that forgets that clock: its manifest was published, and the floor has passed the generation in which
+ *   it was first missed. A member that still has it is fenced, and an outbox that resends it is refused.
+ * - In such a cluster, an upload through the outbox still lacks a chunk by then; see `#removeUnfinished`.
  *
  * Clocks only decide when to look for a proof, and how long retired chunks are kept for downloads, exports and restores
  * that are in progress.
@@ -14,9 +17,9 @@ import type { Chunks, Upload } from "./chunks.ts";
 import { download } from "./download.ts";
 import type { CollectOptions, CollectReport } from "./file-api.ts";
 import { type Current, type FileBucket, codeOf } from "./file-bucket.ts";
-import type { UploadRecord } from "./formats.ts";
+import { type UploadRecord, chunkCount, contentOf } from "./formats.ts";
 import { deviceFileOf } from "./local-chunks.ts";
-import { type UploadRecords, isCommitted } from "./upload-records.ts";
+import { type UploadRecords, isCommitted, isPublished } from "./upload-records.ts";
 
 const RETAIN_MS: Millis = 600_000;
 const ABANDONED_MS: Millis = 86_400_000;
@@ -65,6 +68,12 @@ export class Collector {
       } else if (outcome !== "used") report[outcome]++;
     }
     return report;
+  }
+
+  /** Takes the next step for one upload, as `collect` would. */
+  async collectOne(name: string, id: string): Promise<void> {
+    const { value } = await this.#records.read({ name, id });
+    if (value) await this.#review({ ...contentOf(value), name, id }, {});
   }
 
   /** Removes an upload that this store has given up, in the background. */
@@ -135,6 +144,7 @@ export class Collector {
     if (current.versions.length < current.values.length) return "undecided";
     if (got.value.retiredAt === 0) {
       const obstacle = await this.#obstacle(upload, got.value, current, options);
+      if (obstacle === "unfinished") return this.#removeUnfinished(upload, got);
       if (obstacle !== undefined) return obstacle;
       await this.#records.note(upload, () => ({ retiredAt: Math.round(host.wall()) }));
       if (retainMs > 0) return "waiting";
@@ -163,16 +173,48 @@ export class Collector {
     record: UploadRecord,
     current: Current,
     { abandonedAfterMs = ABANDONED_MS, force = false, signal }: CollectOptions,
-  ): Promise<"waiting" | "undecided" | undefined> {
+  ): Promise<"waiting" | "undecided" | "unfinished" | undefined> {
     const covers = ([actor, counter]: readonly [string, number]) =>
       current.clock.some((dot) => dot.actor === actor && dot.counter >= counter);
-    if (record.dots.length > 0 && record.dots.every(covers))
+    const isReplaced = record.dots.length > 0 && record.dots.every(covers);
+    if (isReplaced || (isPublished(record) && (await this.#isLongMissed(upload, record))))
       return force || (await this.#haveArrived(upload.name, current, signal)) ? undefined : "undecided";
     // A start in the future counts as old too, or an upload from a wrong clock could stay for years.
     const isOld = Math.abs(this.#bucket.host.wall() - record.startedAt) >= abandonedAfterMs;
     const isGivenUp = record.closed && !isCommitted(record);
     if (!isOld && !isGivenUp) return "waiting";
-    return (await this.#records.close(upload)) || force ? undefined : "undecided";
+    if ((await this.#records.close(upload)) || force) return undefined;
+    const isQueued = record.dots.length > 0 && !isPublished(record);
+    return isQueued && (await this.#isLongMissed(upload, record)) ? "unfinished" : "undecided";
+  }
+
+  /** Whether the manifest has been missing since before the floor. The first call starts that wait. */
+  async #isLongMissed(upload: Upload, { missedIn }: UploadRecord): Promise<boolean> {
+    const { horizon } = this.#bucket;
+    if (horizon === undefined) return false;
+    if (missedIn === undefined) await this.#records.note(upload, () => ({ missedIn: horizon.begun }));
+    return missedIn !== undefined && missedIn < horizon.floor;
+  }
+
+  /**
+   * The device may return at any moment. It writes all chunks and then reads the record, and starts again under a new
+   * actor if that is gone. This deletes the record and then reads a missing chunk, so one side sees the other.
+   */
+  async #removeUnfinished(upload: Upload, got: Awaited<ReturnType<UploadRecords["read"]>>): Promise<Outcome> {
+    const { role, reachable, members } = this.#bucket.store.status;
+    if (role === "light" || reachable < members) return "undecided";
+    const found = [];
+    for (let index = 0; index < chunkCount(upload); index++) found.push(await this.#chunks.find(upload, index));
+    const missing = found.indexOf(undefined);
+    if (missing < 0) return "undecided";
+    let isUnfinished = false;
+    try {
+      await this.#records.revoke(upload, got);
+      isUnfinished = (await this.#chunks.find(upload, missing)) === undefined;
+    } finally {
+      if (!isUnfinished) await this.#records.reinstate(upload, got.value!);
+    }
+    return isUnfinished ? { bytes: await this.#chunks.removeFound(upload, found) } : "waiting";
   }
 
   /** A replaced file is kept until a successor that was written offline has arrived completely. */

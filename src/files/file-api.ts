@@ -4,7 +4,10 @@ import type { BucketOptions, ListOptions, Live, Person, UnreadableEntry } from "
 
 /** Options for {@link files}. */
 export interface FilesOptions extends Pick<BucketOptions<unknown>, "seal" | "sealedAs"> {
-  /** With false, only calls of {@link Files.collect} remove unused chunks. Defaults to true. */
+  /**
+   * With false, this store removes unused chunks only in {@link Files.collect}. The server of a cluster that forgets
+   * still removes them. Defaults to true.
+   */
   readonly autoCollect?: boolean;
 }
 

@@ -2,6 +2,7 @@
 
 import type { Bucket, BucketGetResult, BucketOptions, Codec, ReadSibling, Store } from "../api.ts";
 import { composed } from "../base/spellings.ts";
+import { type Horizon, horizonOf } from "../core/forgetting/horizon.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { type BucketSeal, sealOf } from "../store/buckets/bucket-seal.ts";
 import type { ExtensionHost } from "../store/extension-host.ts";
@@ -93,6 +94,19 @@ export class FileBucket {
     const live = got.siblings.filter(({ value }) => value !== null);
     const versions = got.values.flatMap((manifest, i) => (manifest === null ? [] : [{ manifest, sibling: live[i]! }]));
     return { ...got, versions: versions.sort((a, b) => newestFirst(a.manifest, b.manifest)) };
+  }
+
+  /** Undefined unless the cluster forgets. */
+  get horizon(): Horizon | undefined {
+    return horizonOf(this.host.files().device.contact.view);
+  }
+
+  /** The nodes that hold this key of the bucket. */
+  holdersOf(key: string): { readonly all: string[]; readonly reachable: string[] } {
+    const list = this.store.preferenceList(`${this.name}/${key}`);
+    const holders = list.filter(({ role }) => role === "owner" || role === "holder");
+    const ids = (entries: typeof list) => entries.map(({ node }) => node);
+    return { all: ids(holders), reachable: ids(holders.filter(({ reachable }) => reachable)) };
   }
 
   /** True if no node, not even this one, would receive a request. */

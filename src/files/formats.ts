@@ -56,6 +56,10 @@ export interface UploadRecord extends Content {
   readonly dots: readonly (readonly [string, number])[];
   /** When the chunks were found to be unused, by the finder's clock; otherwise 0. */
   readonly retiredAt: number;
+  /** The manifest has been seen. Only a cluster that forgets needs this field and the next. */
+  readonly published?: true | undefined;
+  /** The generation in which a collector first found neither the manifest nor a clock that covers it. */
+  readonly missedIn?: number | undefined;
 }
 
 export function chunkCount({ size, chunkBytes }: Omit<Content, "digest">): number {
@@ -105,8 +109,8 @@ export function earlierOf({ earlier }: Manifest): Manifest[] {
 }
 
 export const RECORD = codecOf<UploadRecord>(
-  ({ startedAt, retiredAt, witnesses, commits, withdrawn, closed, dots }) =>
-    [startedAt, retiredAt].every(isCount) &&
+  ({ startedAt, retiredAt, witnesses, commits, withdrawn, closed, dots, missedIn = 0 }) =>
+    [startedAt, retiredAt, missedIn].every(isCount) &&
     [witnesses, commits, withdrawn].every(isTexts) &&
     typeof closed === "boolean" &&
     Array.isArray(dots) &&
@@ -122,6 +126,7 @@ export function mergeRecords(siblings: Siblings<UploadRecord | null>): UploadRec
   const records = siblings.filter((record) => record !== null);
   if (records.length === 0) return null;
   const united = (field: "witnesses" | "commits" | "withdrawn") => [...new Set(records.flatMap((one) => one[field]))];
+  const missedIn = Math.max(...records.map((record) => record.missedIn ?? Infinity));
   return {
     ...records[0]!,
     startedAt: Math.min(...records.map(({ startedAt }) => startedAt)),
@@ -131,5 +136,7 @@ export function mergeRecords(siblings: Siblings<UploadRecord | null>): UploadRec
     closed: records.some(({ closed }) => closed),
     dots: records.flatMap(({ dots }) => dots),
     retiredAt: Math.max(...records.map(({ retiredAt }) => retiredAt)),
+    published: records.some(({ published }) => published === true) || undefined,
+    missedIn: missedIn < Infinity ? missedIn : undefined,
   };
 }

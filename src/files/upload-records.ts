@@ -35,6 +35,11 @@ export function isCommitted({ commits, withdrawn, dots }: UploadRecord): boolean
   return dots.length > 0 || commits.some((token) => !withdrawn.includes(token));
 }
 
+/** Whether the manifest has been written. The record of an upload through the outbox has its dots from the start. */
+export function isPublished({ published, dots, witnesses }: UploadRecord): boolean {
+  return published === true || (dots.length > 0 && witnesses.length > 0);
+}
+
 /** A deleted record counts as closed, even if a concurrent claim has left a value beside the tombstone. */
 function isOpen({ value, siblings }: Got): boolean {
   return value?.closed === false && siblings.every((sibling) => sibling.value !== null);
@@ -64,7 +69,7 @@ export class UploadRecords {
     }
   }
 
-  read(upload: Upload): Promise<Got> {
+  read(upload: Pick<Upload, "name" | "id">): Promise<Got> {
     return this.#bucket.retrying(() => this.#records.fail.get(keyOf(upload)), undefined, 0);
   }
 
@@ -138,7 +143,8 @@ export class UploadRecords {
   /** Records the dots of the upload's manifest. A clock that covers them later proves that it has been replaced. */
   notePublished(name: string, { manifest, sibling }: Version): Promise<void> {
     const dots = sibling.dots.map(({ actor, counter }) => [actor, counter] as const);
-    return this.note({ ...contentOf(manifest), name, id: manifest.id }, () => ({ dots, retiredAt: 0 }));
+    const seen = this.#bucket.horizon && ({ published: true, missedIn: undefined } as const);
+    return this.note({ ...contentOf(manifest), name, id: manifest.id }, () => ({ dots, retiredAt: 0, ...seen }));
   }
 
   /** Closes the record and changes it, through the outbox if need be. Never rejects: a lost note only keeps chunks. */
@@ -155,6 +161,16 @@ export class UploadRecords {
 
   async remove(upload: Upload, { context }: Got): Promise<void> {
     await this.#bucket.retrying(() => this.#records.fail.delete(keyOf(upload), { context }), undefined, 0);
+  }
+
+  /** Deletes the record on all its holders, so that any later read of it notices. */
+  async revoke(upload: Upload, { context }: Got): Promise<void> {
+    await this.#records.fail.delete(keyOf(upload), { context, w: this.#holders(upload).all.length });
+  }
+
+  /** Takes back `revoke`. */
+  async reinstate(upload: Upload, record: UploadRecord): Promise<void> {
+    await this.note(upload, ({ dots }) => (dots.length > 0 ? {} : { ...record, missedIn: undefined }));
   }
 
   #blank(upload: Upload, witnesses: readonly string[]): UploadRecord {
@@ -205,10 +221,6 @@ export class UploadRecords {
   }
 
   #holders(upload: Upload): { readonly all: string[]; readonly reachable: string[] } {
-    const { store, name } = this.#bucket;
-    const list = store.preferenceList(`${name}/${keyOf(upload)}`);
-    const holders = list.filter(({ role }) => role === "owner" || role === "holder");
-    const ids = (entries: typeof list) => entries.map(({ node }) => node);
-    return { all: ids(holders), reachable: ids(holders.filter(({ reachable }) => reachable)) };
+    return this.#bucket.holdersOf(keyOf(upload));
   }
 }

@@ -46,6 +46,8 @@ export interface Progress {
   readonly reached: boolean;
   /** Whether the manifest may have been sent. */
   readonly isComplete: boolean;
+  /** The generation in which sending began. Once the floor is above it, a server may have removed what was sent. */
+  readonly generation?: number;
   readonly claim?: { readonly by: NodeId; readonly at: Millis } | undefined;
 }
 

@@ -7,6 +7,7 @@
  */
 
 import { OverloadedError, StorageError } from "../base/errors.ts";
+import { floorOf, horizonOf } from "../core/forgetting/horizon.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, covers, descends } from "../core/replica/dvvset.ts";
@@ -141,15 +142,16 @@ export class FileSending {
   async sendChunks(onSent: (chunks: number) => void, signal?: AbortSignal): Promise<boolean> {
     if (this.#row?.file!.isUncut) await this.#cut(this.#row);
     const record = this.#row?.file!.record;
+    if (record !== undefined && (this.#progress.generation ?? 0) < floorOf(this.#device.contact.view)) {
+      // The old actor's chunks may be covered by tombstones, even if those of its record have been forgotten.
+      if (this.sent === 0 || (await this.#isRemoved(record.key, signal))) await this.#note(this.#fresh());
+    }
     if (this.#progress.isComplete) return this.#progress.reached;
     await this.#sendAll(record, onSent, signal);
-    // A collector with `force` may have removed the chunks that were sent before an interruption.
-    if (record !== undefined && this.file.count > 0) {
-      const { set } = await this.#retrying(record.key, (r) => this.#host.read(record.key, { r }), signal);
-      if (set.siblings.every(({ value }) => value === null)) {
-        await this.#note(this.#fresh());
-        await this.#sendAll(record, onSent, signal);
-      }
+    // A collector may have removed the chunks that were sent before an interruption.
+    if (record !== undefined && this.file.count > 0 && (await this.#isRemoved(record.key, signal))) {
+      await this.#note(this.#fresh());
+      await this.#sendAll(record, onSent, signal);
     }
     await this.#note({ isComplete: true });
     return this.#progress.reached;
@@ -201,6 +203,11 @@ export class FileSending {
     await files.setBlob(this.file, undefined);
   }
 
+  async #isRemoved(record: Key, signal: AbortSignal | undefined): Promise<boolean> {
+    const { set } = await this.#retrying(record, (r) => this.#host.read(record, { r }), signal);
+    return set.siblings.every(({ value }) => value === null);
+  }
+
   #rowOf(value: Uint8Array, context: Clock): Row {
     const [host, { key }] = [this.#host, this.file];
     const options = { operation: host.newOperation(), policy: "siblings" } as const;
@@ -212,7 +219,8 @@ export class FileSending {
     const write = { value: null, context: [], operation, at: 0, w: undefined };
     // A write that has seen nothing gets an actor that no other write uses.
     const { actor } = this.#device.contact.dots().assign(this.file.prefix as Key, write, "siblings");
-    return { actor: actor!, operation, sent: 0, reached: true, isComplete: false };
+    const generation = horizonOf(this.#device.contact.view)?.generation ?? 0;
+    return { actor: actor!, operation, sent: 0, reached: true, isComplete: false, generation };
   }
 
   async #note(change: Partial<Progress>): Promise<void> {

@@ -1,11 +1,11 @@
 /** The components that a store is built from, and the interface shared by the files that implement it. */
 
-import type { GuestStatus, Invite, Merge, StoreStatus } from "../api.ts";
+import type { GuestStatus, Invite, Merge, Store, StoreStatus } from "../api.ts";
 import type { Prng } from "../base/prng.ts";
 import type { GuestStanding } from "../core/access/guest-protocol.ts";
 import type { View } from "../core/membership/membership.ts";
 import { type Config, LIGHT_LINKS_MAX, defaultConfig } from "../core/protocol/config.ts";
-import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { Ring } from "../core/ring/ring.ts";
 import type { VoteCount } from "../core/tables/table-request.ts";
 import type { DeviceDisk } from "../driver/device-disk.ts";
@@ -130,6 +130,8 @@ export interface StoreParts extends Configured {
   readonly inTurnOfTabs?: <Result>(name: string, work: () => Promise<Result>, waitMs?: Millis) => Promise<Result>;
   /** Only a server has one. */
   readonly tableArchive?: ArchivePort;
+  /** A server passes `removeLeftovers`, so that pages need not load that code. */
+  readonly onLeftovers?: (store: Store, host: StoreHost, keys: readonly Key[]) => void;
   /** Called when the node first learns that tables exist. By default there are no spare nodes. */
   readonly spares?: ((host: StoreHost) => Promise<Spares>) | undefined;
   /** Deletes the data and the identity of a node that has departed. Runs between closing the storage and `onClosed`. */

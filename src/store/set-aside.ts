@@ -2,9 +2,10 @@
 
 import type { SetAsideValue, Store } from "../api.ts";
 import { utf8Decode } from "../base/bytes.ts";
-import { IncompleteListError, TimedOutError } from "../base/errors.ts";
+import { IncompleteListError, StorageError, TimedOutError } from "../base/errors.ts";
 import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../core/forgetting/set-aside.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
+import { MANIFEST, chunkCount } from "../files/formats.ts";
 import { readWindow } from "./buckets/key-window.ts";
 import type { StoreHost } from "./parts.ts";
 import type { StoreInternals } from "./internals.ts";
@@ -50,9 +51,24 @@ function entryOf(store: Requests, host: StoreHost, id: string, key: string, at: 
   const restore = async (): Promise<void> => {
     const { values, expiresAt } = await store.get(SET_ASIDE_VALUES + id);
     const expiry = expiresAt !== undefined && { expiresMs: Math.max(1, Math.ceil(expiresAt - host.wall())) };
+    if (values[0] !== undefined) await assertHasChunks(store, key, values[0]);
     // With one operation id, a repetition or a second caller adds no sibling.
     if (values[0] !== undefined) await store.put(key, values[0], { operation: id, ...expiry });
     await discard();
   };
   return { id, key, at, read, restore, discard };
+}
+
+/** The chunks of a file (`files/formats.ts`) may have been collected while its manifest was set aside. */
+async function assertHasChunks(store: Requests, key: string, value: Uint8Array): Promise<void> {
+  const [, bucket, name] = /^([^/]*)\/files\/(.+)$/s.exec(key) ?? [];
+  const manifest = name === undefined ? null : MANIFEST.decode(value);
+  for (let index = 0; manifest !== null && index < chunkCount(manifest); index++) {
+    const chunk = `${bucket}/$chunks/${name}/${manifest.id}/${index}`;
+    if ((await store.get(chunk)).values.length === 0)
+      throw new StorageError(
+        `The file ${JSON.stringify(key)} lacks its chunk ${JSON.stringify(chunk)}. Nothing was restored. If its ` +
+          "chunks were set aside too, restore them first. Otherwise put the file again, and discard this entry.",
+      );
+  }
 }

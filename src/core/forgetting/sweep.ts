@@ -4,12 +4,14 @@
  * for the next one at once, so that it keeps up with any rate of deletes.
  */
 
+import { filesOfUpload } from "../access/file-parts.ts";
 import { keepMsOf } from "../backup/history-ledger.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
-import type { Key } from "../protocol/identifiers.ts";
+import type { Key, Millis } from "../protocol/identifiers.ts";
 import { recordDigest } from "../repair/merkle-forest.ts";
 import type { Scrub } from "../repair/scrub.ts";
+import { deadlineOf } from "../replica/deadline.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
 import { keyOfRecord } from "../ring/address.ts";
@@ -18,8 +20,11 @@ import { hasMarkerFrom, marked, pruned } from "./markers.ts";
 
 /** A page with this many changes is followed by the next one at once. */
 const BUSY_PAGE_RECORDS = 16;
+/** A value is kept this long after its deadline, for readers whose clocks are behind the server's. */
+const EXPIRED_MARGIN_MS: Millis = 86_400_000;
 
 export interface SweepActions {
+  wall(): Millis;
   /** The number for new markers; undefined if this node must not mark. */
   marking(): Generation | undefined;
   /** The round that `all` started has ended. */
@@ -67,10 +72,23 @@ export class Sweep {
   /** A page of the scrub. */
   onScrubbed(entries: readonly ScannedRecord[]): void {
     const changes = this.onScanned(entries) + this.#mark(entries);
+    this.#reportLeftovers(entries);
     if (this.#until !== undefined && this.#scrub.rounds >= this.#until) {
       this.#until = undefined;
       this.#node.swept();
     } else if (this.#until !== undefined || changes >= BUSY_PAGE_RECORDS) this.#scrub.onSlice();
+  }
+
+  /** Values that may be garbage need ordinary deletes, which `store/leftovers.ts` makes. */
+  #reportLeftovers(entries: readonly ScannedRecord[]): void {
+    if (this.#node.marking() === undefined) return;
+    const expiredBy = this.#node.wall() - EXPIRED_MARGIN_MS;
+    const keys = recordsOf(entries).flatMap(({ key, set }) => {
+      const values = set.siblings.filter(({ value }) => value !== null);
+      const hasExpired = values.every(({ value }) => (deadlineOf(value) ?? Infinity) <= expiredBy);
+      return values.length > 0 && (hasExpired || filesOfUpload(key).length > 0) ? [key] : [];
+    });
+    if (keys.length > 0) this.#env.note({ what: "leftovers", keys });
   }
 
   #mark(entries: readonly ScannedRecord[]): number {

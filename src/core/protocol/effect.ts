@@ -264,6 +264,8 @@ export type Note =
   | { readonly what: "clock-shortened"; readonly key: Key; readonly spare: Clock }
   /** This server has advanced the horizon; see `forgetting/horizon.ts`. */
   | { readonly what: "horizon"; readonly begun: number; readonly generation: number; readonly floor: number }
+  /** This server's sweep has met expired values and records of uploads, which its store reviews. */
+  | { readonly what: "leftovers"; readonly keys: readonly Key[] }
   /** A reaping round failed because of this member. */
   | { readonly what: "reap-blocked"; readonly by: NodeId; readonly why: ReapObstacle }
   /** `group` is that of a partition, and is absent for the group that all other tables share. */

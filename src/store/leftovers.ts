@@ -1,0 +1,64 @@
+/**
+ * A keeping server removes the garbage that no client may ever look at again: expired values, and the uploads that no
+ * file needs. Its sweep (`core/forgetting/sweep.ts`) reports the keys as the scrub meets them, which sets the pace.
+ *
+ * Limits: one key at a time, and KEYS_MAX queued keys. A key that does not fit or that fails is met in the next round.
+ */
+
+import type { Store } from "../api.ts";
+import { filesOfUpload } from "../core/access/file-parts.ts";
+import { isKeeper } from "../core/membership/membership.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import { Chunks } from "../files/chunks.ts";
+import { Collector } from "../files/collector.ts";
+import { FileBucket } from "../files/file-bucket.ts";
+import { UploadRecords } from "../files/upload-records.ts";
+import { extensionHost } from "./extension-host.ts";
+import type { StoreHost } from "./parts.ts";
+
+const KEYS_MAX = 10_000;
+
+const queues = new WeakMap<Store, Set<Key>>();
+
+export function removeLeftovers(store: Store, host: StoreHost, keys: readonly Key[]): void {
+  const running = queues.get(store);
+  const queue = running ?? new Set();
+  for (const key of keys) if (queue.size < KEYS_MAX) queue.add(key);
+  if (running !== undefined) return;
+  queues.set(store, queue);
+  // The node is in the middle of a step.
+  queueMicrotask(() => void reviewAll(store, host, queue));
+}
+
+async function reviewAll(store: Store, host: StoreHost, queue: Set<Key>): Promise<void> {
+  for (const key of queue) {
+    await review(store, host, key).catch(() => undefined);
+    queue.delete(key);
+  }
+  queues.delete(store);
+}
+
+async function review(store: Store, host: StoreHost, key: Key): Promise<void> {
+  // Reserved keys, such as values that were set aside, have their own lifetimes.
+  if (key.startsWith("$") || !isResponsible(store, host, key)) return;
+  const [file] = filesOfUpload(key);
+  // A read deletes an expired value; see `buckets/expired-keys.ts`.
+  if (file === undefined) return void (await store.get(key));
+  const [name, id] = [key.slice(0, key.indexOf("/")), key.slice(key.lastIndexOf("/") + 1)];
+  // Without the seal, the record of a sealed upload cannot be decoded, and the upload stays.
+  const bucket = new FileBucket(store, extensionHost(store, "files"), name, {});
+  const collector = new Collector(bucket, new Chunks(bucket), new UploadRecords(bucket), false);
+  await collector.collectOne(file.slice(bucket.keyOf("").length), id);
+}
+
+/** Whether this is the first reachable server that keeps the key. */
+function isResponsible(store: Store, host: StoreHost, key: Key): boolean {
+  const keepers = new Set<string>(
+    host
+      .driver()
+      .view?.members.filter(isKeeper)
+      .map(({ node }) => node),
+  );
+  const first = store.preferenceList(key).find(({ node, reachable }) => reachable && keepers.has(node));
+  return first?.node === host.parts().node;
+}
