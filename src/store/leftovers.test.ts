@@ -9,6 +9,7 @@ import { CHUNK, blobOf, internalsOf, keysOf, printOf } from "../files/testing/fi
 import { MemoryCluster } from "../memory-cluster.ts";
 import type { Store } from "../api.ts";
 import { removeLeftovers } from "./leftovers.ts";
+import type { StoreParts } from "./parts.ts";
 
 const HOUR_MS = 3_600_000;
 /** Enough for a few rounds of the scrub, and then for the horizon. */
@@ -21,14 +22,14 @@ async function world() {
   const { clock } = cluster;
   onTestFinished(() => cluster.close());
   const [device, switches] = [new MemoryDevice(), { isRemoving: true }];
-  cluster.partsOf = () => ({
+  const serverParts = (): Partial<StoreParts> => ({
     zone: "keeper:1",
     forgetAfterMs: 30_000,
     device: undefined,
     onLeftovers: (...given) => (switches.isRemoving ? removeLeftovers(...given) : undefined),
   });
+  cluster.partsOf = (n) => (n === 1 ? serverParts() : { device: device.disk() });
   const server = await cluster.open(1);
-  cluster.partsOf = () => ({ device: device.disk() });
   const visit = () => cluster.open(cluster.stores.length + 1, true);
   const onDisk = () => cluster.disks.get(1)!.recordKeys.all().sort();
   /** A visitor leaves after the first two of six chunks. */
@@ -48,16 +49,18 @@ async function world() {
     await clock.during(stopped);
     await clock.during(visitor.close());
   };
-  return { clock, server, switches, visit, onDisk, abandon };
+  return { cluster, clock, server, switches, visit, onDisk, abandon };
 }
 
 test("a value that nobody reads is deleted a day after its deadline, and one that only looks expired stays", async () => {
-  const { clock, server, onDisk } = await world();
-  server.faults.skewClock(-2 * HOUR_MS);
+  const { cluster, clock, server, onDisk } = await world();
   await clock.during(server.put("s/old", bytes("x"), { expiresMs: HOUR_MS }));
   await clock.during(server.put("s/recent", bytes("x"), { expiresMs: 3 * HOUR_MS }));
   await clock.during(server.put("s/raw", withDeadline(bytes("x"), 1)));
-  server.faults.skewClock(24 * HOUR_MS);
+  await clock.during(server.close());
+  await clock.pass(26 * HOUR_MS);
+  // A jump of the clock ages nothing.
+  (await cluster.open(1)).faults.skewClock(24 * HOUR_MS);
   await clock.pass(FORGOTTEN_MS);
   expect(onDisk()).toEqual(["s/raw", "s/recent"]);
 });

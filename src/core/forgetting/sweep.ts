@@ -24,6 +24,7 @@ const BUSY_PAGE_RECORDS = 16;
 const EXPIRED_MARGIN_MS: Millis = 86_400_000;
 
 export interface SweepActions {
+  /** The time at the node's start plus its running time, so a jump of the clock does not move it. */
   wall(): Millis;
   /** The number for new markers; undefined if this node must not mark. */
   marking(): Generation | undefined;
