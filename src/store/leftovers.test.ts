@@ -52,7 +52,7 @@ async function world() {
   return { cluster, clock, server, switches, visit, onDisk, abandon };
 }
 
-test("a value that nobody reads is deleted a day after its deadline, and one that only looks expired stays", async () => {
+test("an unread value is deleted a day after its deadline, and one that only looks expired stays", async () => {
   const { cluster, clock, server, onDisk } = await world();
   await clock.during(server.put("s/old", bytes("x"), { expiresMs: HOUR_MS }));
   await clock.during(server.put("s/recent", bytes("x"), { expiresMs: 3 * HOUR_MS }));
