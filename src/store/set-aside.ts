@@ -5,7 +5,6 @@ import { utf8Decode } from "../base/bytes.ts";
 import { IncompleteListError, StorageError, TimedOutError } from "../base/errors.ts";
 import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../core/forgetting/set-aside.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
-import { MANIFEST, chunkCount } from "../files/formats.ts";
 import { readWindow } from "./buckets/key-window.ts";
 import type { StoreHost } from "./parts.ts";
 import type { StoreInternals } from "./internals.ts";
@@ -62,13 +61,23 @@ function entryOf(store: Requests, host: StoreHost, id: string, key: string, at: 
 /** The chunks of a file (`files/formats.ts`) may have been collected while its manifest was set aside. */
 async function assertHasChunks(store: Requests, key: string, value: Uint8Array): Promise<void> {
   const [, bucket, name] = /^([^/]*)\/files\/(.+)$/s.exec(key) ?? [];
-  const manifest = name === undefined ? null : MANIFEST.decode(value);
-  for (let index = 0; manifest !== null && index < chunkCount(manifest); index++) {
-    const chunk = `${bucket}/$chunks/${name}/${manifest.id}/${index}`;
+  const { format, id, size, chunkBytes } = name === undefined ? {} : fieldsOf(value);
+  if (format !== 1 || typeof id !== "string" || typeof size !== "number" || typeof chunkBytes !== "number") return;
+  for (let index = 0; index * chunkBytes < size; index++) {
+    const chunk = `${bucket}/$chunks/${name}/${id}/${index}`;
     if ((await store.get(chunk)).values.length === 0)
       throw new StorageError(
         `The file ${JSON.stringify(key)} lacks its chunk ${JSON.stringify(chunk)}. Nothing was restored. If its ` +
           "chunks were set aside too, restore them first. Otherwise put the file again, and discard this entry.",
       );
+  }
+}
+
+/** Not the codec of `tabring/files`, which must stay out of the bundles of pages that do not use it. */
+function fieldsOf(value: Uint8Array): Readonly<Record<string, unknown>> {
+  try {
+    return { ...(JSON.parse(utf8Decode(value) ?? "") as object) };
+  } catch {
+    return {};
   }
 }
