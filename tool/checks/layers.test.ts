@@ -126,6 +126,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/browser/light-ids.ts",
       "src/dynamodb/",
       "src/store/expiry.ts",
+      "src/store/leftovers.ts",
       "src/store/backup/archive.ts",
       "src/store/buckets/value-cipher.ts",
       "src/store/buckets/versions.ts",
