@@ -258,7 +258,8 @@ export class Fence {
     const stamp = stampOf(message) ?? NO_STAMP;
     // A keeper had begun every generation that a member has reached. This one was restored, and its clock is behind, so
     // it may have marked and forgotten under numbers that this node believes to have passed.
-    const isWitness = this.#arrivals?.witnesses.some(({ keeper }) => keeper === from) === true;
+    // Another keeper stays valid: no floor rises without it, and the restored one would otherwise become the truth.
+    const isWitness = !this.#isKeeper && this.#arrivals?.witnesses.some(({ keeper }) => keeper === from) === true;
     if (isWitness && stamp.floor > 0 && message.begun > 0 && message.begun < this.#synced) this.#setSynced(0);
     if (message.kind === "sync-request") this.standings.onRequest(from, message, stamp);
     else {
