@@ -1,5 +1,21 @@
 /** The situations that a run of the workload "application" must reach. The workload is in `src/testing/application`. */
 
+/** Those of the seeds in which the cluster forgets. */
+export const forgettingPoints = [
+  "floor passes a browser that is away",
+  "floor passes a member that is away",
+  "floor rises by age",
+  "floor rises by a purge",
+  "floor rises during the faults",
+  "member is restored from before the floor",
+  "profile is restored from before the floor",
+  "purge waits for a server",
+  "server is restored from before the floor",
+  "stored write in doubt is deleted and forgotten",
+  "unsent write is delivered after the floor",
+  "write is refused as too old",
+] as const;
+
 export const applicationPoints = [
   "conflict stays visible",
   "feed ends after a restore",
@@ -34,4 +50,4 @@ export const applicationPoints = [
   "write reaches its quorum through one link",
 ] as const;
 
-export type ApplicationPoint = (typeof applicationPoints)[number];
+export type ApplicationPoint = (typeof applicationPoints | typeof forgettingPoints)[number];

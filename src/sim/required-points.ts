@@ -2,7 +2,7 @@
  * The situations that a run of many seeds must reach. A run that misses one has stopped exercising a dangerous case.
  */
 
-import { applicationPoints } from "./application-points.ts";
+import { applicationPoints, forgettingPoints } from "./application-points.ts";
 import { sometimesPoints, tablePoints } from "./checkers/sometimes.ts";
 import { guestPoints } from "./guests/guest-points.ts";
 import { linePoints } from "./lines/line-plan.ts";
@@ -17,6 +17,7 @@ const REQUIRED: Readonly<Record<string, readonly [seedsMin: number, points: read
   splits: [200, splitPoints],
   lines: [100, linePoints],
   application: [200, applicationPoints],
+  "application,forgetting": [100, forgettingPoints],
   mixed: [200, mixedPoints],
 };
 

@@ -3,10 +3,19 @@
 import { Prng } from "../base/prng.ts";
 
 /**
- * The last two run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
- * "application" only with "lines".
+ * The last three run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
+ * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
  */
-export const WORKLOADS = ["buckets", "tables", "guests", "splits", "lines", "restores", "application"] as const;
+export const WORKLOADS = [
+  "buckets",
+  "tables",
+  "guests",
+  "splits",
+  "lines",
+  "restores",
+  "application",
+  "forgetting",
+] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
 /** With "mixed", each seed draws its own combination. */
@@ -47,8 +56,11 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
     if (names.every((name) => name === "mixed")) return "mixed";
     throw new Error('"mixed" chooses the workloads of each seed, so it cannot be combined with another workload');
   }
-  if (names.includes("application") && names.some((name) => name !== "application" && name !== "lines"))
-    throw new Error('"application" runs whole stores, and cannot be combined with another workload than "lines"');
+  const variants = new Set(names.filter((name) => name !== "application"));
+  if (names.includes("application") && !["", "lines", "forgetting"].includes([...variants].join()))
+    throw new Error('"application" runs whole stores, and cannot be combined except with "lines" or "forgetting"');
+  if (names.includes("forgetting") && !names.includes("application"))
+    throw new Error('"forgetting" is a variant of "application"; use --workload application,forgetting');
   if (names.includes("restores") && names.some((name) => name !== "restores" && name !== "splits"))
     throw new Error('"restores" runs whole stores, and can be combined only with "splits"');
   return names.length === 0 ? ["buckets"] : WORKLOADS.filter((name) => names.includes(name));

@@ -28,6 +28,8 @@ export type Invariant =
   // A value replaced by an acknowledged put or delete never reappears. A tombstone is reaped only when no disk holds a
   // value that it covers (record-checker.ts, durability-checker.ts).
   | "no-resurrection"
+  // A purge leaves no tombstone on a server (testing/application/forgetting.ts).
+  | "forgotten"
   // Eventually all owners have identical records, all nodes have the same ring, and no hint for a live node is
   // undelivered (convergence-checker.ts).
   | "convergence"

@@ -38,7 +38,7 @@ function pickKey(world: World, app: Application): KeyPlan | undefined {
   return key;
 }
 
-const hasRoom = ({ history }: World, key: KeyPlan): boolean => history.writesOf(key).length < WRITES_PER_KEY_MAX;
+export const hasRoom = ({ history }: World, key: KeyPlan): boolean => history.writesOf(key).length < WRITES_PER_KEY_MAX;
 
 function write(world: World, browser: Browser, app: Application): Promise<void> | undefined {
   const key = pickKey(world, app);
@@ -47,7 +47,7 @@ function write(world: World, browser: Browser, app: Application): Promise<void> 
   return writeKey(world, browser, app, freshKey(world, key));
 }
 
-function freshKey({ keys }: World, { kind }: KeyPlan): KeyPlan {
+export function freshKey({ keys }: World, { kind }: KeyPlan): KeyPlan {
   keys.push(keyOf(kind, `fresh-${keys.length}`));
   return keys.at(-1)!;
 }

@@ -17,8 +17,9 @@ import { DiskChecker } from "./checkers/disks.ts";
 import { jumpClock } from "./clock-jump.ts";
 import { endSeed } from "./ending.ts";
 import { FAULTS, upgrade } from "./faults.ts";
+import { checkForgotten, forgetWhileAway, purgeInBackground } from "./forgetting.ts";
 import { History } from "./history.ts";
-import { GUESTS, PERSONS, describePlan, samplePlan } from "./plan.ts";
+import { GUESTS, PERSONS, describePlan, samplePlan, withForgetting } from "./plan.ts";
 import { deployRelease } from "./releases.ts";
 import { restoreServer } from "./restore.ts";
 import { changeLine, moveLargeValues } from "./slow-lines.ts";
@@ -41,13 +42,19 @@ export async function runOrder({ seed, options, twice }: SeedOrder): Promise<See
 }
 
 async function runSeed(seed: number, options: SeedOrder["options"]): Promise<SeedOutcome> {
-  const hasLines = workloadsOf(seed, options.workloads).includes("lines");
+  const workloads = workloadsOf(seed, options.workloads);
+  const hasLines = workloads.includes("lines");
   // Release 0.3.0 cannot see a link's progress, so it does time out on a slow line.
   const { onLine } = options;
   const without = [...(options.without ?? []), ...(hasLines ? ["upgrade"] : [])];
   const prng = Prng.fromNumber(seed);
   const usual = samplePlan(prng.fork(), Object.keys(FAULTS), without, seed % 5 === 2);
-  const plan = hasLines ? { ...usual, slowestKbit: prng.pick(SLOWEST_KBITS) } : usual;
+  const forgets = (workloads.includes("forgetting") || [0, 6].includes(seed % 7)) && !without.includes("forgetting");
+  const plan = hasLines
+    ? { ...usual, slowestKbit: prng.pick(SLOWEST_KBITS) }
+    : forgets
+      ? withForgetting(prng.fork(), usual, without)
+      : usual;
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());
@@ -91,6 +98,7 @@ async function run(world: World, seed: number, without: readonly string[]): Prom
   };
   let browser = browsers[0]!;
   for (let left = plan.steps; left > 0; left--) {
+    if (plan.forgets !== undefined && prng.chance(0.08)) purgeInBackground(world);
     // Staying with one browser makes its faults follow its writes closely.
     if (prng.chance(0.4)) browser = prng.pick(browsers)!;
     if (!browser.isBusy) Promise.resolve(step(browser)).catch(history.onError);
@@ -101,7 +109,9 @@ async function run(world: World, seed: number, without: readonly string[]): Prom
     history.throwIfFailed();
   }
   if (plan.browsers[0]!.aheadMs > 0) await deleteBeforePut(world, browsers[0]!);
+  if (plan.forgets !== undefined) await forgetWhileAway(world, browsers);
   await endSeed(world, browsers);
+  if (plan.forgets !== undefined) return checkForgotten(world, browsers);
   if (plan.slowestKbit !== undefined) return moveLargeValues(world, browsers);
   if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);
   if (seed % 3 === 0 && !without.includes("deployment")) await deployRelease(world, browsers);
@@ -145,8 +155,9 @@ async function checkFile({ keys, history, plan }: World, server: Application, ad
   const key = keys.find((each) => each.address === address && each.kind === "file");
   const startedAt = history.now();
   const reading = key && (await server.read(key));
-  // A read waits for missing chunks. Only an absent member gives it another reason to be slow.
-  if (history.now() - startedAt > FILE_READ_MS && plan.browsers.every(({ type }) => type !== "member"))
+  // A read waits for missing chunks. Only an absent member or server gives it another reason to be slow.
+  const mayBeAbsent = plan.browsers.some(({ type }) => type === "member") || (plan.forgets && plan.servers > 1);
+  if (history.now() - startedAt > FILE_READ_MS && mayBeAbsent !== true)
     history.fail("files", `${server.visit.name} has listed ${address} before its content arrived`, key);
   if (reading instanceof Error)
     history.fail("files", `${server.visit.name} lists ${address}, but: ${String(reading)}`, key);

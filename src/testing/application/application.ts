@@ -4,6 +4,7 @@ import type { Store } from "../../api.ts";
 import type { Clock } from "../../driver/ports.ts";
 import { extensionHost } from "../../store/extension-host.ts";
 import { checkReading } from "./checkers/effects.ts";
+import { onTooOld } from "./checkers/horizon.ts";
 import {
   REPORTED_MS,
   checkPrivacy,
@@ -76,8 +77,11 @@ export class Application {
     store.refusedWrites.subscribe((refused) => {
       if (refused.length > 0)
         history.note(`${visit.name} lists as refused: ${refused.map(({ key }) => key).join(" ")}`);
-      for (const { key, at } of this.isOver ? [] : refused)
-        this.#onRefused(key, at - (this.#around.clock.wall() - history.now()));
+      for (const { key, at, error } of this.isOver ? [] : refused) {
+        const madeAt = at - (this.#around.clock.wall() - history.now());
+        if (codeOf(error) === "write-too-old") onTooOld(history, visit, key, madeAt);
+        else this.#onRefused(key, madeAt);
+      }
     });
   }
 
@@ -183,7 +187,8 @@ export class Application {
         this.#seenOf(subject).delete(token);
         history.note(`write ${token} is rejected: ${String(result)}`, subject);
         const isDenied = !this.#around.isAllowed(subject) && ["access", "bulk-write"].includes(codeOf(result)!);
-        if (write.isKept && !isDenied)
+        const isTooOld = codeOf(result) === "write-too-old" && history.mayForget && write.isUnsent !== true;
+        if (write.isKept && !isDenied && !isTooOld)
           history.fail("served", `${formatWrite(write)} failed: ${String(result)}`, subject);
         continue;
       }

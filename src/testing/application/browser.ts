@@ -8,6 +8,7 @@ import { Credentials } from "../../store/access/credentials.ts";
 import { Guest } from "../../store/access/guest.ts";
 import { MemoryKeyring } from "../../store/access/keyring.ts";
 import { INTERNALS } from "../../store/internals.ts";
+import { backupOf } from "../disk-backup.ts";
 import { version4 } from "../recorded-release.ts";
 import { Application } from "./application.ts";
 import { DiskChecker } from "./checkers/disks.ts";
@@ -52,7 +53,7 @@ export class Browser {
   readonly #world: World;
   readonly #keyring = new MemoryKeyring();
   readonly #locks = new Locks();
-  readonly #member: { readonly node: NodeId; readonly disk: MemoryDisk; readonly checker: DiskChecker } | undefined;
+  #member: { readonly node: NodeId; readonly disk: MemoryDisk; readonly checker: DiskChecker } | undefined;
   #loads = 0;
 
   constructor(world: World, plan: BrowserPlan) {
@@ -135,6 +136,21 @@ export class Browser {
     this.wasEvicted = true;
   }
 
+  /** Copies the profile. The returned function closes all pages and puts the copy back. */
+  backUp(): () => void {
+    const databases = [...this.databases.values()].map(({ values }) => [values, structuredClone(values)] as const);
+    const member = this.#member && { node: this.#member.node, disk: backupOf(this.#member.disk) };
+    return () => {
+      this.closeAll("crashed");
+      for (const [values, copy] of databases) {
+        values.clear();
+        for (const [name, value] of copy) values.set(name, value);
+      }
+      this.#member = member && { ...member, checker: new DiskChecker(this.#world.history, this.plan.name) };
+      this.downloaded.clear();
+    };
+  }
+
   async #load(page: Page): Promise<void> {
     const world = this.#world;
     const { visit, clock } = page;
@@ -168,7 +184,7 @@ export class Browser {
       clock,
       random,
       zone: member ? this.plan.name : "light",
-      device: (page.database = this.#databaseOf(guest?.person ?? "")).connect(page),
+      device: this.plan.isScript ? undefined : (page.database = this.#databaseOf(guest?.person ?? "")).connect(page),
       // Pages on plain HTTP have no Web Locks.
       ...(this.plan.hasLocks && { inTurnOfTabs: this.#locks.of(page) }),
     }));
@@ -185,7 +201,7 @@ export class Browser {
     if (visit.end !== undefined) return;
     const isAllowed = ({ kind, owner }: Pick<Subject, "kind" | "owner">) =>
       visit.person === "secret" || ((owner ?? visit.person) === visit.person && !world.onceDenied.has(kind));
-    const worksOffline = () => hasMet && !visit.isOldBuild;
+    const worksOffline = () => hasMet && !visit.isOldBuild && this.plan.isScript !== true;
     page.app = new Application(store, visit, {
       history: world.history,
       clock,

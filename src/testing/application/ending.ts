@@ -14,7 +14,7 @@ import type { World } from "./world.ts";
 /** Enough for a new page to load its outbox, and for a write to reach the nodes that its quorum did not need. */
 const QUIET_MS = 500;
 
-export async function endSeed(world: World, browsers: readonly Browser[]): Promise<void> {
+export async function endFaults(world: World, browsers: readonly Browser[]): Promise<void> {
   const { history, network } = world;
   history.note("the faults end");
   for (const { line } of browsers) {
@@ -36,6 +36,10 @@ export async function endSeed(world: World, browsers: readonly Browser[]): Promi
     if (browser.plan.type === "member" && !browser.pages.some(({ isMember }) => isMember)) void browser.open();
   }
   await drain(world, browsers);
+}
+
+export async function endSeed(world: World, browsers: readonly Browser[]): Promise<void> {
+  await endFaults(world, browsers);
   await checkLiveValues(
     world,
     browsers.flatMap(({ apps }) => apps),
@@ -52,6 +56,11 @@ export async function endSeed(world: World, browsers: readonly Browser[]): Promi
     await drain(world, browsers);
   }
   for (const browser of browsers) await checkReached(world, browser);
+  await checkFinalValues(world);
+}
+
+export async function checkFinalValues(world: World): Promise<void> {
+  const { history } = world;
   for (const server of world.servers)
     for (const key of world.keys) checkFinalValue(history, key, await readAt(world, server, key));
   history.throwIfFailed();

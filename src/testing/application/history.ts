@@ -74,6 +74,8 @@ export interface Write {
   leftAt?: Millis;
   /** Set if the application was told that the write is refused, or has asked to discard it. */
   isGivenUp?: boolean;
+  /** Set if the write was made without any link, and the first link since has had no fault. */
+  isUnsent?: boolean;
 }
 
 /** What a read returned. */
@@ -94,6 +96,8 @@ export class History {
   readonly sometimes = new Sometimes();
   readonly transcript = new Transcript(1);
   readonly now: () => Millis;
+  /** True once the servers have a short horizon, or have been asked to purge. */
+  mayForget = false;
   violation: { readonly error: unknown; readonly address: string | undefined } | undefined;
   readonly #byAddress = new Map<string, Write[]>();
   readonly #lines: (readonly [line: string, address: string | undefined])[] = [];

@@ -213,7 +213,7 @@ function documentData(store: Store, newId: () => number): Data {
 }
 
 /** Node reads a real Blob in real time. */
-function blobOf(bytes: Uint8Array, type: string): Blob {
+export function blobOf(bytes: Uint8Array, type: string): Blob {
   const slice = (start: number, end: number) => blobOf(bytes.subarray(start, end), type);
   return { size: bytes.length, type, slice, arrayBuffer: async () => bytes.slice().buffer } as Blob;
 }

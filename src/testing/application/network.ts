@@ -91,6 +91,12 @@ export class Network {
     for (const { ends } of this.transports.values()) for (const end of ends.values()) this.#watch(end);
   }
 
+  /** Ends a silence without delivering what it has held back. */
+  drop(line: Line): void {
+    for (const end of this.#holding) if (end.owner.line === line || end.other.owner.line === line) end.held.length = 0;
+    this.setSilence(line, "none");
+  }
+
   dial(from: VirtualTransport, peer: NodeId): void {
     const to = this.transports.get(peer);
     const pair = [from.self, peer].sort().join();
@@ -161,7 +167,9 @@ export class Network {
     end.arrivals.set(lane, arrivesAt);
     this.#carry(end, arrivesAt, () => {
       // A page that is gone does not finish sending a large message.
-      if (end.other.isOpen && sentAt <= end.closedAt) to.handlers?.received(from.self, bytes);
+      if (!end.other.isOpen || sentAt > end.closedAt) return;
+      to.receivedBytes += bytes.length;
+      to.handlers?.received(from.self, bytes);
     });
   }
 
@@ -214,6 +222,7 @@ export class VirtualTransport implements StoreTransport, Endpoint {
   readonly seedState = "none";
   readonly ends = new Map<NodeId, End>();
   handlers: TransportHandlers | undefined;
+  receivedBytes = 0;
   readonly #network: Network;
 
   constructor(network: Network, { self, line, protocol, grant }: Endpoint) {

@@ -25,6 +25,8 @@ export interface BrowserPlan {
   readonly diskMs: number;
   /** How far its clock is ahead of the servers'. */
   readonly aheadMs: number;
+  /** A script has no cache and no outbox. */
+  readonly isScript?: boolean;
 }
 
 export interface KeyPlan extends Subject {
@@ -41,6 +43,8 @@ export interface Plan {
   readonly steps: number;
   /** With the workload "lines": the lowest rate of any line, in kbit. */
   readonly slowestKbit?: number | undefined;
+  /** How the floor rises: through the shortest `forgetAfterMs` and purges, or through purges alone. */
+  readonly forgets?: "age" | "purge" | undefined;
 }
 
 const SKEWS_MS = [3_600_000, -3_600_000];
@@ -79,6 +83,22 @@ export function samplePlan(
   };
 }
 
+/** Members and second servers have the most to get wrong about forgetting, so these seeds have more of them. */
+export function withForgetting(prng: Prng, plan: Plan, without: readonly string[]): Plan {
+  const { browsers, keys } = plan;
+  const hasMember = browsers.some(({ type }) => type === "member");
+  const addsMember = prng.chance(1 / 3) && !hasMember && !without.includes("member");
+  const member = { name: "D", type: "member", startsOld: false, hasOneLink: false, hasLocks: true } as const;
+  return {
+    ...plan,
+    servers: prng.chance(1 / 4) && !without.includes("second-server") ? 2 : plan.servers,
+    browsers: addsMember ? [...browsers, { ...member, diskMs: 1, aheadMs: 0 }] : browsers,
+    keys: keys.some(({ kind }) => kind === "plain") ? keys : [...keys, ...keysOf("plain")],
+    steps: Math.ceil(plan.steps / 2),
+    forgets: prng.chance(1 / 4) ? "age" : "purge",
+  };
+}
+
 export function keyOf(kind: KindName, name: string, first?: Verb, verbs = KINDS[kind].verbs): KeyPlan {
   const key = kind === "file" ? `files/${name}` : name;
   const onlyGrows = first !== undefined && verbs.every((verb) => verb === "update" || verb === "create");
@@ -96,12 +116,13 @@ function keysOf(kind: KindName): KeyPlan[] {
   return keys;
 }
 
-export function describePlan({ servers, browsers, keys, faults, slowestKbit }: Plan): string {
+export function describePlan({ servers, browsers, keys, faults, slowestKbit, forgets }: Plan): string {
   const each = browsers.map(
     ({ name, type, startsOld, hasOneLink, aheadMs }) =>
       `${name}=${type}${startsOld ? ",0.3.0" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
   );
   const kinds = [...new Set(keys.map(({ kind }) => kind))];
   const lines = slowestKbit === undefined ? "" : `lines from ${slowestKbit} kbit `;
-  return `${lines}servers=${servers} ${each.join(" ")}; ${kinds.join(" ")}; faults: ${faults.join(" ")}`;
+  const horizon = forgets === undefined ? "" : `forgets by ${forgets} `;
+  return `${lines}${horizon}servers=${servers} ${each.join(" ")}; ${kinds.join(" ")}; faults: ${faults.join(" ")}`;
 }

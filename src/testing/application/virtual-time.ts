@@ -5,7 +5,20 @@ import type { Millis } from "../../core/protocol/identifiers.ts";
 import { LeapingClock } from "../../driver/leaping-clock.ts";
 import type { Clock } from "../../driver/ports.ts";
 
+/** More timers than this in one instant are a loop without a delay. */
+const TIMERS_AT_ONCE_MAX = 20_000;
+
 export class SeedClock extends LeapingClock {
+  #timersAtOnce = 0;
+
+  protected override leap(until: number): boolean {
+    const before = this.time;
+    const hasRun = super.leap(until);
+    this.#timersAtOnce = hasRun && this.time === before ? this.#timersAtOnce + 1 : 0;
+    if (this.#timersAtOnce > TIMERS_AT_ONCE_MAX) throw new Error("timers keep firing while no time passes");
+    return hasRun;
+  }
+
   /** Every disk and link of a seed uses timers or microtasks, so one task between two timers is enough. */
   override async pass(ms: Millis): Promise<void> {
     const until = this.time + ms;

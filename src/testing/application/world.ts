@@ -2,6 +2,7 @@
 
 import type { Role } from "../../api.ts";
 import type { Prng } from "../../base/prng.ts";
+import { FORGET_AFTER_MS_MIN } from "../../core/forgetting/settings.ts";
 import { defaultParameters } from "../../core/protocol/config.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { PROTOCOL } from "../../core/protocol/protocol-versions.ts";
@@ -14,6 +15,7 @@ import { decodeRecord } from "../../wire/record.ts";
 import { nodeId, randomBytes } from "../memory-nodes.ts";
 import { Application } from "./application.ts";
 import type { DiskChecker } from "./checkers/disks.ts";
+import { SetAsideChecker } from "./checkers/horizon.ts";
 import type { History, KindName } from "./history.ts";
 import { CLUSTER, KINDS, VALUE_BYTES, storedTokens } from "./kinds.ts";
 import { Line, Network, VirtualTransport } from "./network.ts";
@@ -31,7 +33,7 @@ export class World {
   readonly keys: KeyPlan[];
   readonly servers: Application[] = [];
   /** What each server runs on. */
-  readonly machines: { readonly disk: MemoryDisk; kill(): void }[] = [];
+  readonly machines: { readonly disk: MemoryDisk; readonly line: Line; kill(): void }[] = [];
   readonly grants = new Map<string, string>();
   /** The kinds of data that guests were at some time not allowed to write. */
   readonly onceDenied = new Set<KindName>();
@@ -40,6 +42,7 @@ export class World {
   patienceMs = 120_000;
   /** The limit in the roles that are set from now on. */
   valueBytes = VALUE_BYTES;
+  readonly #setAside: SetAsideChecker;
   #nodes = 0;
   #ids = 0;
 
@@ -49,6 +52,8 @@ export class World {
     this.history = history;
     this.prng = prng;
     this.keys = [...plan.keys];
+    history.mayForget = plan.forgets === "age";
+    this.#setAside = new SetAsideChecker(history);
     this.network = new Network(clock, nodeId(1), ISSUER, prng.fork());
   }
 
@@ -71,6 +76,15 @@ export class World {
     await this.wait(this.#newServer(n, visit.name, store.status.node, storage, guard).open(undefined));
   }
 
+  /** Kills a server and starts it from a backup. */
+  async restoreServer(n: number, backup: MemoryDisk, checker: DiskChecker): Promise<void> {
+    const { store, visit } = this.servers[n]!;
+    const storage = new MemoryStorage({ disk: backup });
+    this.machines[n]!.kill();
+    this.watched(storage, checker);
+    await this.wait(this.#newServer(n, visit.name, store.status.node, storage).open(undefined));
+  }
+
   #newServer(
     n: number,
     name: string,
@@ -82,12 +96,13 @@ export class World {
     const [clock, line] = [new PageClock(this.clock), new Line()];
     const transport = new VirtualTransport(this.network, { self: node, line, protocol: PROTOCOL });
     const parts = { node, cluster: CLUSTER, secretBytes: ISSUER.secret, storage, transport, clock: guard(clock) };
-    const store = new TabringStore({ ...parts, random: this.newRandom(), zone: `keeper:${node}` });
+    const forgetAfterMs = this.plan.forgets === "age" ? FORGET_AFTER_MS_MIN : undefined;
+    const store = new TabringStore({ ...parts, forgetAfterMs, random: this.newRandom(), zone: `keeper:${node}` });
     const kill = (): void => {
       clock.isStopped = true;
       void transport.close();
     };
-    this.machines[n] = { disk: storage.disk, kill };
+    this.machines[n] = { disk: storage.disk, line, kill };
     const visit = { name, browser: name, person: "secret", isOldBuild: false, end: undefined };
     const around = { history, clock, newId, worksOffline: () => true, isAllowed: () => true };
     this.servers[n] = new Application(store, visit, around);
@@ -102,6 +117,8 @@ export class World {
         if (store !== "records" || value === null || key.includes("/$chunks/")) continue;
         const address = keyOfRecord(key);
         const values = decodeRecord(value).set.siblings.flatMap((sibling) => (sibling.value ? [sibling.value] : []));
+        this.#setAside.onStored(address, values, (of, bytes) => storedTokens(this.history, of, bytes));
+        if (address.startsWith("$tabring-set-aside/")) continue;
         checker.onStored(
           address,
           values.map((bytes) => storedTokens(this.history, address, bytes)),
