@@ -103,6 +103,8 @@ const STEPS = [
     `simulator, ${APPLICATION_SEEDS} fresh seeds of an application`,
     () => seeds(DAILY_SEED, APPLICATION_SEEDS, "--workload=application"),
   ],
+  ["application", "the same, all with forgetting", () => seeds(DAILY_SEED, 200, "--workload=application,forgetting")],
+  ["application", "three simulated years", () => program(["src/testing/years/run-years.ts"], HOURS)],
   [
     "lines",
     `simulator, ${LINE_SEEDS} fresh seeds on slow lines`,

@@ -43,6 +43,7 @@ const CONFIGURABLE = [
   "dormantAfterMs",
   "dormantMax",
   "quietAfterMs",
+  "scrubMs",
   "label",
   "history",
   "lightPeersMax",
