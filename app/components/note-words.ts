@@ -132,6 +132,7 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "tombstone-reaped": ({ key }) => `Forgot that ${key} was deleted: no old copy is left anywhere that could come back.`,
   "clock-shortened": ({ spare, key }) =>
     `Forgot ${spare.length} earlier writers of ${key}: all that they wrote was replaced everywhere.`,
+  leftovers: () => "Has found expired values or uploads that may be unused.",
   horizon: () => "Counts the days after which the cluster forgets deleted keys.",
   "epochs-renewed": () => "Starts a new epoch on all links: messages from before will no longer count.",
   "reap-blocked": ({ by, why }) => `Keeps its tombstones (notes of deleted keys): ${tab(by)} ${REAP_WORDS[why]}.`,

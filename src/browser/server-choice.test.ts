@@ -1,8 +1,7 @@
 import { expect, test } from "vitest";
 import { hash52 } from "../base/hash52.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import type { Clock } from "../driver/ports.ts";
-import { EventQueue } from "../sim/world/event-queue.ts";
+import { LeapingClock } from "../driver/leaping-clock.ts";
 import { ServerChoice } from "./server-choice.ts";
 import type { LastVisit } from "./server-memory.ts";
 
@@ -10,16 +9,7 @@ const addressOf = (node: string) => `wss://${node}.test/`;
 
 /** Servers that answer at once, and their clients, in virtual time. */
 class World {
-  readonly #queue = new EventQueue();
-  readonly clock: Clock = {
-    now: () => this.#queue.now,
-    wall: () => this.#queue.now,
-    after: (ms, callback) => {
-      let isDue = true;
-      this.#queue.after(ms, () => isDue && callback());
-      return () => void (isDue = false);
-    },
-  };
+  readonly clock = new LeapingClock();
   readonly members: NodeId[];
   readonly down = new Set<string>();
   /** Servers whose address does not answer the clients. */
@@ -35,9 +25,7 @@ class World {
   async pass(seconds: number): Promise<void> {
     for (let i = 0; i < 2 * seconds; i++) {
       for (const client of this.clients) client.step();
-      await Promise.resolve();
-      this.#queue.runUntil(this.#queue.now + 500);
-      await Promise.resolve();
+      await this.clock.pass(500);
     }
   }
 

@@ -272,6 +272,7 @@ const notes: Formats<Note, "what"> = {
   "log-gap": (note, names) => `log-gap at ${names.node(note.peer)}: partitions=${note.partitions}`,
   "tombstone-reaped": (note, names) => `tombstone-reaped ${note.key} ${formatClock(note.clock, names)}`,
   "epochs-renewed": () => "epochs-renewed",
+  leftovers: ({ keys }) => `leftovers ${keys.join(", ")}`,
   horizon: ({ begun, generation, floor }) => `horizon begun=${begun} generation=${generation} floor=${floor}`,
   "clock-shortened": (note, names) => `clock-shortened ${note.key} by ${formatClock(note.spare, names)}`,
   "reap-blocked": (note, names) => `reap-blocked by ${names.node(note.by)}, ${note.why}`,

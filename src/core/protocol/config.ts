@@ -198,7 +198,7 @@ export interface Config {
   readonly reapAfterMs: Millis;
   /**
    * At a keeping server's start, sets the running time after which its cluster forgets tombstones and unneeded clock
-   * entries (`forgetting/generations.ts`). Infinity stops the forgetting. "if-new" sets the default, but only if this node
+   * entries (`generations.ts`). Infinity stops the forgetting. "if-new" sets the default, but only if this node
    * creates the cluster. Undefined leaves the cluster's setting as it is.
    */
   readonly forgetAfterMs?: Millis | "if-new" | undefined;

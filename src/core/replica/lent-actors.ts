@@ -13,11 +13,12 @@
  */
 
 import { LatestMap } from "../../base/bounded-map.ts";
+import type { Prng } from "../../base/prng.ts";
 import { personIn } from "../access/person.ts";
 import { memberOf } from "../membership/membership.ts";
-import type { Environment } from "../protocol/environment.ts";
 import type { Actor, Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
+import type { Ring } from "../ring/ring.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks, spareEntries } from "./dvvset.ts";
 import { skipsDots } from "./mint.ts";
 
@@ -40,12 +41,18 @@ export function needsLoan(all: DvvSet, write: ClientWrite): boolean {
   return spareEntries(all).length >= lendAbove;
 }
 
+/** What the pools need of their node. */
+interface Lender {
+  readonly random: Prng;
+  readonly ring: Ring | undefined;
+}
+
 export class LentActors {
-  readonly #env: Pick<Environment, "random" | "ring">;
+  readonly #env: Lender;
   /** The dots that were lent last, newest first, by kind of writer and key. */
   readonly #pools = new LatestMap<string, readonly Dot[]>(POOLS_MAX);
 
-  constructor(env: Pick<Environment, "random" | "ring">) {
+  constructor(env: Lender) {
     this.#env = env;
   }
 
