@@ -25,6 +25,16 @@ export class Sizes {
     return total / count;
   }
 
+  addCache(entries: ReadonlyMap<string, unknown>): void {
+    const parts = new Map<string, number>();
+    for (const entry of entries) {
+      const part = /^[^/]*(\/[a-z]+\b(\/\$?[a-z]{2,})?)?/.exec(entry[0])![0];
+      parts.set(part, (parts.get(part) ?? 0) + sizeOf(entry));
+    }
+    this.add("returning device's cache", sizeOf([...entries]));
+    for (const [part, size] of parts) this.add(`  device: ${part}`, size);
+  }
+
   /** The clock is measured in entries, markers included. */
   addDisk({ stores, bytes }: MemoryDisk): void {
     const parts = new Map<string, number>();
@@ -43,7 +53,7 @@ export class Sizes {
 }
 
 /** The bytes and characters in what a browser's database holds. */
-export function sizeOf(value: unknown): number {
+function sizeOf(value: unknown): number {
   if (value instanceof Uint8Array || typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null) return 8;
   return Object.values(value).reduce((sum: number, part) => sum + sizeOf(part), 0);

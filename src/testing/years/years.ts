@@ -10,7 +10,7 @@ import { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { withSeededGlobals } from "../application/virtual-time.ts";
 import { DAY_MS, type Device, Site, SkippingClock } from "./site.ts";
-import { BOUNDED, Sizes, sizeOf } from "./sizes.ts";
+import { BOUNDED, Sizes } from "./sizes.ts";
 import { type Backlog, ENDINGS, VISITOR, Visits } from "./visits.ts";
 
 const GROWTH_MAX = 1.2;
@@ -101,7 +101,7 @@ class Years {
     await site.wait(visits.runDailyJob(), "the daily job");
     sizes.addDisk(site.disk);
     await this.#visit(regular, undefined, 0);
-    sizes.add("returning device's cache", sizeOf([...regular.database.values]));
+    sizes.addCache(regular.database.values);
     const newcomer = site.newDevice(day % 3 === 2 ? "light" : "guest");
     sizes.add("new device's download", await this.#visit(newcomer, undefined, this.#absenceDays()));
     for (const { device, leftOn, backlog } of this.#returns.filter((each) => each.day === day)) {
