@@ -8,6 +8,57 @@ const by = (seed: number, ...caughtBy: Mutant["caughtBy"]) => ({
 });
 
 export const applicationMutants = mutantsIn<Mutant>({
+  "core/forgetting/markers.ts": {
+    "expired-tombstone-stays": {
+      trap: "A queue's deleted entries fill the server.",
+      bug: "Pruning drops spare entries, but never a whole record.",
+      ...by(14, "forgotten"),
+      find: "if (isTombstone && waiting.size === entries.length) return EMPTY;",
+    },
+  },
+  "core/forgetting/sweep.ts": {
+    "sweep-does-not-prune": {
+      trap: "Deleted keys that nobody reads again stay for ever.",
+      bug: "The sweep only marks, and leaves the pruning to reads and writes.",
+      ...by(14, "forgotten"),
+      find: "for (const { key } of stale) this.#replica.prune(key);",
+    },
+  },
+  "core/replica/replica.ts": {
+    "stored-records-are-not-pruned": {
+      trap: "A purge frees no space.",
+      bug: "Only incoming records are pruned.",
+      ...by(14, "forgotten"),
+      find: "this.#prune(state);",
+    },
+  },
+  "core/forgetting/old-writes.ts": {
+    "old-retry-is-applied": {
+      trap: "A phone that never got its acknowledgement brings a deleted key back.",
+      bug: "A write that was first sent before the floor is applied like a new one.",
+      ...by(84, "no-resurrection"),
+      find: "if (sinceOf(write) >= floor) return false;",
+      replace: "if (floor >= 0) return false;",
+    },
+  },
+  "core/forgetting/fence.ts": {
+    "keeper-yields-to-a-restored-one": {
+      trap: "Restoring the second server brings deleted keys back on the first.",
+      bug: "A keeper distrusts its own records when it meets a restored keeper whose generation is behind.",
+      ...by(27, "no-resurrection"),
+      find: "const isWitness = !this.#isKeeper && ",
+      replace: "const isWitness = ",
+    },
+  },
+  "offline/drafts.ts": {
+    "unsent-write-counts-as-sent": {
+      trap: "A write that was made offline is refused after a long absence.",
+      bug: "An entry is stamped when it is made, even without a link.",
+      ...by(63, "no-lost-write"),
+      find: "isLinked ? this.#device.stamps.generation : UNSENT",
+      replace: "this.#device.stamps.generation",
+    },
+  },
   "offline/outbox.ts": {
     "draft-stays-in-memory": {
       trap: "A write that the page has shown is lost in a reload on a silent link.",

@@ -207,6 +207,9 @@ async function checkReads(world: World, app: Application): Promise<void> {
 /** After a last purge no server has a tombstone, and all values are still right. */
 export async function checkForgotten(world: World, browsers: readonly Browser[]): Promise<void> {
   for (const browser of browsers) if (browser.plan.type !== "member") browser.closeAll("closed");
+  // A read prunes its key, so only a key that nobody reads shows that the sweep does.
+  const unread = world.servers[0]!.store.bucket("unread");
+  await world.wait(unread.put("key", 1).then(() => unread.delete("key")));
   await world.wait(purge(world), "a purge");
   const tombstones = () =>
     world.machines.flatMap(({ disk: { stores } }, n) =>
