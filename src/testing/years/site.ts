@@ -9,6 +9,7 @@ import { TabringStore } from "../../store.ts";
 import { Credentials } from "../../store/access/credentials.ts";
 import { Guest } from "../../store/access/guest.ts";
 import { MemoryKeyring } from "../../store/access/keyring.ts";
+import { removeLeftovers } from "../../store/leftovers.ts";
 import type { StoreParts } from "../../store/parts.ts";
 import { CLUSTER } from "../application/kinds.ts";
 import { Line, Network, VirtualTransport } from "../application/network.ts";
@@ -77,6 +78,7 @@ export class Site {
       zone: `keeper:${node}`,
       forgetAfterMs,
       scrubMs: SCRUB_MS,
+      onLeftovers: removeLeftovers,
     });
   }
 
