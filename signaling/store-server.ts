@@ -6,6 +6,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { Invite, Store } from "../src/api.ts";
+import * as keeperCode from "../src/core/keeper-parts.ts";
 import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import * as memberCode from "../src/driver/member-start.ts";
@@ -170,6 +171,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     const stopRefresh = refreshIceServers(iceServers, (list) => transport.handOut(list), notice);
     const store = new TabringStore({
       memberCode,
+      keeperCode,
       node,
       cluster,
       get invite() {

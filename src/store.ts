@@ -607,6 +607,7 @@ export class TabringStore implements Store {
       random: parts.random,
       light: parts.light === true,
       memberCode: parts.memberCode,
+      keeperCode: parts.keeperCode,
       guestCode: parts.guest?.driverCode,
       isTraced: () => this.#listeners.has("trace"),
       onNote: (note, atMs) => {

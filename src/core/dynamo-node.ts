@@ -2,6 +2,7 @@
 
 import { OwnStanding } from "./access/own-standing.ts";
 import { PartitionReader } from "./backup/partition-reader.ts";
+import * as keeper from "./keeper-parts.ts";
 import { LightClient } from "./light-client.ts";
 import { MemberAccess } from "./member-access.ts";
 import { MemberNode, type NodeOptions } from "./node.ts";
@@ -12,7 +13,7 @@ import { Reaping } from "./tombstones/reaping.ts";
 
 export class DynamoNode extends MemberNode {
   constructor(options: NodeOptions) {
-    super({ ...options, optIn });
+    super({ ...options, optIn, keeper });
     this.addReader(PartitionReader);
     this.addCollector(StatisticsCollector);
     this.addReaper(Reaping);

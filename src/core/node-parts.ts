@@ -15,7 +15,7 @@ import { FollowRelay } from "./follow/follow-relay.ts";
 import { type FollowReplies, FollowServer } from "./follow/follow-server.ts";
 import { Follower } from "./follow/follower.ts";
 import { Fence } from "./forgetting/fence.ts";
-import { Generations } from "./forgetting/generations.ts";
+import type { Generations } from "./forgetting/generations.ts";
 import { floorOf } from "./forgetting/horizon.ts";
 import { Judge } from "./forgetting/judge.ts";
 import { OlderBuilds } from "./forgetting/older-builds.ts";
@@ -24,6 +24,7 @@ import { Standings } from "./forgetting/standings.ts";
 import { Sweep } from "./forgetting/sweep.ts";
 import { HintIndex } from "./handoff/hint-index.ts";
 import { HintedHandoff } from "./handoff/hinted-handoff.ts";
+import type * as KeeperParts from "./keeper-parts.ts";
 import { Admission } from "./load/admission.ts";
 import { LoadGossip } from "./load/load-gossip.ts";
 import { PeerLimits } from "./load/peer-limits.ts";
@@ -37,6 +38,7 @@ import { Dormancy, dormantToSeek } from "./membership/dormancy.ts";
 import { FailureDetector } from "./membership/failure-detector.ts";
 import { Gossip } from "./membership/gossip.ts";
 import { LocalMembership } from "./membership/local-membership.ts";
+import { isKeeper } from "./membership/membership.ts";
 import { PeerSender } from "./membership/peer-sender.ts";
 import { Liveness } from "./overlay/liveness.ts";
 import type * as OptInParts from "./opt-in-parts.ts";
@@ -96,6 +98,8 @@ export interface NodeOptions {
   readonly hasTables?: boolean | undefined;
   /** Required if the configuration has `history` or `removeAfterMs`. A `DynamoNode` provides them itself. */
   readonly optIn?: typeof OptInParts | undefined;
+  /** Required for a keeping server. A `DynamoNode` provides them itself. */
+  readonly keeper?: typeof KeeperParts | undefined;
   /** The stored table rows. Only for a `DynamoNode`, which calls `addTables` itself. */
   readonly savedTables?: SavedTables | undefined;
   /** The stored access list. Only for a `DynamoNode`, which calls `addAccess` itself. */
@@ -155,7 +159,7 @@ export class NodeParts {
   readonly recentWrites: RecentWrites;
   readonly scrub: Scrub;
   readonly audit: ValueAudit;
-  readonly generations: Generations;
+  readonly generations: Generations | undefined;
   readonly sweep: Sweep;
   readonly fence: Fence;
   reaping: Reaping | undefined;
@@ -198,6 +202,7 @@ export class NodeParts {
         else this.sender.send(to, page, "background", epoch);
       },
     });
+    const ages = options.meta?.ages ?? [];
     this.membership = new LocalMembership(env, options.meta, {
       changed: () => host.ringChanged(),
       merged: (strangers) => {
@@ -208,7 +213,7 @@ export class NodeParts {
       leftQuorum: (partitions) => this.release.onLeftQuorum(partitions),
       caughtUp: () => this.recentWrites.caughtUp,
       fence: () => this.fence.saved,
-      ages: () => this.generations.ages,
+      ages: () => this.generations?.ages ?? ages,
       bucketSet: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "bucket-set", refusal } }),
       changeMade: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "report-change", refusal } }),
     });
@@ -353,16 +358,22 @@ export class NodeParts {
     this.antiEntropy = new AntiEntropy(env, this.recentWrites, this.exchange);
     this.audit = new ValueAudit(env, this.exchange);
     this.scrub = new Scrub(env, this.forest, this.replica, corrected, (leaves) => this.audit.onScanned(leaves));
+    const keeper = isKeeper(options.config) ? options.keeper : undefined;
+    assert(keeper !== undefined || !isKeeper(options.config), "the host must load the parts of a keeping server");
+    const marking =
+      keeper &&
+      new keeper.Marking(env, this.replica, { wall: () => host.wall(), generation: () => this.generations!.marking });
     this.sweep = new Sweep(env, this.replica, this.scrub, {
-      wall: () => host.wall(),
-      marking: () => this.generations.marking,
-      swept: () => this.generations.onSwept(),
+      mark: (records) => marking?.onScrubbed(records) ?? 0,
+      swept: () => this.generations?.onSwept(),
     });
-    this.generations = new Generations(env, this.membership, options.meta?.ages ?? [], {
-      wall: () => host.wall(),
-      syncedOf: (node) => this.fence.syncedOf(node),
-      sweepAll: () => this.sweep.all(),
-    });
+    this.generations =
+      keeper &&
+      new keeper.Generations(env, this.membership, ages, {
+        wall: () => host.wall(),
+        syncedOf: (node) => this.fence.syncedOf(node),
+        sweepAll: () => this.sweep.all(),
+      });
     this.reapWatch = new ReapWatch(env, this.replica, this.detector, {
       isIdle: (key) => this.#isIdle(key),
       answer: (to, message, asked) => {
@@ -405,7 +416,7 @@ export class NodeParts {
         if (!this.fence.isFenced) this.merge.onReturned();
         host.ringChanged();
       },
-      advanced: () => this.generations.onRing(),
+      advanced: () => this.generations?.onRing(),
       watch: () => this.#watchWork(),
       hintedKeys: () => this.hints.keys(),
       isHinted: (key) => this.hints.targetsOf(key).size > 0 || this.handoff.concerns(key),

@@ -328,7 +328,7 @@ export class MemberNode {
     "found-cluster": ({ parameters }) => {
       if (this.view !== undefined) return;
       this.#parts.membership.found(parameters);
-      this.#parts.generations.onFounded();
+      this.#parts.generations?.onFounded();
     },
     "client-purge": ({ since }) => this.#purge(since),
     "client-get": ({ request, key, r, pr, timeoutMs, limitMs }) =>
@@ -461,7 +461,7 @@ export class MemberNode {
     "anti-entropy": () => this.#parts.antiEntropy.onTimer(),
     "catch-up": () => this.#parts.recentWrites.onTimer(),
     scrub: () => this.#parts.scrub.onTimer(),
-    generations: () => this.#parts.generations.onTimer(),
+    generations: () => this.#parts.generations?.onTimer(),
     fence: () => this.#parts.fence.onTimer(),
     reap: () => this.#parts.reaping?.onTimer(),
     "scrub-doubt": () => this.#parts.scrub.onDoubtTimer(),
@@ -624,7 +624,7 @@ export class MemberNode {
     this.#parts.release.onRing();
     this.#parts.departure.onRing();
     this.#parts.dormancy.onRing();
-    this.#parts.generations.onRing();
+    this.#parts.generations?.onRing();
     this.#parts.recentWrites.onRing();
     this.#parts.partitionReader?.onRing();
     this.#parts.follower.onRing();

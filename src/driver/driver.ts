@@ -38,6 +38,7 @@ import type { View } from "../core/membership/membership.ts";
 import type { StatisticsSnapshot } from "../core/statistics/statistics.ts";
 import type { PartitionReader } from "../core/backup/partition-reader.ts";
 import type { TableAsk, TableResult } from "../core/tables/table-request.ts";
+import type * as KeeperCode from "../core/keeper-parts.ts";
 import type { LightClient } from "../core/light-client.ts";
 import type { MemberNode, NodeView } from "../core/node.ts";
 import type { StatisticsCollector } from "../core/statistics/cluster-statistics.ts";
@@ -69,6 +70,7 @@ export const loadMember = onDemand("members", () => import("./member-start.ts"))
 export const loadLightClient = onDemand("light clients", () => import("../core/light-client.ts"));
 const reaping = onDemand("reaping tombstones", () => import("../core/tombstones/reaping.ts"));
 const optInCode = onDemand("history and automatic removal", () => import("../core/opt-in-parts.ts"));
+const loadKeeper = onDemand("keeping servers", () => import("../core/keeper-parts.ts"));
 const tableCode = onDemand("tables", () => import("./table-start.ts"));
 const accessCode = onDemand("roles and guests", () => import("./access-start.ts"));
 
@@ -106,6 +108,8 @@ export interface DriverOptions {
   readonly light?: boolean;
   /** A host that always runs members imports their code itself. Otherwise `open` loads it. */
   readonly memberCode?: typeof MemberCode | undefined;
+  /** Likewise for a host that runs keeping servers. */
+  readonly keeperCode?: typeof KeeperCode | undefined;
   /** Required for a guest. */
   readonly guestCode?: typeof GuestCode | undefined;
   readonly onNote?: (note: Note, atMs: Millis) => void;
@@ -491,6 +495,7 @@ export class Driver {
     const meta = await disk.open(() => this.#member?.slicesPerSecond ?? Infinity);
     const hasTables = (await disk.tableRows(1)).entries.length > 0;
     const optIn = code.needsOptInParts(config) ? await optInCode() : undefined;
+    const keeper = code.isKeeper(config) ? (this.#options.keeperCode ?? (await loadKeeper())) : undefined;
     this.#assertNotClosed();
     const node = (this.#member = new code.MemberNode({
       id,
@@ -500,6 +505,7 @@ export class Driver {
       seeds,
       hasTables,
       optIn,
+      keeper,
     }));
     // Not awaited: if the reaper fails to load, the only effect is that tombstones are kept longer.
     if (config.reapAfterMs < Infinity)

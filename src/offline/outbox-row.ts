@@ -15,7 +15,7 @@ import { sinceOf } from "../core/forgetting/old-writes.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY, counterOf, joinClocks, update } from "../core/replica/dvvset.ts";
-import { dotOfWrite } from "../core/replica/mint.ts";
+import { dotOfWrite } from "../core/replica/operation-dots.ts";
 import type { DeviceFile } from "./device-files.ts";
 
 /** The names of all entries on the device's disk start with this. */

@@ -117,6 +117,7 @@ export interface StoreParts extends Configured {
   readonly light?: boolean | undefined;
   /** See `DriverOptions`. */
   readonly memberCode?: DriverOptions["memberCode"];
+  readonly keeperCode?: DriverOptions["keeperCode"];
   /** Where the cache and the outbox are kept. Without it, the store has no cache and queues no writes. */
   readonly device?: DeviceDisk | undefined;
   /** For a store without `device`: the disk that the person's other tabs use, so that `signOut` reaches them. */

@@ -5,6 +5,7 @@
 
 import type { Login, Store } from "../api.ts";
 import { Prng } from "../base/prng.ts";
+import * as keeperCode from "../core/keeper-parts.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { PROTOCOL, type ProtocolRange } from "../core/protocol/protocol-versions.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
@@ -102,6 +103,7 @@ export abstract class MemoryNodes {
     const store = new build.TabringStore({
       node: link.self,
       memberCode,
+      keeperCode,
       secretBytes: secret,
       cluster,
       storage: this.storageOf?.(n) ?? new MemoryStorage({ disk }),

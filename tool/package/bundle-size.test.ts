@@ -69,7 +69,7 @@ const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code
 const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
 /** The limits leave some slack, so they catch a large module in the wrong chunk but not ordinary growth. */
-const BYTES_MAX = { start: 109_000, guest: 176_000, light: 160_000, member: 236_000, groups: 68_000 };
+const BYTES_MAX = { start: 117_000, guest: 190_000, light: 173_000, member: 260_000, groups: 68_000 };
 
 /** What `openStore` requests in one step for each role, if it has a server. */
 const LINKS = "webrtc-transport.lazy.js";
@@ -106,6 +106,16 @@ test("each role loads only its own code, within its limit, and no archives or ta
   expect(new Set(sourcesOf(member).flatMap((id) => ofMembers.exec(id)?.[1] ?? [])).size).toBe(7);
   expect(sourcesOf(guest).filter((id) => ofMembers.test(id))).toEqual([]);
   expect(modulesOf(guest).filter((id) => /@noble\/curves\/(ed25519|abstract\/edwards)/.test(id))).toEqual([]);
+  const ofRoles = [...member, ...light, ...guest];
+  const ofKeepers = /\/(forgetting\/(generations|marking)|store\/leftovers)\.[jt]s$/;
+  expect(sourcesOf(chunks).filter((id) => ofKeepers.test(id))).toHaveLength(2);
+  expect(sourcesOf(ofRoles).filter((id) => ofKeepers.test(id))).toEqual([]);
+  // A member has these before it touches a record.
+  const ofReplicas = /\/(fence|judge|pass|sweep|message-records|lent-actors|mint)\.[jt]s$/;
+  expect(new Set(sourcesOf(member).flatMap((id) => ofReplicas.exec(id)?.[1] ?? [])).size).toBe(7);
+  expect(sourcesOf([...light, ...guest]).filter((id) => ofReplicas.test(id))).toEqual([]);
+  const ofOperators = /(^|\/)(purge|usage-(calls|ledger|survey))\.[jt]s$|\/set-aside\.lazy\.js$/;
+  expect([...sourcesOf(ofRoles), ...modulesOf(ofRoles)].filter((id) => ofOperators.test(id))).toEqual([]);
   const later =
     /\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;

@@ -15,7 +15,7 @@ import type { Key, NodeId } from "../protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { ClientWrite, FollowNews, FollowVersion } from "../protocol/message.ts";
 import type { Dot, DvvSet } from "../replica/dvvset.ts";
-import { dotOfWrite } from "../replica/mint.ts";
+import { dotOfWrite } from "../replica/operation-dots.ts";
 
 const WRITES_MAX = 256;
 const BYTES_MAX = 16 * 1_048_576;

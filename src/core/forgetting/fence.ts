@@ -25,11 +25,12 @@ import type { Replica } from "../replica/replica.ts";
 import { Arrivals } from "./arrivals.ts";
 import { type Generation, floorOf, horizonOf } from "./horizon.ts";
 import type { Judge } from "./judge.ts";
+import { recordsOf, voided } from "./message-records.ts";
 import { sinceOf } from "./old-writes.ts";
 import type { OlderBuilds } from "./older-builds.ts";
 import type { Pass, WorkInFlight } from "./pass.ts";
 import type { SavedFence } from "./saved-fence.ts";
-import { type Stamp, recordsOf, roleOf, stampOf, stamped, takesStamp, voided } from "./stamp.ts";
+import { type Stamp, roleOf, stampOf, stamped, takesStamp } from "./stamp.ts";
 import type { Standings } from "./standings.ts";
 
 const POLL_MS = 100;

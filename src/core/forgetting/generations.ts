@@ -1,5 +1,5 @@
 /**
- * Advances the horizon (`horizon.ts`). Only keeping servers do this. States of a generation, in order:
+ * Advances the horizon (`horizon.ts`). Only keeping servers have this part. States of a generation, in order:
  *
  *   begun    a server has raised `begun`, at its start or after a thirtieth of `forgetAfterMs`
  *   closed   every server has compared its records with the others since, so `generation` is raised to it
@@ -95,7 +95,6 @@ export class Generations {
   }
 
   get memory(): unknown {
-    if (!isKeeper(this.#env.config)) return undefined;
     const timing = [this.#delayMs, this.#dueAt, this.#recheckMs, this.#unsavedMs];
     return [this.#ages, this.#hasApplied, this.#hasBegun, timing, this.#purge];
   }
@@ -148,8 +147,8 @@ export class Generations {
 
   /** The option changes the cluster's setting once per run, so that two servers with different options do not fight. */
   #apply(forgetAfterMs: Millis): void {
-    const { ring, config, self } = this.#env;
-    if (ring === undefined || !isKeeper(config)) return;
+    const { ring, self } = this.#env;
+    if (ring === undefined) return;
     this.#hasApplied = true;
     if (forgetAfterMs === forgetAfterMsOf(ring.view)) return;
     // A view has room for only so many entries, and a merge would drop the settings of the last buckets.
@@ -159,9 +158,9 @@ export class Generations {
   }
 
   #advance(): void {
-    const { ring, config, timers, self } = this.#env;
+    const { ring, timers, self } = this.#env;
     const afterMs = forgetAfterMsOf(ring?.view);
-    if (ring === undefined || !isKeeper(config) || afterMs === Infinity) return timers.clear("generations");
+    if (ring === undefined || afterMs === Infinity) return timers.clear("generations");
     const present = presentMembers(ring.view);
     if (!present.some(({ node }) => node === self)) return timers.clear("generations");
     if (!this.#hasBegun) this.#begin();

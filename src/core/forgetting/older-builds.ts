@@ -17,8 +17,8 @@ import type { Message, ReplicaPut } from "../protocol/message.ts";
 import { type DvvSet, type Sibling, covers } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Generation } from "./horizon.ts";
+import { recordsOf, without } from "./message-records.ts";
 import { setAsideRecords } from "./set-aside.ts";
-import { recordsOf, without } from "./stamp.ts";
 import { verdictOn } from "./verdict.ts";
 
 const PUTS_MAX = 256;

@@ -4,37 +4,34 @@
  * for the next one at once, so that it keeps up with any rate of deletes.
  */
 
-import { filesOfUpload } from "../access/file-parts.ts";
-import { keepMsOf } from "../backup/history-ledger.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
-import type { Key, Millis } from "../protocol/identifiers.ts";
-import { recordDigest } from "../repair/merkle-forest.ts";
+import type { Key } from "../protocol/identifiers.ts";
 import type { Scrub } from "../repair/scrub.ts";
-import { deadlineOf } from "../replica/deadline.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
 import { keyOfRecord } from "../ring/address.ts";
-import { type Generation, floorOf } from "./horizon.ts";
-import { hasMarkerFrom, marked, pruned } from "./markers.ts";
+import { floorOf } from "./horizon.ts";
+import { pruned } from "./markers.ts";
 
 /** A page with this many changes is followed by the next one at once. */
 const BUSY_PAGE_RECORDS = 16;
-/** A value is kept this long after its deadline, for readers whose clocks are behind the server's. */
-const EXPIRED_MARGIN_MS: Millis = 86_400_000;
+
+export interface KeyedRecord {
+  readonly key: Key;
+  readonly set: DvvSet;
+}
 
 export interface SweepActions {
-  /** The time at the node's start plus its running time, so a jump of the clock does not move it. */
-  wall(): Millis;
-  /** The number for new markers; undefined if this node must not mark. */
-  marking(): Generation | undefined;
+  /** Lets a keeping server mark these records (`marking.ts`). Returns how many it has marked. */
+  mark(records: readonly KeyedRecord[]): number;
   /** The round that `all` started has ended. */
   swept(): void;
 }
 
 export class Sweep {
   readonly #env: Environment;
-  readonly #replica: Pick<Replica, "mark" | "prune">;
+  readonly #replica: Pick<Replica, "prune">;
   readonly #scrub: Pick<Scrub, "onSlice" | "rounds" | "restart">;
   readonly #node: SweepActions;
   /** During `all`: the count of the scrub's rounds at which every record has been seen. */
@@ -42,7 +39,7 @@ export class Sweep {
 
   constructor(
     env: Environment,
-    replica: Pick<Replica, "mark" | "prune">,
+    replica: Pick<Replica, "prune">,
     scrub: Pick<Scrub, "onSlice" | "rounds" | "restart">,
     actions: SweepActions,
   ) {
@@ -72,46 +69,15 @@ export class Sweep {
 
   /** A page of the scrub. */
   onScrubbed(entries: readonly ScannedRecord[]): void {
-    const changes = this.onScanned(entries) + this.#mark(entries);
-    this.#reportLeftovers(entries);
+    const changes = this.onScanned(entries) + this.#node.mark(recordsOf(entries));
     if (this.#until !== undefined && this.#scrub.rounds >= this.#until) {
       this.#until = undefined;
       this.#node.swept();
     } else if (this.#until !== undefined || changes >= BUSY_PAGE_RECORDS) this.#scrub.onSlice();
   }
-
-  /** Values that may be garbage need ordinary deletes, which `store/leftovers.ts` makes. */
-  #reportLeftovers(entries: readonly ScannedRecord[]): void {
-    if (this.#node.marking() === undefined) return;
-    const expiredBy = this.#node.wall() - EXPIRED_MARGIN_MS;
-    const keys = recordsOf(entries).flatMap(({ key, set }) => {
-      const values = set.siblings.filter(({ value }) => value !== null);
-      const hasExpired = values.every(({ value }) => (deadlineOf(value) ?? Infinity) <= expiredBy);
-      return values.length > 0 && (hasExpired || filesOfUpload(key).length > 0) ? [key] : [];
-    });
-    if (keys.length > 0) this.#env.note({ what: "leftovers", keys });
-  }
-
-  #mark(entries: readonly ScannedRecord[]): number {
-    const generation = this.#node.marking();
-    if (generation === undefined) return 0;
-    const { config } = this.#env;
-    let count = 0;
-    for (const { key, set } of recordsOf(entries)) {
-      // A point-in-time read merges the history's records with the current one, so it needs the entries for longer.
-      const stamp = generation + Math.ceil((keepMsOf(config, key) ?? 0) / 1_000);
-      // A key that is deleted and written again all the time would otherwise collect a marker in each round.
-      if (!Number.isSafeInteger(stamp) || hasMarkerFrom(set.clock, stamp)) continue;
-      const withMarkers = marked(set, stamp, config.spareClockEntriesMax);
-      if (withMarkers === set || !this.#env.mayAnswer(key)) continue;
-      this.#replica.mark(key, recordDigest(key, set), withMarkers);
-      count++;
-    }
-    return count;
-  }
 }
 
-function recordsOf(entries: readonly ScannedRecord[]): { readonly key: Key; readonly set: DvvSet }[] {
+function recordsOf(entries: readonly ScannedRecord[]): KeyedRecord[] {
   return entries.flatMap(({ address, record }) =>
     typeof record === "string" ? [] : [{ key: keyOfRecord(address), set: record.set }],
   );

@@ -13,6 +13,7 @@ import { SIBLINGS_MAX, SIBLING_BYTES_MAX } from "../../base/limits.ts";
 import { isGuestId } from "../access/person.ts";
 import { isSameValue } from "./deadline.ts";
 import { type Clock, type Dot, type DvvSet, type Sibling, counterOf, covers, joinClocks, update } from "./dvvset.ts";
+import { dotOfWrite } from "./operation-dots.ts";
 import type { StoredRecord } from "../protocol/effect.ts";
 import type { Actor, Millis } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
@@ -34,11 +35,6 @@ export interface Minted {
 export function reusesOperation(all: DvvSet, { operation, value, siblingsMax }: ClientWrite): boolean {
   const earlier = all.siblings.find((sibling) => sibling.operation === operation);
   return earlier !== undefined && siblingsMax !== 0 && !isSameValue(earlier.value, value);
-}
-
-/** The dot of a write that names its actor. */
-export function dotOfWrite({ actor, after = 0, context }: Pick<ClientWrite, "actor" | "after" | "context">): Dot {
-  return { actor: actor!, counter: Math.max(after, counterOf(context, actor!)) + 1 };
 }
 
 /**

@@ -17,7 +17,6 @@
 import { LatestMap } from "../../base/bounded-map.ts";
 import type { Prng } from "../../base/prng.ts";
 import { type Dot, counterOf, joinClocks } from "./dvvset.ts";
-import { dotOfWrite } from "./mint.ts";
 import { SIBLINGS_MAX } from "../../base/limits.ts";
 import type { Actor, Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
@@ -97,4 +96,9 @@ export class OperationDots {
 
 function withLoan(write: ClientWrite, { actor, counter }: Dot): ClientWrite {
   return { ...write, actor, after: counter - 1 };
+}
+
+/** The dot of a write that names its actor. */
+export function dotOfWrite({ actor, after = 0, context }: Pick<ClientWrite, "actor" | "after" | "context">): Dot {
+  return { actor: actor!, counter: Math.max(after, counterOf(context, actor!)) + 1 };
 }

@@ -23,6 +23,7 @@ import { type Key, MEMBERS_MAX, type Millis, type NodeId, type OperationId } fro
 import { LightClient } from "../../core/light-client.ts";
 import type { View } from "../../core/membership/membership.ts";
 import { MemberNode, type NodeOptions } from "../../core/node.ts";
+import * as keeper from "../../core/keeper-parts.ts";
 import * as optIn from "../../core/opt-in-parts.ts";
 import { Reaping } from "../../core/tombstones/reaping.ts";
 import { Simulator } from "../../sim/world/simulator.ts";
@@ -505,7 +506,7 @@ export class SimulatedWorld extends WatchedWorld {
 
 function nodeWithoutTables(options: NodeOptions, light: boolean): MemberNode | LightClient {
   if (light) return new LightClient(options);
-  const node = new MemberNode({ ...options, optIn });
+  const node = new MemberNode({ ...options, optIn, keeper });
   node.addReaper(Reaping);
   return node;
 }

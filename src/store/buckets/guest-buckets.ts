@@ -9,7 +9,7 @@ import type { WantedKeys } from "../../core/follow/followed.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/protocol/message.ts";
 import { type Clock, type Dot, covers, joinClocks } from "../../core/replica/dvvset.ts";
-import { dotOfWrite } from "../../core/replica/mint.ts";
+import { dotOfWrite } from "../../core/replica/operation-dots.ts";
 import { loanIn } from "../../driver/request-errors.ts";
 import type { Device } from "../../offline/device.ts";
 import { GuestOutbox } from "../../offline/guest-outbox.ts";

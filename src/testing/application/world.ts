@@ -2,6 +2,7 @@
 
 import type { Role } from "../../api.ts";
 import type { Prng } from "../../base/prng.ts";
+import * as keeperCode from "../../core/keeper-parts.ts";
 import { FORGET_AFTER_MS_MIN } from "../../core/forgetting/settings.ts";
 import { defaultParameters } from "../../core/protocol/config.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
@@ -97,7 +98,13 @@ export class World {
     const transport = new VirtualTransport(this.network, { self: node, line, protocol: PROTOCOL });
     const parts = { node, cluster: CLUSTER, secretBytes: ISSUER.secret, storage, transport, clock: guard(clock) };
     const forgetAfterMs = this.plan.forgets === "age" ? FORGET_AFTER_MS_MIN : undefined;
-    const store = new TabringStore({ ...parts, forgetAfterMs, random: this.newRandom(), zone: `keeper:${node}` });
+    const store = new TabringStore({
+      ...parts,
+      forgetAfterMs,
+      random: this.newRandom(),
+      zone: `keeper:${node}`,
+      keeperCode,
+    });
     const kill = (): void => {
       clock.isStopped = true;
       void transport.close();

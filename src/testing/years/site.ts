@@ -1,6 +1,7 @@
 /** One keeping server with default options, and the devices that visit it, on a clock that can skip idle time. */
 
 import type { Prng } from "../../base/prng.ts";
+import * as keeperCode from "../../core/keeper-parts.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { PROTOCOL } from "../../core/protocol/protocol-versions.ts";
 import { defaultParameters } from "../../core/protocol/config.ts";
@@ -76,6 +77,7 @@ export class Site {
       clock,
       random: this.#random,
       zone: `keeper:${node}`,
+      keeperCode,
       forgetAfterMs,
       scrubMs: SCRUB_MS,
       onLeftovers: removeLeftovers,
