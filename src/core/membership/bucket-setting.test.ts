@@ -122,6 +122,7 @@ describe("setting a bucket", () => {
       fault: "its r is 4, but must be a whole number from 1 to n = 3",
     });
     expect(f.set(3, "carts", { policy: "newest" as "siblings" })).toMatchObject({ code: "invalid" });
+    expect(f.set(5, "$tabring-floor")).toMatchObject({ fault: "its name is reserved for the cluster" });
     expect(f.set(4, 7 as unknown as string)).toMatchObject({ code: "invalid" });
     expect([f.view, f.stores]).toEqual([before, []]);
   });

@@ -296,8 +296,8 @@ export class LocalMembership {
     if (view === undefined || this.self === undefined || !this.started) return refuse({ code: "not-ready" });
     if (this.#settingBuckets >= BUCKETS_MAX) return refuse({ code: "overloaded" });
     const fault =
-      (isReservedEntry(name) ? "its name is reserved for the cluster" : undefined) ??
       validateBucket(name, properties, view.parameters.n) ??
+      (isReservedEntry(name) ? "its name is reserved for the cluster" : undefined) ??
       validateRoom(view.buckets, name) ??
       (properties.buffered === true && this.protocol < 2
         ? "it is buffered, which not all members support yet: upgrade them first"
