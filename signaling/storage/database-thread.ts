@@ -222,7 +222,16 @@ export function serveDatabase(load: NodeJS.Require): void {
       return state;
     },
 
-    read: (keys) => keys.map(get),
+    read(keys) {
+      if (keys.length < 2 || db.isTransaction) return keys.map(get);
+      // Outside a transaction, SQLite locks and unlocks the file for each key.
+      sql("BEGIN").run();
+      try {
+        return keys.map(get);
+      } finally {
+        if (db.isTransaction) sql("ROLLBACK").run();
+      }
+    },
 
     scan(after, before, countMax, bytesMax) {
       const rows: Row[] = [];
