@@ -13,8 +13,10 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
+import { VERIFY_FIRST_MS } from "../../signaling/storage/file-storage.ts";
 import { ChildServer } from "../../signaling/testing/child-server.ts";
 import type { Store } from "../../src/api.ts";
 import { Prng } from "../../src/base/prng.ts";
@@ -32,6 +34,8 @@ const ROUNDS = 10;
 const PATIENT = { timeoutMs: 60_000 };
 /** Linux reports CPU time in these units on every architecture. */
 const TICKS_PER_SECOND = 100;
+/** A server is idle once it uses less than this share of a core for one window. */
+const IDLE = { share: 0.04, windowMs: 5_000, windowsMax: 120 };
 
 const text = { type: "string" } as const;
 const { values } = parseArgs({ options: { keys: text, "file-mb": text, requests: text, against: text, folder: text } });
@@ -88,6 +92,21 @@ async function prepare(name: string, checkout: string, folder: string, fileCount
   return { ...server, name, micros: { put: [] as number[], get: [] as number[] } };
 }
 
+/**
+ * Soon after its start, a server wipes its pages and checks its rows. That costs the same without requests, so it must
+ * not be counted as their cost. Resolves with the CPU time until the server is idle, in seconds.
+ */
+async function backgroundWork(cpuSeconds: () => number): Promise<number> {
+  const atStart = cpuSeconds();
+  await sleep(VERIFY_FIRST_MS);
+  for (let i = 0; i < IDLE.windowsMax; i++) {
+    const before = cpuSeconds();
+    await sleep(IDLE.windowMs);
+    if (cpuSeconds() - before < (IDLE.share * IDLE.windowMs) / 1_000) return cpuSeconds() - atStart;
+  }
+  throw new Error("The server did not become idle.");
+}
+
 /** Keys are drawn from all of the data, so that the node's cache fills up and rarely helps. */
 const REQUESTS = {
   put: async (store: Store) => void (await store.put(`items/new-${randomBytes(8).toString("hex")}`, VALUE, PATIENT)),
@@ -110,6 +129,8 @@ async function moveFiles(photos: FilesModule.Files): Promise<void> {
 async function run(): Promise<void> {
   const folder = values.folder ?? (await scope.folder("disk"));
   const own = await prepare("this", ROOT, folder, fileCount);
+  const background = await backgroundWork(own.cpuSeconds);
+  console.log(`this: ${background.toFixed(1)} s of CPU for the wipe and the check after the start; ${own.peak()}`);
   const servers = [own];
   if (values.against !== undefined) servers.push(await prepare("other", resolve(values.against), folder, 1));
   for (let round = 0; round < ROUNDS; round++)

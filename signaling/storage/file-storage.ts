@@ -36,7 +36,7 @@ const PURGE_MS = 5_000;
 const WIPE_MS_PER_MIB = 5_000;
 const WIPE_MS_MAX = 3_600_000;
 /** The check of all rows begins once the clients have reconnected, and is repeated daily. */
-const VERIFY_FIRST_MS = 30_000;
+export const VERIFY_FIRST_MS = 30_000;
 const VERIFY_AGAIN_MS = 86_400_000;
 const VERIFY_PAUSE_MS = 20;
 /** Peers keep offering data that a full server lacks, so the "full" notice is repeated at most this often. */
