@@ -11,6 +11,7 @@ function deviceWith(unsent: readonly string[]) {
   let time = 0;
   const files = new DeviceFiles(
     () => ++time,
+    () => 0,
     async ({ key }) => unsent.includes(key),
   );
   const device = new MemoryDevice();

@@ -6,7 +6,10 @@
  * Limits: FILES_MAX files and FILES_BYTES_MAX bytes. The least recently used file is evicted, unless it is unsent.
  */
 
+import { utf8Decode } from "../base/bytes.ts";
+import type { Generation } from "../core/forgetting/horizon.ts";
 import type { Actor, Key, Millis, NodeId, OperationId } from "../core/protocol/identifiers.ts";
+import type { DvvSet } from "../core/replica/dvvset.ts";
 import { BLOB, type DeviceDisk, type DeviceEntry } from "../driver/device-disk.ts";
 
 const FILES_MAX = 1_000;
@@ -51,21 +54,24 @@ export interface Progress {
   readonly claim?: { readonly by: NodeId; readonly at: Millis } | undefined;
 }
 
-type Saved = DeviceFile & { readonly usedAt: Millis };
+/** `since` is the generation in which the file was last used or reviewed. 0.3.0 has not saved it. */
+type Saved = DeviceFile & { readonly usedAt: Millis; readonly since?: Generation };
 
 const nameOf = (kind: string, { prefix }: DeviceFile, index: number | "" = ""): string => `${kind}${prefix}${index}\0`;
 const blobNameOf = ({ prefix }: DeviceFile): string => CHUNK + prefix + BLOB;
 
 export class DeviceFiles {
   readonly #wall: () => Millis;
+  readonly #generation: () => Generation;
   readonly #isInOutbox: (file: DeviceFile) => Promise<boolean>;
   #disk: DeviceDisk | undefined;
   #admitting: Promise<unknown> = Promise.resolve();
   #makingRoom: Promise<undefined> | undefined;
   #fullAt = -Infinity;
 
-  constructor(wall: () => Millis, isInOutbox: (file: DeviceFile) => Promise<boolean>) {
+  constructor(wall: () => Millis, generation: () => Generation, isInOutbox: (file: DeviceFile) => Promise<boolean>) {
     this.#wall = wall;
+    this.#generation = generation;
     this.#isInOutbox = isInOutbox;
   }
 
@@ -162,6 +168,24 @@ export class DeviceFiles {
     }
   }
 
+  /** Drops the versions of a file that its key had, and no longer has. */
+  onChange(key: Key, before: DvvSet, after: DvvSet): void {
+    if (!key.startsWith("/files/", key.indexOf("/"))) return;
+    const isGone = (file: DeviceFile) =>
+      file.key === key && isNamedBy(before, file) !== false && isNamedBy(after, file) === false;
+    void this.drop(`${key.replace("/files/", () => "/$chunks/")}/`, isGone);
+  }
+
+  async confirmedBefore(floor: Generation): Promise<DeviceFile[]> {
+    return (await this.#files("")).filter(({ since = 0 }) => since < floor);
+  }
+
+  /** Notes that the cluster still has the file. That does not count as a use. */
+  async confirm(file: DeviceFile, since: Generation): Promise<void> {
+    const saved = await this.#read<Saved>(nameOf(FILE, file));
+    if (saved !== undefined) await this.#disk?.write([[nameOf(FILE, file), { ...saved, since }]], false);
+  }
+
   progressOf(file: DeviceFile): Promise<Progress | undefined> {
     return this.#read(nameOf(PROGRESS, file));
   }
@@ -190,9 +214,16 @@ export class DeviceFiles {
   }
 
   #entryOf({ key, prefix, count, size }: DeviceFile): DeviceEntry {
-    const saved: Saved = { key, prefix, count, size, usedAt: this.#wall() };
+    const saved: Saved = { key, prefix, count, size, usedAt: this.#wall(), since: this.#generation() };
     return [nameOf(FILE, saved), saved];
   }
+}
+
+/** Whether one of a key's manifests has the id of this version. Undefined if a sealed one may have it. */
+export function isNamedBy({ siblings }: DvvSet, { prefix }: DeviceFile): boolean | undefined {
+  const texts = siblings.flatMap(({ value }) => (value === null ? [] : [utf8Decode(value)]));
+  if (texts.some((text) => text?.includes(prefix.split("/").at(-2)!))) return true;
+  return texts.every((text) => text?.startsWith("{")) ? false : undefined;
 }
 
 function namesOf(file: DeviceFile): string[] {

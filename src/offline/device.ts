@@ -83,10 +83,12 @@ export class Device {
       floor: () => this.stamps.floor,
       isReplicated: (key) => contact.replicates(key),
       grown: () => this.#reader?.onGrowth(),
+      changed: (...change) => this.files.onChange(...change),
     });
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
     this.files = new DeviceFiles(
       () => clock.wall(),
+      () => this.stamps.generation,
       // A tab that acts as a separate device does not learn of the other tabs' entries.
       (file) => this.refresh(file.key).then(() => contact.playsDevice || this.hasEntryFor(file)),
     );

@@ -6,7 +6,9 @@
  * limits for the records that it knows, and for all records once it has read them (`cache-reader.ts`).
  */
 
+import { utf8Decode } from "../base/bytes.ts";
 import { MalformedMessageError } from "../base/errors.ts";
+import { filesOfUpload } from "../core/access/file-parts.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import { isFileChunk } from "../core/replica/key-cache.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
@@ -53,6 +55,8 @@ interface CacheHost {
   isReplicated(key: Key): boolean;
   /** A record is being saved. */
   grown(): void;
+  /** Nodes have reported another record than the cached one. */
+  changed(key: Key, before: DvvSet, after: DvvSet): void;
 }
 
 export class RecordCache {
@@ -95,10 +99,13 @@ export class RecordCache {
   /** Replaces the key's record. An empty record removes the key. */
   set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false, since = 0 } = {}): void {
     const before = this.#records.get(key);
+    if (before !== undefined && !equal(before.set, set)) this.#host.changed(key, before.set, set);
     // A few photos would evict everything else, so chunks have their own cache (`device-files.ts`).
-    if (set.siblings.length === 0 || isFileChunk(key)) return this.#remove(key);
+    if (set.siblings.length === 0 || isFileChunk(key) || isUploadRecord(key, set)) return this.#remove(key);
     const wall = this.#host.wall();
-    const isSaved = before?.isOnDisk === true && isIdentical(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
+    const isSame = before?.isOnDisk === true && isIdentical(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
+    // The next visit would otherwise review the record.
+    const isSaved = isSame && !(this.isOutdated(key) && since >= this.#host.floor());
     const usedAt = isSaved ? before.usedAt : wall;
     // A row in IndexedDB costs more than the rest of a write. For the next visit, leaving it out is like an eviction.
     const isOnDisk =
@@ -107,11 +114,20 @@ export class RecordCache {
       this.#records.size + this.unread.size < DUPLICATES_MAX ||
       !this.#host.isReplicated(key);
     if (isOnDisk && !isSaved) this.#host.grown();
-    if ((isOnDisk && !isSaved) || isAnnounced) {
-      const value = (): Saved => ({ record: encodeRecord({ set, minted: undefined }), usedAt, since });
-      this.#writer.set(cachedName(key), { value, isAnnounced, isOptional: true, isUnsaved: !isOnDisk });
-    }
+    if ((isOnDisk && !isSaved) || isAnnounced) this.#save(key, { set, usedAt, isOnDisk, since }, isAnnounced);
     this.#keep(key, set, { usedAt, tick: isConfirmed ? ++this.tick : (before?.tick ?? 0), isOnDisk, since });
+  }
+
+  /** Replaces a cached record like `set`, but leaves it in its place in the order of use. */
+  review(key: Key, set: DvvSet, since: Generation): void {
+    const before = this.#records.get(key)!;
+    if (!equal(before.set, set)) this.#host.changed(key, before.set, set);
+    if (set.siblings.length === 0 || isUploadRecord(key, set)) return this.#remove(key);
+    const cached = { ...before, set, bytes: bytesOf(key, set), since };
+    if (cached.isOnDisk) this.#save(key, cached, false);
+    this.#bytes += cached.bytes - before.bytes;
+    this.#records.set(key, cached);
+    this.#evict();
   }
 
   /** Takes the result of reading the unread records whose names begin with `prefix`. Returns their keys. */
@@ -168,11 +184,13 @@ export class RecordCache {
       else this.#remove(key);
   }
 
+  #save(key: Key, { set, usedAt, isOnDisk, since }: Omit<Cached, "bytes" | "tick">, isAnnounced: boolean): void {
+    const value = (): Saved => ({ record: encodeRecord({ set, minted: undefined }), usedAt, since });
+    this.#writer.set(cachedName(key), { value, isAnnounced, isOptional: true, isUnsaved: !isOnDisk });
+  }
+
   #keep(key: Key, set: DvvSet, { usedAt, tick, isOnDisk, since }: Omit<Cached, "set" | "bytes">): void {
-    const bytes = set.siblings.reduce(
-      (sum, { value }) => sum + (value?.length ?? 0),
-      key.length + 32 * set.clock.length,
-    );
+    const bytes = bytesOf(key, set);
     this.#bytes += bytes - (this.#records.get(key)?.bytes ?? 0);
     this.#records.delete(key);
     this.#records.set(key, { set, bytes, usedAt, tick, isOnDisk, since });
@@ -191,6 +209,16 @@ export class RecordCache {
     this.#records.delete(key);
     this.#writer.set(cachedName(key), {});
   }
+}
+
+function bytesOf(key: Key, { siblings, clock }: DvvSet): number {
+  return siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), key.length + 32 * clock.length);
+}
+
+/** Such a record is of no use offline. The value is checked too, because an application's key may look the same. */
+function isUploadRecord(key: Key, { siblings }: DvvSet): boolean {
+  if (filesOfUpload(key).length === 0) return false;
+  return siblings.some(({ value }) => value !== null && /^{"format":1,.*"withdrawn":/.test(utf8Decode(value) ?? ""));
 }
 
 /** Copies of one version can differ, as when a member has lowered the timestamp of a guest's write. */

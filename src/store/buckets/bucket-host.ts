@@ -14,6 +14,7 @@ import { FileDelivery } from "../../offline/file-delivery.ts";
 import { Guesses } from "../../offline/guesses.ts";
 import { type DeliveryHost, OutboxDelivery } from "../../offline/outbox-delivery.ts";
 import { showRefusedWrites } from "../../offline/refused-writes.ts";
+import { scheduleReviews } from "../../offline/review-schedule.ts";
 import type { Guest } from "../access/guest.ts";
 import { LiveSource } from "../live.ts";
 import type { StoreHost } from "../parts.ts";
@@ -121,6 +122,7 @@ export function bucketHost(
     drafts,
     delivery,
   });
+  const reviewCache = scheduleReviews(requests, storeHost, device);
   // A guest's delivery must see the outbox's progress from the start, even if no call has been made.
   device.watch(guest);
   showRefusedWrites(storeHost, device, () => guest()?.outbox, refusedWrites.emptyOnSignOut(closed, []));
@@ -169,6 +171,7 @@ export function bucketHost(
       device.onStatus();
       delivery.onStatus();
       files.onStatus();
+      reviewCache();
       followed.review();
     },
     followed,
