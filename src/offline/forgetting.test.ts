@@ -6,6 +6,8 @@ import { utf8Encode } from "../base/bytes.ts";
 import { opened, storedKeys, type } from "../bindings/yjs/testing/editors.ts";
 import type { Actor, Key, OperationId } from "../core/protocol/identifiers.ts";
 import { add, counter } from "../crdt.ts";
+import { files } from "../files.ts";
+import { blobOf, keysOf } from "../files/testing/file-world.ts";
 import { nodeId } from "../memory-cluster.ts";
 import { archiveOf } from "../store/backup/testing/archives.ts";
 import { INTERNALS } from "../store/internals.ts";
@@ -27,9 +29,9 @@ async function serverAnd(kind: "light client" | "member") {
   const server = cluster.tabs[0]!;
   const tab = cluster.tabs[1] ?? (await cluster.light());
   const { during, pass } = cluster;
-  const loseNextAcknowledgement = (after = "minted"): void => {
+  const loseNextAcknowledgement = (after = "minted", key = ""): void => {
     const stop = server.store.on("trace", ({ note }) => {
-      if (note.what !== after) return;
+      if (note.what !== after || !JSON.stringify(note).includes(key)) return;
       stop();
       tab.isOffline = true;
       cluster.memory.hub.cut(nodeId(server.node), nodeId(tab.node));
@@ -102,6 +104,23 @@ describe("a write whose acknowledgement was lost", () => {
     await cluster.setOffline(tab, false);
     expect([live.current, live.state, backlog(tab)]).toEqual([[], "live", [0, 0]]);
   });
+});
+
+test("a retry of a file that is too old sends its chunks again", async () => {
+  const { cluster, server, tab, during, forget, loseNextAcknowledgement } = await serverAnd("light client");
+  const photos = ({ store }: Tab) => files(store, "photos", { autoCollect: false });
+  loseNextAcknowledgement("minted", "photos/files/a");
+  await during(photos(tab).put("a", blobOf(10, 1)));
+  await cluster.crash(tab);
+  await during(photos(server).delete("a"));
+  await forget();
+  await cluster.setOffline(tab, false, 40_000);
+  await during(photos(server).collect({ retainMs: 0, abandonedAfterMs: 0, force: true }));
+  expect([await during(keysOf(server.store, "")), backlog(tab)]).toEqual([[], [0, 1]]);
+  await during(tab.store.refusedWrites.current[0]!.retry());
+  await cluster.pass(5_000);
+  await during(photos(server).collect({ retainMs: 0, abandonedAfterMs: 0 }));
+  expect([(await during(photos(server).get("a")))?.size, backlog(tab)]).toEqual([10, [0, 0]]);
 });
 
 test("an edit that was sent into a dead link is applied if the value that it replaces is still there", async () => {
