@@ -8,7 +8,6 @@
 
 import { utf8Decode } from "../base/bytes.ts";
 import { MalformedMessageError } from "../base/errors.ts";
-import { filesOfUpload } from "../core/access/file-parts.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import { isFileChunk } from "../core/replica/key-cache.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
@@ -217,7 +216,7 @@ function bytesOf(key: Key, { siblings, clock }: DvvSet): number {
 
 /** Such a record is of no use offline. The value is checked too, because an application's key may look the same. */
 function isUploadRecord(key: Key, { siblings }: DvvSet): boolean {
-  if (filesOfUpload(key).length === 0) return false;
+  if (!key.startsWith("/uploads/", key.indexOf("/"))) return false;
   return siblings.some(({ value }) => value !== null && /^{"format":1,.*"withdrawn":/.test(utf8Decode(value) ?? ""));
 }
 
