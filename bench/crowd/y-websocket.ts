@@ -16,6 +16,8 @@ export function yWebsocket(): CrowdSystem {
   const { Doc } = load("yjs") as typeof Yjs;
   const { WebsocketProvider } = load("y-websocket") as { WebsocketProvider: Provider };
   const server = new ServerProcess(new URL("./y-websocket-server.ts", import.meta.url));
+  // The provider reads the constants of the global class, which Node 20 does not have.
+  globalThis.WebSocket ??= CountedSocket as never;
   // Each provider listens for the end of the process.
   process.setMaxListeners(0);
   return {
