@@ -111,6 +111,7 @@ async function measure(system: CrowdSystem): Promise<void> {
   const lost = [...answers].filter(([key, value]) => stored[key] !== value).length;
   if (lost > 0) throw new Error(`${lost} of ${answers.size} acknowledged writes are lost.`);
   console.log(`${system.title}: all ${guests} visitors have every change; ${answers.size} private writes are stored.`);
+  if (system.retries) console.log(`${system.title}: ${system.retries()} puts timed out and were repeated.`);
 }
 
 if (values.only === undefined) {

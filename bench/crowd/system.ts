@@ -22,6 +22,8 @@ export interface CrowdSystem {
   join(): Promise<Visitor>;
   /** Reads what the first server holds of `answer`. */
   answers?(): Promise<Record<string, string>>;
+  /** How many puts have been repeated so far. */
+  retries?(): number;
 }
 
 /** A server's reply to the message "usage". */

@@ -1,19 +1,32 @@
 /** Tabring in the crowd benchmark: keeping servers, and guests that share one link. */
 
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import type { GuestInvite, Invite } from "../../src/api.ts";
+import type { Bucket, GuestInvite, Invite } from "../../src/api.ts";
+import { QuorumError } from "../../src/base/errors.ts";
 import { openGuest } from "../guest-crowd.ts";
 import { CountedSocket, type CrowdSystem, ServerProcess } from "./system.ts";
 
 const SERVER = new URL("./tabring-server.ts", import.meta.url);
-/** These guests have no disk for an outbox, so a write during a restart has to wait for the server. */
-const PATIENT = { timeoutMs: 300_000 };
+const TIMEOUT_MS = 300_000;
+const TRIES = 3;
 
 export function tabring(folder: string, count: number): CrowdSystem {
   const first = new ServerProcess(SERVER, [join(folder, "0")]);
   const servers = [first];
   let invite: GuestInvite;
+  let retries = 0;
+  /** These guests have no outbox, so they wait for the server, and repeat a put whose outcome is unknown. */
+  const put = async (bucket: Bucket<string>, key: string, value: string): Promise<void> => {
+    const options = { timeoutMs: TIMEOUT_MS, operation: randomUUID().replaceAll("-", "") };
+    for (let tries = 1; ; tries++, retries++)
+      try {
+        return void (await bucket.put(key, value, options));
+      } catch (error) {
+        if (!(error instanceof QuorumError) || tries === TRIES) throw error;
+      }
+  };
   return {
     title: "Tabring",
     servers,
@@ -34,13 +47,14 @@ export function tabring(folder: string, count: number): CrowdSystem {
       list.subscribe(() => {});
       return {
         shows: (key) => (list.state === "live" ? list.current.find((entry) => entry.key === key)?.value : undefined),
-        put: (key, value) => bucket.put(key, value, PATIENT),
+        put: (key, value) => put(bucket, key, value),
         async answer(value) {
-          await store.bucket("answers").put(`${person}/${value}`, value, PATIENT);
+          await put(store.bucket("answers"), `${person}/${value}`, value);
           return `${person}/${value}`;
         },
       };
     },
     answers: () => first.ask("answers"),
+    retries: () => retries,
   };
 }
