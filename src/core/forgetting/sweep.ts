@@ -11,7 +11,7 @@ import type { Scrub } from "../repair/scrub.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
 import { keyOfRecord } from "../ring/address.ts";
-import { floorOf } from "./horizon.ts";
+import { floorOf, horizonOf } from "./horizon.ts";
 import { pruned } from "./markers.ts";
 
 /** A page with this many changes is followed by the next one at once. */
@@ -36,6 +36,8 @@ export class Sweep {
   readonly #node: SweepActions;
   /** During `all`: the count of the scrub's rounds at which every record has been seen. */
   #until: number | undefined;
+  /** The floor and the generation for which busy pages were last hurried, and the count of rounds that ends it. */
+  #hurry: { readonly horizon: string; readonly until: number } | undefined;
 
   constructor(
     env: Environment,
@@ -50,7 +52,7 @@ export class Sweep {
   }
 
   get memory(): unknown {
-    return this.#until;
+    return [this.#until, this.#hurry];
   }
 
   /** Reads all records, as fast as admission control allows. */
@@ -73,7 +75,19 @@ export class Sweep {
     if (this.#until !== undefined && this.#scrub.rounds >= this.#until) {
       this.#until = undefined;
       this.#node.swept();
-    } else if (this.#until !== undefined || changes >= BUSY_PAGE_RECORDS) this.#scrub.onSlice();
+    } else if (this.#until !== undefined || (changes >= BUSY_PAGE_RECORDS && this.#mayHurry())) this.#scrub.onSlice();
+  }
+
+  /**
+   * One pass for each step of the horizon is enough. The changes may have no effect, as on a fenced node or a full
+   * disk, and the sweep would then read the same records in an endless loop.
+   */
+  #mayHurry(): boolean {
+    const { floor, begun } = horizonOf(this.#env.ring?.view)!;
+    const horizon = `${floor} ${begun}`;
+    // The current round may have begun anywhere, so only the end of the next one completes a pass.
+    if (this.#hurry?.horizon !== horizon) this.#hurry = { horizon, until: this.#scrub.rounds + 2 };
+    return this.#scrub.rounds < this.#hurry.until;
   }
 }
 
