@@ -206,8 +206,10 @@ export class GuestRequests {
       if (queue.length > 0) this.#queues.set(person, queue);
       this.#queued--;
       this.#queuedBytes -= bytesOf(request);
-      if (!this.#mayContinue(request)) continue;
-      if (isInDebt(request)) this.#answer(request, OVERLOADED);
+      if (!this.#isAllowed(request)) continue;
+      // With half of its time gone, the request might time out with an unknown outcome. A refusal is safe to retry.
+      const isLate = request.deadline - this.#env.now < request.startBy - request.arrivedAt;
+      if (isLate || isInDebt(request)) this.#answer(request, OVERLOADED);
       else if (request.asked.kind === "coordinate-get") this.#serve(request, request.asked);
       else this.#read(request, "reading", 1);
     }
