@@ -4,27 +4,27 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Bucket, GuestInvite, Invite } from "../../src/api.ts";
-import { QuorumError } from "../../src/base/errors.ts";
+import { TabringError } from "../../src/base/errors.ts";
 import { openGuest } from "../guest-crowd.ts";
 import { CountedSocket, type CrowdSystem, ServerProcess } from "./system.ts";
 
 const SERVER = new URL("./tabring-server.ts", import.meta.url);
-const TIMEOUT_MS = 300_000;
-const TRIES = 3;
+/** With the default timeout of 15 s, this outlasts the return of all guests after a restart. */
+const TRIES = 20;
 
 export function tabring(folder: string, count: number): CrowdSystem {
   const first = new ServerProcess(SERVER, [join(folder, "0")]);
   const servers = [first];
   let invite: GuestInvite;
   let retries = 0;
-  /** These guests have no outbox, so they wait for the server, and repeat a put whose outcome is unknown. */
+  /** These guests have no outbox, so they repeat a put that has timed out, as its error advises. */
   const put = async (bucket: Bucket<string>, key: string, value: string): Promise<void> => {
-    const options = { timeoutMs: TIMEOUT_MS, operation: randomUUID().replaceAll("-", "") };
+    const options = { operation: randomUUID().replaceAll("-", "") };
     for (let tries = 1; ; tries++, retries++)
       try {
         return void (await bucket.put(key, value, options));
       } catch (error) {
-        if (!(error instanceof QuorumError) || tries === TRIES) throw error;
+        if (!(error instanceof TabringError) || tries === TRIES) throw error;
       }
   };
   return {

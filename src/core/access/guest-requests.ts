@@ -310,7 +310,10 @@ export class GuestRequests {
 
   /** A request past its deadline gets no reply, because the guest has already reported a timeout. */
   #mayContinue(request: Request): boolean {
-    return this.#isAllowed(request) && this.#env.now < request.deadline;
+    if (!this.#isAllowed(request)) return false;
+    // The guest may be willing to wait for longer than this node, so it must be told that nothing was written.
+    if (this.#env.now >= request.deadline) this.#answer(request, OVERLOADED);
+    return this.#env.now < request.deadline;
   }
 
   /** Denies the request unless the guest's current rights allow it. */
