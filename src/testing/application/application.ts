@@ -187,7 +187,8 @@ export class Application {
         this.#seenOf(subject).delete(token);
         history.note(`write ${token} is rejected: ${String(result)}`, subject);
         const isDenied = !this.#around.isAllowed(subject) && ["access", "bulk-write"].includes(codeOf(result)!);
-        const isTooOld = codeOf(result) === "write-too-old" && history.mayForget && write.isUnsent !== true;
+        const failure = codeOf(result) === "bulk-write" ? result.cause : result;
+        const isTooOld = codeOf(failure) === "write-too-old" && history.mayForget && write.isUnsent !== true;
         if (write.isKept && !isDenied && !isTooOld)
           history.fail("served", `${formatWrite(write)} failed: ${String(result)}`, subject);
         continue;

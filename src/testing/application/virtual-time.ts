@@ -65,7 +65,8 @@ export async function withSeededGlobals<Result>(
   };
   Object.defineProperty(globalThis, "crypto", { value: { getRandomValues }, configurable: true });
   const { warn } = globalThis.console;
-  Date.now = () => clock.wall();
+  // The real one returns whole milliseconds, and a record with another time is invalid.
+  Date.now = () => Math.floor(clock.wall());
   // Pages follow keys that they may not read, and the store warns of each.
   globalThis.console.warn = () => undefined;
   try {
