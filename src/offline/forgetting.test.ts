@@ -3,7 +3,8 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { Live } from "../api.ts";
 import { utf8Encode } from "../base/bytes.ts";
-import { opened, storedKeys, type } from "../bindings/yjs/testing/editors.ts";
+import { PIECE_BYTES } from "../bindings/yjs/pieces.ts";
+import { opened, storedKeys, storedText, type } from "../bindings/yjs/testing/editors.ts";
 import type { Actor, Key, OperationId } from "../core/protocol/identifiers.ts";
 import { add, counter } from "../crdt.ts";
 import { files } from "../files.ts";
@@ -226,6 +227,24 @@ test("a Yjs provider does not save pieces again whose deletes were forgotten whi
   await forget();
   await cluster.setOffline(tab, false, 40_000);
   expect(await during(storedKeys(server.store))).toEqual([]);
+});
+
+test("a Yjs edit that is too old is sent again, because later edits depend on it", async () => {
+  const { cluster, server, tab, during, forget } = await serverAnd("light client");
+  const provider = await during(opened(tab.store));
+  tab.isOffline = true;
+  cluster.memory.hub.cut(nodeId(server.node), nodeId(tab.node));
+  // This fills a piece, so the next edit starts another one.
+  const first = "x".repeat(PIECE_BYTES);
+  type(provider, first);
+  await cluster.pass(30_000);
+  type(provider, "later");
+  await cluster.pass(5_000);
+  provider.destroy();
+  await during(notes(server).put("a", "deleted"));
+  await forget("a");
+  await cluster.setOffline(tab, false, 40_000);
+  expect([await during(storedText(server.store)), backlog(tab)]).toEqual([`${first}later`, [0, 0]]);
 });
 
 test("a restore writes versions that are dated before the floor", async () => {

@@ -21,6 +21,7 @@ import { within } from "../driver/time-limit.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
 import { type Row, UNSENT, asStored, isUnsentFile, needsRead, recordOf, stampOf } from "./outbox-row.ts";
+import { withNewDot } from "./refused-writes.ts";
 import type { Restamped } from "./write-stamps.ts";
 
 const SOON_MS: Millis = 50;
@@ -128,8 +129,15 @@ export class OutboxDelivery {
     if (!outbox.rowsOf(row.key).includes(row)) return false;
     // A keeping server had the write, so it has been replaced or deleted.
     if (row.isOnServer === true) outbox.remove(row);
-    else outbox.refuse(row, { message, reason, role, action, target, allowed });
-    return row.isOnServer !== true;
+    // Later edits of a Yjs document depend on this piece. Applying it twice is harmless, and it cannot bring a deleted
+    // document back, because the marker of the deletion is a value, which is never forgotten.
+    else if (row.key.startsWith("$yjs/") && row.write !== undefined)
+      outbox.amend(row, { ...withNewDot(row), isStored: false, since: UNSENT });
+    else {
+      outbox.refuse(row, { message, reason, role, action, target, allowed });
+      return true;
+    }
+    return false;
   }
 
   /** Whether later writes of the key may overtake this entry. */

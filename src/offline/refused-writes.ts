@@ -75,7 +75,7 @@ function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox | und
  * A later write by the same actor covers the refused dot, so replicas would acknowledge that dot without storing it.
  * The new actor is derived rather than random, so that retries from two tabs create one version.
  */
-function withNewDot(row: Row): Row {
+export function withNewDot(row: Row): Row {
   const write = row.write!;
   const suffix = halfId(write.actor, row.operation);
   const actor = (write.actor!.slice(0, -suffix.length) + suffix) as Actor;
