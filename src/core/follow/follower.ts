@@ -213,6 +213,9 @@ export class Follower {
     const set = this.#written.restore(news);
     if (set === undefined) return this.#fetch({ kind: "follow-version", key, clock: news.set.clock, from });
     for (const following of this.#index.containing(key)) {
+      // A former relay sends updates until its lease expires. If it has not heard of the floor, they can hold forgotten
+      // values, and only a window's current relay can take those back, by having it listed again.
+      if (this.#isLight && !following.sources.has(from)) continue;
       following.merge(key, set);
       following.changedAt = this.#env.now;
       // Trimming sorts the window, which is too expensive to do for every change, so allow twice the limit.
