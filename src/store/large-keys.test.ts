@@ -105,4 +105,5 @@ test("a key that is too large for 0.3.0 is named, blocks no other key there, and
   await cluster.run(bucketOf(light).delete("key"));
   await cluster.run(bucketOf(light).delete("key"));
   expect((await cluster.run(cluster.at(2).get("big/key"))).values).toEqual([]);
-});
+  // It encrypts hundreds of megabytes in JavaScript, which takes minutes on a busy machine.
+}, 400_000);
