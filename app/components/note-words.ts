@@ -133,6 +133,9 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "clock-shortened": ({ spare, key }) =>
     `Forgot ${spare.length} earlier writers of ${key}: all that they wrote was replaced everywhere.`,
   leftovers: () => "Has found expired values or uploads that may be unused.",
+  fenced: () => "Was away while the cluster forgot deleted keys, and checks its copies before it serves any.",
+  unfenced: ({ deleted, setAside }) =>
+    `Has checked its copies: ${deleted} were deleted, and ${setAside} are set aside.`,
   horizon: () => "Counts the days after which the cluster forgets deleted keys.",
   "epochs-renewed": () => "Starts a new epoch on all links: messages from before will no longer count.",
   "reap-blocked": ({ by, why }) => `Keeps its tombstones (notes of deleted keys): ${tab(by)} ${REAP_WORDS[why]}.`,

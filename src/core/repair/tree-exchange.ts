@@ -376,6 +376,7 @@ export class TreeExchange {
         this.#end(exchange, "failed");
         break;
       case "minted":
+      case "lent":
         break;
     }
   }

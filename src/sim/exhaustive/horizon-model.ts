@@ -153,7 +153,7 @@ export class HorizonModel implements Explorable<State, Action> {
         return { ...restored, backup: "restored", setAside: state.setAside | lost };
       }
       default:
-        return this.#meet(state, at, (action as readonly ["meet", number, number])[2]);
+        return this.#meet(state, at, action[2]);
     }
   }
 
