@@ -7,7 +7,7 @@ import { INTERNALS } from "../../store/internals.ts";
 import type { Application } from "./application.ts";
 import type { Browser, Page } from "./browser.ts";
 import { checkFinalValue } from "./checkers/effects.ts";
-import { type Reading, formatTokens, formatWrite } from "./history.ts";
+import { type Reading, type Write, formatTokens, formatWrite } from "./history.ts";
 import { GUESTS, PERSONS, keyOf } from "./plan.ts";
 import type { World } from "./world.ts";
 
@@ -55,6 +55,12 @@ export async function endSeed(world: World, browsers: readonly Browser[]): Promi
     }
     await drain(world, browsers);
   }
+  // A server that was restored from before the floor counts in no quorum until it has copied its partitions again.
+  const hasJoined = () => world.servers.every(({ store }) => store.status.state !== "joining");
+  if (!hasJoined()) {
+    await world.expect(hasJoined, "served", () => "a server does not finish joining");
+    await drain(world, browsers);
+  }
   for (const browser of browsers) await checkReached(world, browser);
   await checkFinalValues(world);
 }
@@ -81,8 +87,11 @@ export async function drain(world: World, browsers: readonly Browser[]): Promise
     () => "a page does not connect",
   );
   const waiting = () => pages.find((page) => page.store!.unspread.current > 0 || stuckKeys(page).length > 0);
-  const unfinished = () =>
-    history.writes.find(({ visit, outcome }) => outcome === undefined && visit.end === undefined);
+  // A Yjs edit ends only at its quorum, which a browser that is not being drained may be unable to reach.
+  const mustEnd = ({ visit, subject }: Write) =>
+    visit.end === undefined &&
+    (subject.kind !== "yjs" || [...pages, ...world.servers].some((own) => own.visit === visit));
+  const unfinished = () => history.writes.find((write) => write.outcome === undefined && mustEnd(write));
   do {
     await world.expect(
       () => waiting() === undefined,
