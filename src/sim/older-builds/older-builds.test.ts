@@ -481,6 +481,9 @@ describe("version 4 is frozen", () => {
         // A page that leaves out known ranges becomes a "restart" for an older peer, on purpose.
         const inner = message.kind === "routed" ? message.message : message;
         fc.pre(inner.kind !== "follow-page" || inner.same === undefined);
+        // The same goes for the refusals that protocol 5 has added, and no node routes a new kind to an older peer.
+        const result = inner.kind === "coordinate-reply" ? inner.result : undefined;
+        fc.pre(reads(4, inner.kind) && !(result?.outcome === "failed" && /^(too-old|lent)$/.test(result.failure.code)));
         const bytes = fourth.encodeMessage(message, 7, 4);
         expect(toHex(encodeMessage(message, 7, 4))).toBe(toHex(bytes));
         expect(toHex(encodeMessage(decodeMessage(bytes).message, 7, 4))).toBe(toHex(bytes));
