@@ -50,27 +50,27 @@ function clientAt(invite: string): Driver {
 }
 
 test.each([
-  ["full", "ENOSPC"],
-  ["read-only", "EROFS"],
+  ["full", 13],
+  ["read-only", 8],
 ])(
   "while the data folder is %s, the seed refuses writes but still reads, and it writes again afterwards",
   async (state, code) => {
     const folder = await mkdtemp(join(tmpdir(), "tabring-full-disk-"));
     const fault = join(folder, "fault");
-    // Intercepts all writes to open files.
+    // Makes the database's thread fail each commit with one of SQLite's result codes. Its replies come in order.
     const preload = `
     import { existsSync } from "node:fs";
-    import { open } from "node:fs/promises";
-    const file = await open(${JSON.stringify(join(folder, "preload.mjs"))});
-    const handle = Object.getPrototypeOf(file);
-    await file.close();
-    for (const name of ["write", "truncate"]) {
-      const real = handle[name];
-      handle[name] = async function (...args) {
-        if (existsSync(${JSON.stringify(fault)})) throw Object.assign(new Error("injected"), { code: "${code}" });
-        return real.apply(this, args);
-      };
-    }`;
+    import { Worker } from "node:worker_threads";
+    const { postMessage, emit } = Worker.prototype;
+    Worker.prototype.postMessage = function (call, ...rest) {
+      const fails = call?.[0] === "commit" && existsSync(${JSON.stringify(fault)});
+      (this.failing ??= []).push(fails);
+      return postMessage.call(this, fails ? ["read", []] : call, ...rest);
+    };
+    Worker.prototype.emit = function (name, ...rest) {
+      const fails = name === "message" && this.failing?.shift();
+      return emit.call(this, name, ...(fails ? [[undefined, { message: "injected", errcode: ${code} }]] : rest));
+    };`;
     const server = await ChildServer.start(folder, ["--port", "0", "--data", join(folder, "data")], preload);
     let client: Driver | undefined;
     try {
