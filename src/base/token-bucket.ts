@@ -18,6 +18,11 @@ export class TokenBucket {
     return { tokens: this.#tokens, atMs: this.#atMs };
   }
 
+  /** When the bucket was last used. */
+  get usedAtMs(): number {
+    return this.#atMs;
+  }
+
   /** Takes `cost` tokens, going into debt if necessary. Returns the milliseconds until the debt is paid, or 0. */
   take(cost: number, nowMs: number): number {
     this.#refill(nowMs);

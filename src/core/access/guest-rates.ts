@@ -115,7 +115,7 @@ export class GuestRates {
     const known = this.#buckets.get(name);
     // A change that is pushed to a crowd uses the grant's bucket once for each guest. Moving the same entry of a large
     // map again and again takes time in proportion to the map's size.
-    if (known?.memory.atMs === now) return known;
+    if (known?.usedAtMs === now) return known;
     const bucket = known ?? new TokenBucket(perSecond, burst, now);
     this.#buckets.set(name, bucket);
     return bucket;
