@@ -24,6 +24,8 @@ const POLL_MS = 100;
 /** The delay between two comparisons. It doubles after each failure, up to AGAIN_MS_MAX. */
 const AGAIN_MS = 1_000;
 const AGAIN_MS_MAX = 30_000;
+/** A link has a backlog for this long after it has reported progress. */
+const BACKLOG_MS = 2_000;
 
 /** What a member has last said about itself on the current link. */
 export interface Standing {
@@ -135,6 +137,9 @@ export class Pass {
       const plan = this.#planPass() ?? this.#planConfirmation();
       if (plan === undefined) return;
       if (now < this.#nextAt && plan.keepers.size > 0) return this.#node.wake(this.#nextAt - now);
+      // A large write that is still crossing a slow link would show as a difference, and be sent a second time.
+      if ([...plan.keepers.keys()].some((keeper) => now - this.#env.progressAt(keeper) < BACKLOG_MS))
+        return this.#node.wake(AGAIN_MS);
       if (plan.isFull) this.#wantsFull = false;
       const checkpoint = this.#arrivals.checkpoint(plan.isFull);
       const rest = { store: this.#forest.begun, hasDrained: undefined, hints: undefined };
