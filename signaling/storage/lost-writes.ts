@@ -14,7 +14,7 @@ import type { Key } from "../../src/core/protocol/identifiers.ts";
 import { type Digest, type Leaf, addDigests, leafOf, recordDigest } from "../../src/core/repair/merkle-forest.ts";
 import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../../src/core/ring/address.ts";
 import { positionOf, recordAddress } from "../../src/core/ring/address.ts";
-import { DISK_PREFIX } from "../../src/core/tables/table-disk.ts";
+import { DISK_PREFIX } from "../../src/core/tables/raft/table-disk.ts";
 import { LeafJournal } from "../../src/driver/leaf-journal.ts";
 import { MemoryStorage } from "../../src/driver/memory-storage.ts";
 import { ACCESS_KEY, META_KEY } from "../../src/driver/node-disk.ts";

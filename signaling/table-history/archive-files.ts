@@ -4,7 +4,7 @@
  */
 
 import { crc32 } from "../../src/base/crc32.ts";
-import { type Row, rowWeight } from "../../src/core/tables/entry.ts";
+import { type Row, rowWeight } from "../../src/core/tables/rows/entry.ts";
 
 /** A flat folder. Writes are durable when they resolve. */
 export interface ArchiveFiles {

@@ -7,11 +7,11 @@
 
 import { toHex } from "../../src/base/bytes.ts";
 import type { Millis } from "../../src/core/protocol/identifiers.ts";
-import { HISTORY, parseAddress, tablePrefix } from "../../src/core/tables/address.ts";
-import { isDropMarker } from "../../src/core/tables/drop.ts";
-import { type Entry, type Row, entryWeight } from "../../src/core/tables/entry.ts";
+import { HISTORY, parseAddress, tablePrefix } from "../../src/core/tables/rows/address.ts";
+import { isDropMarker } from "../../src/core/tables/plain/drop.ts";
+import { type Entry, type Row, entryWeight } from "../../src/core/tables/rows/entry.ts";
 import { historyIn } from "../../src/core/tables/point-in-time/history-setting.ts";
-import type { Replica } from "../../src/core/tables/replica.ts";
+import type { Replica } from "../../src/core/tables/raft/replica.ts";
 import type { Clock } from "../../src/driver/ports.ts";
 import { type Span, coveredOnce, includes } from "../../src/store/point-in-time/spans.ts";
 import { type ArchiveFiles, readManifests, removeFiles } from "./archive-files.ts";

@@ -2,10 +2,10 @@
 
 import { toHex } from "../../src/base/bytes.ts";
 import { TableRestoreError } from "../../src/base/errors.ts";
-import { SETTINGS, TYPED, parseAddress } from "../../src/core/tables/address.ts";
-import type { Row } from "../../src/core/tables/entry.ts";
+import { SETTINGS, TYPED, parseAddress } from "../../src/core/tables/rows/address.ts";
+import type { Row } from "../../src/core/tables/rows/entry.ts";
 import { isRestoreMarker, jobIn } from "../../src/core/tables/point-in-time/restore-marker.ts";
-import type { Rows } from "../../src/core/tables/rows.ts";
+import type { Rows } from "../../src/core/tables/rows/rows.ts";
 import type { ArchivedTable, TableAsk } from "../../src/core/tables/table-request.ts";
 import type { StoreHost } from "../../src/store/parts.ts";
 import { OUTCOME_UNKNOWN } from "../../src/store/point-in-time/archive-calls.ts";

@@ -4,9 +4,9 @@
  */
 
 import type { Millis } from "../../src/core/protocol/identifiers.ts";
-import { tablePrefix } from "../../src/core/tables/address.ts";
-import { isDropMarker } from "../../src/core/tables/drop.ts";
-import { type Entry, type Row, batchesOf, rowWeight } from "../../src/core/tables/entry.ts";
+import { tablePrefix } from "../../src/core/tables/rows/address.ts";
+import { isDropMarker } from "../../src/core/tables/plain/drop.ts";
+import { type Entry, type Row, batchesOf, rowWeight } from "../../src/core/tables/rows/entry.ts";
 import { historyAddress, historyIn } from "../../src/core/tables/point-in-time/history-setting.ts";
 import { type Span, union } from "../../src/store/point-in-time/spans.ts";
 import {

@@ -1,12 +1,12 @@
 /** The contents of one table at one moment. */
 
-import { END, tablePrefix } from "../../src/core/tables/address.ts";
+import { END, tablePrefix } from "../../src/core/tables/rows/address.ts";
 import { capacityAddress } from "../../src/core/tables/capacity/capacity-setting.ts";
-import { sideAddresses } from "../../src/core/tables/drop.ts";
-import type { Row } from "../../src/core/tables/entry.ts";
-import { settingsAddress } from "../../src/core/tables/item.ts";
-import type { RowView } from "../../src/core/tables/row-view.ts";
-import type { Rows } from "../../src/core/tables/rows.ts";
+import { sideAddresses } from "../../src/core/tables/plain/drop.ts";
+import type { Row } from "../../src/core/tables/rows/entry.ts";
+import { settingsAddress } from "../../src/core/tables/plain/item.ts";
+import type { RowView } from "../../src/core/tables/rows/row-view.ts";
+import type { Rows } from "../../src/core/tables/rows/rows.ts";
 
 export interface TableImage {
   /** Has only the table's settings rows. */

@@ -3,7 +3,7 @@
 import { TableRestoreError, TabringError } from "../base/errors.ts";
 import { nameIn } from "../core/dynamodb/catalog/arn.ts";
 import { DynamoDbError } from "../core/dynamodb/errors.ts";
-import { TYPED } from "../core/tables/address.ts";
+import { TYPED } from "../core/tables/rows/address.ts";
 import type { DynamoDbCall, DynamoDbReply } from "../core/tables/table-request.ts";
 import { type ArchiveCalls, valueOf } from "../store/point-in-time/archive-calls.ts";
 

@@ -6,8 +6,8 @@
 import { unreachable } from "../base/assert.ts";
 import { crc32 } from "../base/crc32.ts";
 import { DynamoDbError } from "../core/dynamodb/errors.ts";
-import { TYPED } from "../core/tables/address.ts";
-import { isEnough } from "../core/tables/quorum.ts";
+import { TYPED } from "../core/tables/rows/address.ts";
+import { isEnough } from "../core/tables/raft/quorum.ts";
 import { type DynamoDbReply, GROUP_BYTES_MAX, type TableFailure } from "../core/tables/table-request.ts";
 import { diskFault, voteMessage } from "../store/tables/table-errors.ts";
 

@@ -599,10 +599,10 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     from: "DynamoDB 3",
     title: "tables of items with a partition key and a sort key, secondary indexes, and transactions",
     source: [
-      "src/core/tables/address.ts",
-      "src/core/tables/item.ts",
-      "src/core/tables/reading.ts",
-      "src/core/tables/row-index.ts",
+      "src/core/tables/rows/address.ts",
+      "src/core/tables/plain/item.ts",
+      "src/core/tables/serving/reading.ts",
+      "src/core/tables/rows/row-index.ts",
       "src/core/tables/partitions/two-phase-commit.ts",
     ],
     scenarios: ["table-index-follows-its-items"],
@@ -617,7 +617,11 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     title:
       "a consensus group over three zones: a leader with a lease that the next one waits out, strong reads at the " +
       "leader and eventual ones at any replica",
-    source: ["src/core/tables/election.ts", "src/core/tables/leader.ts", "src/core/tables/voter-selection.ts"],
+    source: [
+      "src/core/tables/raft/election.ts",
+      "src/core/tables/raft/leader.ts",
+      "src/core/tables/raft/voter-selection.ts",
+    ],
     invariants: ["one-leader", "committed-stays", "linearizable"],
     commands: ["sim", "sim:explore", "tables:bell"],
     limits:
@@ -686,7 +690,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   E9: {
     from: "DynamoDB 3, 5.1",
     title: "a log of writes at each replica, bounded, beside the data",
-    source: ["src/core/repair/write-log.ts", "src/core/repair/recent-writes.ts", "src/core/tables/log.ts"],
+    source: ["src/core/repair/write-log.ts", "src/core/repair/recent-writes.ts", "src/core/tables/raft/log.ts"],
     points: ["log did not cover"],
     invariants: ["catch-up"],
     limits:

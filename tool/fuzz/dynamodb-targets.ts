@@ -11,7 +11,7 @@ import { LocalEngine, attributeDefinitions, keySchema } from "../../src/core/dyn
 import { TYPED_ITEM_BYTES_MAX, type TypedItem } from "../../src/core/dynamodb/values/attribute-value.ts";
 import { parseItem } from "../../src/core/dynamodb/values/parse-value.ts";
 import { itemBytes } from "../../src/core/dynamodb/values/size.ts";
-import { TYPED } from "../../src/core/tables/address.ts";
+import { TYPED } from "../../src/core/tables/rows/address.ts";
 import { DYNAMODB_BYTES_MAX, ROW_LENGTH_MAX } from "../../src/core/tables/table-request.ts";
 import {
   type ExpressionKind,

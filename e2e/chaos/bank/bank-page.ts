@@ -1,6 +1,6 @@
 /** The calls of a bank run inside a tab. Accounts and receipts share one partitioned table. */
 
-import { addressOf, hashIn } from "../../../src/core/tables/address.ts";
+import { addressOf, hashIn } from "../../../src/core/tables/rows/address.ts";
 import type { Store, Table } from "../../../src/index.ts";
 import { type Account, type Books, OPENING_CENTS, type Transfer } from "./ledger.ts";
 

@@ -1,6 +1,6 @@
 /** Collects the capacity units of a request, for `ConsumedCapacity` and for the meter that may throttle it. */
 
-import { TYPED } from "../tables/address.ts";
+import { TYPED } from "../tables/rows/address.ts";
 import type { Meter } from "../tables/capacity/meter.ts";
 import type { Budget } from "../tables/table-request.ts";
 import { nameIn } from "./catalog/arn.ts";

@@ -1,7 +1,7 @@
 /** Evaluates the requests of DynamoDB's JSON protocol against the rows of the tables. See README.md. */
 
-import type { DynamoDbEngine } from "../tables/dynamodb-engine.ts";
-import type { Row } from "../tables/entry.ts";
+import type { DynamoDbEngine } from "../tables/serving/dynamodb-engine.ts";
+import type { Row } from "../tables/rows/entry.ts";
 import type { DynamoDbReply } from "../tables/table-request.ts";
 import { describeContinuousBackups, updateContinuousBackups } from "./backups/continuous-backups.ts";
 import { createTable } from "./catalog/create-table.ts";

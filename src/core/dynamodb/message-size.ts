@@ -5,7 +5,7 @@
  */
 
 import { utf8Length } from "../../base/bytes.ts";
-import type { Row } from "../tables/entry.ts";
+import type { Row } from "../tables/rows/entry.ts";
 import { DYNAMODB_BYTES_MAX } from "../tables/table-request.ts";
 import { unsupported } from "./errors.ts";
 

@@ -1,7 +1,7 @@
 /** The form of one of DynamoDB's operations. An operation reports an error by throwing a `DynamoDbError`. */
 
-import type { ReadContext, WriteContext } from "../tables/dynamodb-engine.ts";
-import type { Row } from "../tables/entry.ts";
+import type { ReadContext, WriteContext } from "../tables/serving/dynamodb-engine.ts";
+import type { Row } from "../tables/rows/entry.ts";
 
 /** The parsed JSON body of a request, not yet validated. */
 export type Request = Readonly<Record<string, unknown>>;

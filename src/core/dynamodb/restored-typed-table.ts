@@ -1,11 +1,11 @@
 /** Validates an archived typed table and its items, and compares it with the table that has its name now. */
 
 import { type Shape, fitting, integer, list, object, oneOf, only, or, text, where } from "../protocol/shapes.ts";
-import { tablePrefix } from "../tables/address.ts";
-import { isSameJson } from "../tables/operations.ts";
+import { tablePrefix } from "../tables/rows/address.ts";
+import { isSameJson } from "../tables/serving/operations.ts";
 import { assertNotRestoring } from "../tables/point-in-time/restore-marker.ts";
-import { Refused, quoted } from "../tables/refused.ts";
-import { type RestoredTable, tableRefusal } from "../tables/restored-table.ts";
+import { Refused, quoted } from "../tables/rows/refused.ts";
+import { type RestoredTable, tableRefusal } from "../tables/serving/restored-table.ts";
 import type { ArchivedTable, Item } from "../tables/table-request.ts";
 import { TYPED_TABLES_MAX, uuidOf } from "./catalog/create-table.ts";
 import { checkIndexes, keyAttributesOf, repeatedIn } from "./catalog/key-schema.ts";

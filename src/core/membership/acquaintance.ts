@@ -6,7 +6,8 @@
  * The electorate therefore grows like a Raft configuration (Raft thesis, 4.1). A newcomer cannot vote until it is
  * "acquainted", which means that it has been linked to a majority of the current electors. If tables exist, one of
  * those electors tells it so. If none exist, every later majority includes a member that knows of the newcomer.
- * An elector that has promised a founder, but has not heard the outcome, passes on its promise (`tables/bootstrap.ts`).
+ * An elector that has promised a founder, but has not heard the outcome, passes on its promise
+ * (`tables/recovery/bootstrap.ts`).
  *
  * A member that knows of tables publishes this in its entry, because a message on a link can be lost but gossip is
  * repeated. No node bootstraps tables while such a member belongs to the cluster.

@@ -2,11 +2,11 @@
 
 import type { Acquaintance } from "../membership/acquaintance.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
-import type { DynamoDbEngine } from "./dynamodb-engine.ts";
-import type { LogPosition, Page } from "./entry.ts";
+import type { DynamoDbEngine } from "./serving/dynamodb-engine.ts";
+import type { LogPosition, Page } from "./rows/entry.ts";
 import type { GroupMessage } from "./group-message.ts";
-import type { History } from "./history.ts";
-import type { SlowLinks } from "./slow-links.ts";
+import type { History } from "./raft/term-history.ts";
+import type { SlowLinks } from "./raft/slow-links.ts";
 import type { GroupChange, TableAsk, TableResult, TableVotes } from "./table-request.ts";
 
 /** A member that has not departed and whose build supports tables. */

@@ -8,11 +8,11 @@ import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { MEMBERS_MAX } from "../protocol/identifiers.ts";
 import type { TableTopic } from "../protocol/message.ts";
 import { type Shape, fitting, integer, list, node, object, oneOf, only, or, text } from "../protocol/shapes.ts";
-import { type Entry, INVALID, type LogPosition, type Outcome, type Page, type Row } from "./entry.ts";
-import { ERA } from "./era.ts";
-import type { History, TermStart } from "./history.ts";
+import { type Entry, INVALID, type LogPosition, type Outcome, type Page, type Row } from "./rows/entry.ts";
+import { ERA } from "./raft/era.ts";
+import type { History, TermStart } from "./raft/term-history.ts";
 import { PARTITIONS_MAX, type PartitionStep, SPLIT_DEFAULTS } from "./partitions/partition-request.ts";
-import type { Configuration } from "./quorum.ts";
+import type { Configuration } from "./raft/quorum.ts";
 import {
   ATTRIBUTES_MAX,
   BATCH_ITEMS_MAX,

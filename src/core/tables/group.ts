@@ -5,25 +5,25 @@
 
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import { fitting } from "../protocol/shapes.ts";
-import { Bootstrap } from "./bootstrap.ts";
-import { Divergence } from "./divergence.ts";
-import { Election } from "./election.ts";
-import { sharedUpTo } from "./era.ts";
+import { Bootstrap } from "./recovery/bootstrap.ts";
+import { Divergence } from "./recovery/divergence.ts";
+import { Election } from "./raft/election.ts";
+import { sharedUpTo } from "./raft/era.ts";
 import type { GroupHost, GroupSeed } from "./group-host.ts";
 import { type GroupMessage, ask as askShape } from "./group-message.ts";
-import { InternalRequests } from "./internal-requests.ts";
-import { Leader } from "./leader.ts";
+import { InternalRequests } from "./serving/internal-requests.ts";
+import { Leader } from "./raft/leader.ts";
 import { catalogVersion } from "./partitions/routes.ts";
-import { votersOf } from "./quorum.ts";
-import { Reconfiguration } from "./reconfiguration.ts";
-import { Recovery } from "./recovery.ts";
-import { Replica, type SavedTables } from "./replica.ts";
-import { Requests } from "./requests.ts";
-import { Resignation } from "./resignation.ts";
-import { viewOf } from "./row-view.ts";
-import { Service } from "./serving.ts";
+import { votersOf } from "./raft/quorum.ts";
+import { Reconfiguration } from "./raft/reconfiguration.ts";
+import { Recovery } from "./recovery/recovery.ts";
+import { Replica, type SavedTables } from "./raft/replica.ts";
+import { Requests } from "./serving/requests.ts";
+import { Resignation } from "./raft/resignation.ts";
+import { viewOf } from "./rows/row-view.ts";
+import { Service } from "./serving/serving.ts";
 import type { TableAsk, TableResult, TablesView, VoteCount } from "./table-request.ts";
-import { ruleIn } from "./vote-rule.ts";
+import { ruleIn } from "./raft/vote-rule.ts";
 
 /** A replica that serves eventual reads checks that it still gets updates after this long without a leader. */
 const UNHEARD_MS = 10_000;

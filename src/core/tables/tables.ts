@@ -15,16 +15,16 @@ import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { Traffic } from "../protocol/link-progress.ts";
 import type { TableMessage } from "../protocol/message.ts";
 import { reads } from "../protocol/protocol-versions.ts";
-import type { DynamoDbEngine } from "./dynamodb-engine.ts";
+import type { DynamoDbEngine } from "./serving/dynamodb-engine.ts";
 import type { ArchiveJobs, GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
 import type { Group } from "./group.ts";
-import { GuestRequests, type GuestSender } from "./guest-requests.ts";
+import { GuestRequests, type GuestSender } from "./guests/guest-requests.ts";
 import { Groups } from "./partitions/groups.ts";
-import type { SavedTables } from "./replica.ts";
-import { REQUEST_LANES } from "./slow-links.ts";
+import type { SavedTables } from "./raft/replica.ts";
+import { REQUEST_LANES } from "./raft/slow-links.ts";
 
-export type { SavedTables } from "./replica.ts";
+export type { SavedTables } from "./raft/replica.ts";
 
 export interface TablesNode {
   readonly isLight: boolean;

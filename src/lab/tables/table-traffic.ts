@@ -7,7 +7,7 @@
 
 import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { addressOf, hashIn } from "../../core/tables/address.ts";
+import { addressOf, hashIn } from "../../core/tables/rows/address.ts";
 import { partitionStatuses } from "../../core/tables/partitions/status.ts";
 import type { TableAsk, TableCapacity, TableResult } from "../../core/tables/table-request.ts";
 import type { LabAction } from "../worlds/actions.ts";

@@ -8,7 +8,7 @@ const LOST = "An acknowledged write is lost.";
 const SOLD_TWICE = "The last ticket is sold twice.";
 
 export const exploredTableMutants = mutantsIn<ExploredMutant>({
-  "core/tables/election.ts": {
+  "core/tables/raft/election.ts": {
     "elected-though-behind": {
       world: "table-two-writers-and-crash",
       trap: LOST,
@@ -34,7 +34,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       replace: "host.leaseMs",
     },
   },
-  "core/tables/leader.ts": {
+  "core/tables/raft/leader.ts": {
     "lease-without-the-wall-clock": {
       world: "table-lease",
       trap: STALE,
@@ -60,7 +60,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       replace: "follower.ackedRound = { ...inFlight.round, at: host.now, wall: host.wall };",
     },
   },
-  "core/tables/serving.ts": {
+  "core/tables/serving/serving.ts": {
     "read-by-an-earlier-round": {
       world: "table-read-by-round",
       trap: STALE,
@@ -70,7 +70,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       replace: "leader.votesOfRound(served.round - 1)",
     },
   },
-  "core/tables/pending-entries.ts": {
+  "core/tables/serving/pending-entries.ts": {
     "decided-without-pending-writes": {
       world: "table-slow-disks",
       trap: SOLD_TWICE,
@@ -87,7 +87,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       find: " ?? this.#replica.log.rows.outcomeOf(operation)?.[1]",
     },
   },
-  "core/tables/replica.ts": {
+  "core/tables/raft/replica.ts": {
     "acknowledged-from-memory": {
       world: "table-slow-disks",
       trap: LOST,
@@ -105,7 +105,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       replace: "this.surplus(Infinity);",
     },
   },
-  "core/tables/quorum.ts": {
+  "core/tables/raft/quorum.ts": {
     "old-seats-not-asked": {
       world: "table-one-seat-to-three-and-crash",
       trap: SOLD_TWICE,
@@ -115,7 +115,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       replace: "const ofOld = old && countOf(now, agrees);",
     },
   },
-  "core/tables/log.ts": {
+  "core/tables/raft/log.ts": {
     "copy-ends-at-the-last-entry": {
       world: "table-copy-beside-writes",
       trap: "A replica treats entries as committed that may still be replaced.",
@@ -125,7 +125,7 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       replace: "this.#entries.slice(0)",
     },
   },
-  "core/tables/bootstrap.ts": {
+  "core/tables/recovery/bootstrap.ts": {
     "founded-by-any-reply": {
       world: "table-two-found",
       trap: SOLD_TWICE,
@@ -134,8 +134,12 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       find: "(node) => this.#supports(node)",
       replace: "(node) => this.#replies.get(node) !== undefined",
       also: [
-        { file: "core/tables/bootstrap.ts", find: "promised === host.self && rival < host.self", replace: "false" },
-        { file: "core/tables/bootstrap.ts", find: "this.#rivals().length > 0", replace: "false" },
+        {
+          file: "core/tables/recovery/bootstrap.ts",
+          find: "promised === host.self && rival < host.self",
+          replace: "false",
+        },
+        { file: "core/tables/recovery/bootstrap.ts", find: "this.#rivals().length > 0", replace: "false" },
       ],
     },
   },

@@ -11,7 +11,7 @@
  */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { Configuration } from "../../core/tables/quorum.ts";
+import type { Configuration } from "../../core/tables/raft/quorum.ts";
 import type { TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { Fingerprint } from "./fingerprint.ts";

@@ -9,8 +9,8 @@ import type { Millis, NodeId, RequestId } from "../../core/protocol/identifiers.
 import type { GroupHost, GroupMember } from "../../core/tables/group-host.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
 import { Group } from "../../core/tables/group.ts";
-import type { Log } from "../../core/tables/log.ts";
-import { Replica } from "../../core/tables/replica.ts";
+import type { Log } from "../../core/tables/raft/log.ts";
+import { Replica } from "../../core/tables/raft/replica.ts";
 import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
 
 const WALL_AT_START = 1_700_000_000_000;

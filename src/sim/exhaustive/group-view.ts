@@ -1,10 +1,10 @@
 /** The requests that the table worlds send, and their checker's view of a node. All use one item, a counter. */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { addressOf } from "../../core/tables/address.ts";
-import { foundIn } from "../../core/tables/entry.ts";
-import type { Log } from "../../core/tables/log.ts";
-import type { Configuration } from "../../core/tables/quorum.ts";
+import { addressOf } from "../../core/tables/rows/address.ts";
+import { foundIn } from "../../core/tables/rows/entry.ts";
+import type { Log } from "../../core/tables/raft/log.ts";
+import type { Configuration } from "../../core/tables/raft/quorum.ts";
 import type { FoundItem, TableAsk } from "../../core/tables/table-request.ts";
 import { fingerprintOf } from "./fingerprint.ts";
 import {

@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { Leader } from "../../core/tables/leader.ts";
-import { Rows } from "../../core/tables/rows.ts";
-import { TableDisk } from "../../core/tables/table-disk.ts";
+import { Leader } from "../../core/tables/raft/leader.ts";
+import { Rows } from "../../core/tables/rows/rows.ts";
+import { TableDisk } from "../../core/tables/raft/table-disk.ts";
 import { tableWorlds } from "./explored-table-worlds.ts";
 import { explore } from "./explorer.ts";
 import { GroupWorld } from "./group-world.ts";

@@ -5,7 +5,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
 
 export const backupMutants = mutantsIn<Mutant>({
-  "core/tables/export-snapshots.ts": {
+  "core/tables/serving/export-snapshots.ts": {
     "export-reads-current-rows": {
       trap: "An archive has half of a transfer between two tables.",
       bug: "Each page of an export comes from the current rows.",
@@ -14,7 +14,7 @@ export const backupMutants = mutantsIn<Mutant>({
       replace: "const rows = committed.all();",
     },
   },
-  "core/tables/requests.ts": {
+  "core/tables/serving/requests.ts": {
     "export-founds-a-group": {
       trap: "A nightly backup gives a cluster without tables a Raft group.",
       bug: "An export bootstraps the group like any other request.",
@@ -23,7 +23,7 @@ export const backupMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "core/tables/restoring.ts": {
+  "core/tables/serving/restoring.ts": {
     "restore-overwrites-newer-items": {
       trap: "A restore undoes an acknowledged write without being told to.",
       bug: "A restore always replaces items that differ.",
@@ -32,7 +32,7 @@ export const backupMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "core/tables/left-behind.ts": {
+  "core/tables/recovery/left-behind.ts": {
     "typed-item-not-left-behind": {
       trap: "An acknowledged write vanishes without being listed as left behind.",
       bug: "Only the items of plain tables count as an application's.",

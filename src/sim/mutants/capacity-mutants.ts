@@ -8,7 +8,7 @@ const EXCEEDS = "A table admits more than its capacity.";
 const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
 
 export const capacityMutants = mutantsIn<Mutant>({
-  "core/tables/serving.ts": {
+  "core/tables/serving/serving.ts": {
     "retry-is-throttled": {
       trap: UNTRUE,
       bug: "The leader checks the capacity before it looks for the operation id.",

@@ -13,7 +13,7 @@ export const combinedMutants = mutantsIn<Mutant>({
       replace: ";",
     },
   },
-  "core/tables/recovery.ts": {
+  "core/tables/recovery/recovery.ts": {
     "voter-without-a-log-can-lead": {
       trap: "A partition stays unavailable after a restore, and the plan says that it needs no recovery.",
       bug: "Any copy counts as a possible leader, even one without a vote.",

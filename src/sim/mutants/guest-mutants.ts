@@ -426,7 +426,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "if (!this.#agrees(from)) return;",
     },
   },
-  "core/tables/partition-guard.ts": {
+  "core/tables/guests/partition-guard.ts": {
     "only-the-first-item-checked": {
       trap: "A transaction reaches another person's items.",
       bug: "Only the first item of a request is checked.",
@@ -444,7 +444,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "!guard?.length",
     },
   },
-  "core/tables/guest-rights.ts": {
+  "core/tables/guests/guest-rights.ts": {
     "only-the-first-table-checked": {
       trap: "A transaction reaches a table that the role does not name.",
       bug: "Items after the first count as allowed.",
@@ -522,7 +522,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "each.root += 0;",
     },
   },
-  "core/tables/guest-requests.ts": {
+  "core/tables/guests/guest-requests.ts": {
     "table-reply-outlives-its-right": {
       trap: "A guest reads an item after losing the right.",
       bug: "A table request is checked only before it runs.",

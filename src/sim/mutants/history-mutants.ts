@@ -9,7 +9,7 @@ const STUCK = "The tables are unavailable although a server is up.";
 const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
 
 export const historyMutants = mutantsIn<Mutant>({
-  "core/tables/history.ts": {
+  "core/tables/raft/term-history.ts": {
     "terms-compared-by-number": {
       trap: SOLD_TWICE,
       bug: "Two terms with the same number and first index count as the same.",
@@ -25,7 +25,7 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "core/tables/leader.ts": {
+  "core/tables/raft/leader.ts": {
     "sole-voter-sends-ahead": {
       trap: VANISHES,
       bug: "The only voter sends entries before they are committed.",
@@ -34,7 +34,7 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: "? log.last.index : log.last.index",
     },
   },
-  "core/tables/left-behind.ts": {
+  "core/tables/recovery/left-behind.ts": {
     "untold-commit-dropped": {
       trap: VANISHES,
       bug: "A branch consists only of the entries that its node knows to be committed.",
@@ -43,7 +43,7 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: "index <= log.commitIndex",
     },
   },
-  "core/tables/divergence.ts": {
+  "core/tables/recovery/divergence.ts": {
     "restored-leader-always-wins": {
       trap: "A fresh restore replaces the newer copy.",
       bug: "The leader's branch wins regardless of what the other branch has.",
@@ -72,7 +72,7 @@ export const historyMutants = mutantsIn<Mutant>({
       find: " || this.#divergence.isPausing",
     },
   },
-  "core/tables/replica.ts": {
+  "core/tables/raft/replica.ts": {
     "surplus-by-index-alone": {
       trap: VANISHES,
       bug: "A node assumes that a new era has all of the node's entries up to the index at which the era began.",
@@ -87,7 +87,7 @@ export const historyMutants = mutantsIn<Mutant>({
       find: "if (this.#hasLostVoterState()) this.distrustDisk();",
     },
   },
-  "core/tables/bootstrap.ts": {
+  "core/tables/recovery/bootstrap.ts": {
     "newcomers-elect-a-founder": {
       trap: SOLD_TWICE,
       bug: "Any majority of the members may create tables.",
@@ -119,7 +119,7 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: ".length > 0",
     },
   },
-  "core/tables/serving.ts": {
+  "core/tables/serving/serving.ts": {
     "forgotten-retry-applied": {
       trap: "A write is applied twice.",
       bug: "A retry of a forgotten operation is treated as a new write.",
@@ -135,7 +135,7 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "core/tables/rows.ts": {
+  "core/tables/rows/rows.ts": {
     "snapshot-without-digests": {
       trap: "A write is acknowledged and stored nowhere.",
       bug: "A snapshot drops the digests of its operations.",
@@ -143,7 +143,7 @@ export const historyMutants = mutantsIn<Mutant>({
       find: "digests: run.map(({ digest }) => digest),",
     },
   },
-  "core/tables/voter-selection.ts": {
+  "core/tables/raft/voter-selection.ts": {
     "tabs-vote-beside-servers": {
       trap: STUCK,
       bug: 'The rule "servers" is ignored.',
@@ -159,7 +159,7 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: "true",
     },
   },
-  "core/tables/internal-requests.ts": {
+  "core/tables/serving/internal-requests.ts": {
     "rule-not-switched": {
       trap: "The option `tableVotes` has no effect on existing tables.",
       bug: "A server never sends its `tableVotes` option to the leader.",
@@ -167,7 +167,7 @@ export const historyMutants = mutantsIn<Mutant>({
       find: "this.#rule = replica.host.tableVotes;",
     },
   },
-  "core/tables/resignation.ts": {
+  "core/tables/raft/resignation.ts": {
     "vote-stops-with-its-server": {
       trap: STUCK,
       bug: "A server that stops keeps its vote although another server is available.",

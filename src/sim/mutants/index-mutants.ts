@@ -13,7 +13,7 @@ const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}
 const bySeed = (tableSeed: number, ...caughtBy: Mutant["caughtBy"]) => ({ caughtBy, tableSeed });
 
 export const indexMutants = mutantsIn<Mutant>({
-  "core/tables/row-index.ts": {
+  "core/tables/rows/row-index.ts": {
     "stale-index-entry": {
       trap: WRONG_PAGE,
       bug: "An item that moves within an index also stays at its old position.",
@@ -35,7 +35,7 @@ export const indexMutants = mutantsIn<Mutant>({
       find: "${address.slice(this.definition.prefix.length)}",
     },
   },
-  "core/tables/rows.ts": {
+  "core/tables/rows/rows.ts": {
     "index-not-rebuilt": {
       trap: WRONG_PAGE,
       bug: "A replica keeps using an index after another one has taken its name.",
@@ -57,7 +57,7 @@ export const indexMutants = mutantsIn<Mutant>({
       replace: "if (this.#indexes.size > 0 && row[1] !== null)",
     },
   },
-  "core/tables/pages.ts": {
+  "core/tables/plain/pages.ts": {
     "page-repeats-its-cursor": {
       trap: "An item appears on two pages.",
       bug: "A page starts at its cursor instead of after it.",
@@ -86,7 +86,7 @@ export const indexMutants = mutantsIn<Mutant>({
       replace: "[table, name]",
     },
   },
-  "core/tables/batch.ts": {
+  "core/tables/plain/batch.ts": {
     "batch-stops-at-a-refusal": {
       trap: "Writes of a batch are reported as written, but are not.",
       bug: "A batch is evaluated as a transaction.",
@@ -95,7 +95,7 @@ export const indexMutants = mutantsIn<Mutant>({
       replace: "wall, false)",
     },
   },
-  "core/tables/drop.ts": {
+  "core/tables/plain/drop.ts": {
     "drop-leaves-the-indexes": {
       trap: SURVIVES,
       bug: "A drop does not delete the definitions of the table's indexes.",
@@ -111,7 +111,7 @@ export const indexMutants = mutantsIn<Mutant>({
       replace: "remains.unshift(marker);",
     },
   },
-  "core/tables/change-feeds.ts": {
+  "core/tables/serving/change-feeds.ts": {
     "changes-outlive-a-drop": {
       trap: "A change stream mixes a table with its successor.",
       bug: "A cursor from before a drop stays valid.",
@@ -119,7 +119,7 @@ export const indexMutants = mutantsIn<Mutant>({
       find: "for (const table of dropped) this.#begin(table, index);",
     },
   },
-  "core/tables/sweeper.ts": {
+  "core/tables/serving/sweeper.ts": {
     "drop-ends-after-a-slice": {
       trap: "A table can be neither used nor created again.",
       bug: "The leader deletes only the first slice of a dropped table's rows.",
@@ -181,7 +181,7 @@ export const indexMutants = mutantsIn<Mutant>({
       replace: "last: start",
     },
   },
-  "core/tables/dynamodb-engine.ts": {
+  "core/tables/serving/dynamodb-engine.ts": {
     "reply-not-logged": {
       trap: "A caller does not learn the result of its write.",
       bug: "The log entry of DynamoDB's write has only its rows.",
@@ -190,7 +190,7 @@ export const indexMutants = mutantsIn<Mutant>({
       replace: "rows",
     },
   },
-  "core/tables/serving.ts": {
+  "core/tables/serving/serving.ts": {
     "typed-retry-adds-twice": {
       trap: "A write is applied twice.",
       bug: "The operation id of DynamoDB's write is not checked.",
@@ -211,7 +211,7 @@ export const indexMutants = mutantsIn<Mutant>({
       find: 'if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;',
     },
   },
-  "core/tables/requests.ts": {
+  "core/tables/serving/requests.ts": {
     "at-least-ignored": {
       trap: "A caller does not see its own write in an index.",
       bug: "A replica serves an eventual read although it lacks a write that the caller has seen.",

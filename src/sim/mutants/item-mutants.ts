@@ -7,7 +7,7 @@ const SOLD_TWICE = "A seat is sold twice.";
 const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
 
 export const itemMutants = mutantsIn<Mutant>({
-  "core/tables/condition.ts": {
+  "core/tables/plain/condition.ts": {
     "path-read-as-name": {
       trap: SOLD_TWICE,
       bug: "A condition treats a path as the name of a top-level attribute, which is always missing.",
@@ -16,7 +16,7 @@ export const itemMutants = mutantsIn<Mutant>({
       replace: "[test.attribute]",
     },
   },
-  "core/tables/item-versions.ts": {
+  "core/tables/serving/item-versions.ts": {
     "restored-server-reuses-versions": {
       trap: "A version from before a restore lets its holder overwrite another customer's seat.",
       bug: "A bump continues the count instead of taking its version from the clock.",
@@ -25,7 +25,7 @@ export const itemMutants = mutantsIn<Mutant>({
       replace: "String(next)",
     },
   },
-  "core/tables/item-change.ts": {
+  "core/tables/plain/item-change.ts": {
     "path-written-as-name": {
       trap: SOLD_TWICE,
       bug: "An update creates an attribute with a dot instead of changing the nested one.",
@@ -41,7 +41,7 @@ export const itemMutants = mutantsIn<Mutant>({
       replace: "before + amount",
     },
   },
-  "core/tables/expiry.ts": {
+  "core/tables/plain/expiry.ts": {
     "deadline-in-seconds": {
       trap: "An acknowledged item is deleted immediately.",
       bug: "A deadline in seconds is read as milliseconds.",
@@ -49,7 +49,7 @@ export const itemMutants = mutantsIn<Mutant>({
       find: " && at >= Math.min(EARLIEST, wall - YEAR_MS)",
     },
   },
-  "core/tables/key-checker.ts": {
+  "core/tables/plain/key-checker.ts": {
     "held-type-ignored": {
       trap: "A read with a key of the wrong type reports a sold seat as free.",
       bug: "Only declared key types are checked.",
@@ -65,7 +65,7 @@ export const itemMutants = mutantsIn<Mutant>({
       replace: "[undefined, undefined]",
     },
   },
-  "core/tables/row-view.ts": {
+  "core/tables/rows/row-view.ts": {
     "uncommitted-key-type-unseen": {
       trap: "Two first writes give a table keys of both types.",
       bug: "The types that a table holds are taken from committed rows only.",

@@ -100,7 +100,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "read: 0",
     },
   },
-  "core/tables/guest-queue.ts": {
+  "core/tables/guests/guest-queue.ts": {
     "guest-rewrites-items-for-free": {
       trap: "Small updates of a guest fill the log of the tables.",
       bug: "The cost of a table request is not charged.",
@@ -169,7 +169,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "[]",
     },
   },
-  "core/tables/change-feeds.ts": {
+  "core/tables/serving/change-feeds.ts": {
     "feed-ends-with-the-log": {
       trap: "Writes to one table end the feed of another.",
       bug: "Changes are forgotten together with their log entries.",
@@ -183,7 +183,7 @@ export const limitMutants = mutantsIn<Mutant>({
       find: "feed.after = oldest.index;",
     },
   },
-  "core/tables/rows.ts": {
+  "core/tables/rows/rows.ts": {
     "deleted-keys-keep-their-type": {
       trap: "An emptied table rejects keys of another type.",
       bug: "A deleted row is still counted.",

@@ -49,7 +49,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       find: "if (isSlowLink(this.#env, from)) this.#share(exchange, found);",
     },
   },
-  "core/tables/leader.ts": {
+  "core/tables/raft/leader.ts": {
     "queued-entry-resent": {
       trap: "A large entry costs the leader its leadership.",
       bug: "The leader retries although its message is crossing the line.",
@@ -58,7 +58,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "0",
     },
   },
-  "core/tables/requests.ts": {
+  "core/tables/serving/requests.ts": {
     "queued-table-request-resent": {
       trap: "A large item is sent to every member in turn.",
       bug: "A request tries the next node although its attempt is crossing the line.",
@@ -80,7 +80,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "Math.max(deadline, host.now + SILENCE_MS)",
     },
   },
-  "core/tables/replica.ts": {
+  "core/tables/raft/replica.ts": {
     "split-seed-at-the-founder-only": {
       trap: "A split holds back writes while half of the partition crosses a slow line.",
       bug: "Followers install no seed of their own.",

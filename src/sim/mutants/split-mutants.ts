@@ -23,7 +23,7 @@ export const splitMutants = mutantsIn<Mutant>({
       replace: "isAnswered: true",
     },
   },
-  "core/tables/serving.ts": {
+  "core/tables/serving/serving.ts": {
     "step-is-answered-before-it-is-copied": {
       trap: "After one of two servers is restored, the accounts no longer add up.",
       bug: "The only voter of a partition replies to a step of a transaction before any copy has it.",

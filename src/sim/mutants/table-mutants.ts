@@ -13,7 +13,7 @@ const STUCK = "The tables are unavailable although a quorum is reachable.";
 const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-${name}` }) as const;
 
 export const tableMutants = mutantsIn<Mutant>({
-  "core/tables/bootstrap.ts": {
+  "core/tables/recovery/bootstrap.ts": {
     "rival-founder-outvoted": {
       trap: SOLD_TWICE,
       bug: "A majority bootstraps a group although a reply names another founder that has not given up.",
@@ -36,7 +36,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "",
     },
   },
-  "core/tables/election.ts": {
+  "core/tables/raft/election.ts": {
     "vote-not-flushed": {
       trap: "A voter votes twice in a term, and two leaders are elected.",
       bug: "A vote is sent before it is flushed.",
@@ -65,7 +65,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: ";",
     },
   },
-  "core/tables/leader.ts": {
+  "core/tables/raft/leader.ts": {
     "old-term-counted": {
       trap: LOST,
       bug: "An entry of an earlier term is committed as soon as a quorum has it.",
@@ -118,7 +118,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "wall",
     },
   },
-  "core/tables/replica.ts": {
+  "core/tables/raft/replica.ts": {
     "quiet-for-ever-after-a-crash": {
       trap: STALE,
       bug: "After a restart, a voter reports that it has never acknowledged a leader.",
@@ -133,7 +133,7 @@ export const tableMutants = mutantsIn<Mutant>({
       find: "this.log.clear(START, NO_CONFIG, NO_HISTORY);",
       replace: "this.log.clear(START, NO_CONFIG, NO_HISTORY);\nthis.isDoubtful = false;",
       // Without this patch, a status that lists the node as a voter would make it distrust its disk again.
-      also: [{ file: "core/tables/replica.ts", find: "if (this.#hasLostVoterState()) this.distrustDisk();" }],
+      also: [{ file: "core/tables/raft/replica.ts", find: "if (this.#hasLostVoterState()) this.distrustDisk();" }],
     },
     "versions-begin-anew": {
       trap: "A condition on a version of the old era holds for another item of the new one.",
@@ -150,14 +150,14 @@ export const tableMutants = mutantsIn<Mutant>({
       // Without this patch, the next leader's status would correct the reported configuration.
       also: [
         {
-          file: "core/tables/replica.ts",
+          file: "core/tables/raft/replica.ts",
           find: "!isAnnounced && this.#reportedConfig.index >= seatsIndex",
           replace: "false",
         },
       ],
     },
   },
-  "core/tables/serving.ts": {
+  "core/tables/serving/serving.ts": {
     "refusal-before-commit": {
       trap: "A caller is refused because of a write that never happens.",
       bug: "A failed condition is reported before its entry is committed.",
@@ -172,7 +172,7 @@ export const tableMutants = mutantsIn<Mutant>({
       find: "if (known !== undefined) return known;",
     },
   },
-  "core/tables/pending-entries.ts": {
+  "core/tables/serving/pending-entries.ts": {
     "condition-on-committed-state": {
       trap: SOLD_TWICE,
       bug: "A condition does not see uncommitted writes.",
@@ -181,7 +181,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "viewOf(log.rows)",
     },
   },
-  "core/tables/reading.ts": {
+  "core/tables/serving/reading.ts": {
     "read-before-commit": {
       trap: "A read shows a write that never happens.",
       bug: "A read also sees the entries that are not committed.",
@@ -200,7 +200,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "i <= Number(skipped)",
     },
   },
-  "core/tables/requests.ts": {
+  "core/tables/serving/requests.ts": {
     "unanswered-try-forgotten": {
       trap: "A caller is told that nothing was written, but the write is applied later.",
       bug: "An attempt that is still in flight is assumed to have no effect.",
@@ -210,7 +210,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "mayTakeEffect",
     },
   },
-  "core/tables/reconfiguration.ts": {
+  "core/tables/raft/reconfiguration.ts": {
     "new-seats-decide-alone": {
       trap: LOST,
       bug: "New voters replace the old ones in a single entry, without joint consensus.",
@@ -232,7 +232,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "true",
     },
   },
-  "core/tables/stored-pages.ts": {
+  "core/tables/raft/stored-pages.ts": {
     "page-dirty-since-its-last-change": {
       trap: "A restarted replica has other rows than it acknowledged.",
       bug: "A changed page holds back only the last entry that changed it.",
@@ -255,7 +255,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "slot < 0; slot++",
     },
   },
-  "core/tables/log.ts": {
+  "core/tables/raft/log.ts": {
     "replay-starts-at-the-newest-page": {
       trap: "A restarted replica has other rows than it acknowledged.",
       bug: "A restart replays only the entries after the page that was written last.",
@@ -315,7 +315,7 @@ export const tableMutants = mutantsIn<Mutant>({
       replace: "if (message.era > replica.era && replica.leads) return;\nif (message.era > replica.era)",
     },
   },
-  "core/tables/recovery.ts": {
+  "core/tables/recovery/recovery.ts": {
     "plan-names-the-last-entry": {
       trap: "A recovery loses writes from before the time that its plan reported.",
       bug: "The plan reports the time of the last entry, committed or not.",

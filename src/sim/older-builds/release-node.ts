@@ -1,6 +1,6 @@
 /** The node of the recorded build of release 0.3.0, adapted to the way in which the simulator loads code today. */
 
-import type { DynamoDbEngine } from "../../core/tables/dynamodb-engine.ts";
+import type { DynamoDbEngine } from "../../core/tables/serving/dynamodb-engine.ts";
 import type { NodeOptions } from "../../core/node.ts";
 import * as recorded from "./version-4.js";
 

@@ -1,6 +1,6 @@
 /** The bank's reads. Each records what it saw for `bank-judge.ts`, and returns whether it was served. */
 
-import { parseAddress } from "../../core/tables/address.ts";
+import { parseAddress } from "../../core/tables/rows/address.ts";
 import type { FoundItem, Item, TableAsk, TableReport, TableResult } from "../../core/tables/table-request.ts";
 import { type Invariant, InvariantViolation } from "../checkers/invariant.ts";
 import { outcomeOf } from "../tables/table-transcript.ts";

@@ -1,9 +1,9 @@
 /** The loss of a majority, the operator who recovers from it, and what must hold even after a loss of writes. */
 
-import { LEFT_BEHIND, addressOf, tablePrefix } from "../../core/tables/address.ts";
-import { foundIn } from "../../core/tables/entry.ts";
+import { LEFT_BEHIND, addressOf, tablePrefix } from "../../core/tables/rows/address.ts";
+import { foundIn } from "../../core/tables/rows/entry.ts";
 import { covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
-import { viewOf } from "../../core/tables/row-view.ts";
+import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { LeftItem } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type Account, TRIALS, stateOf, tableOf } from "./bank-history.ts";

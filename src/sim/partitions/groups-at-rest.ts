@@ -1,9 +1,9 @@
 /** Inspects the groups of all members after the faults and the requests have ended. */
 
-import { END } from "../../core/tables/address.ts";
+import { END } from "../../core/tables/rows/address.ts";
 import { CATALOG, type Catalog, NO_CATALOG } from "../../core/tables/partitions/catalog.ts";
 import { covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
-import type { Replica } from "../../core/tables/replica.ts";
+import type { Replica } from "../../core/tables/raft/replica.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
 import type { Simulator } from "../world/simulator.ts";
 

@@ -2,12 +2,12 @@
 
 import { isDormant } from "../../core/membership/membership.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { Entry } from "../../core/tables/entry.ts";
+import type { Entry } from "../../core/tables/rows/entry.ts";
 import { CATALOG } from "../../core/tables/partitions/catalog.ts";
 import { DESCRIPTOR, partitionIn } from "../../core/tables/partitions/descriptor.ts";
 import { DECISIONS, INTENTS } from "../../core/tables/partitions/transaction-rows.ts";
-import type { Replica } from "../../core/tables/replica.ts";
-import { viewOf } from "../../core/tables/row-view.ts";
+import type { Replica } from "../../core/tables/raft/replica.ts";
+import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { Testbed } from "../workload.ts";
 import { BANK_TABLES, type Bank, CASH } from "./bank.ts";
 import type { SplitAmbush } from "./split-plan.ts";

@@ -1,10 +1,10 @@
 /** Implements the commands `export` and `restore` of a scenario, for plain tables. */
 
-import { parseAddress, tablePrefix } from "../../core/tables/address.ts";
-import type { Row } from "../../core/tables/entry.ts";
-import { viewOf } from "../../core/tables/row-view.ts";
-import { Rows } from "../../core/tables/rows.ts";
-import { completeSettings } from "../../core/tables/table-list.ts";
+import { parseAddress, tablePrefix } from "../../core/tables/rows/address.ts";
+import type { Row } from "../../core/tables/rows/entry.ts";
+import { viewOf } from "../../core/tables/rows/row-view.ts";
+import { Rows } from "../../core/tables/rows/rows.ts";
+import { completeSettings } from "../../core/tables/plain/table-list.ts";
 import type { Item, TableAsk, TableReport } from "../../core/tables/table-request.ts";
 import type { Reply } from "../tables/table-requests.ts";
 import { formatItem } from "../tables/table-transcript.ts";

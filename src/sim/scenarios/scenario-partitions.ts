@@ -1,13 +1,13 @@
 /** Implements what a scenario can say about partitioned tables: their setting, their groups, and their change feeds. */
 
-import { parseAddress } from "../../core/tables/address.ts";
+import { parseAddress } from "../../core/tables/rows/address.ts";
 import { listed } from "../../core/tables/partitions/catalog.ts";
 import { itemsFrom } from "../../core/tables/partitions/descriptor.ts";
 import type { PartitionSettings } from "../../core/tables/partitions/partition-request.ts";
 import { DECISIONS, INTENTS } from "../../core/tables/partitions/transaction-rows.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { Replica } from "../../core/tables/replica.ts";
-import { viewOf } from "../../core/tables/row-view.ts";
+import type { Replica } from "../../core/tables/raft/replica.ts";
+import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { TableAsk } from "../../core/tables/table-request.ts";
 import { catalogOf, leadersIn } from "../partitions/groups-at-rest.ts";
 import type { Reply } from "../tables/table-requests.ts";

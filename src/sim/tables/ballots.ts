@@ -1,10 +1,10 @@
 /** Each node's voting state, in memory or on its flushed disk, and which nodes could win an election with it. */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { LogPosition } from "../../core/tables/entry.ts";
-import type { SavedState } from "../../core/tables/saved-state.ts";
-import type { Configuration } from "../../core/tables/quorum.ts";
-import { DISK_PREFIX } from "../../core/tables/table-disk.ts";
+import type { LogPosition } from "../../core/tables/rows/entry.ts";
+import type { SavedState } from "../../core/tables/raft/saved-state.ts";
+import type { Configuration } from "../../core/tables/raft/quorum.ts";
+import { DISK_PREFIX } from "../../core/tables/raft/table-disk.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { LogTree, Logged } from "./log-tree.ts";
 

@@ -12,8 +12,8 @@
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { isNewer } from "../../core/tables/entry.ts";
-import { isQuorum } from "../../core/tables/quorum.ts";
+import { isNewer } from "../../core/tables/rows/entry.ts";
+import { isQuorum } from "../../core/tables/raft/quorum.ts";
 import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
 import { EventQueue } from "../world/event-queue.ts";
 import { type Room, RoomOfGroups, SERVER_ZONE } from "./bell-rooms.ts";

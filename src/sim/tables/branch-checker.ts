@@ -7,14 +7,14 @@
  */
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import { CAPACITY, INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../../core/tables/address.ts";
-import { isDropMarker } from "../../core/tables/drop.ts";
-import type { Entry, LogPosition, Row } from "../../core/tables/entry.ts";
+import { CAPACITY, INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../../core/tables/rows/address.ts";
+import { isDropMarker } from "../../core/tables/plain/drop.ts";
+import type { Entry, LogPosition, Row } from "../../core/tables/rows/entry.ts";
 import { CATALOG } from "../../core/tables/partitions/catalog.ts";
 import { AUDIT } from "../../core/tables/partitions/receipts.ts";
 import { isBookkeeping } from "../../core/tables/partitions/transaction-rows.ts";
-import type { Replica } from "../../core/tables/replica.ts";
-import type { Rows } from "../../core/tables/rows.ts";
+import type { Replica } from "../../core/tables/raft/replica.ts";
+import type { Rows } from "../../core/tables/rows/rows.ts";
 import type { LeftItem } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { momentAt } from "./history-judge.ts";

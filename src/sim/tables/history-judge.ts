@@ -9,8 +9,8 @@
  * it learns of it.
  */
 
-import { TYPED } from "../../core/tables/address.ts";
-import type { Entry } from "../../core/tables/entry.ts";
+import { TYPED } from "../../core/tables/rows/address.ts";
+import type { Entry } from "../../core/tables/rows/entry.ts";
 import type { FoundItem, TableAsk, TableFailure, TableReport } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type PageEnd, describeTable, keysOf, listIn, readIn, rejectionOf } from "./model-reads.ts";

@@ -6,10 +6,10 @@
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { parseAddress } from "../../core/tables/address.ts";
-import type { Entry, LogPosition } from "../../core/tables/entry.ts";
+import { parseAddress } from "../../core/tables/rows/address.ts";
+import type { Entry, LogPosition } from "../../core/tables/rows/entry.ts";
 import type { IndexedConfiguration } from "../../core/tables/group-message.ts";
-import type { Replica } from "../../core/tables/replica.ts";
+import type { Replica } from "../../core/tables/raft/replica.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type HistoryChecker, type Moment, momentAt } from "./history-judge.ts";
 import type { OtherTables } from "./other-tables.ts";

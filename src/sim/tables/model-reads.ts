@@ -3,7 +3,7 @@
  * Only where the order is unspecified, for scans and for ties in an index, does it follow the order of the addresses.
  */
 
-import { addressOf } from "../../core/tables/address.ts";
+import { addressOf } from "../../core/tables/rows/address.ts";
 import type { IndexSettings, Json, KeyPart } from "../../core/tables/table-request.ts";
 import { type ModelItem, type ModelState, canonical, compare, find, storedPart } from "./table-model.ts";
 import { type ListRequest, type PageRequest, type ReadRequest, tablesOf } from "./table-requests.ts";

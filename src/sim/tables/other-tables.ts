@@ -3,8 +3,8 @@
  * invariants still cover them, but only their own workload knows what they should contain.
  */
 
-import { INDEXES, SETTINGS, parseAddress } from "../../core/tables/address.ts";
-import type { Entry, Row } from "../../core/tables/entry.ts";
+import { INDEXES, SETTINGS, parseAddress } from "../../core/tables/rows/address.ts";
+import type { Entry, Row } from "../../core/tables/rows/entry.ts";
 import type { TableAsk } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { hasItems, subjectOf } from "./stored-state.ts";

@@ -1,9 +1,9 @@
 /** Reads a replica's rows as a state of the model, so that the two can be compared. */
 
 import type { TypedSettings } from "../../core/dynamodb/catalog/table.ts";
-import { INDEXES, SETTINGS, parseAddress } from "../../core/tables/address.ts";
-import { isDropMarker } from "../../core/tables/drop.ts";
-import type { Row } from "../../core/tables/entry.ts";
+import { INDEXES, SETTINGS, parseAddress } from "../../core/tables/rows/address.ts";
+import { isDropMarker } from "../../core/tables/plain/drop.ts";
+import type { Row } from "../../core/tables/rows/entry.ts";
 import { type IndexSettings, type Item, TABLE_NAME, type TableSettings } from "../../core/tables/table-request.ts";
 import { describeTable } from "./model-reads.ts";
 import { type Indexes, type ModelItem, type ModelState, describeItem, nameOfItem } from "./table-model.ts";

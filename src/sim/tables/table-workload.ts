@@ -11,8 +11,8 @@
 
 import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { isDropMarker } from "../../core/tables/drop.ts";
-import { votersOf } from "../../core/tables/quorum.ts";
+import { isDropMarker } from "../../core/tables/plain/drop.ts";
+import { votersOf } from "../../core/tables/raft/quorum.ts";
 import type { Step } from "../checkers/end-to-end.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Phase } from "../phase.ts";

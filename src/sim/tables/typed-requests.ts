@@ -3,7 +3,7 @@
  * a string and every sort key a number.
  */
 
-import { TYPED } from "../../core/tables/address.ts";
+import { TYPED } from "../../core/tables/rows/address.ts";
 import type { IndexSettings, Item, ItemWrite, Json, TableAsk } from "../../core/tables/table-request.ts";
 import {
   type PageRequest,

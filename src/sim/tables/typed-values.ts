@@ -1,6 +1,6 @@
 /** Converts between the model's plain items and DynamoDB's JSON. The model has no lists, sets or binary values. */
 
-import { TYPED } from "../../core/tables/address.ts";
+import { TYPED } from "../../core/tables/rows/address.ts";
 import type { Item, Json } from "../../core/tables/table-request.ts";
 
 type TypedValue = { S: string } | { N: string } | { BOOL: boolean } | { M: TypedJson };

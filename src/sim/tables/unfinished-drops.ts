@@ -3,9 +3,9 @@
  * marker, and no table of that name is created until then.
  */
 
-import { SETTINGS, parseAddress, tablePrefix } from "../../core/tables/address.ts";
-import { isDropMarker } from "../../core/tables/drop.ts";
-import type { Entry, Row } from "../../core/tables/entry.ts";
+import { SETTINGS, parseAddress, tablePrefix } from "../../core/tables/rows/address.ts";
+import { isDropMarker } from "../../core/tables/plain/drop.ts";
+import type { Entry, Row } from "../../core/tables/rows/entry.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { subjectOf } from "./stored-state.ts";
 import { type ModelState, nameOfItem } from "./table-model.ts";

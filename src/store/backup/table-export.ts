@@ -1,18 +1,18 @@
 /**
  * Reads all tables as of one moment, for an export. The leader holds a snapshot while its pages are read
- * (`core/tables/export-snapshots.ts`).
+ * (`core/tables/serving/export-snapshots.ts`).
  *
  * Limits: all items are in memory at once, as on any replica.
  */
 
 import { toHex } from "../../base/bytes.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { TYPED, tablePrefix, typeIn } from "../../core/tables/address.ts";
-import type { Row } from "../../core/tables/entry.ts";
-import { settingsAddress } from "../../core/tables/item.ts";
-import { viewOf } from "../../core/tables/row-view.ts";
-import { Rows } from "../../core/tables/rows.ts";
-import { listTables } from "../../core/tables/table-list.ts";
+import { TYPED, tablePrefix, typeIn } from "../../core/tables/rows/address.ts";
+import type { Row } from "../../core/tables/rows/entry.ts";
+import { settingsAddress } from "../../core/tables/plain/item.ts";
+import { viewOf } from "../../core/tables/rows/row-view.ts";
+import { Rows } from "../../core/tables/rows/rows.ts";
+import { listTables } from "../../core/tables/plain/table-list.ts";
 import {
   TABLE_NAME,
   type TableFailure,

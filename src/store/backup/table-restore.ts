@@ -1,6 +1,6 @@
 /**
- * Validates and restores the tables of an archive. `core/tables/restoring.ts` decides what happens to each table and
- * item.
+ * Validates and restores the tables of an archive. `core/tables/serving/restoring.ts` decides what happens to each
+ * table and item.
  *
  * Limits: all items are in memory at once. One request is in flight, so that other writers get their turn, and so that
  * uncommitted entries do not count against the size limit.
@@ -8,14 +8,14 @@
 
 import type { RestoreOptions, SkippedItem, TableRestoreReport } from "../../api.ts";
 import { DamagedArchiveError, InvalidTableRequestError, NoMajorityError, TablesFullError } from "../../base/errors.ts";
-import { typeIn } from "../../core/tables/address.ts";
-import type { DynamoDbEngine } from "../../core/tables/dynamodb-engine.ts";
-import { batchesOf, rowWeight } from "../../core/tables/entry.ts";
-import { Refused, quoted } from "../../core/tables/refused.ts";
-import type { RestoredTable } from "../../core/tables/restored-table.ts";
-import { type ItemOutcome, type TableOutcome, restore, restoredTable } from "../../core/tables/restoring.ts";
-import { viewOf } from "../../core/tables/row-view.ts";
-import { Rows } from "../../core/tables/rows.ts";
+import { typeIn } from "../../core/tables/rows/address.ts";
+import type { DynamoDbEngine } from "../../core/tables/serving/dynamodb-engine.ts";
+import { batchesOf, rowWeight } from "../../core/tables/rows/entry.ts";
+import { Refused, quoted } from "../../core/tables/rows/refused.ts";
+import type { RestoredTable } from "../../core/tables/serving/restored-table.ts";
+import { type ItemOutcome, type TableOutcome, restore, restoredTable } from "../../core/tables/serving/restoring.ts";
+import { viewOf } from "../../core/tables/rows/row-view.ts";
+import { Rows } from "../../core/tables/rows/rows.ts";
 import {
   type ArchivedTable,
   GROUP_BYTES_MAX,

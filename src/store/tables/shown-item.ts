@@ -12,11 +12,11 @@ import {
   mayBePath,
   resolve,
   valueAt,
-} from "../../core/tables/attribute-path.ts";
-import { holds } from "../../core/tables/condition.ts";
-import { changed } from "../../core/tables/item-change.ts";
-import { Refused } from "../../core/tables/refused.ts";
-import { hasPath } from "../../core/tables/request-protocol.ts";
+} from "../../core/tables/plain/attribute-path.ts";
+import { holds } from "../../core/tables/plain/condition.ts";
+import { changed } from "../../core/tables/plain/item-change.ts";
+import { Refused } from "../../core/tables/rows/refused.ts";
+import { hasPath } from "../../core/tables/serving/request-protocol.ts";
 import type { FoundItem, Item, ItemChange, ItemWrite, Json, TableSettings } from "../../core/tables/table-request.ts";
 import { exactJson, isJson } from "../json.ts";
 import { NOTHING, itemOf } from "./table-arguments.ts";

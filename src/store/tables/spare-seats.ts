@@ -8,7 +8,7 @@
  */
 
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { isEnough } from "../../core/tables/quorum.ts";
+import { isEnough } from "../../core/tables/raft/quorum.ts";
 import type { Seat, VoteCount } from "../../core/tables/table-request.ts";
 import type { Spares, StoreHost } from "../parts.ts";
 

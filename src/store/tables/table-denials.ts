@@ -1,8 +1,8 @@
 /** Explains to a guest why a table request was refused, by its own store or by a member. */
 
 import { AccessError } from "../../base/errors.ts";
-import { guardedItems } from "../../core/tables/guarded-items.ts";
-import { authorize } from "../../core/tables/guest-rights.ts";
+import { guardedItems } from "../../core/tables/guests/guarded-items.ts";
+import { authorize } from "../../core/tables/guests/guest-rights.ts";
 import type { TableAction, TableAsk, TableDenial } from "../../core/tables/table-request.ts";
 import type { GuestHost } from "../access/guest-host.ts";
 

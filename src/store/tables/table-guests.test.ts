@@ -1,5 +1,6 @@
 /**
- * Tables as an honest guest's store sees them. `core/tables/guest-requests.test.ts` tests the members' checks alone.
+ * Tables as an honest guest's store sees them. `core/tables/guests/guest-requests.test.ts` tests the members' checks
+ * alone.
  */
 
 import { expect, test } from "vitest";

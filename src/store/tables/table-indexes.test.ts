@@ -1,4 +1,4 @@
-/** Indexes and scans through the API. `core/tables/pages.test.ts` covers their order and their cursors. */
+/** Indexes and scans through the API. `core/tables/plain/pages.test.ts` covers their order and their cursors. */
 
 import { expect, test } from "vitest";
 import { z } from "zod";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { viewOf } from "../../tables/row-view.ts";
+import { viewOf } from "../../tables/rows/row-view.ts";
 import { engine } from "../engine.ts";
 import { LocalEngine, attributeDefinitions, keySchema } from "../testing/local-engine.ts";
 import type { TypedItem } from "../values/attribute-value.ts";

@@ -3,8 +3,8 @@
  * it, so a large table's sizes and index counts are extrapolated from its first items instead of parsing them all.
  */
 
-import { tablePrefix } from "../../tables/address.ts";
-import type { RowView } from "../../tables/row-view.ts";
+import { tablePrefix } from "../../tables/rows/address.ts";
+import type { RowView } from "../../tables/rows/row-view.ts";
 import type { TypedItem } from "../values/attribute-value.ts";
 import { itemBytes } from "../values/size.ts";
 import { keyAttributesOf } from "./key-schema.ts";

@@ -1,6 +1,6 @@
 /** The keys of items in a table and in its indexes. All items and keys here have passed `parseItem`. */
 
-import { addressOf } from "../../tables/address.ts";
+import { addressOf } from "../../tables/rows/address.ts";
 import { invalid, invalidParameter } from "../errors.ts";
 import { type AttributeValue, type TypedItem, attributeOf, typeOf } from "../values/attribute-value.ts";
 import { equalValues } from "../values/compare.ts";

@@ -1,12 +1,12 @@
 /** A typed table: its settings as they are stored, and the model that operations use. */
 
-import { SETTINGS, TYPED, tablePrefix } from "../../tables/address.ts";
-import { isDropMarker } from "../../tables/drop.ts";
-import type { Row } from "../../tables/entry.ts";
-import { settingsAddress } from "../../tables/item.ts";
+import { SETTINGS, TYPED, tablePrefix } from "../../tables/rows/address.ts";
+import { isDropMarker } from "../../tables/plain/drop.ts";
+import type { Row } from "../../tables/rows/entry.ts";
+import { settingsAddress } from "../../tables/plain/item.ts";
 import { isRestoreMarker } from "../../tables/point-in-time/restore-marker.ts";
-import type { RowView } from "../../tables/row-view.ts";
-import type { Rows } from "../../tables/rows.ts";
+import type { RowView } from "../../tables/rows/row-view.ts";
+import type { Rows } from "../../tables/rows/rows.ts";
 import { DynamoDbError } from "../errors.ts";
 import { LONE_SURROGATE } from "../values/parse-value.ts";
 import { arnOf, nameIn } from "./arn.ts";

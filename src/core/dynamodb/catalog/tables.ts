@@ -1,9 +1,9 @@
 /** DescribeTable, DeleteTable and ListTables, and the descriptions that tools ask for on their own. */
 
-import { TYPED } from "../../tables/address.ts";
-import { dropMarker } from "../../tables/drop.ts";
+import { TYPED } from "../../tables/rows/address.ts";
+import { dropMarker } from "../../tables/plain/drop.ts";
 import { historyRows } from "../../tables/point-in-time/history-setting.ts";
-import { viewOf } from "../../tables/row-view.ts";
+import { viewOf } from "../../tables/rows/row-view.ts";
 import { invalid } from "../errors.ts";
 import type { ReadOperation, WriteOperation } from "../operation.ts";
 import { checkTableName, resourceName, tableName } from "../validation/members.ts";

@@ -1,10 +1,10 @@
 /** UpdateTimeToLive, DescribeTimeToLive, and finding the items that have expired. */
 
-import { tablePrefix } from "../../tables/address.ts";
-import type { DynamoDbEngine } from "../../tables/dynamodb-engine.ts";
-import type { RowIndex } from "../../tables/row-index.ts";
-import { viewOf } from "../../tables/row-view.ts";
-import type { Rows } from "../../tables/rows.ts";
+import { tablePrefix } from "../../tables/rows/address.ts";
+import type { DynamoDbEngine } from "../../tables/serving/dynamodb-engine.ts";
+import type { RowIndex } from "../../tables/rows/row-index.ts";
+import { viewOf } from "../../tables/rows/row-view.ts";
+import type { Rows } from "../../tables/rows/rows.ts";
 import { invalid } from "../errors.ts";
 import type { ReadOperation, WriteOperation } from "../operation.ts";
 import { checkTableName, tableName } from "../validation/members.ts";

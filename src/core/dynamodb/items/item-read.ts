@@ -1,6 +1,6 @@
 /** The read of one item by its key, which GetItem, BatchGetItem and TransactGetItems share. */
 
-import type { Rows } from "../../tables/rows.ts";
+import type { Rows } from "../../tables/rows/rows.ts";
 import { project } from "../expressions/project.ts";
 import type { Projection } from "../expressions/syntax-tree.ts";
 import type { TypedItem } from "../values/attribute-value.ts";

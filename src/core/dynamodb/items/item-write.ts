@@ -4,8 +4,8 @@
  * (`evaluateWrite`).
  */
 
-import type { WriteContext } from "../../tables/dynamodb-engine.ts";
-import type { Row } from "../../tables/entry.ts";
+import type { WriteContext } from "../../tables/serving/dynamodb-engine.ts";
+import type { Row } from "../../tables/rows/entry.ts";
 import { addressOfItem, addressOfKey, checkIndexKeys } from "../catalog/keys.ts";
 import type { TypedTable } from "../catalog/table.ts";
 import { DynamoDbError, invalid } from "../errors.ts";

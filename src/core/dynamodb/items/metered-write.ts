@@ -2,7 +2,7 @@
 
 import type { Meter } from "../../tables/capacity/meter.ts";
 import { writeUnits } from "../../tables/capacity/units.ts";
-import type { WriteContext } from "../../tables/dynamodb-engine.ts";
+import type { WriteContext } from "../../tables/serving/dynamodb-engine.ts";
 import { budgetOf } from "../capacity.ts";
 import { itemBytes } from "../values/size.ts";
 import { type ItemChange, type PlacedWrite, evaluateWrite } from "./item-write.ts";

@@ -9,9 +9,9 @@
  */
 
 import { hash52 } from "../../../base/hash52.ts";
-import { tablePrefix } from "../../tables/address.ts";
-import type { WriteContext } from "../../tables/dynamodb-engine.ts";
-import type { Row } from "../../tables/entry.ts";
+import { tablePrefix } from "../../tables/rows/address.ts";
+import type { WriteContext } from "../../tables/serving/dynamodb-engine.ts";
+import type { Row } from "../../tables/rows/entry.ts";
 import { DynamoDbError } from "../errors.ts";
 import type { Request } from "../operation.ts";
 import { canonicalJson } from "./canonical-json.ts";

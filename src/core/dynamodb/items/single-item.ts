@@ -1,6 +1,6 @@
 /** GetItem, PutItem, UpdateItem and DeleteItem. */
 
-import type { WriteContext } from "../../tables/dynamodb-engine.ts";
+import type { WriteContext } from "../../tables/serving/dynamodb-engine.ts";
 import { readUnits } from "../../tables/capacity/units.ts";
 import { ConsumedCapacity } from "../capacity.ts";
 import { addressOfKey } from "../catalog/keys.ts";

@@ -1,6 +1,6 @@
 /** An item in a row. The row's text is the item in DynamoDB's JSON, with normalized values. */
 
-import type { Row } from "../../tables/entry.ts";
+import type { Row } from "../../tables/rows/entry.ts";
 import { checkRowLength } from "../message-size.ts";
 import type { TypedItem } from "../values/attribute-value.ts";
 

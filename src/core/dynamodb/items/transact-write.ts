@@ -1,6 +1,6 @@
 /** TransactWriteItems. A transaction is one log entry, so it never conflicts with another request. */
 
-import type { WriteContext } from "../../tables/dynamodb-engine.ts";
+import type { WriteContext } from "../../tables/serving/dynamodb-engine.ts";
 import { TRANSACTION_FACTOR, readUnits } from "../../tables/capacity/units.ts";
 import { ConsumedCapacity } from "../capacity.ts";
 import { tableIn } from "../catalog/table.ts";

@@ -1,6 +1,6 @@
 /** Checks a Query's key condition against the key schema, and turns it into a range of positions. */
 
-import { END, addressOf, encodePart } from "../../tables/address.ts";
+import { END, addressOf, encodePart } from "../../tables/rows/address.ts";
 import { checkKeyValue, joinedParts } from "../catalog/keys.ts";
 import { invalid, invalidParameter } from "../errors.ts";
 import { checkKeyCount } from "../expressions/key-condition.ts";

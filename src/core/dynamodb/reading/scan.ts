@@ -1,6 +1,6 @@
 /** Scan: all items of a table or an index, in the order of their partition keys' hashes. */
 
-import { END, tablePrefix } from "../../tables/address.ts";
+import { END, tablePrefix } from "../../tables/rows/address.ts";
 import { invalid } from "../errors.ts";
 import { checkParameterStyles, parseExpressions } from "../expressions/parse-expressions.ts";
 import type { ReadOperation } from "../operation.ts";

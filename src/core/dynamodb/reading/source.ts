@@ -1,12 +1,12 @@
 /**
  * What a Query or Scan reads: a table or one of its indexes, as rows in the order of their positions. A table's
  * position is the item's address. An index's position is the item's key in the index, which has the form of an address
- * too, followed by the rest of the item's address (`tables/row-index.ts`).
+ * too, followed by the rest of the item's address (`tables/rows/row-index.ts`).
  */
 
-import { tablePrefix } from "../../tables/address.ts";
-import type { Row } from "../../tables/entry.ts";
-import type { Rows } from "../../tables/rows.ts";
+import { tablePrefix } from "../../tables/rows/address.ts";
+import type { Row } from "../../tables/rows/entry.ts";
+import type { Rows } from "../../tables/rows/rows.ts";
 import { KEY_MISMATCH, addressIn, checkKeyValues, indexKeyOf } from "../catalog/keys.ts";
 import { type KeyAttribute, type TypedIndex, type TypedTable, settingsAddressOf, tableIn } from "../catalog/table.ts";
 import { DynamoDbError, invalid } from "../errors.ts";

@@ -1,10 +1,10 @@
 /** Runs requests through the engine on one `Rows`, as a leader would that commits every entry at once. */
 
-import { remainsOfDropped } from "../../tables/drop.ts";
-import { entryOf } from "../../tables/dynamodb-engine.ts";
-import type { Entry } from "../../tables/entry.ts";
-import { viewOf } from "../../tables/row-view.ts";
-import { Rows } from "../../tables/rows.ts";
+import { remainsOfDropped } from "../../tables/plain/drop.ts";
+import { entryOf } from "../../tables/serving/dynamodb-engine.ts";
+import type { Entry } from "../../tables/rows/entry.ts";
+import { viewOf } from "../../tables/rows/row-view.ts";
+import { Rows } from "../../tables/rows/rows.ts";
 import type { DynamoDbReply } from "../../tables/table-request.ts";
 import { engine } from "../engine.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Encodes key values for addresses (`tables/address.ts`) and index positions. A part has only the characters 0-9 and
- * a-f, so it never contains the separator U+0000, and `part + END` sorts after every part that begins with `part`.
+ * Encodes key values for addresses (`tables/rows/address.ts`) and index positions. A part has only the characters 0-9
+ * and a-f, so it never contains the separator U+0000, and `part + END` sorts after every part that begins with `part`.
  */
 
 import { toHex, utf8Encode } from "../../../base/bytes.ts";

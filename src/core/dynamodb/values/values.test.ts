@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { END, TYPED, addressOf, parseAddress } from "../../tables/address.ts";
+import { END, TYPED, addressOf, parseAddress } from "../../tables/rows/address.ts";
 import { ROW_LENGTH_MAX } from "../../tables/table-request.ts";
 import {
   bytesOf,

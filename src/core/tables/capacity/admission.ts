@@ -5,8 +5,8 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { votersOf } from "../quorum.ts";
-import type { Replica } from "../replica.ts";
+import { votersOf } from "../raft/quorum.ts";
+import type { Replica } from "../raft/replica.ts";
 import type { Budget, TableAsk, TableResult } from "../table-request.ts";
 import { type Limit, hasPlainLimits, limitOf, nameOf, partitionCount, rateOf } from "./limits.ts";
 import { LocalTokens, type TokenSource } from "./local-tokens.ts";

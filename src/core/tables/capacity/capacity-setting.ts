@@ -1,9 +1,9 @@
 /** The `capacity` setting of a plain table, and the rows that store it. */
 
-import { CAPACITY, addressOf } from "../address.ts";
-import type { Row } from "../entry.ts";
+import { CAPACITY, addressOf } from "../rows/address.ts";
+import type { Row } from "../rows/entry.ts";
 import * as shapes from "../group-message.ts";
-import type { RowView } from "../row-view.ts";
+import type { RowView } from "../rows/row-view.ts";
 import type { TableSettings } from "../table-request.ts";
 
 /** The setting has a separate row, because a leader of protocol 3 compares the settings row with each `setTable`. */

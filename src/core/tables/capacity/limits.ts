@@ -1,11 +1,11 @@
 /** Finds the limit that the settings of a plain or typed table put on one of its budgets. */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { CAPACITY, END, TYPED, tablePrefix } from "../address.ts";
-import type { Row } from "../entry.ts";
-import { settingsAddress } from "../item.ts";
+import { CAPACITY, END, TYPED, tablePrefix } from "../rows/address.ts";
+import type { Row } from "../rows/entry.ts";
+import { settingsAddress } from "../plain/item.ts";
 import { partitionIn } from "../partitions/descriptor.ts";
-import type { Rows } from "../rows.ts";
+import type { Rows } from "../rows/rows.ts";
 import type { Budget, TableCapacity } from "../table-request.ts";
 import { capacityAddress, capacityIn } from "./capacity-setting.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import type { Row } from "../entry.ts";
-import type { RowView } from "../row-view.ts";
+import type { Row } from "../rows/entry.ts";
+import type { RowView } from "../rows/row-view.ts";
 import type { Budget } from "../table-request.ts";
 import { growthAddress } from "./capacity-setting.ts";
 import { type Limit, nameOf } from "./limits.ts";

@@ -1,10 +1,10 @@
 /** Counts the units of requests to plain tables. An item has the size that it would have in DynamoDB. */
 
 import { utf8Length } from "../../../base/bytes.ts";
-import type { Row } from "../entry.ts";
-import { definitionOf, indexesOf } from "../indexes.ts";
+import type { Row } from "../rows/entry.ts";
+import { definitionOf, indexesOf } from "../plain/indexes.ts";
 import { type WritesAsk, ownWrites } from "../partitions/transaction-rows.ts";
-import type { RowView } from "../row-view.ts";
+import type { RowView } from "../rows/row-view.ts";
 import type { Budget, FoundItem, Item, Json, TableAsk } from "../table-request.ts";
 import { TRANSACTION_FACTOR, readUnits, writeUnits } from "./units.ts";
 

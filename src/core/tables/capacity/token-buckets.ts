@@ -7,10 +7,10 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { isDropMarker } from "../drop.ts";
-import { settingsAddress } from "../item.ts";
-import type { PendingEntries } from "../pending-entries.ts";
-import type { Replica } from "../replica.ts";
+import { isDropMarker } from "../plain/drop.ts";
+import { settingsAddress } from "../plain/item.ts";
+import type { PendingEntries } from "../serving/pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
 import type { Budget, Draw, Grant } from "../table-request.ts";
 import { capacityAddress } from "./capacity-setting.ts";
 import { type Limit, limitOf, nameOf, rateOf } from "./limits.ts";

@@ -3,10 +3,10 @@
  * its table's settings from the catalog.
  */
 
-import type { Row } from "../entry.ts";
-import { changedAfter, leftPages } from "../left-behind.ts";
-import type { PendingEntries } from "../pending-entries.ts";
-import type { Replica } from "../replica.ts";
+import type { Row } from "../rows/entry.ts";
+import { changedAfter, leftPages } from "../recovery/left-behind.ts";
+import type { PendingEntries } from "../serving/pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
 import { groupsOf, ownerOf, withReport } from "./catalog.ts";
 import { DESCRIPTOR, partitionIn } from "./descriptor.ts";
 import { orderOf } from "./founding.ts";

@@ -1,10 +1,10 @@
 /** The catalog: a row of group 0 that lists the partitioned tables and their groups. */
 
 import { list, object, text } from "../../protocol/shapes.ts";
-import type { Row } from "../entry.ts";
+import type { Row } from "../rows/entry.ts";
 import { anyText, count, flag, partition } from "../group-message.ts";
-import { Refused } from "../refused.ts";
-import type { RowView } from "../row-view.ts";
+import { Refused } from "../rows/refused.ts";
+import type { RowView } from "../rows/row-view.ts";
 import { JsonRow } from "./json-row.ts";
 import { GROUPS_MAX, type Partition, type SplitReport } from "./partition-request.ts";
 

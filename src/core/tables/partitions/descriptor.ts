@@ -2,10 +2,10 @@
 
 import { MEMBERS_MAX, type NodeId } from "../../protocol/identifiers.ts";
 import { type Shape, list, node, object } from "../../protocol/shapes.ts";
-import { END, hashIn, tablePrefix } from "../address.ts";
-import type { Row } from "../entry.ts";
+import { END, hashIn, tablePrefix } from "../rows/address.ts";
+import type { Row } from "../rows/entry.ts";
 import { anyText, count, era, flag, partition } from "../group-message.ts";
-import type { Rows } from "../rows.ts";
+import type { Rows } from "../rows/rows.ts";
 import type { TableAsk } from "../table-request.ts";
 import { JsonRow } from "./json-row.ts";
 import { GROUPS_MAX, type Partition } from "./partition-request.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { GroupSeed } from "../group-host.ts";
-import type { Replica } from "../replica.ts";
-import { SILENCE_MS } from "../slow-links.ts";
+import type { Replica } from "../raft/replica.ts";
+import { SILENCE_MS } from "../raft/slow-links.ts";
 import type { Task } from "./tasks.ts";
 
 const POLL_MS = 20;

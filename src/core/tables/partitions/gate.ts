@@ -4,13 +4,13 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { addressOf, hashIn } from "../address.ts";
-import { firstIndexOf } from "../era.ts";
+import { addressOf, hashIn } from "../rows/address.ts";
+import { firstIndexOf } from "../raft/era.ts";
 import { deepItem, parsed } from "../group-message.ts";
-import { settingsAddress } from "../item.ts";
-import type { Decision, PendingEntries } from "../pending-entries.ts";
-import type { Replica } from "../replica.ts";
-import type { Rows } from "../rows.ts";
+import { settingsAddress } from "../plain/item.ts";
+import type { Decision, PendingEntries } from "../serving/pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
+import type { Rows } from "../rows/rows.ts";
 import type { TableAsk, TableResult } from "../table-request.ts";
 import { CATALOG, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
 import { needsRouter } from "./needs-router.ts";

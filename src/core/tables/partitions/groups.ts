@@ -9,7 +9,7 @@ import type { Millis, NodeId, RequestId, Ticket } from "../../protocol/identifie
 import type { GroupHost, GroupSeed, PartitionsHost } from "../group-host.ts";
 import type { GroupMessage } from "../group-message.ts";
 import { Group } from "../group.ts";
-import type { SavedTables } from "../replica.ts";
+import type { SavedTables } from "../raft/replica.ts";
 import type { TableResult } from "../table-request.ts";
 import { NO_CATALOG, groupsOf } from "./catalog.ts";
 import { needsRouter } from "./needs-router.ts";

@@ -1,8 +1,8 @@
 /** An internal row that holds one JSON value at a fixed address. */
 
 import type { Shape } from "../../protocol/shapes.ts";
-import { addressOf } from "../address.ts";
-import type { Row } from "../entry.ts";
+import { addressOf } from "../rows/address.ts";
+import type { Row } from "../rows/entry.ts";
 import { parsed } from "../group-message.ts";
 
 export class JsonRow<Value> {

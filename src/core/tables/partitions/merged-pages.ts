@@ -4,15 +4,15 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { addressOf, hashIn } from "../address.ts";
+import { addressOf, hashIn } from "../rows/address.ts";
 import { capacityAddress } from "../capacity/capacity-setting.ts";
 import { withUnitsOf } from "../capacity/units.ts";
-import { bytesIn, withCost } from "../costs.ts";
-import { continuing } from "../cursor-tags.ts";
+import { bytesIn, withCost } from "../serving/costs.ts";
+import { continuing } from "../serving/cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { anyText, parsed } from "../group-message.ts";
-import { indexesOf } from "../indexes.ts";
-import { settingsOf } from "../item.ts";
+import { indexesOf } from "../plain/indexes.ts";
+import { settingsOf } from "../plain/item.ts";
 import { PAGE_BYTES_MAX, type TableAsk, cursorAt } from "../table-request.ts";
 import { ownerOf } from "./catalog.ts";
 import { type Positions, cursorOf } from "./merged-changes.ts";

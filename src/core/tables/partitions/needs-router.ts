@@ -1,7 +1,7 @@
 /** Tells the requests that one group can serve as they are from those that the router must handle. */
 
 import { parsed, settings } from "../group-message.ts";
-import type { Replica } from "../replica.ts";
+import type { Replica } from "../raft/replica.ts";
 import type { TableAsk } from "../table-request.ts";
 import { CATALOG, type Catalog, listed } from "./catalog.ts";
 import { isRoutedTo, itemsFrom, partitionIn } from "./descriptor.ts";

@@ -5,10 +5,10 @@
  * Limits: one task for each open transaction.
  */
 
-import type { Row } from "../entry.ts";
-import type { PendingEntries } from "../pending-entries.ts";
-import type { Replica } from "../replica.ts";
-import { linksOf } from "../slow-links.ts";
+import type { Row } from "../rows/entry.ts";
+import type { PendingEntries } from "../serving/pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
+import { linksOf } from "../raft/slow-links.ts";
 import { type Task, type Tasks, call, callAll, isFailed } from "./tasks.ts";
 import {
   DECISIONS,

@@ -10,15 +10,15 @@
  */
 
 import { list, object } from "../../protocol/shapes.ts";
-import { REPLY_ADDRESS, parseAddress } from "../address.ts";
-import { type Row, WRITTEN, batchesOf, rowWeight } from "../entry.ts";
-import { firstIndexOf } from "../era.ts";
+import { REPLY_ADDRESS, parseAddress } from "../rows/address.ts";
+import { type Row, WRITTEN, batchesOf, rowWeight } from "../rows/entry.ts";
+import { firstIndexOf } from "../raft/era.ts";
 import * as shapes from "../group-message.ts";
-import { keyItem } from "../item.ts";
-import { leftPages } from "../left-behind.ts";
-import type { PendingEntries } from "../pending-entries.ts";
-import type { Replica } from "../replica.ts";
-import { PAGE_WEIGHT } from "../rows.ts";
+import { keyItem } from "../plain/item.ts";
+import { leftPages } from "../recovery/left-behind.ts";
+import type { PendingEntries } from "../serving/pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
+import { PAGE_WEIGHT } from "../rows/rows.ts";
 import { BATCH_ITEMS_MAX, type LeftItem, TRANSACTION_ITEMS_MAX, type TableAsk } from "../table-request.ts";
 import { partitionIn } from "./descriptor.ts";
 import { JsonRow } from "./json-row.ts";

@@ -1,11 +1,11 @@
 /** Finds the spellings under which partitioned tables store the keys of a request; see `key-spellings.ts`. */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { addressOf, hashIn } from "../address.ts";
+import { addressOf, hashIn } from "../rows/address.ts";
 import type { GroupHost } from "../group-host.ts";
-import { indexesOf } from "../indexes.ts";
-import { settingsOf } from "../item.ts";
-import { type HasItem, spelledItem, spelledQuery, spelledWrite } from "../key-spellings.ts";
+import { indexesOf } from "../plain/indexes.ts";
+import { settingsOf } from "../plain/item.ts";
+import { type HasItem, spelledItem, spelledQuery, spelledWrite } from "../plain/key-spellings.ts";
 import type { TableAsk } from "../table-request.ts";
 import { ownerOf } from "./catalog.ts";
 import { type Routes, routed } from "./routes.ts";

@@ -1,15 +1,15 @@
 /** A node's copy of the catalog, together with the settings of the partitioned tables. */
 
 import { hash52 } from "../../../base/hash52.ts";
-import { END, addressOf, hashIn } from "../address.ts";
+import { END, addressOf, hashIn } from "../rows/address.ts";
 import { capacityAddress } from "../capacity/capacity-setting.ts";
-import { sideAddresses } from "../drop.ts";
-import type { Row } from "../entry.ts";
-import { keyOf, settingsAddress, settingsOf } from "../item.ts";
-import { Refused } from "../refused.ts";
-import type { RowView } from "../row-view.ts";
+import { sideAddresses } from "../plain/drop.ts";
+import type { Row } from "../rows/entry.ts";
+import { keyOf, settingsAddress, settingsOf } from "../plain/item.ts";
+import { Refused } from "../rows/refused.ts";
+import type { RowView } from "../rows/row-view.ts";
 import type { Item, TableAsk } from "../table-request.ts";
-import { RULE_ADDRESS } from "../vote-rule.ts";
+import { RULE_ADDRESS } from "../raft/vote-rule.ts";
 import { CATALOG, type Catalog, catalogIn, ownerOf } from "./catalog.ts";
 import type { Partition, Route } from "./partition-request.ts";
 import type { Request } from "./tasks.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { hashIn } from "../address.ts";
-import { type Row, rowWeight } from "../entry.ts";
+import { hashIn } from "../rows/address.ts";
+import { type Row, rowWeight } from "../rows/entry.ts";
 import type { GroupHost } from "../group-host.ts";
 
 const WINDOW_MS = 10_000;

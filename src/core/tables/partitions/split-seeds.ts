@@ -10,12 +10,12 @@
 
 import type { NodeId } from "../../protocol/identifiers.ts";
 import { node, object } from "../../protocol/shapes.ts";
-import { tablePrefix } from "../address.ts";
-import type { Entry, Page, Row } from "../entry.ts";
+import { tablePrefix } from "../rows/address.ts";
+import type { Entry, Page, Row } from "../rows/entry.ts";
 import type { GroupSeed } from "../group-host.ts";
 import { count, era } from "../group-message.ts";
-import type { Log } from "../log.ts";
-import { votersOf } from "../quorum.ts";
+import type { Log } from "../raft/log.ts";
+import { votersOf } from "../raft/quorum.ts";
 import { DESCRIPTOR, type Descriptor, covers, descriptorShape } from "./descriptor.ts";
 import { JsonRow } from "./json-row.ts";
 import { isBookkeeping } from "./transaction-rows.ts";

@@ -9,11 +9,11 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { batchesOf, rowWeight } from "../entry.ts";
-import { settingsOf } from "../item.ts";
-import type { PendingEntries } from "../pending-entries.ts";
-import type { Replica } from "../replica.ts";
-import { PAGE_WEIGHT } from "../rows.ts";
+import { batchesOf, rowWeight } from "../rows/entry.ts";
+import { settingsOf } from "../plain/item.ts";
+import type { PendingEntries } from "../serving/pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
+import { PAGE_WEIGHT } from "../rows/rows.ts";
 import type { TableSettings } from "../table-request.ts";
 import { CatalogSync } from "./catalog-sync.ts";
 import { hasRoom, listed } from "./catalog.ts";

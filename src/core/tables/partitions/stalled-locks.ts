@@ -6,10 +6,10 @@
  * Limits: one task for each waiting read, and one copy of the list of rows.
  */
 
-import type { Decision, PendingEntries } from "../pending-entries.ts";
-import type { Replica } from "../replica.ts";
-import { viewOf } from "../row-view.ts";
-import { Rows } from "../rows.ts";
+import type { Decision, PendingEntries } from "../serving/pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
+import { viewOf } from "../rows/row-view.ts";
+import { Rows } from "../rows/rows.ts";
 import type { TableAsk } from "../table-request.ts";
 import type { PartitionStep } from "./partition-request.ts";
 import { type Task, type Tasks, callAll, isFailed } from "./tasks.ts";

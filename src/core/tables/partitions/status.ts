@@ -1,7 +1,7 @@
 /** Describes the partitions as one node sees them. The fields are documented in `api/tables.ts`. */
 
-import { END } from "../address.ts";
-import { isEnough } from "../quorum.ts";
+import { END } from "../rows/address.ts";
+import { isEnough } from "../raft/quorum.ts";
 import type { Groups } from "./groups.ts";
 
 const fractionOf = (hash: string): number => (hash === END ? 1 : Number.parseInt(hash || "0", 16) / 2 ** 32);

@@ -1,12 +1,12 @@
 /** The work of the leader of group 0 for partitioned tables: it founds their first group, and completes their drops. */
 
-import { END } from "../address.ts";
-import { removalRows } from "../drop.ts";
-import { NO_HISTORY } from "../history.ts";
-import { settingsAddress } from "../item.ts";
-import { bumpAt } from "../item-versions.ts";
-import type { PendingEntries } from "../pending-entries.ts";
-import type { Replica } from "../replica.ts";
+import { END } from "../rows/address.ts";
+import { removalRows } from "../plain/drop.ts";
+import { NO_HISTORY } from "../raft/term-history.ts";
+import { settingsAddress } from "../plain/item.ts";
+import { bumpAt } from "../serving/item-versions.ts";
+import type { PendingEntries } from "../serving/pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
 import { CATALOG, type Catalog, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
 import { DESCRIPTOR } from "./descriptor.ts";
 import { found, newGroupNumber, orderOf } from "./founding.ts";

@@ -5,7 +5,7 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
-import { SILENCE_MS, linksOf } from "../slow-links.ts";
+import { SILENCE_MS, linksOf } from "../raft/slow-links.ts";
 import type { TableAsk, TableFailure, TableResult } from "../table-request.ts";
 
 /** A task continues once `until` returns true, or at the time `at`. */

@@ -5,12 +5,12 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import { list, object, oneOf, only, or } from "../../protocol/shapes.ts";
-import { REPLY_ADDRESS } from "../address.ts";
-import { type Entry, type Row, foundIn } from "../entry.ts";
+import { REPLY_ADDRESS } from "../rows/address.ts";
+import { type Entry, type Row, foundIn } from "../rows/entry.ts";
 import * as shapes from "../group-message.ts";
-import { decide } from "../item.ts";
-import { Refused } from "../refused.ts";
-import type { RowView } from "../row-view.ts";
+import { decide } from "../plain/item.ts";
+import { Refused } from "../rows/refused.ts";
+import type { RowView } from "../rows/row-view.ts";
 import { BATCH_ITEMS_MAX, type ItemWrite, type TableAsk, type TableFailure } from "../table-request.ts";
 import { GROUPS_MAX, type PartitionStep, type Vote } from "./partition-request.ts";
 

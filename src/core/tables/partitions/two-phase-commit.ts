@@ -9,8 +9,8 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import type { GroupHost } from "../group-host.ts";
-import type { RowView } from "../row-view.ts";
-import { linksOf } from "../slow-links.ts";
+import type { RowView } from "../rows/row-view.ts";
+import { linksOf } from "../raft/slow-links.ts";
 import type { FoundItem, TableResult } from "../table-request.ts";
 import type { LoggedStep, Share, Transaction } from "./partition-request.ts";
 import { type Target, addressIn } from "./routes.ts";

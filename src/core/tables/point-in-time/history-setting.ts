@@ -1,11 +1,11 @@
 /** The `history` setting of a plain or typed table, and the row that stores it. */
 
-import { HISTORY, addressOf, tablePrefix } from "../address.ts";
-import type { Row } from "../entry.ts";
+import { HISTORY, addressOf, tablePrefix } from "../rows/address.ts";
+import type { Row } from "../rows/entry.ts";
 import type { GroupHost } from "../group-host.ts";
 import * as shapes from "../group-message.ts";
-import { Refused } from "../refused.ts";
-import type { RowView } from "../row-view.ts";
+import { Refused } from "../rows/refused.ts";
+import type { RowView } from "../rows/row-view.ts";
 import type { TableSettings } from "../table-request.ts";
 
 /** The setting has a separate row, because a leader of protocol 3 compares the settings row with each `setTable`. */

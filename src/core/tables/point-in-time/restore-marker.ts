@@ -3,9 +3,9 @@
  * so none serves, lists or exports the incomplete table.
  */
 
-import { SETTINGS, TYPED, parseAddress, tablePrefix } from "../address.ts";
-import type { Row } from "../entry.ts";
-import { Refused } from "../refused.ts";
+import { SETTINGS, TYPED, parseAddress, tablePrefix } from "../rows/address.ts";
+import type { Row } from "../rows/entry.ts";
+import { Refused } from "../rows/refused.ts";
 
 const START = '{"restoring":';
 

@@ -1,9 +1,9 @@
 /** The steps of a restore, applied directly to rows. */
 
 import { expect, test } from "vitest";
-import { viewOf } from "../row-view.ts";
-import { Rows } from "../rows.ts";
-import { tableNames } from "../table-list.ts";
+import { viewOf } from "../rows/row-view.ts";
+import { Rows } from "../rows/rows.ts";
+import { tableNames } from "../plain/table-list.ts";
 import { stage } from "./staged-restore.ts";
 
 test("a restore can only be aborted once a recovery has lost one of its steps", () => {

@@ -3,13 +3,13 @@
  * tables that are in use, this one is atomic: the table appears with its last step.
  */
 
-import { TYPED } from "../address.ts";
-import { dropMarker } from "../drop.ts";
-import type { DynamoDbEngine } from "../dynamodb-engine.ts";
-import type { Row } from "../entry.ts";
-import { settingsAddress } from "../item.ts";
-import { restoredTable } from "../restoring.ts";
-import type { RowView } from "../row-view.ts";
+import { TYPED } from "../rows/address.ts";
+import { dropMarker } from "../plain/drop.ts";
+import type { DynamoDbEngine } from "../serving/dynamodb-engine.ts";
+import type { Row } from "../rows/entry.ts";
+import { settingsAddress } from "../plain/item.ts";
+import { restoredTable } from "../serving/restoring.ts";
+import type { RowView } from "../rows/row-view.ts";
 import type { TableAsk } from "../table-request.ts";
 import { isRestoreMarker, jobIn, restoreMarker } from "./restore-marker.ts";
 

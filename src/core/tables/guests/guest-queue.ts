@@ -1,0 +1,89 @@
+/**
+ * Starts the table requests of guests as their limits allow. A request's cost is known only when it has ended, so a
+ * person may run only as many as could cost RUNNING_BYTES_MAX, and starts no more while it is in debt. Reads and writes
+ * have separate queues, so that a write without a majority does not hold up eventual reads.
+ *
+ * Limits: those of `guest-requests.ts`.
+ */
+
+import type { Budget } from "../../access/guest-rates.ts";
+import type { Person } from "../../access/person.ts";
+import type { Millis } from "../../protocol/identifiers.ts";
+import { costOf, worstCaseBytes } from "../serving/costs.ts";
+import { PAGE_BYTES_MAX, type TableAsk, type TableResult } from "../table-request.ts";
+
+const RUNNING_BYTES_MAX = { reads: 4 * PAGE_BYTES_MAX, writes: 2 * PAGE_BYTES_MAX, polls: Infinity };
+
+export interface Queued {
+  readonly ask: TableAsk;
+  readonly budget: Budget;
+  readonly deadline: Millis;
+  /** Sends the request to its group. */
+  start(ended: (result: TableResult) => void): void;
+  end(result: TableResult): void;
+}
+
+interface Queue {
+  readonly waiting: Queued[];
+  /** The worst-case bytes of further requests that may start. */
+  room: number;
+  running: number;
+}
+
+export class GuestQueue {
+  /** When `advance` has something to do. */
+  wakeAt: Millis = Infinity;
+  readonly #queues = new Map<string, Queue>();
+
+  get memory(): unknown {
+    return [...this.#queues].map(([name, { waiting, room }]) => [name, room, waiting.map(({ ask }) => ask)]);
+  }
+
+  add(person: Person, request: Queued): void {
+    const kind = "writes" in request.ask ? "writes" : request.ask.kind === "changes" ? "polls" : "reads";
+    const name = `${kind} ${person}`;
+    const queue = this.#queues.get(name) ?? { waiting: [], room: RUNNING_BYTES_MAX[kind], running: 0 };
+    queue.waiting.push(request);
+    this.#queues.set(name, queue);
+    this.wakeAt = 0;
+  }
+
+  /** Requests end in the middle of a group's work, so their successors start only here. */
+  advance(now: Millis): void {
+    if (now < this.wakeAt) return;
+    this.wakeAt = Infinity;
+    for (const [name, queue] of this.#queues) {
+      while (this.#startNext(queue, now));
+      if (queue.waiting.length + queue.running === 0) this.#queues.delete(name);
+    }
+  }
+
+  /** Returns false if the queue is empty or has to wait. */
+  #startNext(queue: Queue, now: Millis): boolean {
+    const [request] = queue.waiting;
+    if (request === undefined) return false;
+    const { ask, budget, deadline } = request;
+    const bytes = worstCaseBytes(ask);
+    const readyAt = budget.readyAt("writes" in ask);
+    const isReady = readyAt <= now && bytes <= queue.room;
+    if (!isReady && readyAt <= deadline && now < deadline) {
+      this.wakeAt = Math.min(this.wakeAt, readyAt > now ? readyAt : deadline);
+      return false;
+    }
+    queue.waiting.shift();
+    if (!isReady) {
+      request.end({ outcome: "failed", failure: { code: "overloaded" } });
+      return true;
+    }
+    queue.room -= bytes;
+    queue.running++;
+    request.start((result) => {
+      budget.charge(costOf(ask, result));
+      queue.room += bytes;
+      queue.running--;
+      this.wakeAt = 0;
+      request.end(result);
+    });
+    return true;
+  }
+}

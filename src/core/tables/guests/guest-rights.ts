@@ -1,0 +1,90 @@
+/**
+ * Decides whether a guest's rights cover a table request. Members enforce the decision, and the guest's store makes it
+ * too, so that it can refuse a call immediately.
+ *
+ * Which attribute of an item is its partition key depends on the table's settings. The guest's member may have no
+ * replica, or a stale one. It therefore lists the attributes whose values the guest may use as a partition key, and the
+ * replica that evaluates the request checks that the real attribute is among them (`partition-guard.ts`).
+ */
+
+import { unreachable } from "../../../base/assert.ts";
+import type { Rights } from "../../access/rights.ts";
+import { guardedItems } from "./guarded-items.ts";
+import type { Item, PartitionGuard, TableAction, TableAsk, TableDenial } from "../table-request.ts";
+
+/** Returns the denial, or the request to serve. Any guards that the guest supplied are replaced. */
+export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial {
+  if (ask.route !== undefined) return { why: "members-only" };
+  switch (ask.kind) {
+    case "get":
+    case "batch":
+    case "write": {
+      const guards: PartitionGuard[] = [];
+      for (const { action, table, item } of guardedItems(ask))
+        if (rights.can(action, table)) guards.push(null);
+        else if (coversPartOf(rights, action, table)) guards.push(guardOf(rights, action, table, item));
+        else return { why: "rights", action, target: table };
+      if (guards.length === 0) return { why: "members-only" };
+      return { ...ask, guards: guards.every((guard) => guard === null) ? undefined : guards };
+    }
+    case "query": {
+      // An index may group the items by another attribute. Only the serving replica knows whether this one does.
+      const query = ask.index === undefined ? ask : { ...ask, isConfined: !rights.can("read-table", ask.table) };
+      return ifReadable(query, rights, `${ask.table}/${ask.partition}`);
+    }
+    case "scan":
+    case "changes":
+      // Rules are not filters, and these requests return the items of every partition key.
+      return ifReadable(ask, rights, ask.table);
+    case "define":
+    case "draw":
+    case "drop":
+    case "tables":
+    case "dynamodb-read":
+    case "dynamodb-write":
+    case "export":
+    case "restore-tables":
+    case "restore-items":
+    case "stage":
+    case "archive":
+    case "left-behind":
+    case "hand-in":
+    case "catalog":
+    case "partition":
+    case "set-votes":
+    case "resign":
+    case "plan-recovery":
+    case "recover":
+      return { why: "members-only" };
+    default:
+      return unreachable(ask);
+  }
+}
+
+/** Whether `rights` allow everything that was allowed when `authorize` returned this request. */
+export function isStillAuthorized(ask: TableAsk, rights: Rights): boolean {
+  const again = authorize(ask, rights);
+  if ("why" in again || (isConfined(again) && !isConfined(ask))) return false;
+  return guardsOf(again).every((guard, i) => {
+    const names = new Set(guard);
+    return guard === null || guardsOf(ask)[i]?.every((name) => names.has(name)) === true;
+  });
+}
+
+const isConfined = (ask: TableAsk): boolean => ask.kind === "query" && ask.isConfined === true;
+const guardsOf = (ask: TableAsk): readonly PartitionGuard[] => ("guards" in ask ? (ask.guards ?? []) : []);
+
+function ifReadable(ask: TableAsk, rights: Rights, target: string): TableAsk | TableDenial {
+  return rights.can("read-table", target) ? ask : { why: "rights", action: "read-table", target };
+}
+
+/** A guest without any right to a table must not even learn whether the table exists. */
+function coversPartOf(rights: Rights, action: TableAction, table: string): boolean {
+  return rights.allowed(action).some((pattern) => rights.can(action, pattern.replace(/^[^/]*/, table)));
+}
+
+function guardOf(rights: Rights, action: TableAction, table: string, item: Item): string[] {
+  return Object.entries(item).flatMap(([name, value]) =>
+    (typeof value === "string" || typeof value === "number") && rights.can(action, `${table}/${value}`) ? [name] : [],
+  );
+}

@@ -1,0 +1,206 @@
+/**
+ * Membership changes and leadership transfer, both run by the leader. `voter-selection.ts` chooses the voters.
+ *
+ *   a voter     selected -> catches up as a learner -> joint consensus -> votes -> removed -> dismissed
+ *   a transfer  target chosen -> it catches up while new writes wait -> the leader steps down and sends `stand`
+ *
+ * Changes use joint consensus (Raft thesis, 4.3). Adding voters one at a time would lead from one voter to three by way
+ * of two, and then closing either tab would stop the group. Leadership transfer follows section 3.10.
+ *
+ * Limits: one change at a time.
+ */
+
+import { assert } from "../../../base/assert.ts";
+import type { Millis, NodeId } from "../../protocol/identifiers.ts";
+import type { GroupMember } from "../group-host.ts";
+import type { Leader } from "./leader.ts";
+import { partitionIn } from "../partitions/descriptor.ts";
+import { preferredFor } from "../partitions/placement.ts";
+import { isQuorum, sameVoters, votersOf } from "./quorum.ts";
+import type { Replica } from "./replica.ts";
+import type { TableVotes } from "../table-request.ts";
+import { ruleIn } from "./vote-rule.ts";
+import { selectVoters } from "./voter-selection.ts";
+
+const TRANSFER_TIMEOUT_MS = 1_000;
+/** After a transfer has timed out, the next one waits at least this long. */
+const TRANSFER_RETRY_MS = 10_000;
+
+export class Reconfiguration {
+  readonly #replica: Replica;
+  readonly #leader: Leader;
+  /** Members that are reachable but have failed to acknowledge. They are excluded until they are heard from. */
+  readonly #unresponsive = new Set<NodeId>();
+  /** Nodes that have reported holding a replica, and may need to be dismissed. */
+  readonly #holders = new Set<NodeId>();
+  #transfer: { readonly node: NodeId; readonly until: Millis } | undefined;
+  #transferRetryAt: Millis = 0;
+  /** Whether the configuration needs no change, as of this leader's last check. */
+  #isSettled = false;
+  /** The `tableVotes` setting that the last check used. */
+  #rule: TableVotes | undefined;
+  #isForServersOnly = false;
+
+  /** `ledUntil` is when this node last stopped leading the group. */
+  constructor(replica: Replica, leader: Leader, ledUntil: Millis = -Infinity) {
+    // If this node has won against the target of its own transfer, repeating that transfer could go on forever.
+    if (replica.group !== 0) this.#transferRetryAt = ledUntil + TRANSFER_RETRY_MS;
+    this.#replica = replica;
+    this.#leader = leader;
+  }
+
+  get memory(): unknown {
+    return [this.#unresponsive, this.#holders, this.#transfer, this.#transferRetryAt, this.#isSettled, this.#rule];
+  }
+
+  get wakeAt(): Millis {
+    return this.#transfer?.until ?? Infinity;
+  }
+
+  /** Whether this node's vote is being handed over, or is essential and could go to another server. */
+  get hasSuccessor(): boolean {
+    const { host, log } = this.#replica;
+    if (this.isTransferring || log.config.old !== undefined || !votersOf(log.config).includes(host.self)) return true;
+    const isNeeded = !isQuorum(log.config, (node) => node !== host.self && host.reachable(node));
+    return isNeeded && this.#eligible().some(({ node, isServer }) => isServer && node !== host.self);
+  }
+
+  get isSettled(): boolean {
+    return this.#isSettled;
+  }
+
+  get isTransferring(): boolean {
+    return this.#transfer !== undefined;
+  }
+
+  /** Triggers a new check, because the members have changed or `node` has been heard from or lost. */
+  onChange(node?: NodeId, isHolding = false): void {
+    this.#isSettled = false;
+    if (node !== undefined) this.#unresponsive.delete(node);
+    if (node !== undefined && isHolding) this.#holders.add(node);
+  }
+
+  /** A late reply shows that an unresponsive member is working again. */
+  onHeard(node: NodeId): void {
+    if (this.#unresponsive.has(node) && !this.#leader.isUnresponsive(node)) this.onChange(node);
+  }
+
+  advance(): void {
+    const leader = this.#leader;
+    const { log, role } = this.#replica;
+    if (role !== "leading") return;
+    for (const node of leader.followers)
+      if (leader.isUnresponsive(node) && !this.#unresponsive.has(node)) {
+        this.#unresponsive.add(node);
+        this.#isSettled = false;
+      }
+    if (this.#transfer !== undefined) return this.#advanceTransfer();
+    if (this.#rule !== ruleIn(log.rows)) [this.#rule, this.#isSettled] = [ruleIn(log.rows), false];
+    const { isForServersOnly } = this.#replica;
+    if (this.#isForServersOnly !== isForServersOnly)
+      [this.#isForServersOnly, this.#isSettled] = [isForServersOnly, false];
+    if (this.#isSettled || log.config.index > log.commitIndex) return;
+    if (log.config.old !== undefined) leader.append({ rows: [], seats: { now: log.config.now } });
+    else if (this.#replica.isVoter) this.#reconfigure();
+    else this.#beginTransfer(() => true);
+  }
+
+  /** The node is closing, so transfer leadership without waiting for the target to catch up. */
+  onClosing(): void {
+    const { log, role } = this.#replica;
+    const targets = this.#transferTargets();
+    const target = targets.find(({ node }) => this.#leader.has(node, log.last.index)) ?? targets[0];
+    if (target !== undefined && role === "leading") this.#sendTimeoutNow(target.node);
+  }
+
+  #eligible(): GroupMember[] {
+    const { host, spares, isForServersOnly } = this.#replica;
+    const able = host.members().filter(({ isServer, isOlder }) => !isForServersOnly || (isServer && !isOlder));
+    const staying = able.filter(({ node, isLeaving }) => !isLeaving && !spares.has(node));
+    return staying.filter(({ node }) => host.reachable(node) && !this.#unresponsive.has(node));
+  }
+
+  #reconfigure(): void {
+    const leader = this.#leader;
+    const { host, log, firstVoters } = this.#replica;
+    const members = host.members();
+    const eligible = this.#eligible();
+    const preferred = preferredFor(partitionIn(log.rows), eligible);
+    const incumbents = [...preferred.map(({ node }) => node), host.self, ...votersOf(log.config), ...leader.followers];
+    // Writes wait until a split's new group has voters, so it begins with those that need no copy.
+    if (firstVoters?.at === log.config.index) incumbents.unshift(...firstVoters.nodes);
+    const rule = this.#isForServersOnly ? "servers" : this.#rule;
+    const { voters, learners } =
+      eligible.length > 0 ? selectVoters(eligible, incumbents, rule) : { voters: log.config.now, learners: [] };
+    const wanted = [...voters.map(({ node }) => node), ...learners];
+    for (const node of wanted) leader.add(node);
+    if (!sameVoters(voters, log.config.now)) {
+      assert(voters.length > 0, "a configuration must have a voter");
+      if (voters.every(({ node }) => leader.hasCaughtUp(node)))
+        leader.append({ rows: [], seats: { now: voters, old: log.config.now } });
+      return;
+    }
+    for (const node of new Set([...leader.followers, ...this.#holders]))
+      if (!wanted.includes(node)) this.#dismiss(node);
+    this.#holders.clear();
+    const own = members.find(({ node }) => node === host.self);
+    // Prefer another leader: a phone may suspend a hidden tab, and a server outlives all tabs. An older build is never
+    // better, because it cannot serve all requests.
+    const isBetter = ({ isServer, isHidden, isOlder }: GroupMember): boolean =>
+      !isOlder && (isServer || (own?.isHidden === true && !isHidden));
+    const hasBetter =
+      own?.isServer !== true && host.now >= this.#transferRetryAt && this.#transferTargets().some(isBetter);
+    const best = preferred.find(({ node, isHidden }) => !isHidden && votersOf(log.config).includes(node))?.node;
+    if (best !== undefined && host.now >= this.#transferRetryAt && leader.canTakeOver(best))
+      this.#beginTransfer(({ node }) => node === best);
+    else if (hasBetter) this.#beginTransfer(isBetter);
+    // Whether a voter can take over is known only once it has the configuration entry that made it a voter.
+    this.#isSettled = voters.every(({ node }) => leader.has(node, log.config.index));
+  }
+
+  #dismiss(node: NodeId): void {
+    const { log } = this.#replica;
+    assert(!votersOf(log.config).includes(node), "a voter must not be dismissed");
+    const at = { index: log.commitIndex, term: log.termAt(log.commitIndex)! };
+    this.#leader.remove(node);
+    const { config: seats, history } = log;
+    this.#replica.sendNow(node, { type: "dismiss", at, lastIndex: log.last.index, seats, history });
+  }
+
+  /** The voters that could take over as the leader, best first. */
+  #transferTargets(): GroupMember[] {
+    const { host, log } = this.#replica;
+    const merit = ({ isOlder, isServer, isHidden }: GroupMember): number =>
+      4 * Number(!isOlder) + 2 * Number(isServer) + Number(!isHidden);
+    return host
+      .members()
+      .filter(({ node }) => votersOf(log.config).includes(node) && this.#leader.canTakeOver(node))
+      .sort((a, b) => merit(b) - merit(a));
+  }
+
+  #beginTransfer(suits: (member: GroupMember) => boolean): void {
+    const node = this.#transferTargets().find(suits)?.node;
+    if (node === undefined) return this.#replica.follow();
+    this.#transfer = { node, until: this.#replica.host.now + TRANSFER_TIMEOUT_MS };
+    this.#advanceTransfer();
+  }
+
+  #advanceTransfer(): void {
+    const replica = this.#replica;
+    const { host, log } = replica;
+    const { node, until } = this.#transfer!;
+    if (log.commitIndex === log.last.index && this.#leader.has(node, log.commitIndex))
+      return this.#sendTimeoutNow(node);
+    if (host.now < until) return;
+    this.#transfer = undefined;
+    this.#transferRetryAt = host.now + TRANSFER_RETRY_MS;
+    if (!replica.isVoter) replica.follow();
+  }
+
+  #sendTimeoutNow(target: NodeId): void {
+    // The target will not wait for old leases, so this leader must have waited them out.
+    assert(this.#replica.role === "leading", "only a serving leader may transfer leadership");
+    this.#replica.follow();
+    this.#replica.sendNow(target, { type: "stand" });
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * Chooses which members should be voters. The leader proposes the result as a configuration change. No policy survives
+ * both the loss of all tabs and the loss of the server, so the cluster's `tableVotes` selects one of two:
+ *
+ *   "servers"   1 or 2 servers                     one server
+ *               3 servers or more                  three, with one vote each
+ *               no server is available             as "shared", until one is
+ *
+ *   "shared"    1 or 2 tabs                        one tab
+ *               3 tabs or more                     three, with one vote each
+ *               a server, up to 2 tabs or 1 zone   the server
+ *               a server, more tabs and zones      two votes for the server, and one each for three tabs
+ *
+ * Tabs do not vote alongside a server if they are likely to vanish together and take the majority with them, such as
+ * the last two tabs of a class or the tabs of one browser. A server comes back with its disk. `npm run tables:bell`
+ * measures the effect. Tables created before the setting existed behave as "shared", except that the tabs of one
+ * browser still get votes.
+ *
+ * Some other members are learners: they replicate the log without a vote, so that they can be promoted immediately.
+ */
+
+import type { NodeId } from "../../protocol/identifiers.ts";
+import type { GroupMember } from "../group-host.ts";
+import type { Seat, TableVotes } from "../table-request.ts";
+
+/** The maximum number of voters and learners together. */
+const CHOSEN_MAX = 5;
+
+export interface Selection {
+  readonly voters: readonly Seat[];
+  readonly learners: readonly NodeId[];
+}
+
+/**
+ * `eligible` must not be empty. `incumbents` are preferred, in this order, unless a vote can go to a zone that has
+ * none.
+ */
+export function selectVoters(
+  eligible: readonly GroupMember[],
+  incumbents: readonly NodeId[],
+  rule: TableVotes | undefined,
+): Selection {
+  const ranked = rankedOf(eligible, incumbents);
+  // Exclude older builds: as the leader, one would choose the voters by the "shared" policy again.
+  const servers = ranked.filter(({ isServer, isOlder }) => isServer && !isOlder);
+  return rule === "servers" && servers.length > 0 ? amongServers(servers, ranked) : shared(ranked, rule !== undefined);
+}
+
+function amongServers(servers: readonly GroupMember[], ranked: readonly GroupMember[]): Selection {
+  const chosen = servers.slice(0, servers.length >= 3 ? 3 : 1);
+  const others = ranked.filter((member) => !servers.includes(member));
+  const learners = [...servers.slice(chosen.length), ...spreadOverZones(others)].slice(0, 2);
+  return selection(chosen.map(oneVote), learners);
+}
+
+function shared(ranked: readonly GroupMember[], needsTwoZones: boolean): Selection {
+  const server = ranked.find(({ isServer }) => isServer);
+  const others = ranked.filter((member) => member !== server);
+  // Prefer a second server to the tabs, so that it can take over when the first server stops.
+  const second = others.filter(({ isServer }) => isServer).slice(0, 1);
+  const tabs = spreadOverZones([...second, ...others.filter((member) => member !== second[0])]);
+  const hasThree = tabs.length >= 3 && (server === undefined || !needsTwoZones || tabs[0]!.zone !== tabs[1]!.zone);
+  const voterCount = hasThree ? 3 : server === undefined ? 1 : 0;
+  const voters = tabs.slice(0, voterCount).map(oneVote);
+  if (server !== undefined) voters.push({ node: server.node, votes: hasThree ? 2 : 1 });
+  return selection(voters, tabs.slice(voterCount, voterCount + 1));
+}
+
+const oneVote = ({ node }: GroupMember): Seat => ({ node, votes: 1 });
+
+function selection(voters: Seat[], learners: readonly GroupMember[]): Selection {
+  return { voters: voters.sort((a, b) => (a.node < b.node ? -1 : 1)), learners: learners.map(({ node }) => node) };
+}
+
+/** Orders the members so that the first of each zone comes before all others. */
+function spreadOverZones(members: readonly GroupMember[]): GroupMember[] {
+  const firsts = members.filter((member) => members.find(({ zone }) => zone === member.zone) === member);
+  return [...firsts, ...members.filter((member) => !firsts.includes(member))];
+}
+
+/** The incumbents, then the best newcomers: servers first, then new zones, then current builds, then visible tabs. */
+function rankedOf(eligible: readonly GroupMember[], incumbents: readonly NodeId[]): GroupMember[] {
+  const ranked = [...new Set(incumbents)].flatMap((node) => eligible.filter((member) => member.node === node));
+  const others = eligible.filter((member) => !ranked.includes(member));
+  const merit = ({ isServer, zone, isOlder, isHidden }: GroupMember): number =>
+    8 * Number(isServer) +
+    4 * Number(ranked.every((member) => member.zone !== zone)) +
+    2 * Number(!isOlder) +
+    Number(!isHidden);
+  for (let i = 0; i < CHOSEN_MAX && others.length > 0; i++)
+    ranked.push(others.sort((a, b) => merit(b) - merit(a)).shift()!);
+  return ranked;
+}

@@ -1,0 +1,35 @@
+/** Distinguishes a retry of a write from a different write that reuses its operation id. */
+
+import { hash52 } from "../../../base/hash52.ts";
+import type { ItemWrite, Json, TableAsk } from "../table-request.ts";
+
+/** Normalizes a value, because a retry may list an object's attributes or a condition's tests in another order. */
+function canonical(value: Json | undefined): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(canonical);
+  const entries = Object.entries(value).filter(([, part]) => part !== undefined);
+  return { entries: entries.sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, part]) => [name, canonical(part)]) };
+}
+
+const textOf = (value: unknown): string => JSON.stringify(canonical(value as Json));
+
+/** Whether two JSON texts have the same value, whatever the order of their attributes. */
+export const isSameJson = (a: string, b: string): boolean => a === b || textOf(JSON.parse(a)) === textOf(JSON.parse(b));
+
+/** A hash that is equal for equivalent requests. Never 0, which stands for an unknown digest. */
+export function digestOf(writes: readonly ItemWrite[]): number {
+  // Ignore what describes the caller's build, which a reload between two attempts may change.
+  const texts = writes.map(({ condition, knowsPaths: _, mark: __, ...rest }) => [
+    textOf(rest),
+    typeof condition === "object" ? condition.map(textOf).sort() : condition,
+  ]);
+  return hash52(JSON.stringify(texts)) || 1;
+}
+
+/** Undefined for a request whose operation id is never chosen by the application. */
+export function digestOfAsk(ask: TableAsk): number | undefined {
+  if (ask.kind === "dynamodb-write") return hash52(`${ask.action} ${ask.body}`) || 1;
+  if (ask.kind === "drop") return hash52(JSON.stringify([ask.kind, ask.table, ask.index])) || 1;
+  if (ask.kind === "batch") return hash52(`${ask.kind} ${digestOf(ask.writes)}`) || 1;
+  return ask.kind === "write" ? digestOf(ask.writes) : undefined;
+}

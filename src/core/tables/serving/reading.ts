@@ -1,0 +1,112 @@
+/** Evaluates reads against a replica's committed state. The caller must ensure that this state is recent enough. */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { addressOf, parseAddress } from "../rows/address.ts";
+import { untagged } from "./cursor-tags.ts";
+import { type Row, foundIn, rowWeight } from "../rows/entry.ts";
+import { type RowAt, assertPage, keyItem, keyOf, settingsOf } from "../plain/item.ts";
+import { withVersions } from "./item-versions.ts";
+import { KeyChecker } from "../plain/key-checker.ts";
+import { hasItemIn, spelledItem } from "../plain/key-spellings.ts";
+import type { Log } from "../raft/log.ts";
+import { pageOf } from "../plain/pages.ts";
+import { guardFailure } from "../guests/partition-guard.ts";
+import { covers, partitionIn } from "../partitions/descriptor.ts";
+import { catalogRows } from "../partitions/routes.ts";
+import { Refused } from "../rows/refused.ts";
+import { viewOf } from "../rows/row-view.ts";
+import type { Rows } from "../rows/rows.ts";
+import { listTables } from "../plain/table-list.ts";
+import {
+  type ItemChanged,
+  PAGE_BYTES_MAX,
+  PAGE_ITEMS_MAX,
+  type TableAsk,
+  type TableReport,
+  type TableResult,
+  cursorAt,
+} from "../table-request.ts";
+
+type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
+export type ReadAsk = AskOf<"get" | "query" | "scan" | "tables" | "left-behind" | "changes" | "catalog">;
+
+/** Items that have expired by `clock` are hidden, unless their addresses are in `kept`. */
+export function read(
+  ask: ReadAsk,
+  log: Log,
+  report: TableReport,
+  clock: Millis,
+  rows = log.rows,
+  kept?: ReadonlySet<string>,
+): TableResult {
+  const isShown = (row: Row | undefined): boolean =>
+    row !== undefined && (row[3] === 0 || row[3] > clock || kept?.has(row[0]) === true);
+  return withVersions(evaluate(ask, log, rows, report, isShown), rows);
+}
+
+function evaluate(
+  ask: ReadAsk,
+  log: Log,
+  rows: Rows,
+  report: TableReport,
+  isShown: (row: Row | undefined) => boolean,
+): TableResult {
+  const rowAt: RowAt = (address) => rows.get(address);
+  const checker = new KeyChecker(viewOf(rows));
+  try {
+    if (ask.kind === "changes") return changesOf(ask, log, report.era, rowAt);
+    if (ask.kind === "tables") return { outcome: "tables", tables: listTables(viewOf(rows)), report };
+    if (ask.kind === "catalog") return { outcome: "rows", rows: catalogRows(viewOf(rows)), report };
+    if (ask.kind === "get") {
+      const denial = guardFailure(ask, rowAt);
+      if (denial !== undefined) throw new Refused(denial);
+      const found = ask.keys.map(({ table, key: item }) => {
+        const settings = settingsOf(table, rowAt);
+        const key = keyOf(settings, spelledItem(item, settings, hasItemIn(viewOf(rows), table, settings)));
+        const row = rowAt(addressOf(table, key));
+        if (row === undefined) checker.assertKnownTypes(table, settings, key);
+        return row;
+      });
+      assertPage(found);
+      return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
+    }
+    return { outcome: "read", ...pageOf(ask, rows, isShown), report };
+  } catch (error) {
+    if (error instanceof Refused) return { outcome: "failed", failure: error.failure };
+    throw error;
+  }
+}
+
+function changesOf({ table, since }: AskOf<"changes">, log: Log, era: string, rowAt: RowAt): TableResult {
+  if (since === undefined) {
+    settingsOf(table, rowAt);
+    return { outcome: "changes", changes: [], cursor: cursorAt(era, log.commitIndex + 1) };
+  }
+  const [, ofEra, from, skipped] = /^([\d.a-f]+):(\d{1,16}):(\d{1,6})$/.exec(untagged(since)) ?? [];
+  // A cursor with group numbers is from an earlier, partitioned table of this name.
+  if (/^\d+=/.test(since)) throw new Refused({ code: "changes-gone" });
+  if (ofEra === undefined) throw new Refused("`since` must be the cursor of a previous change");
+  const first = Number(from);
+  const entries = log.feeds.from(table, first);
+  if (ofEra !== era || entries === undefined || first > log.commitIndex + 1)
+    throw new Refused({ code: "changes-gone" });
+  const settings = settingsOf(table, rowAt);
+  const changes: ItemChanged[] = [];
+  const range = partitionIn(log.rows);
+  let weight = 0;
+  for (const { index, rows, positions } of entries) {
+    // End a page only between entries, so that it never splits a transaction.
+    if (weight >= PAGE_BYTES_MAX || changes.length >= PAGE_ITEMS_MAX)
+      return { outcome: "changes", changes, cursor: cursorAt(era, index) };
+    for (const [k, row] of rows.entries()) {
+      const i = positions[k]!;
+      if (index === first && i < Number(skipped)) continue;
+      // After a split both groups have the earlier entries, and each reports those of its own range.
+      if (range !== undefined && !covers(range, row[0])) continue;
+      weight += rowWeight(row);
+      const key = keyItem(settings, parseAddress(row[0]).key);
+      changes.push({ ...foundIn(row), version: index, key, cursor: cursorAt(era, index, i + 1) });
+    }
+  }
+  return { outcome: "changes", changes, cursor: cursorAt(era, log.commitIndex + 1) };
+}

@@ -1,0 +1,113 @@
+/**
+ * The deletes that the leader appends of its own accord: expired items, and the rows of dropped tables.
+ *
+ * Expired items are deleted through the log before a request would see them, so that the next leader's clocks cannot
+ * bring them back.
+ */
+
+import type { Millis } from "../../protocol/identifiers.ts";
+import { parseAddress } from "../rows/address.ts";
+import { isDropMarker, remainsOfDropped } from "../plain/drop.ts";
+import { batchesOf, rowWeight } from "../rows/entry.ts";
+import { settingsAddress } from "../plain/item.ts";
+import type { Gate } from "../partitions/gate.ts";
+import type { Decision, PendingEntries } from "./pending-entries.ts";
+import type { Replica } from "../raft/replica.ts";
+import { PAGE_WEIGHT } from "../rows/rows.ts";
+
+/** Typed tables count their time to live in seconds. */
+const TTL_CHECK_MS = 1_000;
+/** The most rows that are deleted in one step. The next slice waits until they are committed. */
+const SLICE_ROWS = 2_048;
+
+export class Sweeper {
+  readonly #replica: Replica;
+  readonly #pending: PendingEntries;
+  /** A drop has further slices, or an earlier leader may have stopped in the middle of one. */
+  #mayHaveDropped = true;
+  /** The last entry that deleted rows of a dropped table. */
+  #droppedUpTo = 0;
+  /** When typed items are next checked for expiry (0 between two slices), and the last entry that deleted any. */
+  #typedExpiry = { checkAt: 0, index: 0 };
+
+  constructor(replica: Replica, pending: PendingEntries) {
+    this.#replica = replica;
+    this.#pending = pending;
+  }
+
+  get memory(): unknown {
+    return [this.#mayHaveDropped, this.#droppedUpTo, this.#typedExpiry];
+  }
+
+  /** Whether any row, committed or not, can expire. */
+  get hasExpiring(): boolean {
+    return this.#replica.log.rows.firstExpiry < Infinity || this.#pending.expiring > 0;
+  }
+
+  /** Whether the committed rows still include some of a dropped table. */
+  get isDropping(): boolean {
+    return this.#replica.log.commitIndex < this.#droppedUpTo;
+  }
+
+  /** Whether the committed rows still include typed items that have been found expired. */
+  get isExpiringTyped(): boolean {
+    return this.#replica.log.commitIndex < this.#typedExpiry.index;
+  }
+
+  /** Deletes the expired rows that `gate` does not protect. Returns false if more remain for a later slice. */
+  expire(clock: Millis, gate?: Gate): boolean {
+    const { log } = this.#replica;
+    const { rows, expiring } = this.#pending;
+    if (log.rows.firstExpiry > clock && expiring === 0) return true;
+    const slice = log.rows.expiredAt(clock, SLICE_ROWS);
+    const committed = slice.filter(([address]) => !rows.has(address));
+    const pending = [...rows.values()].filter((row) => row[3] > 0 && row[3] <= clock);
+    const expired = [...committed, ...pending].map(([address]) => address);
+    this.#delete(gate === undefined ? expired : expired.filter((address) => gate.mayExpire(address)));
+    return slice.length < SLICE_ROWS;
+  }
+
+  /** Whether a read could see an expired row. Locked rows do not count, because the gate holds back their readers. */
+  hasExpired(clock: Millis, gate?: Gate): boolean {
+    const { rows } = this.#replica.log;
+    if (rows.firstExpiry > clock) return false;
+    return rows.expiredAt(clock, 1 + (gate?.locks.size ?? 0)).some(([address]) => gate?.locks.has(address) !== true);
+  }
+
+  /**
+   * Deletes the typed items whose time to live has passed. Returns false if more remain, or if the index of their
+   * expiry times is still being built. The host must have loaded the engine.
+   */
+  expireTyped(clock: () => Millis): boolean {
+    const { log, host, disk } = this.#replica;
+    if (disk.isFailing) return true;
+    if (host.now < this.#typedExpiry.checkAt) return true;
+    if (this.#typedExpiry.checkAt === 0 && this.isExpiringTyped) return false;
+    const expired = this.#replica.unlessBuilding(() => host.dynamoDb!()!.expired(log.rows, clock(), SLICE_ROWS));
+    if (expired === "building") return false;
+    // An uncommitted entry may have extended the item's time, or disabled its table's time to live.
+    const isPending = (address: string): boolean =>
+      [address, settingsAddress(parseAddress(address).table)].some((each) => this.#pending.rows.has(each));
+    this.#delete(expired.filter((address) => !isPending(address)));
+    const index = expired.length > 0 ? log.last.index : this.#typedExpiry.index;
+    const isDone = expired.length < SLICE_ROWS;
+    this.#typedExpiry = { checkAt: isDone ? host.now + TTL_CHECK_MS : 0, index };
+    return isDone;
+  }
+
+  /** Must run before any further write, so that a table of the same name starts empty. */
+  finishDrops(appended?: Decision): void {
+    if (!this.#mayHaveDropped && appended?.rows.some(isDropMarker) !== true) return;
+    if (this.#mayHaveDropped && this.isDropping) return;
+    const remains = remainsOfDropped(this.#pending.view, SLICE_ROWS);
+    this.#mayHaveDropped = remains.length >= SLICE_ROWS;
+    this.#delete(remains);
+    if (remains.length > 0) this.#droppedUpTo = this.#replica.log.last.index;
+  }
+
+  #delete(addresses: readonly string[]): void {
+    const { log } = this.#replica;
+    for (const run of batchesOf(addresses, (address) => rowWeight([address, null, 0, 0]), PAGE_WEIGHT))
+      this.#pending.append({ rows: run.map((address) => [address, null, log.last.index + 1, 0]) });
+  }
+}
