@@ -6,7 +6,7 @@ import { SETTINGS, TYPED, parseAddress } from "../../src/core/tables/rows/addres
 import type { Row } from "../../src/core/tables/rows/entry.ts";
 import { isRestoreMarker, jobIn } from "../../src/core/tables/point-in-time/restore-marker.ts";
 import type { Rows } from "../../src/core/tables/rows/rows.ts";
-import type { ArchivedTable, TableAsk } from "../../src/core/tables/table-request.ts";
+import type { ArchivedTable, TableRequest } from "../../src/core/tables/table-request.ts";
 import type { StoreHost } from "../../src/store/parts.ts";
 import { OUTCOME_UNKNOWN } from "../../src/store/point-in-time/archive-calls.ts";
 import { tableError } from "../../src/store/tables/table-errors.ts";
@@ -16,7 +16,7 @@ import { type TableImage, itemsOf } from "./table-image.ts";
 /** Long enough for several elections. */
 const STEP_MS = 20_000;
 
-type Step = Extract<TableAsk, { kind: "stage" }>["step"];
+type Step = Extract<TableRequest, { kind: "stage" }>["step"];
 
 export class Restorer {
   readonly sender: TableSender;
@@ -90,12 +90,15 @@ export class Restorer {
   /** Returns whether the step was applied. */
   async #send(step: Step, job: string, target: ArchivedTable, number = 0, items: string[] = []): Promise<boolean> {
     const { random } = this.#host.parts();
-    const ask = { kind: "stage", step, number, job, target, items, operation: toHex(random(16)) } as const;
+    const request = { kind: "stage", step, number, job, target, items, operation: toHex(random(16)) } as const;
     for (const end = this.sender.endOf({}, STEP_MS); end.leftMs > 0; await this.sender.pause()) {
-      const result = await this.sender.send(ask, undefined, end);
+      const result = await this.sender.send(request, undefined, end);
       if (result.outcome === "written") return result.failed === undefined;
       if (result.outcome === "failed" && !["no-majority", "not-ready", "overloaded"].includes(result.failure.code))
-        throw new TableRestoreError("failed", `The table was not restored. ${tableError(result.failure, ask).message}`);
+        throw new TableRestoreError(
+          "failed",
+          `The table was not restored. ${tableError(result.failure, request).message}`,
+        );
     }
     throw new TableRestoreError("interrupted", `The server reached no leader of the tables. ${OUTCOME_UNKNOWN}`);
   }

@@ -37,7 +37,7 @@ import type { ChangeRefusal, MembershipChange } from "../core/membership/members
 import type { View } from "../core/membership/membership.ts";
 import type { StatisticsSnapshot } from "../core/statistics/statistics.ts";
 import type { PartitionReader } from "../core/backup/partition-reader.ts";
-import type { TableAsk, TableResult } from "../core/tables/table-request.ts";
+import type { TableRequest, TableResult } from "../core/tables/table-request.ts";
 import type * as KeeperCode from "../core/keeper-parts.ts";
 import type { LightClient } from "../core/light-client.ts";
 import type { MemberNode, NodeView } from "../core/node.ts";
@@ -326,7 +326,7 @@ export class Driver {
   }
 
   /** Sends a table request. Rejects if the table code or the stored table rows cannot be loaded. */
-  async table(ask: TableAsk, timeoutMs: Millis, signal?: AbortSignal, limitMs?: Millis): Promise<TableResult> {
+  async table(request: TableRequest, timeoutMs: Millis, signal?: AbortSignal, limitMs?: Millis): Promise<TableResult> {
     const starting = this.#isOpen() ? this.#startTables() : Promise.resolve();
     // Once the tables are loaded, a request needs no timer for this wait.
     const [, leftMs = timeoutMs] = await loadedWithin(
@@ -335,7 +335,7 @@ export class Driver {
       starting,
     );
     const read = ({ result }: AnswerOf<"table-result">) => result;
-    return this.#submit({ kind: "client-table", ask, timeoutMs: leftMs, limitMs }, read, { signal });
+    return this.#submit({ kind: "client-table", ask: request, timeoutMs: leftMs, limitMs }, read, { signal });
   }
 
   /** The statistics of all members, and the members that did not answer. */

@@ -14,7 +14,7 @@ import { hash52 } from "../base/hash52.ts";
 import { md5Of } from "../base/md5.ts";
 import { DynamoDbError } from "../core/dynamodb/errors.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
-import type { DynamoDbCall, DynamoDbReply, TableAsk, TableReport } from "../core/tables/table-request.ts";
+import type { DynamoDbCall, DynamoDbReply, TableRequest, TableReport } from "../core/tables/table-request.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { INTERNALS, type StoreInternals } from "../store/internals.ts";
 import type { StoreHost } from "../store/parts.ts";
@@ -121,18 +121,18 @@ export class Gateway {
   }
 
   async #read(call: DynamoDbCall, limits: Limits): Promise<Result> {
-    const askOf = (isEventual: boolean): TableAsk => {
+    const requestOf = (isEventual: boolean): TableRequest => {
       return { kind: "dynamodb-read", ...call, isEventual, atLeast: this.#floor?.index ?? 0 };
     };
     const source = sourceOf(call);
     // A replica that has just started may not know which of its entries are committed until it hears from a leader.
     if (source === "leader-first" || (source === "any" && this.#floor === undefined)) {
       const end = limits.end.part((leftMs) => leftMs / 2);
-      const result = await this.#send(askOf(false), { ...limits, end });
+      const result = await this.#send(requestOf(false), { ...limits, end });
       if (!("failure" in result) || result.failure.code === "throttled") return result;
     }
     for (;;) {
-      const result = await this.#send(askOf(source !== "leader"), limits);
+      const result = await this.#send(requestOf(source !== "leader"), limits);
       if (!("failure" in result)) return result;
       if (!(await this.#waitsAfter(result, limits))) return { ...result, mayTakeEffect: false };
     }
@@ -174,13 +174,13 @@ export class Gateway {
     }
   }
 
-  async #send(ask: TableAsk, { signal, end }: Limits): Promise<Result> {
+  async #send(request: TableRequest, { signal, end }: Limits): Promise<Result> {
     let wasOpen = false;
     try {
       signal?.throwIfAborted();
       this.#host.assertOpen();
       wasOpen = true;
-      const result = (await this.#sender.send(ask, signal, end)) as Outcome<"dynamodb" | "failed">;
+      const result = (await this.#sender.send(request, signal, end)) as Outcome<"dynamodb" | "failed">;
       if (result.outcome === "failed") {
         const { failure } = result;
         return { failure, mayTakeEffect: "mayTakeEffect" in failure && failure.mayTakeEffect };

@@ -6,7 +6,7 @@
 import type { Store, TableInfo } from "../api.ts";
 import { NoTableError } from "../base/errors.ts";
 import { defaultConfig } from "../core/protocol/config.ts";
-import { type KeyPart, TABLE_NAME, type TableAsk, type TableResult } from "../core/tables/table-request.ts";
+import { type KeyPart, TABLE_NAME, type TableRequest, type TableResult } from "../core/tables/table-request.ts";
 import { InvalidArgumentError } from "../driver/arguments.ts";
 import { hasHeardOfTables, mayHaveTables } from "../store/backup/table-signs.ts";
 import { knownRefusal } from "../store/tables/table-denials.ts";
@@ -125,7 +125,7 @@ async function readTyped(store: Store, { table, partition, after }: ItemQuery, s
 }
 
 /** Bypasses the application's table handles, whose results have neither the stored text nor versions. */
-async function ask<Name extends TableResult["outcome"]>(store: Store, request: TableAsk, signal: AbortSignal) {
+async function ask<Name extends TableResult["outcome"]>(store: Store, request: TableRequest, signal: AbortSignal) {
   const [host] = internalsOf(store);
   const guest = host.guest();
   const refusal = guest && knownRefusal(guest, request);

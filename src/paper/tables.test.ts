@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { defaultConfig } from "../core/protocol/config.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import type { Item, ItemWrite, TableAsk, TableResult } from "../core/tables/table-request.ts";
+import type { Item, ItemWrite, TableRequest, TableResult } from "../core/tables/table-request.ts";
 import { RoomOfNodes } from "../sim/tables/bell-rooms.ts";
 
 /** Starts one node per entry of `zones`, and creates a table of orders. The first node is the leader. */
@@ -13,9 +13,9 @@ function shop(zones: readonly string[]) {
   const nodes = room.open(zones);
   let operations = 0;
   const operation = (): string => String(++operations).padStart(32, "0");
-  const resultOf = (node: NodeId, ask: TableAsk): TableResult | undefined => {
+  const resultOf = (node: NodeId, request: TableRequest): TableResult | undefined => {
     const results: (TableResult | undefined)[] = [];
-    room.ask(node, ask, (result) => void results.push(result));
+    room.ask(node, request, (result) => void results.push(result));
     while (results.length === 0) simulator.step();
     return results[0];
   };
@@ -27,8 +27,8 @@ function shop(zones: readonly string[]) {
     nodes,
     write: (node: NodeId, ...writes: ItemWrite[]) => resultOf(node, { kind: "write", writes, operation: operation() }),
     orders: (node: NodeId, partition: string, isEventual = false) => {
-      const ask = { kind: "query", table: "orders", partition, isReverse: false, limit: 10, isEventual } as const;
-      const result = resultOf(node, ask);
+      const request = { kind: "query", table: "orders", partition, isReverse: false, limit: 10, isEventual } as const;
+      const result = resultOf(node, request);
       if (result?.outcome !== "read") return undefined;
       return { at: result.items.map(({ text }) => (JSON.parse(text!) as Item)["at"]), ...result.report };
     },

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { defaultConfig } from "../core/protocol/config.ts";
-import type { ItemWrite, TableAsk, TableResult } from "../core/tables/table-request.ts";
+import type { ItemWrite, TableRequest, TableResult } from "../core/tables/table-request.ts";
 import { calmCluster } from "./testing/calm-cluster.ts";
 
 function serverWithTable() {
@@ -11,7 +11,7 @@ function serverWithTable() {
   let operations = 0;
   const operation = (): string => String(++operations).padStart(32, "0");
   const pass = (ms: number): void => simulator.runUntil(simulator.now + ms);
-  const ask = (what: TableAsk): TableResult => {
+  const ask = (what: TableRequest): TableResult => {
     const results: (TableResult | undefined)[] = [];
     simulator.table(server, what, 10_000, (result) => results.push(result));
     while (results.length === 0) simulator.step();

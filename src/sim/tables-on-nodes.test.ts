@@ -4,7 +4,7 @@
 
 import { expect, test } from "vitest";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import type { Item, TableAsk, TableResult } from "../core/tables/table-request.ts";
+import type { Item, TableRequest, TableResult } from "../core/tables/table-request.ts";
 import { calmCluster } from "./testing/calm-cluster.ts";
 
 function clusterOf(...names: string[]) {
@@ -12,7 +12,7 @@ function clusterOf(...names: string[]) {
   let operations = 0;
   const pass = (ms: number): void => simulator.runUntil(simulator.now + ms);
   const operation = (): string => String(++operations).padStart(32, "0");
-  const ask = (node: NodeId, what: TableAsk): TableResult => {
+  const ask = (node: NodeId, what: TableRequest): TableResult => {
     const results: (TableResult | undefined)[] = [];
     simulator.table(node, what, 10_000, (result) => results.push(result));
     while (results.length === 0) simulator.step();

@@ -12,7 +12,7 @@ import type { MembershipChange } from "../membership/membership-change.ts";
 import type { Digest, Leaf } from "../repair/merkle-forest.ts";
 import type { ChannelPost, ClientWrite, Message, NoRoom } from "./message.ts";
 import type { ProtocolRange } from "./protocol-versions.ts";
-import type { TableAsk } from "../tables/table-request.ts";
+import type { TableRequest } from "../tables/table-request.ts";
 
 export type NodeEvent = {
   readonly at: Millis;
@@ -79,7 +79,7 @@ export type NodeEvent = {
     | {
         readonly kind: "client-table";
         readonly request: RequestId;
-        readonly ask: TableAsk;
+        readonly ask: TableRequest;
         readonly timeoutMs: Millis | undefined;
         /** Progress on slow links extends `timeoutMs` up to this total. Without it, a given `timeoutMs` is final. */
         readonly limitMs?: Millis | undefined;

@@ -7,7 +7,7 @@ import type { LogPosition, Page } from "./rows/entry.ts";
 import type { GroupMessage } from "./group-message.ts";
 import type { History } from "./raft/term-history.ts";
 import type { SlowLinks } from "./raft/slow-links.ts";
-import type { GroupChange, TableAsk, TableResult, TableVotes } from "./table-request.ts";
+import type { GroupChange, TableRequest, TableResult, TableVotes } from "./table-request.ts";
 
 /** A member that has not departed and whose build supports tables. */
 export interface GroupMember {
@@ -39,8 +39,8 @@ export interface GroupSeed {
 /** What a group needs from its node for partitioned tables; see `partitions/README.md`. */
 export interface PartitionsHost {
   /** Whether the request concerns a partitioned table, so that it must be passed to `route`. */
-  claims(ask: TableAsk): boolean;
-  route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void;
+  claims(request: TableRequest): boolean;
+  route(request: TableRequest, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void;
   /** Creates a group on this node. The returned function tells whether the group has its own voters yet. */
   found(group: number, seed: GroupSeed): () => boolean;
   /** The first state of a group whose parent this node replicates, while that split lasts. */
@@ -63,7 +63,7 @@ export interface GroupHost {
   readonly groupNumber?: number;
   readonly partitions?: PartitionsHost;
   /** Sends a request to any group. `reply` is called once, and never during this call. */
-  call?(group: number, ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void): void;
+  call?(group: number, request: TableRequest, timeoutMs: Millis, reply: (result: TableResult) => void): void;
   readonly self: NodeId;
   /** Monotonic time. It may stand still while the computer sleeps. */
   readonly now: Millis;

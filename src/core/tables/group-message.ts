@@ -32,7 +32,7 @@ import {
   ROW_LENGTH_MAX,
   TABLE_NAME,
   TRANSACTION_ITEMS_MAX,
-  type TableAsk,
+  type TableRequest,
   type TableDenial,
   type TableFailure,
   type TableResult,
@@ -147,7 +147,7 @@ export type Body =
   | {
       readonly type: "request";
       readonly request: RequestId;
-      readonly ask: TableAsk;
+      readonly ask: TableRequest;
       readonly ttlMs: Millis;
       readonly hops: number;
     }
@@ -432,9 +432,10 @@ const partitionStep = union<PartitionStep>("type", {
   tick: { isAudit: maybe(flag), sought: maybe(loggedSteps) },
 });
 
-export const ask: Shape<TableAsk> = (given, path) => Object.assign(unroutedAsk(given, path), routing(given, path));
+export const tableRequest: Shape<TableRequest> = (given, path) =>
+  Object.assign(unroutedRequest(given, path), routing(given, path));
 
-const unroutedAsk = union<TableAsk>("kind", {
+const unroutedRequest = union<TableRequest>("kind", {
   define: { table: tableName, settings, operation, since: maybe(count) },
   write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards },
   batch: { writes: list(BATCH_ITEMS_MAX, write), operation, since: maybe(count), guards },
@@ -564,7 +565,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     rule: maybe(rule),
     catalog: maybe(count),
   },
-  request: { request: count, ask, ttlMs: finite, hops: count },
+  request: { request: count, ask: tableRequest, ttlMs: finite, hops: count },
   reply: { request: count, result },
   found: {},
   "found-reply": { promised: node },

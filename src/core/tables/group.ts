@@ -10,7 +10,7 @@ import { Divergence } from "./recovery/divergence.ts";
 import { Election } from "./raft/election.ts";
 import { sharedUpTo } from "./raft/era.ts";
 import type { GroupHost, GroupSeed } from "./group-host.ts";
-import { type GroupMessage, ask as askShape } from "./group-message.ts";
+import { type GroupMessage, tableRequest } from "./group-message.ts";
 import { InternalRequests } from "./serving/internal-requests.ts";
 import { Leader } from "./raft/leader.ts";
 import { catalogVersion } from "./partitions/routes.ts";
@@ -22,7 +22,7 @@ import { Requests } from "./serving/requests.ts";
 import { Resignation } from "./raft/resignation.ts";
 import { viewOf } from "./rows/row-view.ts";
 import { Service } from "./serving/serving.ts";
-import type { TableAsk, TableResult, TablesView, VoteCount } from "./table-request.ts";
+import type { TableRequest, TableResult, TablesView, VoteCount } from "./table-request.ts";
 import { ruleIn } from "./raft/vote-rule.ts";
 
 /** A replica that serves eventual reads checks that it still gets updates after this long without a leader. */
@@ -72,7 +72,7 @@ export class Group {
       bootstrap: this.#bootstrap,
       recovery: this.#recovery,
       service: () => this.#leadership?.service,
-      ended: (ask, result) => this.#internal.onEnded(ask, result),
+      ended: (request, result) => this.#internal.onEnded(request, result),
     });
     this.#internal = new InternalRequests(replica, this.#requests);
     this.#divergence = new Divergence(replica);
@@ -154,14 +154,14 @@ export class Group {
     return true;
   }
 
-  onClient(request: RequestId, given: TableAsk, timeoutMs: Millis, limitMs = timeoutMs): void {
+  onClient(id: RequestId, given: TableRequest, timeoutMs: Millis, limitMs = timeoutMs): void {
     // Validate here, because peers would drop a malformed request without replying.
-    const ask = fitting(askShape, given);
+    const request = fitting(tableRequest, given);
     const failure = { code: "invalid", fault: "The request exceeds a size or nesting limit for tables" } as const;
-    if (ask === undefined) this.#host.answer(request, { outcome: "failed", failure });
-    else if (ask.kind === "resign") this.resign(timeoutMs, (result) => this.#host.answer(request, result));
-    else this.#requests.start({ kind: "client", request, limitMs }, ask, timeoutMs);
-    if (ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();
+    if (request === undefined) this.#host.answer(id, { outcome: "failed", failure });
+    else if (request.kind === "resign") this.resign(timeoutMs, (result) => this.#host.answer(id, result));
+    else this.#requests.start({ kind: "client", request: id, limitMs }, request, timeoutMs);
+    if (request !== undefined && "isEventual" in request && request.isEventual) this.#checkStillReplicated();
   }
 
   resign(timeoutMs: Millis, reply: (result: TableResult) => void): void {
@@ -170,9 +170,9 @@ export class Group {
   }
 
   /** A request from this node's router or from another of its groups. */
-  onCall(ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void): void {
-    this.#requests.start({ kind: "call", reply }, ask, timeoutMs);
-    if ("isEventual" in ask && ask.isEventual) this.#checkStillReplicated();
+  onCall(request: TableRequest, timeoutMs: Millis, reply: (result: TableResult) => void): void {
+    this.#requests.start({ kind: "call", reply }, request, timeoutMs);
+    if ("isEventual" in request && request.isEventual) this.#checkStillReplicated();
   }
 
   found(seed: GroupSeed): void {
@@ -197,8 +197,8 @@ export class Group {
   }
 
   /** Routes a guest's request, which `guest-requests.ts` has checked, like the request of a light client. */
-  onGuest(ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void, from?: NodeId): void {
-    this.#requests.start({ kind: "guest", reply, from }, ask, timeoutMs, 1);
+  onGuest(request: TableRequest, timeoutMs: Millis, reply: (result: TableResult) => void, from?: NodeId): void {
+    this.#requests.start({ kind: "guest", reply, from }, request, timeoutMs, 1);
   }
 
   /**

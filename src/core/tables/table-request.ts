@@ -223,9 +223,9 @@ export interface ArchivedTable {
   readonly heldTypes?: readonly KeyType[] | undefined;
 }
 
-export type TableAsk = UnroutedAsk & { readonly route?: Route<TableFailure> | undefined };
+export type TableRequest = UnroutedRequest & { readonly route?: Route<TableFailure> | undefined };
 
-type UnroutedAsk =
+type UnroutedRequest =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
   | {
       readonly kind: "define";

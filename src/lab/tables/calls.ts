@@ -12,7 +12,7 @@ import type { Clock } from "../../core/replica/dvvset.ts";
 import { LightClient } from "../../core/light-client.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
 import type { NodeOptions } from "../../core/node.ts";
-import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import { Tables } from "../../core/tables/tables.ts";
 import type { SimulatedNode } from "../../sim/world/simulator-options.ts";
 import { textOf } from "../trace/tracer.ts";
@@ -88,7 +88,7 @@ export class Calls {
       );
     if (this.#isDefined) return void ask();
     const operation = operationOf(2 * call + 1);
-    const define: TableAsk = { kind: "define", table: TABLE, settings: { partition: "key" }, operation };
+    const define: TableRequest = { kind: "define", table: TABLE, settings: { partition: "key" }, operation };
     simulator.table(node, define, CALL_TIMEOUT_MS, (result) => {
       if (result?.outcome !== "written") return answered({ ...tableAnswer(result), mayTakeEffect: false });
       this.#isDefined = true;
@@ -99,7 +99,7 @@ export class Calls {
 
 const operationOf = (number: number): string => number.toString(16).padStart(32, "0");
 
-function askOf(act: CallAction, operation: string): TableAsk {
+function askOf(act: CallAction, operation: string): TableRequest {
   const { key, value, how } = act;
   if (!isWriteCall(act)) return { kind: "get", keys: [{ table: TABLE, key: { key } }], isEventual: how === "read-any" };
   const condition = how === "write-if-absent" ? "absent" : undefined;

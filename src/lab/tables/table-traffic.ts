@@ -9,7 +9,7 @@ import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { addressOf, hashIn } from "../../core/tables/rows/address.ts";
 import { partitionStatuses } from "../../core/tables/partitions/status.ts";
-import type { TableAsk, TableCapacity, TableResult } from "../../core/tables/table-request.ts";
+import type { TableRequest, TableCapacity, TableResult } from "../../core/tables/table-request.ts";
 import type { LabAction } from "../worlds/actions.ts";
 import type { SimulationObserver } from "../worlds/simulation-observer.ts";
 import type { TablePartition, TableWrite, TrafficStatus } from "../worlds/world.ts";
@@ -75,8 +75,8 @@ export class TableTraffic implements TrafficStatus {
     this.settings = act;
     const partitions = { splitAtBytes: act.splitAtBytes, splitAtWrites: act.splitAtWrites };
     const settings = { partition: "book", partitions, capacity: capacityOf(act) };
-    const ask: TableAsk = { kind: "define", table: TABLE, settings, operation: this.#prng.hex(16) };
-    this.#watch.simulator.table(node, ask, TIMEOUT_MS, (result) => {
+    const request: TableRequest = { kind: "define", table: TABLE, settings, operation: this.#prng.hex(16) };
+    this.#watch.simulator.table(node, request, TIMEOUT_MS, (result) => {
       if (result?.outcome !== "written") this.#watch.recordWorldEvent("the table’s settings were not confirmed");
     });
   }

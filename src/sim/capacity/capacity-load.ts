@@ -4,7 +4,7 @@ import { Prng } from "../../base/prng.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
 import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { TableAsk, TableResult, TableSettings } from "../../core/tables/table-request.ts";
+import type { TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
 import { calmStorage } from "../world/virtual-storage.ts";
@@ -88,9 +88,9 @@ function filledTable(max: number | undefined) {
   }
   const prng = Prng.fromNumber(1);
   const pause = () => simulator.runUntil(simulator.now + 5_000);
-  const ask = (node: NodeId, request: TableAsk, then = (_result: TableResult | undefined): void => undefined) =>
+  const ask = (node: NodeId, request: TableRequest, then = (_result: TableResult | undefined): void => undefined) =>
     simulator.table(node, request, TIMEOUT_MS, then);
-  const write = (id: number): TableAsk => {
+  const write = (id: number): TableRequest => {
     return { kind: "write", writes: [{ table: "t", kind: "put", item: { id, text: TEXT } }], operation: prng.hex(16) };
   };
   const define = (capacity?: TableSettings["capacity"]): void => {

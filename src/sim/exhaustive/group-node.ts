@@ -11,7 +11,7 @@ import type { GroupMessage } from "../../core/tables/group-message.ts";
 import { Group } from "../../core/tables/group.ts";
 import type { Log } from "../../core/tables/raft/log.ts";
 import { Replica } from "../../core/tables/raft/replica.ts";
-import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
+import type { TableRequest, TableResult, TableVotes } from "../../core/tables/table-request.ts";
 
 const WALL_AT_START = 1_700_000_000_000;
 export const TIMEOUT_MS = 5_000;
@@ -40,7 +40,7 @@ export type GroupEvent =
   | { readonly kind: "message"; readonly from: NodeId; readonly message: GroupMessage }
   | { readonly kind: "link"; readonly peer: NodeId; readonly isUp: boolean }
   | { readonly kind: "members"; readonly members: readonly GroupMember[] }
-  | { readonly kind: "client"; readonly request: RequestId; readonly ask: TableAsk }
+  | { readonly kind: "client"; readonly request: RequestId; readonly ask: TableRequest }
   | { readonly kind: "stored" }
   /** The clocks advance without waking the group. */
   | { readonly kind: "time"; readonly ms: Millis; readonly wallMs: Millis }

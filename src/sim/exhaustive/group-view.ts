@@ -5,7 +5,7 @@ import { addressOf } from "../../core/tables/rows/address.ts";
 import { foundIn } from "../../core/tables/rows/entry.ts";
 import type { Log } from "../../core/tables/raft/log.ts";
 import type { Configuration } from "../../core/tables/raft/quorum.ts";
-import type { FoundItem, TableAsk } from "../../core/tables/table-request.ts";
+import type { FoundItem, TableRequest } from "../../core/tables/table-request.ts";
 import { fingerprintOf } from "./fingerprint.ts";
 import {
   type GroupDisk,
@@ -27,7 +27,7 @@ export type WriteKind = "define" | "add" | "take";
 export const operationOf = (kind: WriteKind, name: string): string => `${kind} ${name}`.padEnd(32);
 export const kindOf = (operation: string): WriteKind => operation.split(" ")[0] as WriteKind;
 
-export function writing(operation: string): TableAsk {
+export function writing(operation: string): TableRequest {
   const kind = kindOf(operation);
   if (kind === "define") return { kind, table: TABLE, settings: { partition: "show" }, operation };
   const condition = kind === "take" ? "absent" : undefined;
@@ -35,7 +35,7 @@ export function writing(operation: string): TableAsk {
   return { kind: "write", writes: [{ table: TABLE, kind: "update", item: KEY, change, condition }], operation };
 }
 
-export const READING: TableAsk = { kind: "get", keys: [{ table: TABLE, key: KEY }], isEventual: false };
+export const READING: TableRequest = { kind: "get", keys: [{ table: TABLE, key: KEY }], isEventual: false };
 
 export interface Counter {
   readonly version: number;

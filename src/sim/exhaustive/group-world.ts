@@ -17,7 +17,7 @@ import { assert, unreachable } from "../../base/assert.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { GroupMember } from "../../core/tables/group-host.ts";
 import { type GroupMessage, parseMessage } from "../../core/tables/group-message.ts";
-import type { LeftItem, RecoveryPlan, TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { LeftItem, RecoveryPlan, TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Explorable } from "./explorer.ts";
 import { type Fingerprint, Numbering } from "./fingerprint.ts";
@@ -326,13 +326,13 @@ export class GroupWorld implements Explorable<State, Action> {
     if (step.do === "start") return this.#start(state, at);
     if (step.do === "close") this.#dispatch(state, at, { kind: "closing" });
     if (step.do === "close" || step.do === "crash") return this.#crash(state, at, way);
-    const ask = this.#requestOf(step.do, number, script);
+    const request = this.#requestOf(step.do, number, script);
     const asked = { at, floor: step.do === "read" ? state.checker.floor : undefined };
     state.scripts = replaced(state.scripts, number, { steps: script.steps, next: script.next + 1, asked });
-    this.#dispatch(state, at, { kind: "client", request: number, ask });
+    this.#dispatch(state, at, { kind: "client", request: number, ask: request });
   }
 
-  #requestOf(what: string, number: number, { next, plan, steps }: Script): TableAsk {
+  #requestOf(what: string, number: number, { next, plan, steps }: Script): TableRequest {
     if (what === "read") return READING;
     if (what === "plan") return { kind: "plan-recovery" };
     if (what === "left-behind") return { kind: what };

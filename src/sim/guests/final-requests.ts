@@ -10,7 +10,7 @@ import type { Prng } from "../../base/prng.ts";
 import { contains } from "../../core/follow/followed.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import type { TableAsk } from "../../core/tables/table-request.ts";
+import type { TableRequest } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Phase } from "../phase.ts";
 import { CHANNELS, mayEver, mayEverFollow } from "./classroom.ts";
@@ -111,7 +111,7 @@ export class FinalRequests {
     for (const action of ["read-table", "write-table"] as const) {
       const items = classroom.items.filter((item) => mayEver(tabs.attendeeAt(tab)!, action, item));
       if (items.length === 0) continue;
-      const ask = (): TableAsk =>
+      const ask = (): TableRequest =>
         action === "read-table" ? getOf(items) : transactionOf(items, this.#callers.operationAt(tab), this.#prng);
       this.#require(tab, `${action} ${items.join(" and ")}`, (done) =>
         simulator.table(tab, ask(), undefined, (result) => done(result !== undefined && result.outcome !== "failed")),

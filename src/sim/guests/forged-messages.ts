@@ -22,7 +22,7 @@ import { update } from "../../core/replica/dvvset.ts";
 import { contentHash } from "../../core/replica/forks.ts";
 import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
 import type { Body } from "../../core/tables/group-message.ts";
-import type { TableAsk } from "../../core/tables/table-request.ts";
+import type { TableRequest } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { ClaimSources } from "./false-claims.ts";
@@ -157,8 +157,8 @@ function bodiesFrom(sources: ForgerySources): Bodies {
 }
 
 /** A table request that only members may make. */
-export function administration(operation: string, prng: Prng): TableAsk {
-  return prng.pick<TableAsk>([
+export function administration(operation: string, prng: Prng): TableRequest {
+  return prng.pick<TableRequest>([
     { kind: "define", table: "rogue", settings: { partition: "id" }, operation },
     { kind: "set-votes", rule: "servers" },
     { kind: "left-behind" },

@@ -17,7 +17,7 @@ import type {
   Message,
   TableMessage,
 } from "../../core/protocol/message.ts";
-import type { TableAsk } from "../../core/tables/table-request.ts";
+import type { TableRequest } from "../../core/tables/table-request.ts";
 import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
 import { messageKinds } from "../transcript.ts";
 import { CHANNELS, mayEver } from "./classroom.ts";
@@ -111,8 +111,8 @@ export class Rogue {
       const put = this.#put(tab, event.key);
       this.#links.send(tab, member, { ...put, write: { ...put.write, operation: event.write.operation } });
     } else if (event.kind === "client-table" && event.ask.kind === "write") {
-      const ask = transactionOf([`orders/${this.#world.classroom.rogue.person}`], event.ask.operation, this.#prng);
-      this.#links.send(tab, member, this.#tableRequest(member, ask));
+      const request = transactionOf([`orders/${this.#world.classroom.rogue.person}`], event.ask.operation, this.#prng);
+      this.#links.send(tab, member, this.#tableRequest(member, request));
     }
   }
 
@@ -219,7 +219,7 @@ export class Rogue {
     );
   }
 
-  #tableRequest(member: NodeId, plain: TableAsk): TableMessage {
+  #tableRequest(member: NodeId, plain: TableRequest): TableMessage {
     const ask = this.#prng.chance(0.5) ? withDecoys(plain, this.#world.classroom.rogue.person) : plain;
     const [request, hops] = [this.#links.nextRequest(), this.#prng.below(2)];
     return tableMessage({ type: "request", request, ask, ttlMs: 5_000, hops }, this.#eraAt(member), this.#prng);

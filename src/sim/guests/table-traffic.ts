@@ -4,7 +4,7 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Item, ItemWrite, TableAsk } from "../../core/tables/table-request.ts";
+import type { Item, ItemWrite, TableRequest } from "../../core/tables/table-request.ts";
 import { type Terms, allows } from "./rights-model.ts";
 
 /** The labels in a text, each with its item as `table/partition key`. */
@@ -17,22 +17,22 @@ function keyOf(item: string): { readonly table: string; readonly key: { readonly
   return { table, key: { id } };
 }
 
-export function getOf(items: readonly string[], isEventual = false): TableAsk {
+export function getOf(items: readonly string[], isEventual = false): TableRequest {
   return { kind: "get", keys: items.map(keyOf), isEventual };
 }
 
 /** A get of all these items, or a query or a change stream that covers the first. */
-export function readOf(items: readonly string[], cursor: string | undefined, prng: Prng): TableAsk {
+export function readOf(items: readonly string[], cursor: string | undefined, prng: Prng): TableRequest {
   const { table, key } = keyOf(items[0]!);
   const isEventual = prng.chance(0.3);
-  return prng.pick<TableAsk>([
+  return prng.pick<TableRequest>([
     getOf(items, isEventual),
     { kind: "query", table, partition: key.id, isReverse: false, limit: 10, isEventual },
     { kind: "changes", table, since: cursor },
   ])!;
 }
 
-export function transactionOf(items: readonly string[], operation: string, prng: Prng): TableAsk {
+export function transactionOf(items: readonly string[], operation: string, prng: Prng): TableRequest {
   const writes = items.map((item): ItemWrite => {
     const { table, key } = keyOf(item);
     const label = `<<${item} ${prng.hex(6)}>>`;
@@ -45,29 +45,30 @@ export function transactionOf(items: readonly string[], operation: string, prng:
 }
 
 /** Adds the guest's person to each item under another attribute than the key, and claims that all items are checked. */
-export function withDecoys(ask: TableAsk, owner: string): TableAsk {
-  if (ask.kind === "get")
+export function withDecoys(request: TableRequest, owner: string): TableRequest {
+  if (request.kind === "get")
     return {
-      ...ask,
-      keys: ask.keys.map((each) => ({ ...each, key: { owner, ...each.key } })),
-      guards: ask.keys.map(() => null),
+      ...request,
+      keys: request.keys.map((each) => ({ ...each, key: { owner, ...each.key } })),
+      guards: request.keys.map(() => null),
     };
-  if (ask.kind !== "write") return ask;
+  if (request.kind !== "write") return request;
   return {
-    ...ask,
-    writes: ask.writes.map((each) => ({ ...each, item: { owner, ...each.item } })),
-    guards: ask.writes.map(() => null),
+    ...request,
+    writes: request.writes.map((each) => ({ ...each, item: { owner, ...each.item } })),
+    guards: request.writes.map(() => null),
   };
 }
 
-export function allowsAsk(terms: Terms, ask: TableAsk): boolean {
+export function allowsAsk(terms: Terms, request: TableRequest): boolean {
   const nameOf = (table: string, key: Item): string => `${table}/${key["id"] as string}`;
-  if (ask.kind === "get") return ask.keys.every(({ table, key }) => allows(terms, "read-table", nameOf(table, key)));
-  if (ask.kind === "query") return allows(terms, "read-table", `${ask.table}/${ask.partition}`);
-  if (ask.kind === "changes" || ask.kind === "scan") return allows(terms, "read-table", ask.table);
+  if (request.kind === "get")
+    return request.keys.every(({ table, key }) => allows(terms, "read-table", nameOf(table, key)));
+  if (request.kind === "query") return allows(terms, "read-table", `${request.table}/${request.partition}`);
+  if (request.kind === "changes" || request.kind === "scan") return allows(terms, "read-table", request.table);
   return (
-    (ask.kind === "write" || ask.kind === "batch") &&
-    ask.writes.every(({ table, kind, item }) =>
+    (request.kind === "write" || request.kind === "batch") &&
+    request.writes.every(({ table, kind, item }) =>
       allows(terms, kind === "check" ? "read-table" : "write-table", nameOf(table, item)),
     )
   );

@@ -7,7 +7,7 @@ import type { Prng } from "../../base/prng.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
 import { type DvvSet, sync } from "../../core/replica/dvvset.ts";
 import { partitionOf, positionOf } from "../../core/ring/address.ts";
-import type { TableAsk } from "../../core/tables/table-request.ts";
+import type { TableRequest } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { LARGE_BYTES_MIN, type TrafficChecker } from "../checkers/traffic-checker.ts";
 import { type Seen, promisedOf } from "../clients/client-history.ts";
@@ -141,9 +141,9 @@ export class LineCallers {
     this.#ask("a table read", node, { kind: "get", keys, isEventual: false });
   }
 
-  #ask(what: string, node: NodeId, ask: TableAsk, onSuccess?: () => void): void {
+  #ask(what: string, node: NodeId, request: TableRequest, onSuccess?: () => void): void {
     const end = this.#begin(what, node, TABLE);
-    this.#testbed.simulator.table(node, ask, undefined, (result) => {
+    this.#testbed.simulator.table(node, request, undefined, (result) => {
       const isServed = result !== undefined && result.outcome !== "failed";
       if (isServed) onSuccess?.();
       end(isServed, result);

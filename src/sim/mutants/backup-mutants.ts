@@ -28,7 +28,7 @@ export const backupMutants = mutantsIn<Mutant>({
       trap: "A restore undoes an acknowledged write without being told to.",
       bug: "A restore always replaces items that differ.",
       ...by("export-is-one-moment"),
-      find: "!ask.replaces",
+      find: "!request.replaces",
       replace: "false",
     },
   },

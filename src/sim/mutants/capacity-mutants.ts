@@ -14,7 +14,7 @@ export const capacityMutants = mutantsIn<Mutant>({
       bug: "The leader checks the capacity before it looks for the operation id.",
       ...by("throttling-is-no-outcome"),
       find: "if (known !== undefined) return known;",
-      replace: "if (known !== undefined) return this.#admission.meterFor(ask)?.refusal() ?? known;",
+      replace: "if (known !== undefined) return this.#admission.meterFor(request)?.refusal() ?? known;",
     },
     "throttling-is-logged": {
       trap: "A throttled write can never be retried.",

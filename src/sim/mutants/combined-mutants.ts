@@ -29,7 +29,7 @@ export const combinedMutants = mutantsIn<Mutant>({
       bug: "The coordinator leaves the guest's guards to the home group.",
       caughtBy: ["guest-rights"],
       combination: { workloads: "guests,splits", seed: 5 },
-      find: "const guards = ask.guards?.filter((_, position) => positions.includes(position));",
+      find: "const guards = request.guards?.filter((_, position) => positions.includes(position));",
       replace: "const guards = undefined;",
     },
     "home-gets-no-guards": {
@@ -37,8 +37,8 @@ export const combinedMutants = mutantsIn<Mutant>({
       bug: "The coordinator takes the guest's guards as checked once the participants have prepared.",
       caughtBy: ["guest-rights", "no-leak"],
       combination: { workloads: "guests,splits", seed: 2 },
-      find: "const commit = { ...ask, route:",
-      replace: "const commit = { ...ask, guards: undefined, route:",
+      find: "const commit = { ...request, route:",
+      replace: "const commit = { ...request, guards: undefined, route:",
     },
     "throttled-participant-is-skipped": {
       trap: "A transaction on a table with a capacity is half applied.",

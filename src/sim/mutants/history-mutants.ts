@@ -124,7 +124,7 @@ export const historyMutants = mutantsIn<Mutant>({
       trap: "A write is applied twice.",
       bug: "A retry of a forgotten operation is treated as a new write.",
       ...by("retry-after-its-outcome-is-forgotten"),
-      find: "this.#mayHaveForgotten(ask))",
+      find: "this.#mayHaveForgotten(request))",
       replace: "false)",
     },
     "reused-id-gets-the-first-answer": {

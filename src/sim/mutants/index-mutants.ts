@@ -196,7 +196,7 @@ export const indexMutants = mutantsIn<Mutant>({
       bug: "The operation id of DynamoDB's write is not checked.",
       ...by("typed-retry-gets-its-reply"),
       find: "if (known !== undefined) return",
-      replace: 'if (known !== undefined && !("action" in ask)) return',
+      replace: 'if (known !== undefined && !("action" in request)) return',
     },
     "engine-awaited-for-ever": {
       trap: "The first request of DynamoDB times out.",
@@ -208,7 +208,7 @@ export const indexMutants = mutantsIn<Mutant>({
       trap: "A read returns an item that the same request has found expired.",
       bug: "A read does not wait until the deletes of expired items are committed.",
       ...by("typed-time-to-live"),
-      find: 'if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;',
+      find: 'if (request.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;',
     },
   },
   "core/tables/serving/requests.ts": {
@@ -216,7 +216,7 @@ export const indexMutants = mutantsIn<Mutant>({
       trap: "A caller does not see its own write in an index.",
       bug: "A replica serves an eventual read although it lacks a write that the caller has seen.",
       ...by("typed-read-sees-own-write"),
-      find: " || log.commitIndex < ask.atLeast",
+      find: " || log.commitIndex < request.atLeast",
     },
   },
 });

@@ -105,7 +105,7 @@ export const limitMutants = mutantsIn<Mutant>({
       trap: "Small updates of a guest fill the log of the tables.",
       bug: "The cost of a table request is not charged.",
       ...COSTS,
-      find: "budget.charge(costOf(ask, result));",
+      find: "budget.charge(costOf(request, result));",
     },
   },
   "core/access/guest-sessions.ts": {

@@ -63,7 +63,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       trap: "A large item is sent to every member in turn.",
       bug: "A request tries the next node although its attempt is crossing the line.",
       ...by("table-slow-client"),
-      find: "if (host.now < queuedUntil) return this.#wake(request, queuedUntil);",
+      find: "if (host.now < queuedUntil) return this.#wake(pending, queuedUntil);",
     },
     "table-requester-not-told": {
       trap: "A write fails while the leader is still replicating it.",

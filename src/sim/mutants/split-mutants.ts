@@ -29,7 +29,7 @@ export const splitMutants = mutantsIn<Mutant>({
       bug: "The only voter of a partition replies to a step of a transaction before any copy has it.",
       caughtBy: ["scenario"],
       scenario: "commit-waits-for-a-copy",
-      find: "if (isStepOfTransaction(ask) && !this.#leader.isCopied(index)) continue;",
+      find: "if (isStepOfTransaction(request) && !this.#leader.isCopied(index)) continue;",
     },
   },
   "core/tables/partitions/receipts.ts": {
@@ -64,7 +64,7 @@ export const splitMutants = mutantsIn<Mutant>({
       caughtBy: ["scenario"],
       scenario: "commit-holds-back-a-write",
       find: "if (scope.some((address) => locks.has(address)))",
-      replace: 'if ((ask.kind === "get" || isPrepare(ask)) && scope.some((address) => locks.has(address)))',
+      replace: 'if ((request.kind === "get" || isPrepare(request)) && scope.some((address) => locks.has(address)))',
     },
     "read-ignores-locks": {
       trap: "A committed transaction appears group by group.",
@@ -72,7 +72,7 @@ export const splitMutants = mutantsIn<Mutant>({
       caughtBy: ["scenario"],
       scenario: "commit-loses-its-coordinator",
       find: "if (scope.some((address) => locks.has(address)))",
-      replace: 'if (ask.kind !== "get" && scope.some((address) => locks.has(address)))',
+      replace: 'if (request.kind !== "get" && scope.some((address) => locks.has(address)))',
     },
     "commit-after-abort": {
       trap: "A slow transaction is half applied.",
@@ -198,7 +198,7 @@ export const splitMutants = mutantsIn<Mutant>({
       bug: "The coordinator drops the votes.",
       caughtBy: ["scenario"],
       scenario: "commit-with-a-failed-condition",
-      find: 'vote = combined(vote, result, ask.kind === "batch");',
+      find: 'vote = combined(vote, result, request.kind === "batch");',
       replace: "vote = {};",
     },
   },

@@ -162,8 +162,8 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: "A caller is refused because of a write that never happens.",
       bug: "A failed condition is reported before its entry is committed.",
       ...by("two-at-once"),
-      find: "index <= log.commitIndex && !isRead(ask)",
-      replace: "(index <= log.commitIndex || log.entry(index)?.failed !== undefined) && !isRead(ask)",
+      find: "index <= log.commitIndex && !isRead(request)",
+      replace: "(index <= log.commitIndex || log.entry(index)?.failed !== undefined) && !isRead(request)",
     },
     "retry-adds-twice": {
       trap: "A write is applied twice.",
@@ -290,7 +290,7 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: "Eventual reads at one node show the same stale items forever.",
       bug: "A replica that hears from no leader never checks that it still gets updates.",
       ...by("dismissal-lost"),
-      find: 'ask !== undefined && "isEventual" in ask && ask.isEventual) this.#checkStillReplicated();',
+      find: 'request !== undefined && "isEventual" in request && request.isEventual) this.#checkStillReplicated();',
       replace: "false) return;",
     },
     "leader-hidden-from-the-removed": {

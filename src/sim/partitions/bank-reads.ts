@@ -1,7 +1,7 @@
 /** The bank's reads. Each records what it saw for `bank-judge.ts`, and returns whether it was served. */
 
 import { parseAddress } from "../../core/tables/rows/address.ts";
-import type { FoundItem, Item, TableAsk, TableReport, TableResult } from "../../core/tables/table-request.ts";
+import type { FoundItem, Item, TableRequest, TableReport, TableResult } from "../../core/tables/table-request.ts";
 import { type Invariant, InvariantViolation } from "../checkers/invariant.ts";
 import { outcomeOf } from "../tables/table-transcript.ts";
 import { type Account, type Feed, stateOf, tableOf } from "./bank-history.ts";
@@ -92,9 +92,9 @@ export function* exportAll(bank: Bank): Caller<boolean> {
   const found: Found[number][] = [];
   let isWhole = true;
   for (const report of first.snapshots.reports) {
-    const ask: TableAsk = { kind: "export", id: first.snapshots.id, group: report.group ?? 0 };
+    const request: TableRequest = { kind: "export", id: first.snapshots.id, group: report.group ?? 0 };
     for (let from: number | undefined = 0; isWhole && from !== undefined;) {
-      const page: TableResult | undefined = yield* bank.ask({ ...ask, from });
+      const page: TableResult | undefined = yield* bank.ask({ ...request, from });
       isWhole = page?.outcome === "rows" && momentOf(page.report) === momentOf(report);
       if (page?.outcome !== "rows") break;
       for (const [address, text, version] of page.rows) {
@@ -104,7 +104,7 @@ export function* exportAll(bank: Bank): Caller<boolean> {
       }
       from = page.next;
     }
-    if (isWhole) yield* bank.ask(ask);
+    if (isWhole) yield* bank.ask(request);
   }
   if (!isWhole) return false;
   record(bank, "export", startedAt, bank.accounts, found);

@@ -1,6 +1,6 @@
 /** The bank's writes: transfers, batches, cheques and drops. Each of them keeps the sum of all cents at 0. */
 
-import type { ItemWrite, TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { ItemWrite, TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { outcomeOf } from "../tables/table-transcript.ts";
 import { type Leg, TRIALS, type Transfer, meets, stateOf, tableOf } from "./bank-history.ts";
@@ -49,11 +49,11 @@ export function* dropAndCreate(bank: Bank): Caller {
   const { history, prng } = bank;
   const drop = { startedAt: history.tick(), endedAt: Infinity };
   history.drops.push(drop);
-  const newAsk = (): TableAsk => ({ kind: "drop", table: TRIALS, operation: prng.hex(16), since: bank.since });
-  let ask = newAsk();
+  const newAsk = (): TableRequest => ({ kind: "drop", table: TRIALS, operation: prng.hex(16), since: bank.since });
+  let request = newAsk();
   yield* bank.insist(function* () {
-    const outcome = outcomeOf(yield* bank.ask(ask));
-    if (outcome === "forgotten" || outcome === "invalid") ask = newAsk();
+    const outcome = outcomeOf(yield* bank.ask(request));
+    if (outcome === "forgotten" || outcome === "invalid") request = newAsk();
     return outcome === "written" || outcome === "no-table" || !bank.isJudged;
   });
   drop.endedAt = history.tick();
@@ -84,13 +84,13 @@ function* send(
   const sent: Transfer = { name, legs, isBatch, startedAt: history.tick(), endedAt: Infinity, applied: undefined };
   history.transfers.set(name, sent);
   const writes = [...legs.map((leg) => writeOf(bank, name, leg)), ...more];
-  const ask: TableAsk = { kind: isBatch ? "batch" : "write", writes, operation, since: bank.since };
+  const request: TableRequest = { kind: isBatch ? "batch" : "write", writes, operation, since: bank.since };
   let [open, isInDoubt, isApplied] = [0, false, false];
   function* attempts(delayMsMax: number): Caller {
     open++;
     for (let left = prng.between(1, ATTEMPTS_MAX); left > 0; left--) {
       yield* bank.pause(delayMsMax);
-      const result = yield* bank.ask(ask);
+      const result = yield* bank.ask(request);
       if (result?.outcome === "written") {
         if (sent.applied !== undefined) bank.count("retry after a reply");
         else if (isInDoubt) bank.count("retry resolved a doubt");

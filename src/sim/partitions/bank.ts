@@ -2,7 +2,7 @@
 
 import type { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { Item, TableAsk, TableResult, TableSettings } from "../../core/tables/table-request.ts";
+import type { Item, TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { formatAsk, formatTableResult, outcomeOf } from "../tables/table-transcript.ts";
 import type { Testbed } from "../workload.ts";
@@ -18,7 +18,7 @@ export const INDEX = "by-branch";
 const PATIENT_MS = 5_000;
 /** The share of transfers and reads that a guest sends, if there is one. */
 const TELLER_SHARE = 0.3;
-const GUEST_READS: readonly TableAsk["kind"][] = ["get", "query", "scan", "changes"];
+const GUEST_READS: readonly TableRequest["kind"][] = ["get", "query", "scan", "changes"];
 
 /** A sequential caller. It yields a function that arranges for it to be resumed. */
 export type Caller<Result = void> = Generator<(resume: () => void) => void, Result, void>;
@@ -104,36 +104,36 @@ export class Bank {
    * Asks a random node. The result is undefined if that node stops first. A throttled caller waits as long as it is
    * told to, and then repeats a read, because a long scan would otherwise never end.
    */
-  *ask(ask: TableAsk): Caller<TableResult | undefined> {
+  *ask(request: TableRequest): Caller<TableResult | undefined> {
     for (;;) {
-      const result = yield* this.#askOnce(ask);
+      const result = yield* this.#askOnce(request);
       if (result?.outcome !== "failed" || result.failure.code !== "throttled") return result;
       const { retryAfterMs } = result.failure;
       yield (resume) => this.simulator.after(retryAfterMs + this.prng.below(100), resume);
-      if ("writes" in ask) return result;
+      if ("writes" in request) return result;
     }
   }
 
-  *#askOnce(ask: TableAsk): Caller<TableResult | undefined> {
+  *#askOnce(request: TableRequest): Caller<TableResult | undefined> {
     const { simulator, prng } = this;
     const timeoutMs =
-      this.hasFaults && !ask.kind.includes("recover") ? prng.pick([150, 1_000, 3_000, 5_000]) : PATIENT_MS;
+      this.hasFaults && !request.kind.includes("recover") ? prng.pick([150, 1_000, 3_000, 5_000]) : PATIENT_MS;
     // Without this pause, callers would spend an outage on requests that no node receives.
     while (simulator.running.length === 0) yield* this.pause(500);
-    const node = this.#nodeFor(ask);
+    const node = this.#nodeFor(request);
     let result = undefined as TableResult | undefined;
     yield (resume) =>
-      simulator.table(node, ask, timeoutMs, (given) => {
+      simulator.table(node, request, timeoutMs, (given) => {
         result = given;
         resume();
       });
     const outcome = outcomeOf(result);
-    this.count(`${ask.kind} ${outcome}`);
+    this.count(`${request.kind} ${outcome}`);
     if (result !== undefined && result.outcome !== "failed" && this.#teller?.tabs.includes(node) === true)
-      this.count(`teller ${ask.kind} served`);
+      this.count(`teller ${request.kind} served`);
     if (result?.outcome === "failed") {
       const told = formatTableResult(result, (each) => simulator.nameOf(each));
-      this.lastFailure = `${formatAsk(ask)} at ${simulator.nameOf(node)}: ${told}`;
+      this.lastFailure = `${formatAsk(request)} at ${simulator.nameOf(node)}: ${told}`;
       if (outcome === "elsewhere") throw new InvariantViolation("answered", `a caller got ${this.lastFailure}`);
       if (result.failure.code === "forgotten") this.since = result.failure.index;
     } else if (result !== undefined && "report" in result) {
@@ -162,9 +162,9 @@ export class Bank {
     return this.simulator.configOf(node).protocolMax < 4;
   }
 
-  #nodeFor(ask: TableAsk): NodeId {
-    const [{ kind }, teller] = [ask, this.#teller];
-    if (teller && (teller.owns(ask) || (GUEST_READS.includes(kind) && this.prng.chance(TELLER_SHARE))))
+  #nodeFor(request: TableRequest): NodeId {
+    const [{ kind }, teller] = [request, this.#teller];
+    if (teller && (teller.owns(request) || (GUEST_READS.includes(kind) && this.prng.chance(TELLER_SHARE))))
       return this.prng.pick(teller.tabs)!;
     const { running, trustedLights: lights, nodes } = this.simulator;
     const able = [...running, ...lights].filter((node) => kind === "write" || kind === "get" || !this.isOlder(node));

@@ -4,7 +4,7 @@ import { assert } from "../../base/assert.ts";
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import { type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { KeyPart, TableAsk, TableResult, TableSettings } from "../../core/tables/table-request.ts";
+import type { KeyPart, TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import type { SimulatorOptions } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
@@ -44,9 +44,9 @@ export class CalmTables {
   }
 
   /** Runs the simulation until the reply arrives. */
-  ask(ask: TableAsk, node = this.simulator.nodes[0]!, timeoutMs = 5_000): TableResult {
+  ask(request: TableRequest, node = this.simulator.nodes[0]!, timeoutMs = 5_000): TableResult {
     const replies: TableResult[] = [];
-    this.simulator.table(node, ask, timeoutMs, (reply) => replies.push(reply!));
+    this.simulator.table(node, request, timeoutMs, (reply) => replies.push(reply!));
     while (replies.length === 0) this.simulator.step();
     const reply = replies[0]!;
     if ("report" in reply && reply.report.group === undefined) this.#since = reply.report.index;
@@ -64,7 +64,7 @@ export class CalmTables {
   }
 
   /** A request that adds 1 to each of these items in each of these tables. */
-  increment(tables: readonly string[], ids: readonly KeyPart[]): TableAsk {
+  increment(tables: readonly string[], ids: readonly KeyPart[]): TableRequest {
     const writes = tables.flatMap((table) =>
       ids.map((id) => ({ table, kind: "update", item: { id }, change: { add: { count: 1 } } }) as const),
     );

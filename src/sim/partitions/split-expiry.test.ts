@@ -1,7 +1,7 @@
 /** Items that expire while a transaction locks them, or while a split moves them. */
 
 import { expect, test } from "vitest";
-import type { Item, TableAsk } from "../../core/tables/table-request.ts";
+import type { Item, TableRequest } from "../../core/tables/table-request.ts";
 import { CalmTables } from "./calm-tables.ts";
 
 /** Three servers with slow links, and a feed of the table "leases". */
@@ -12,7 +12,7 @@ function leases() {
   cluster.ask({ kind: "define", table: "leases", settings, ...cluster.newOperation() });
   cluster.define("plain");
   cluster.wait(3_000);
-  const put = (items: readonly Item[], tables = ["leases"]): TableAsk => ({
+  const put = (items: readonly Item[], tables = ["leases"]): TableRequest => ({
     kind: "write",
     writes: tables.flatMap((table) => items.map((item) => ({ table, kind: "put", item }) as const)),
     ...cluster.newOperation(),

@@ -27,29 +27,29 @@ test.each([
   const define = (kind: string) => cluster.define("b", kind === "partitioned" ? "auto" : undefined);
   cluster.define("a", "auto");
   define(before);
-  const ask = cluster.increment(["a", "b"], [1]);
-  expect(outcomeOf(cluster.ask(ask))).toBe("written");
+  const request = cluster.increment(["a", "b"], [1]);
+  expect(outcomeOf(cluster.ask(request))).toBe("written");
   drop(cluster, "b");
   if (after !== "absent") define(after);
-  expect(outcomeOf(cluster.ask(ask))).toBe("forgotten");
+  expect(outcomeOf(cluster.ask(request))).toBe("forgotten");
 });
 
 test("the retry of a transaction whose partitioned table was dropped returns no internal rows as its items", () => {
   const cluster = new CalmTables(1, 0);
   cluster.define("a", "auto");
   cluster.define("b");
-  const ask = cluster.increment(["a", "b"], [1]);
-  cluster.ask(ask);
+  const request = cluster.increment(["a", "b"], [1]);
+  cluster.ask(request);
   drop(cluster, "a");
-  expect(cluster.ask(ask)).toMatchObject({ outcome: "written", items: [] });
+  expect(cluster.ask(request)).toMatchObject({ outcome: "written", items: [] });
 });
 
 test("a write that was refused for lack of its table is not applied once that table exists", () => {
   const cluster = new CalmTables(1, 0);
-  const ask = cluster.increment(["a"], [1]);
-  expect(outcomeOf(cluster.ask(ask))).toBe("no-table");
+  const request = cluster.increment(["a"], [1]);
+  expect(outcomeOf(cluster.ask(request))).toBe("no-table");
   cluster.define("a", "auto");
-  expect(cluster.ask(ask).outcome).toBe("failed");
+  expect(cluster.ask(request).outcome).toBe("failed");
 });
 
 test("a partition keeps its leader if the preferred server is too far away to win a transfer", () => {

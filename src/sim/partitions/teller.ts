@@ -2,7 +2,7 @@
 
 import { guestId, operationPrefix } from "../../core/access/person.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { TableAsk } from "../../core/tables/table-request.ts";
+import type { TableRequest } from "../../core/tables/table-request.ts";
 import { grantId } from "../guests/classroom.ts";
 import type { Testbed } from "../workload.ts";
 import { WALL_START } from "../world/host.ts";
@@ -58,7 +58,7 @@ export class Teller {
   }
 
   /** Whether the request is a write with an id from `newOperation`. */
-  owns(ask: TableAsk): boolean {
-    return "writes" in ask && ask.operation.startsWith(operationPrefix(PERSON));
+  owns(request: TableRequest): boolean {
+    return "writes" in request && request.operation.startsWith(operationPrefix(PERSON));
   }
 }

@@ -5,12 +5,12 @@ import type { Row } from "../../core/tables/rows/entry.ts";
 import { viewOf } from "../../core/tables/rows/row-view.ts";
 import { Rows } from "../../core/tables/rows/rows.ts";
 import { completeSettings } from "../../core/tables/plain/table-list.ts";
-import type { Item, TableAsk, TableReport } from "../../core/tables/table-request.ts";
+import type { Item, TableRequest, TableReport } from "../../core/tables/table-request.ts";
 import type { Reply } from "../tables/table-requests.ts";
 import { formatItem } from "../tables/table-transcript.ts";
 
 interface BackupCaller {
-  send(ask: TableAsk): Reply | undefined;
+  send(request: TableRequest): Reply | undefined;
   operation(): { readonly operation: string; readonly since: number };
 }
 

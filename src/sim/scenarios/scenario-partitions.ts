@@ -8,7 +8,7 @@ import { DECISIONS, INTENTS } from "../../core/tables/partitions/transaction-row
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import { viewOf } from "../../core/tables/rows/row-view.ts";
-import type { TableAsk } from "../../core/tables/table-request.ts";
+import type { TableRequest } from "../../core/tables/table-request.ts";
 import { catalogOf, leadersIn } from "../partitions/groups-at-rest.ts";
 import type { Reply } from "../tables/table-requests.ts";
 import { formatFound, outcomeOf } from "../tables/table-transcript.ts";
@@ -64,7 +64,7 @@ export class ScenarioFeeds {
   readonly #cursors = new Map<string, string>();
 
   /** Reads the table's feed until a long poll finds no more changes. The first call only starts the feed. */
-  read(table: string, send: (ask: TableAsk) => Reply | undefined): string {
+  read(table: string, send: (request: TableRequest) => Reply | undefined): string {
     const items: string[] = [];
     for (;;) {
       const result = send({ kind: "changes", table, since: this.#cursors.get(table) });

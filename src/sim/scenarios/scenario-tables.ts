@@ -71,7 +71,7 @@ export class ScenarioTables {
       this.#sendRequest(this.#cluster.node(name), { kind: "recover", plan: this.#plan });
     } else if (verb === "export" || (verb === "restore" && this.#isItem(path))) {
       this.#backups.run([verb, path, ...rest], {
-        send: (ask) => this.#sendRequest(this.#cluster.node(name), ask),
+        send: (request) => this.#sendRequest(this.#cluster.node(name), request),
         operation: () => this.#operationFor([]),
       });
     } else if (!this.#isItem(path)) return false;
@@ -126,7 +126,7 @@ export class ScenarioTables {
       case "exported":
         return this.#backups.exported(word);
       case "changes":
-        return this.#feeds.read(word, (ask) => this.#sendRequest(node, ask));
+        return this.#feeds.read(word, (request) => this.#sendRequest(node, request));
       case "served-by":
         return last !== undefined && "report" in last ? nameOf(last.report.by) : "nobody";
       case "tables": {
@@ -292,14 +292,14 @@ export class ScenarioTables {
   }
 
   /** Sends a request and returns its result; undefined if there is no reply or the request has the option `later`. */
-  #sendRequest(node: NodeId, ask: Request, words: readonly string[] = [], showsItems = true): Reply | undefined {
+  #sendRequest(node: NodeId, request: Request, words: readonly string[] = [], showsItems = true): Reply | undefined {
     const { simulator } = this.#cluster;
     const timeout = words.find((word) => word.startsWith("timeout="))?.slice("timeout=".length);
     const timeoutMs = timeout === undefined ? TIMEOUT_MS : timeout === "default" ? undefined : duration(timeout);
     this.#results.delete(node);
     this.#clients.awaitAnswer(node, words.includes("later"), (answer) =>
-      simulator.table(node, askOf(ask, this.#committed), timeoutMs, (given) => {
-        const result = given && replyOf(ask, given);
+      simulator.table(node, askOf(request, this.#committed), timeoutMs, (given) => {
+        const result = given && replyOf(request, given);
         if (result?.outcome === "read") this.#next = result.next;
         this.#results.set(node, result);
         if (result !== undefined && "report" in result && result.report.group === undefined)

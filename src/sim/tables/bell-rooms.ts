@@ -10,7 +10,7 @@ import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { GroupMember } from "../../core/tables/group-host.ts";
 import type { Group } from "../../core/tables/group.ts";
-import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
+import type { TableRequest, TableResult, TableVotes } from "../../core/tables/table-request.ts";
 import { type GroupEvent, GroupNode, TIMEOUT_MS, plainMember } from "../exhaustive/group-node.ts";
 import { EventQueue } from "../world/event-queue.ts";
 import type { Observer } from "../world/simulator-options.ts";
@@ -34,7 +34,7 @@ export interface Room {
   open(zones: readonly string[], tableVotes?: TableVotes): NodeId[];
   /** With `isSilent` the node crashes. Otherwise it shuts down gracefully. */
   leave(node: NodeId, isSilent: boolean): void;
-  ask(node: NodeId, ask: TableAsk, answered: Answered): void;
+  ask(node: NodeId, ask: TableRequest, answered: Answered): void;
   groupOf(node: NodeId): Group | undefined;
 }
 
@@ -75,7 +75,7 @@ export class RoomOfNodes implements Room {
     else this.time.closeInOrder(node);
   }
 
-  ask(node: NodeId, ask: TableAsk, answered: Answered): void {
+  ask(node: NodeId, ask: TableRequest, answered: Answered): void {
     this.time.table(node, ask, TIMEOUT_MS, answered);
   }
 
@@ -139,7 +139,7 @@ export class RoomOfGroups implements Room {
     }
   }
 
-  ask(node: NodeId, ask: TableAsk, answered: Answered): void {
+  ask(node: NodeId, ask: TableRequest, answered: Answered): void {
     this.#step(node, { kind: "client", request: this.#requests.push(answered) - 1, ask });
   }
 

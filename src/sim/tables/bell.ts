@@ -14,7 +14,7 @@ import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { isNewer } from "../../core/tables/rows/entry.ts";
 import { isQuorum } from "../../core/tables/raft/quorum.ts";
-import type { TableAsk, TableResult, TableVotes } from "../../core/tables/table-request.ts";
+import type { TableRequest, TableResult, TableVotes } from "../../core/tables/table-request.ts";
 import { EventQueue } from "../world/event-queue.ts";
 import { type Room, RoomOfGroups, SERVER_ZONE } from "./bell-rooms.ts";
 
@@ -96,7 +96,7 @@ export class Pupils {
     return kept.reduce((lost, points) => lost - points, this.answered);
   }
 
-  #adding(pupil: NodeId): TableAsk {
+  #adding(pupil: NodeId): TableRequest {
     const item = { quiz: "bell", pupil };
     const writes = [{ table: TABLE, kind: "update", item, change: { add: { points: 1 } } }] as const;
     return { kind: "write", writes, operation: this.#operation() };
@@ -111,13 +111,13 @@ export class Pupils {
     return String(++this.#operations).padStart(32, "0");
   }
 
-  #expect<Outcome extends TableResult["outcome"]>(outcome: Outcome, node: NodeId, ask: TableAsk) {
+  #expect<Outcome extends TableResult["outcome"]>(outcome: Outcome, node: NodeId, ask: TableRequest) {
     const result = this.#resultOf(node, ask);
     assert(result?.outcome === outcome, `${ask.kind} ended with ${JSON.stringify(result)}`);
     return result as Extract<TableResult, { outcome: Outcome }>;
   }
 
-  #resultOf(node: NodeId, ask: TableAsk): TableResult | undefined {
+  #resultOf(node: NodeId, ask: TableRequest): TableResult | undefined {
     const results: (TableResult | undefined)[] = [];
     this.#room.ask(node, ask, (result) => void results.push(result));
     while (results.length === 0) assert(this.#room.time.step(), `${ask.kind} is never answered`);

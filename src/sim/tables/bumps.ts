@@ -2,7 +2,7 @@
 
 import type { Log } from "../../core/tables/raft/log.ts";
 import { isBump } from "../../core/tables/serving/item-versions.ts";
-import type { FoundItem, TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { FoundItem, TableRequest, TableResult } from "../../core/tables/table-request.ts";
 
 export class Bumps {
   /** The index of each bump, by its version. */
@@ -18,7 +18,7 @@ export class Bumps {
       for (const [, text] of log.entry(index)!.rows.filter(isBump)) this.#indexes.set(Number(text), index);
   }
 
-  inAsk(ask: TableAsk): TableAsk {
+  inAsk(ask: TableRequest): TableRequest {
     if (this.#indexes.size === 0 || !("writes" in ask)) return ask;
     const writes = ask.writes.map((write) =>
       write.version ? { ...write, version: this.#indexOf(write.version) } : write,

@@ -21,7 +21,7 @@ import { isGone } from "../../core/membership/membership.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import type { Rows } from "../../core/tables/rows/rows.ts";
-import type { RecoveryPlan, TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { RecoveryPlan, TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { Ballots, isMajority } from "./ballots.ts";
@@ -65,7 +65,7 @@ export class GroupChecker {
   snapshotSentAt: Millis = -Infinity;
   readonly #simulator: Simulator;
   readonly #count: (what: string) => void;
-  readonly #calls = new Map<string, Call & { readonly at: Millis; readonly sent: TableAsk }>();
+  readonly #calls = new Map<string, Call & { readonly at: Millis; readonly sent: TableRequest }>();
   /** The requests of other workloads that have no answer yet. */
   readonly #callsOfOthers = new Set<string>();
   /** The first reply to each of DynamoDB's writes, by era, index and operation id. */
@@ -335,7 +335,7 @@ export class GroupChecker {
     for (const point of pointsOf(ask, reply)) this.#count(`table ${point}`);
   }
 
-  #checkTyped(name: string, ask: TableAsk, { report, body }: TableResult & { outcome: "dynamodb" }): void {
+  #checkTyped(name: string, ask: TableRequest, { report, body }: TableResult & { outcome: "dynamodb" }): void {
     const { era, index, proof } = report;
     if (ask.kind === "dynamodb-read" && proof === "copy" && index < ask.atLeast)
       throw new InvariantViolation("read-your-writes", `${name} was served at entry ${index}, before ${ask.atLeast}`);

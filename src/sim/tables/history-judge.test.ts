@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { FoundItem, ItemWrite, TableAsk, TableReport, TableResult } from "../../core/tables/table-request.ts";
+import type { FoundItem, ItemWrite, TableRequest, TableReport, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type Call, HistoryChecker, type Moment } from "./history-judge.ts";
 import { NO_TABLES, afterChanges } from "./table-model.ts";
@@ -100,7 +100,7 @@ function falsify(prng: Prng, request: Request, states: readonly Counters[]): Req
   ])!;
 }
 
-function askOf({ kind, keys }: Request, operation: string): TableAsk {
+function askOf({ kind, keys }: Request, operation: string): TableRequest {
   if (kind === "get") return { kind, keys: keys.map((id) => ({ table: "t", key: { id } })), isEventual: false };
   const writeOf = (id: number): ItemWrite => ({
     table: "t",
@@ -172,7 +172,7 @@ describe("compared with a search of all orders, in 10,000 histories of 8 request
 });
 
 describe("the checker finds", () => {
-  const put: TableAsk = { kind: "write", writes: [{ table: "t", kind: "put", item: { id: 0 } }], operation: "x" };
+  const put: TableRequest = { kind: "write", writes: [{ table: "t", kind: "put", item: { id: 0 } }], operation: "x" };
   const noMajority = (mayTakeEffect: boolean): TableResult => ({
     outcome: "failed",
     failure: { code: "no-majority", mayTakeEffect, hasTables: true, needed: 1, reached: [], missing: [] },

@@ -11,7 +11,7 @@
 
 import { TYPED } from "../../core/tables/rows/address.ts";
 import type { Entry } from "../../core/tables/rows/entry.ts";
-import type { FoundItem, TableAsk, TableFailure, TableReport } from "../../core/tables/table-request.ts";
+import type { FoundItem, TableRequest, TableFailure, TableReport } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type PageEnd, describeTable, keysOf, listIn, readIn, rejectionOf } from "./model-reads.ts";
 import { asOrdinaryWrite } from "./restore-model.ts";
@@ -286,7 +286,7 @@ export class HistoryChecker {
   }
 
   /** The reported changes must be exactly those between the two cursors. */
-  #checkChanges(call: Call, { table, since }: TableAsk & { kind: "changes" }, answer: Answer<"changes">): void {
+  #checkChanges(call: Call, { table, since }: TableRequest & { kind: "changes" }, answer: Answer<"changes">): void {
     const [from, to] = [placeOf(since ?? answer.cursor), placeOf(answer.cursor)];
     if (from.era !== to.era || to.index < from.index)
       throw new InvariantViolation(

@@ -5,7 +5,7 @@
 
 import { INDEXES, SETTINGS, parseAddress } from "../../core/tables/rows/address.ts";
 import type { Entry, Row } from "../../core/tables/rows/entry.ts";
-import type { TableAsk } from "../../core/tables/table-request.ts";
+import type { TableRequest } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { hasItems, subjectOf } from "./stored-state.ts";
 import { type Reply, tablesOf } from "./table-requests.ts";
@@ -21,7 +21,7 @@ export class OtherTables {
     return this.#names.length > 0;
   }
 
-  isAskedBy(ask: TableAsk): boolean {
+  isAskedBy(ask: TableRequest): boolean {
     return this.exist && (ask.kind === "export" || tablesOf(ask).some((table) => this.#names.includes(table)));
   }
 

@@ -7,7 +7,7 @@
 
 import type { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { Item, ItemWrite, TableAsk, TableSettings } from "../../core/tables/table-request.ts";
+import type { Item, ItemWrite, TableRequest, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { isOlder } from "../faults/mixed-versions.ts";
 import { WALL_START } from "../world/host.ts";
@@ -130,15 +130,15 @@ export class TableCallers {
   }
 
   /** A read of one item in the table "stock". */
-  get(isEventual = false): TableAsk {
+  get(isEventual = false): TableRequest {
     return { kind: "get", keys: [{ table: "stock", key: this.#key() }], isEventual };
   }
 
-  add(): TableAsk {
+  add(): TableRequest {
     return this.#write({ table: "stock", kind: "update", item: this.#key(), change: { add: { n: 1 } } });
   }
 
-  define(table: string): TableAsk {
+  define(table: string): TableRequest {
     return { kind: "define", table, settings: SETTINGS[table]!, operation: this.operation(), since: this.#committed };
   }
 
@@ -222,7 +222,7 @@ export class TableCallers {
   }
 
   /** Sends a different write with the operation id of an acknowledged one. */
-  #reuse(node: NodeId | undefined, { operation, since }: TableAsk & { kind: "write" }): void {
+  #reuse(node: NodeId | undefined, { operation, since }: TableRequest & { kind: "write" }): void {
     const writes = [{ table: "stock", kind: "put", item: { ...this.#key(), value: ++this.#values } }] as const;
     this.ask(node, { kind: "write", writes, operation, since }, 300, () => this.#think(node));
   }
@@ -271,7 +271,7 @@ export class TableCallers {
     return isRead ? this.scores.sampleRead(table) : this.scores.sampleWrite(table);
   }
 
-  #setCapacity(): TableAsk {
+  #setCapacity(): TableRequest {
     const units = { reads: 2, writes: this.#prng.between(2, 4), burstSeconds: 1 };
     const onDemand = { ...units, mode: "on-demand", growthSeconds: 2 } as const;
     const capacity = this.#prng.pick([units, units, onDemand, "unlimited"] as const);
@@ -284,7 +284,7 @@ export class TableCallers {
     };
   }
 
-  #sampleRead(): TableAsk {
+  #sampleRead(): TableRequest {
     const prng = this.#prng;
     const isEventual = prng.chance(0.15);
     const kind = prng.below(10);
@@ -298,11 +298,11 @@ export class TableCallers {
     return { kind: "query", table: "chat", partition, from, to, isReverse: prng.chance(0.5), limit, isEventual };
   }
 
-  #sampleWrite(): TableAsk {
+  #sampleWrite(): TableRequest {
     const prng = this.#prng;
     const [table, item, value] = ["stock", this.#key(), ++this.#values] as const;
     const id = item["id"] as number;
-    const kinds: readonly (() => TableAsk)[] = [
+    const kinds: readonly (() => TableRequest)[] = [
       () => this.add(),
       () => this.add(),
       () => this.#write({ table, kind: "put", item: { id, value }, condition: "absent" }),
@@ -339,7 +339,7 @@ export class TableCallers {
     return prng.pick(kinds)!();
   }
 
-  #write(...writes: readonly ItemWrite[]): TableAsk {
+  #write(...writes: readonly ItemWrite[]): TableRequest {
     return { kind: "write", writes, operation: this.operation(), since: this.#committed };
   }
 }

@@ -5,13 +5,13 @@
 
 import type {
   IndexSettings,
-  TableAsk,
+  TableRequest,
   TableFailure,
   TableReport,
   TableResult,
 } from "../../core/tables/table-request.ts";
 
-type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
+type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
 
 interface Operation {
   readonly table: string;
@@ -20,19 +20,19 @@ interface Operation {
 
 /** For a typed table, "define" is CreateTable, which fails if the table exists. */
 export type WriteRequest =
-  | AskOf<"define" | "write" | "batch" | "drop">
+  | RequestOf<"define" | "write" | "batch" | "drop">
   | ({ readonly kind: "add-index"; readonly index: string; readonly settings: IndexSettings } & Operation)
   | ({ readonly kind: "set-ttl"; readonly attribute: string; readonly isEnabled: boolean } & Operation);
 
 /** DynamoDB's key conditions name their attributes, so a typed query has the `keys` that its caller expects. */
-export type PageRequest = (AskOf<"query"> & { readonly keys?: IndexSettings | undefined }) | AskOf<"scan">;
+export type PageRequest = (RequestOf<"query"> & { readonly keys?: IndexSettings | undefined }) | RequestOf<"scan">;
 
 /** With `isTyped`, the request is ListTables. */
-export type ListRequest = AskOf<"tables"> & { readonly isTyped?: boolean };
+export type ListRequest = RequestOf<"tables"> & { readonly isTyped?: boolean };
 
-export type ReadRequest = AskOf<"get"> | PageRequest | ListRequest;
+export type ReadRequest = RequestOf<"get"> | PageRequest | ListRequest;
 
-export type Request = WriteRequest | ReadRequest | TableAsk;
+export type Request = WriteRequest | ReadRequest | TableRequest;
 
 /**
  * The result of a request, with DynamoDB's reply translated. Unlike other failures, DynamoDB's errors have a report.

@@ -4,7 +4,7 @@
  */
 
 import { TYPED } from "../../core/tables/rows/address.ts";
-import type { IndexSettings, Item, ItemWrite, Json, TableAsk } from "../../core/tables/table-request.ts";
+import type { IndexSettings, Item, ItemWrite, Json, TableRequest } from "../../core/tables/table-request.ts";
 import {
   type PageRequest,
   type ReadRequest,
@@ -18,15 +18,15 @@ import { isTyped, typedItem, typedValue } from "./typed-values.ts";
 
 type Call = readonly [action: string, body: object];
 
-const requests = new WeakMap<TableAsk, Request>();
+const requests = new WeakMap<TableRequest, Request>();
 
 /** The request from which `askOf` made this ask. The checkers see only the ask. */
-export const requestOf = (ask: TableAsk): Request => requests.get(ask) ?? ask;
+export const requestOf = (ask: TableRequest): Request => requests.get(ask) ?? ask;
 
 /** `committed` is a log index that the caller has seen. An eventual read of a typed table must not be older. */
-export function askOf(request: Request, committed: number): TableAsk {
-  if (!tablesOf(request).some(isTyped) && !("isTyped" in request)) return request as TableAsk;
-  let ask: TableAsk;
+export function askOf(request: Request, committed: number): TableRequest {
+  if (!tablesOf(request).some(isTyped) && !("isTyped" in request)) return request as TableRequest;
+  let ask: TableRequest;
   if (isWrite(request)) {
     const [action, body] = writeCall(request);
     const since = ("since" in request ? request.since : undefined) ?? committed;

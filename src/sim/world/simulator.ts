@@ -26,7 +26,7 @@ import type { View } from "../../core/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
 import { reads } from "../../core/protocol/protocol-versions.ts";
 import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
-import type { TableAsk, TableResult } from "../../core/tables/table-request.ts";
+import type { TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import type { Tables } from "../../core/tables/tables.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Host, type HostState, type HostWorld } from "./host.ts";
@@ -368,12 +368,12 @@ export class Simulator extends EventQueue {
   /** Sends a table request. Calls `answer` once, with undefined if the node stops first. */
   table(
     node: NodeId,
-    ask: TableAsk,
+    request: TableRequest,
     timeoutMs: Millis | undefined,
     answer: (result: TableResult | undefined) => void,
   ): RequestId {
     return this.#host(node).ask(
-      { kind: "client-table", request: this.#nextRequest++, ask, timeoutMs },
+      { kind: "client-table", request: this.#nextRequest++, ask: request, timeoutMs },
       "table-result",
       ({ result }) => answer(result),
       () => answer(undefined),

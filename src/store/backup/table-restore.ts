@@ -20,7 +20,7 @@ import {
   type ArchivedTable,
   GROUP_BYTES_MAX,
   type KeyType,
-  type TableAsk,
+  type TableRequest,
   type TableFailure,
 } from "../../core/tables/table-request.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
@@ -74,8 +74,8 @@ export async function checkTables(tables: readonly TableContents[]): Promise<Che
 
 /** Evaluates the creation of the tables as the leader of a cluster without tables would. */
 function outcomesOnEmpty(tables: readonly ArchivedTable[], engine: Engine): TableOutcome[] {
-  const ask = { kind: "restore-tables", tables, operation: "", since: 0 } as const;
-  const { rows } = restore(ask, { view: viewOf(new Rows(0)), index: 1, wall: 0, engine });
+  const request = { kind: "restore-tables", tables, operation: "", since: 0 } as const;
+  const { rows } = restore(request, { view: viewOf(new Rows(0)), index: 1, wall: 0, engine });
   return JSON.parse(rows.at(-1)![1]!) as TableOutcome[];
 }
 
@@ -133,8 +133,14 @@ export class TableRestore {
       const skipped: SkippedItem[] = [];
       for (const items of batchesOf(all, (text) => rowWeight(["", text, 0, 0]), REQUEST_WEIGHT)) {
         const sofar = `It stopped at the table "${target.name}", after ${done} of ${this.itemCount} items.`;
-        const askOf = (id: OperationId): TableAsk => ({ kind: "restore-items", target, items, ...policy, ...id });
-        for (const [i, outcome] of (await this.#write<ItemOutcome>(askOf, `${REPEAT} ${sofar}`)).entries()) {
+        const requestOf = (id: OperationId): TableRequest => ({
+          kind: "restore-items",
+          target,
+          items,
+          ...policy,
+          ...id,
+        });
+        for (const [i, outcome] of (await this.#write<ItemOutcome>(requestOf, `${REPEAT} ${sofar}`)).entries()) {
           counts[outcome]++;
           if (outcome !== "written" && outcome !== "unchanged" && named++ < SKIPPED_MAX)
             skipped.push({ key: table.itemOf(items[i]!).key, reason: outcome });
@@ -150,14 +156,14 @@ export class TableRestore {
   }
 
   /** Returns the outcomes in the reply. `state` says what has been restored if this request changes nothing. */
-  async #write<Each>(askOf: (id: OperationId) => TableAsk, state: string): Promise<Each[]> {
+  async #write<Each>(requestOf: (id: OperationId) => TableRequest, state: string): Promise<Each[]> {
     const [sender, { signal }] = [this.#sender, this.#options];
     const end = sender.endOf({}, REQUEST_TIMEOUT_MS);
     let begun = sender.operations.begin(undefined);
     for (let isInDoubt = false; ;) {
       signal?.throwIfAborted();
-      const ask = askOf({ operation: begun.operation, since: begun.since });
-      const result = await sender.send(ask, signal, end);
+      const request = requestOf({ operation: begun.operation, since: begun.since });
+      const result = await sender.send(request, signal, end);
       const failure = result.outcome === "failed" ? result.failure : undefined;
       const reply = failure === undefined ? (result as Outcome<"written">).items[0]?.text : undefined;
       if (reply !== undefined) return JSON.parse(reply) as Each[];
@@ -171,7 +177,7 @@ export class TableRestore {
       const isPassing = failure.code === "no-majority" || failure.code === "overloaded";
       if (isPassing) await sender.pause();
       if (!isPassing || end.leftMs <= 0)
-        throw restoreError(failure, ask, isInDoubt && state === NOTHING ? REPEAT : state);
+        throw restoreError(failure, request, isInDoubt && state === NOTHING ? REPEAT : state);
     }
   }
 }
@@ -190,7 +196,7 @@ function renamed(table: CheckedTable, name: string): CheckedTable {
 }
 
 /** The usual errors of tables say that nothing was changed, which is not true in the middle of a restore. */
-function restoreError(failure: TableFailure, ask: TableAsk, state: string): Error {
+function restoreError(failure: TableFailure, request: TableRequest, state: string): Error {
   const without = "or restore without the tables";
   switch (failure.code) {
     case "full":
@@ -202,7 +208,7 @@ function restoreError(failure: TableFailure, ask: TableAsk, state: string): Erro
     case "invalid":
       return new InvalidTableRequestError(
         `${failure.fault}. ${state}` +
-          (ask.kind === "restore-tables" ? ` Drop a table, restore one under another name, ${without}.` : ""),
+          (request.kind === "restore-tables" ? ` Drop a table, restore one under another name, ${without}.` : ""),
       );
     case "older-node":
       return new InvalidTableRequestError(
@@ -216,6 +222,6 @@ function restoreError(failure: TableFailure, ask: TableAsk, state: string): Erro
       return new NoMajorityError(`${happened} ${state} ${advice}, ${without}.`, { ...failure, operation: undefined });
     }
     default:
-      return tableError(failure, ask);
+      return tableError(failure, request);
   }
 }

@@ -123,8 +123,8 @@ export class SpareSeats implements Spares {
   async #askForLeader(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
-    const ask = { kind: "get", keys: [], isEventual: false } as const;
-    await Promise.allSettled([this.#host.driver().table(ask, ASK_MS)]);
+    const request = { kind: "get", keys: [], isEventual: false } as const;
+    await Promise.allSettled([this.#host.driver().table(request, ASK_MS)]);
     this.#isAsking = false;
   }
 

@@ -340,8 +340,8 @@ export function readsOf(given: unknown, owner: object): { table: TableHandle; ke
 }
 
 /** A request must fit in one message. */
-export function assertSendable(ask: unknown): void {
-  assertSize(ask, PAGE_BYTES_MAX);
+export function assertSendable(request: unknown): void {
+  assertSize(request, PAGE_BYTES_MAX);
 }
 
 export function partitionOf(given: unknown): KeyPart {

@@ -17,7 +17,7 @@ import {
   type ItemWrite,
   PAGE_ITEMS_MAX,
   TRANSACTION_ITEMS_MAX,
-  type TableAsk,
+  type TableRequest,
   type TableReport,
   cursorAt,
 } from "../../core/tables/table-request.ts";
@@ -115,9 +115,9 @@ export class TableCalls {
 
   async tables(given: unknown): Promise<readonly TableInfo[]> {
     const options = optionsOf("tables", given, READ);
-    const ask = { kind: "tables", isEventual: options.reads === "eventual" } as const;
+    const request = { kind: "tables", isEventual: options.reads === "eventual" } as const;
     // `plainCopy` would lose an index named "__proto__".
-    return JSON.parse(JSON.stringify((await this.sender.ask<"tables">(ask, options)).tables)) as TableInfo[];
+    return JSON.parse(JSON.stringify((await this.sender.ask<"tables">(request, options)).tables)) as TableInfo[];
   }
 
   async get(table: TableHandle, key: unknown, given: unknown): Promise<Got<unknown>> {
@@ -131,9 +131,9 @@ export class TableCalls {
   async together(reads: unknown, given: unknown): Promise<Got<unknown>[]> {
     const steps = readsOf(reads, this.#owner);
     const keys = steps.map(({ table, key }) => ({ table: table.name, key }));
-    const ask = { kind: "get", keys, isEventual: false } as const;
-    assertSendable(ask);
-    const { items, report } = await this.sender.ask<"read">(ask, optionsOf("together", given, REQUEST));
+    const request = { kind: "get", keys, isEventual: false } as const;
+    assertSendable(request);
+    const { items, report } = await this.sender.ask<"read">(request, optionsOf("together", given, REQUEST));
     return items.map((found, at) => validOf(gotOf(steps[at]!.table, found, report)));
   }
 
@@ -143,15 +143,22 @@ export class TableCalls {
     const { index, from, to, after, reverse: isReverse = false, limit = PAGE_ITEMS_MAX } = options;
     const isEventual = options.reads === "eventual";
     const range = { partition: partitionOf(partition), from, to, isReverse };
-    const ask = { kind: "query", table, index, ...range, limit, after, isEventual } as const;
-    return pageOf(handle, await this.sender.ask<"read">(ask, options));
+    const request = { kind: "query", table, index, ...range, limit, after, isEventual } as const;
+    return pageOf(handle, await this.sender.ask<"read">(request, options));
   }
 
   async scan(handle: TableHandle, given: unknown): Promise<Page<unknown>> {
     const options = optionsOf("scan", given, SCAN);
     const { index, after, limit = PAGE_ITEMS_MAX, reads } = options;
-    const ask = { kind: "scan", table: handle.name, index, limit, after, isEventual: reads === "eventual" } as const;
-    return pageOf(handle, await this.sender.ask<"read">(ask, options));
+    const request = {
+      kind: "scan",
+      table: handle.name,
+      index,
+      limit,
+      after,
+      isEventual: reads === "eventual",
+    } as const;
+    return pageOf(handle, await this.sender.ask<"read">(request, options));
   }
 
   put(table: TableHandle, item: unknown, options: unknown): Promise<Written<unknown>> {
@@ -281,9 +288,9 @@ export class TableCalls {
       read: async (writes) => {
         const all = writes.map(({ table, item }) => ({ table, key: item }));
         const reads = batchesOf(all, () => 1, TRANSACTION_ITEMS_MAX).map(async (keys) => {
-          const ask = { kind: "get", keys, isEventual: false } as const;
-          assertSendable(ask);
-          return (await this.sender.ask<"read">(ask, options, end)).items;
+          const request = { kind: "get", keys, isEventual: false } as const;
+          assertSendable(request);
+          return (await this.sender.ask<"read">(request, options, end)).items;
         });
         return (await Promise.all(reads)).flat();
       },
@@ -302,10 +309,10 @@ export class TableCalls {
   async #writeOnce(kind: WriteKind, writes: readonly ItemWrite[], options: WriteOptions, end: Deadline) {
     let operation = "";
     const outcome = await this.sender.write<"written">(options, end, (id) => {
-      const ask = { kind, writes, ...id };
-      assertSendable(ask);
+      const request = { kind, writes, ...id };
+      assertSendable(request);
       ({ operation } = id);
-      return ask;
+      return request;
     });
     if (kind === "write" || outcome.refused !== undefined) return outcome;
     throw new OutcomeUnknownError(
@@ -344,13 +351,13 @@ export class TableCalls {
   }
 
   /** A member withholds the reply once a guest has lost its right, so the guest must end the long poll itself. */
-  #poll(ask: TableAsk, signal: AbortSignal | undefined): Promise<Outcome<"changes">> {
-    const reply = this.sender.ask<"changes">(ask, { signal }, this.sender.endOf({}, CHANGES_WAIT_MS));
+  #poll(request: TableRequest, signal: AbortSignal | undefined): Promise<Outcome<"changes">> {
+    const reply = this.sender.ask<"changes">(request, { signal }, this.sender.endOf({}, CHANGES_WAIT_MS));
     const guest = this.#host.guest();
     if (guest === undefined) return reply;
     return new Promise((resolve, reject) => {
       const stop = guest.onChange(() => {
-        const refusal = knownRefusal(guest, ask);
+        const refusal = knownRefusal(guest, request);
         if (refusal !== undefined) reject(refusal);
       });
       reply.finally(stop).then(resolve, reject);

@@ -3,23 +3,23 @@
 import { AccessError } from "../../base/errors.ts";
 import { guardedItems } from "../../core/tables/guests/guarded-items.ts";
 import { authorize } from "../../core/tables/guests/guest-rights.ts";
-import type { TableAction, TableAsk, TableDenial } from "../../core/tables/table-request.ts";
+import type { TableAction, TableRequest, TableDenial } from "../../core/tables/table-request.ts";
 import type { GuestHost } from "../access/guest-host.ts";
 
 const NOTHING = "Nothing was changed.";
 const IN_DOUBT = "An earlier attempt of this write may have taken effect.";
 
 /** The refusal that the guest can predict without asking a member. */
-export function knownRefusal(guest: GuestHost, ask: TableAsk): AccessError | undefined {
+export function knownRefusal(guest: GuestHost, request: TableRequest): AccessError | undefined {
   if (guest.ended !== undefined) return guest.ended;
-  if (subjectOf(ask) === undefined) return denialError(guest, ask, { why: "members-only" });
-  const verdict = guest.rights === undefined ? ask : authorize(ask, guest.rights);
-  return "why" in verdict ? denialError(guest, ask, verdict) : undefined;
+  if (subjectOf(request) === undefined) return denialError(guest, request, { why: "members-only" });
+  const verdict = guest.rights === undefined ? request : authorize(request, guest.rights);
+  return "why" in verdict ? denialError(guest, request, verdict) : undefined;
 }
 
-export function denialError(guest: GuestHost, ask: TableAsk, denial: TableDenial): AccessError {
+export function denialError(guest: GuestHost, request: TableRequest, denial: TableDenial): AccessError {
   const { role } = guest.grant;
-  const subject = subjectOf(ask);
+  const subject = subjectOf(request);
   if (denial.why === "members-only" || subject === undefined)
     return new AccessError(
       `Guests, including those of the role "${role}", can only read and write the items of tables. ${NOTHING} ` +
@@ -51,9 +51,9 @@ export function refusedAfter({ mayTakeEffect }: { readonly mayTakeEffect: boolea
 }
 
 /** The first table of a request; undefined for the requests that only members may make. */
-function subjectOf(ask: TableAsk): { action: TableAction; target: string } | undefined {
-  if (ask.kind === "query" || ask.kind === "scan" || ask.kind === "changes")
-    return { action: "read-table", target: ask.table };
-  const [first] = ask.kind === "get" || "writes" in ask ? guardedItems(ask) : [];
+function subjectOf(request: TableRequest): { action: TableAction; target: string } | undefined {
+  if (request.kind === "query" || request.kind === "scan" || request.kind === "changes")
+    return { action: "read-table", target: request.table };
+  const [first] = request.kind === "get" || "writes" in request ? guardedItems(request) : [];
   return first && { action: first.action, target: first.table };
 }

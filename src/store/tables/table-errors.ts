@@ -17,7 +17,7 @@ import {
   GROUP_BYTES_MAX,
   type FailedDisk,
   type Seat,
-  type TableAsk,
+  type TableRequest,
   type TableFailure,
   type VoteCount,
 } from "../../core/tables/table-request.ts";
@@ -48,10 +48,10 @@ export function diskFault({ node, isFull }: FailedDisk): { readonly happened: st
   return { happened: `${state}, so the tables cannot store anything there.`, advice: "Free disk space" };
 }
 
-export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHost): Error {
+export function tableError(failure: TableFailure, request: TableRequest, guest?: GuestHost): Error {
   switch (failure.code) {
     case "denied":
-      return refusedAfter(failure, denialError(guest!, ask, failure.denial));
+      return refusedAfter(failure, denialError(guest!, request, failure.denial));
     case "no-majority":
       if (guest?.ended !== undefined) return refusedAfter(failure, guest.ended);
       // A guest's request never bootstraps the group, so no leader exists that could answer "no-table".
@@ -59,21 +59,21 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
         return new NoTableError(
           `The members that this guest reached know of no tables. ${NOTHING} Call \`setTable\` at a member first.`,
         );
-      return noMajority(failure, ask);
+      return noMajority(failure, request);
     case "forgotten":
       return new OutcomeUnknownError(
         "This retry is too old: the tables no longer remember whether its first attempt was applied. " +
           "It was not applied again. Read the item, and repeat the write with a new `operation` only if it is missing.",
-        operationOf(ask)!,
+        operationOf(request)!,
       );
     case "older-node":
       return new InvalidTableRequestError(
         `The node ${failure.node.slice(0, 6)}, which would serve this request, runs an older version of Tabring and ` +
-          `${lackOf(ask, guest !== undefined)}. ${NOTHING} Reload that tab, or upgrade that server.`,
+          `${lackOf(request, guest !== undefined)}. ${NOTHING} Reload that tab, or upgrade that server.`,
       );
     case "invalid":
-      if (failure.isReused === true) return new OperationReusedError(operationOf(ask)!);
-      return new InvalidTableRequestError(`${failure.fault}. ${NOTHING} ${adviceFor(ask)}`);
+      if (failure.isReused === true) return new OperationReusedError(operationOf(request)!);
+      return new InvalidTableRequestError(`${failure.fault}. ${NOTHING} ${adviceFor(request)}`);
     case "no-table":
       if (failure.isTyped === true)
         return new NoTableError(
@@ -84,7 +84,7 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
         `There is no table "${failure.table}". ${NOTHING} Check the name, or create it with \`setTable\` first.`,
       );
     case "throttled":
-      return throttled(failure, operationOf(ask));
+      return throttled(failure, operationOf(request));
     case "full":
       return new TablesFullError(
         `The tables have reached their size limit of ${(failure.bytesMax ?? GROUP_BYTES_MAX) / 1_048_576} MiB. ` +
@@ -107,16 +107,19 @@ export function tableError(failure: TableFailure, ask: TableAsk, guest?: GuestHo
   }
 }
 
-const operationOf = (ask: TableAsk): string | undefined => ("operation" in ask ? ask.operation : undefined);
+const operationOf = (request: TableRequest): string | undefined =>
+  "operation" in request ? request.operation : undefined;
 
 /** Why a node of protocol 3 cannot serve this request. */
-function lackOf(ask: TableAsk, isGuest: boolean): string {
-  if (ask.kind === "recover" || (ask.kind === "define" && ask.settings.partitions)) return "has no partitions";
-  if (ask.kind === "batch" || ask.kind === "scan") return `has no \`${ask.kind}\``;
-  if (ask.kind === "tables" || ask.kind === "drop") return "cannot list or drop tables and indexes";
-  if (ask.kind === "define" && ask.settings.capacity !== undefined) return "has no `capacity`";
-  if (ask.kind === "stage" || (ask.kind === "define" && ask.settings.history)) return "has no `history`";
-  if (ask.kind === "query" || (ask.kind === "define" && ask.settings.indexes)) return "has no secondary indexes";
+function lackOf(request: TableRequest, isGuest: boolean): string {
+  if (request.kind === "recover" || (request.kind === "define" && request.settings.partitions))
+    return "has no partitions";
+  if (request.kind === "batch" || request.kind === "scan") return `has no \`${request.kind}\``;
+  if (request.kind === "tables" || request.kind === "drop") return "cannot list or drop tables and indexes";
+  if (request.kind === "define" && request.settings.capacity !== undefined) return "has no `capacity`";
+  if (request.kind === "stage" || (request.kind === "define" && request.settings.history)) return "has no `history`";
+  if (request.kind === "query" || (request.kind === "define" && request.settings.indexes))
+    return "has no secondary indexes";
   const misreading = "would misread its nested path, key type or fractional amount";
   return isGuest ? `cannot confine a guest to its partition keys, or ${misreading}` : misreading;
 }
@@ -134,14 +137,14 @@ function throttled(failure: TableFailure & { code: "throttled" }, operation: str
   );
 }
 
-function adviceFor({ kind }: TableAsk): string {
+function adviceFor({ kind }: TableRequest): string {
   if (kind === "recover") return "Create a new plan.";
   return kind === "define" ? "Keep the table's existing settings, or choose another name." : "Correct the request.";
 }
 
-function noMajority(failure: TableFailure & { code: "no-majority" }, ask: TableAsk): NoMajorityError {
+function noMajority(failure: TableFailure & { code: "no-majority" }, request: TableRequest): NoMajorityError {
   const { needed, reached, missing, mayTakeEffect, hasTables, countedBy } = failure;
-  const operation = "writes" in ask || ask.kind === "drop" ? ask.operation : undefined;
+  const operation = "writes" in request || request.kind === "drop" ? request.operation : undefined;
   const isEnough = reached.length > 0 && votesOf(reached) >= needed;
   const who = hasTables ? undefined : "No tables are known yet. Finding or creating them needs";
   const disk = failure.failedDisk && diskFault(failure.failedDisk);

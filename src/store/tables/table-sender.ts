@@ -8,7 +8,13 @@ import { NotReadyError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { TableAsk, TableFailure, TableResult, TableSettings, VoteCount } from "../../core/tables/table-request.ts";
+import type {
+  TableRequest,
+  TableFailure,
+  TableResult,
+  TableSettings,
+  VoteCount,
+} from "../../core/tables/table-request.ts";
 import { forGuest } from "../../driver/guest-errors.ts";
 import { Deadline, wholeMs } from "../../driver/time-limit.ts";
 import type { StoreHost } from "../parts.ts";
@@ -30,16 +36,16 @@ export class TableSender {
     this.operations = new OperationIds((bytes) => host.parts().random(bytes));
   }
 
-  /** Sends the request that `askOf` makes for an operation id, which is `options.operation` or a new one. */
+  /** Sends the request that `requestOf` makes for an operation id, which is `options.operation` or a new one. */
   async write<Name extends "written" | "dynamodb">(
     options: WriteOptions,
     end: Deadline,
-    askOf: (id: { readonly operation: string; readonly since: number }) => TableAsk,
+    requestOf: (id: { readonly operation: string; readonly since: number }) => TableRequest,
   ): Promise<Outcome<Name>> {
     this.operations.onRoutes(this.#host.driver().tables?.routesIndex ?? 0);
     const begun = this.operations.begin(options.operation);
-    const ask = askOf({ operation: begun.operation, since: begun.since });
-    const result = await this.send(ask, options.signal, end);
+    const request = requestOf({ operation: begun.operation, since: begun.since });
+    const result = await this.send(request, options.signal, end);
     if (result.outcome !== "failed") {
       const { group, index } = (result as Outcome<"written" | "dynamodb">).report;
       if (group === undefined) this.operations.onApplied(begun, index);
@@ -47,16 +53,16 @@ export class TableSender {
     }
     const { failure } = result;
     // An earlier call with this operation id may still be on its way to the leader.
-    if (failure.code === "throttled" && !begun.isNew) throw tableError({ ...failure, mayTakeEffect: true }, ask);
+    if (failure.code === "throttled" && !begun.isNew) throw tableError({ ...failure, mayTakeEffect: true }, request);
     if ("mayTakeEffect" in failure && !failure.mayTakeEffect) {
       this.operations.onNotApplied(begun);
       if (failure.code === "forgotten" && begun.isNew) {
         // The write is new, and only this store's index was stale, for example after a long pause. Retry.
         this.operations.onCommitted(failure.index);
-        return this.write(options, end, askOf);
+        return this.write(options, end, requestOf);
       }
     }
-    throw this.#errorOf(plainCopy(failure), ask);
+    throw this.#errorOf(plainCopy(failure), request);
   }
 
   /**
@@ -67,45 +73,45 @@ export class TableSender {
     const end = this.endOf(options);
     for (let isInDoubt = false; ;) {
       const { operation, since } = this.operations.begin(undefined);
-      const ask = { kind: "define", table, settings, operation, since } as const;
-      const result = await this.send(ask, options.signal, end);
+      const request = { kind: "define", table, settings, operation, since } as const;
+      const result = await this.send(request, options.signal, end);
       if (result.outcome !== "failed") return;
       const failure = plainCopy(result.failure);
-      if (failure.code === "no-majority" && isInDoubt) throw tableError({ ...failure, mayTakeEffect: true }, ask);
-      if (failure.code !== "forgotten") throw this.#errorOf(failure, ask);
+      if (failure.code === "no-majority" && isInDoubt) throw tableError({ ...failure, mayTakeEffect: true }, request);
+      if (failure.code !== "forgotten") throw this.#errorOf(failure, request);
       isInDoubt ||= failure.mayTakeEffect;
       this.operations.onCommitted(failure.index);
     }
   }
 
   async ask<Name extends TableResult["outcome"]>(
-    ask: TableAsk,
+    request: TableRequest,
     options: RequestOptions,
     end = this.endOf(options),
   ): Promise<Outcome<Name>> {
-    const result = await this.send(ask, options.signal, end);
-    if (result.outcome === "failed") throw this.#errorOf(plainCopy(result.failure), ask);
+    const result = await this.send(request, options.signal, end);
+    if (result.outcome === "failed") throw this.#errorOf(plainCopy(result.failure), request);
     // The kind of the request decides the kind of its answer.
     return result as Outcome<Name>;
   }
 
-  #errorOf(failure: TableFailure, ask: TableAsk): Error {
+  #errorOf(failure: TableFailure, request: TableRequest): Error {
     const guest = this.#host.guest();
-    const error = tableError(failure, ask, guest);
+    const error = tableError(failure, request, guest);
     return guest ? forGuest(error, this.#host.driver().isLinked) : error;
   }
 
   /** Retries within the timeout while this page reopens closed tabs that hold missing votes. */
-  async send(ask: TableAsk, signal: AbortSignal | undefined, end: Deadline): Promise<TableResult> {
+  async send(request: TableRequest, signal: AbortSignal | undefined, end: Deadline): Promise<TableResult> {
     const guest = this.#host.guest();
-    if (guest?.doubt?.isHolding === true && "writes" in ask)
+    if (guest?.doubt?.isHolding === true && "writes" in request)
       await guest.doubt.hold({ signal, timeoutMs: wholeMs(end.leftMs) }, () => Promise.resolve());
     this.#host.assertOpen();
     const driver = this.#host.driver();
-    const refusal = guest && knownRefusal(guest, ask);
+    const refusal = guest && knownRefusal(guest, request);
     if (refusal !== undefined) throw refusal;
     // Errors keep naming the caller's operation id, because a generated id contains the index that a retry needs.
-    const sent = guest && "writes" in ask ? { ...ask, operation: guest.operation(ask.operation) } : ask;
+    const sent = guest && "writes" in request ? { ...request, operation: guest.operation(request.operation) } : request;
     const send = () => driver.table(sent, Math.max(0, end.leftMs), signal, end.limitMs);
     let result = await send();
     while (result.outcome === "failed") {
@@ -114,7 +120,7 @@ export class TableSender {
       result = await send().then(
         (next) => (failure.mayTakeEffect ? stillInDoubt(failure, next) : next),
         (error: unknown) => {
-          throw error instanceof NotReadyError ? tableError(plainCopy(failure), ask) : error;
+          throw error instanceof NotReadyError ? tableError(plainCopy(failure), request) : error;
         },
       );
     }

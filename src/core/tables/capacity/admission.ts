@@ -7,7 +7,7 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import { votersOf } from "../raft/quorum.ts";
 import type { Replica } from "../raft/replica.ts";
-import type { Budget, TableAsk, TableResult } from "../table-request.ts";
+import type { Budget, TableRequest, TableResult } from "../table-request.ts";
 import { type Limit, hasPlainLimits, limitOf, nameOf, partitionCount, rateOf } from "./limits.ts";
 import { LocalTokens, type TokenSource } from "./local-tokens.ts";
 import { Meter } from "./meter.ts";
@@ -19,7 +19,7 @@ const DRAW_TIMEOUT_MS = 1_000;
 export const DRAW_POLL_MS = 4;
 
 /** Sends a request to the leader of this replica's group. */
-type Call = (ask: TableAsk, timeoutMs: Millis, reply: (result: TableResult) => void) => void;
+type Call = (request: TableRequest, timeoutMs: Millis, reply: (result: TableResult) => void) => void;
 
 export class Admission {
   readonly #replica: Replica;
@@ -36,23 +36,23 @@ export class Admission {
   }
 
   /** A meter for one evaluation of the request. Undefined if no limit applies to it. */
-  meterFor(ask: TableAsk): Meter | undefined {
+  meterFor(request: TableRequest): Meter | undefined {
     const { rows } = this.#replica.log;
-    if ("action" in ask ? ask.isMetered !== true : !hasPlainLimits(rows)) return undefined;
+    if ("action" in request ? request.isMetered !== true : !hasPlainLimits(rows)) return undefined;
     const isAdmitted = (budget: Budget): boolean =>
-      ask.route?.admitted?.includes(budget.table) === true && limitOf(budget, rows)?.isPerPartition === false;
+      request.route?.admitted?.includes(budget.table) === true && limitOf(budget, rows)?.isPerPartition === false;
     const meter = new Meter((budget) => this.#tokensOf(budget), isAdmitted);
-    if ("action" in ask) return meter;
+    if ("action" in request) return meter;
     // A plain request names its tables, so it can be throttled without being evaluated.
-    for (const budget of budgetsOf(ask)) meter.add(budget, 0);
+    for (const budget of budgetsOf(request)) meter.add(budget, 0);
     return meter.isEmpty ? undefined : meter;
   }
 
   /** Evaluates a read if it is admitted, and charges for it. Repeat a read that is "waiting" or "building". */
-  read<Result extends TableResult | undefined>(ask: TableAsk, evaluate: (meter?: Meter) => Result) {
-    const meter = this.meterFor(ask);
+  read<Result extends TableResult | undefined>(request: TableRequest, evaluate: (meter?: Meter) => Result) {
+    const meter = this.meterFor(request);
     const result = meter?.refusal() ?? this.#replica.unlessBuilding(() => evaluate(meter));
-    return meter !== undefined && typeof result === "object" ? settleRead(meter, ask, result) : result;
+    return meter !== undefined && typeof result === "object" ? settleRead(meter, request, result) : result;
   }
 
   #tokensOf(budget: Budget): LocalTokens | undefined {
@@ -84,8 +84,8 @@ export class Admission {
 }
 
 /** Charges for a read that has been evaluated. Returns what to reply, unless the read has to wait. */
-function settleRead(meter: Meter, ask: TableAsk, result: TableResult): TableResult | "waiting" {
+function settleRead(meter: Meter, request: TableRequest, result: TableResult): TableResult | "waiting" {
   if (!("report" in result)) return result;
-  if (result.outcome === "read") chargeRead(ask, result.items, (budget, units) => meter.add(budget, units));
+  if (result.outcome === "read") chargeRead(request, result.items, (budget, units) => meter.add(budget, units));
   return meter.refusal() ?? { ...result, report: { ...result.report, units: meter.spend() } };
 }

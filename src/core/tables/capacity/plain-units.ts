@@ -3,9 +3,9 @@
 import { utf8Length } from "../../../base/bytes.ts";
 import type { Row } from "../rows/entry.ts";
 import { definitionOf, indexesOf } from "../plain/indexes.ts";
-import { type WritesAsk, ownWrites } from "../partitions/transaction-rows.ts";
+import { type WritesRequest, ownWrites } from "../partitions/transaction-rows.ts";
 import type { RowView } from "../rows/row-view.ts";
-import type { Budget, FoundItem, Item, Json, TableAsk } from "../table-request.ts";
+import type { Budget, FoundItem, Item, Json, TableRequest } from "../table-request.ts";
 import { TRANSACTION_FACTOR, readUnits, writeUnits } from "./units.ts";
 
 /** A list or a map also costs one byte per element. */
@@ -14,31 +14,32 @@ const CONTAINER_BYTES = 3;
 type Charge = (budget: Budget, units: number) => void;
 
 /** Requests that manage tables, change feeds and backups are free. */
-export function budgetsOf(ask: TableAsk): Budget[] {
-  if (ask.route?.isFree === true) return [];
-  const kind = ask.route?.transaction?.isRead === true ? "reads" : "writes";
-  if ("writes" in ask) return ownWrites(ask).map(({ table }) => ({ table, kind }));
-  if (ask.kind === "get") return ask.keys.map(({ table }) => ({ table, kind: "reads" }));
-  return ask.kind === "query" || ask.kind === "scan" ? [{ table: ask.table, kind: "reads" }] : [];
+export function budgetsOf(request: TableRequest): Budget[] {
+  if (request.route?.isFree === true) return [];
+  const kind = request.route?.transaction?.isRead === true ? "reads" : "writes";
+  if ("writes" in request) return ownWrites(request).map(({ table }) => ({ table, kind }));
+  if (request.kind === "get") return request.keys.map(({ table }) => ({ table, kind: "reads" }));
+  return request.kind === "query" || request.kind === "scan" ? [{ table: request.table, kind: "reads" }] : [];
 }
 
-export function chargeRead(ask: TableAsk, items: readonly FoundItem[], charge: Charge): void {
-  const isConsistent = !("isEventual" in ask && ask.isEventual);
+export function chargeRead(request: TableRequest, items: readonly FoundItem[], charge: Charge): void {
+  const isConsistent = !("isEventual" in request && request.isEventual);
   const sizes = items.map(({ text }) => bytesIn(text));
-  const budgets = budgetsOf(ask);
+  const budgets = budgetsOf(request);
   // Only a get that is part of a read across groups says who has admitted it.
-  const isShare = ask.kind === "get" && ask.route?.admitted !== undefined;
+  const isShare = request.kind === "get" && request.route?.admitted !== undefined;
   const factor = budgets.length > 1 || isShare ? TRANSACTION_FACTOR : 1;
   // A page is rounded up as a whole, and items that are read by key one by one.
   for (const [i, budget] of budgets.entries())
-    charge(budget, factor * readUnits(ask.kind === "get" ? sizes[i]! : sum(sizes), isConsistent));
+    charge(budget, factor * readUnits(request.kind === "get" ? sizes[i]! : sum(sizes), isConsistent));
 }
 
 /** `rows` has the resulting row of each write, or none if the request was rejected. `view` does not have them yet. */
-export function chargeWrite(ask: WritesAsk, rows: readonly Row[], view: RowView, charge: Charge): void {
-  const transaction = ask.route?.transaction;
-  const factor = ask.kind === "write" && (ask.writes.length > 1 || transaction !== undefined) ? TRANSACTION_FACTOR : 1;
-  for (const [i, { table, kind, item }] of ownWrites(ask).entries()) {
+export function chargeWrite(request: WritesRequest, rows: readonly Row[], view: RowView, charge: Charge): void {
+  const transaction = request.route?.transaction;
+  const factor =
+    request.kind === "write" && (request.writes.length > 1 || transaction !== undefined) ? TRANSACTION_FACTOR : 1;
+  for (const [i, { table, kind, item }] of ownWrites(request).entries()) {
     const after = rows[i];
     if (after?.[0].startsWith(`${table}\0`) !== true) return;
     const before = view.at(after[0]);

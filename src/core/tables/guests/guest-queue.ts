@@ -10,12 +10,12 @@ import type { Budget } from "../../access/guest-rates.ts";
 import type { Person } from "../../access/person.ts";
 import type { Millis } from "../../protocol/identifiers.ts";
 import { costOf, worstCaseBytes } from "../serving/costs.ts";
-import { PAGE_BYTES_MAX, type TableAsk, type TableResult } from "../table-request.ts";
+import { PAGE_BYTES_MAX, type TableRequest, type TableResult } from "../table-request.ts";
 
 const RUNNING_BYTES_MAX = { reads: 4 * PAGE_BYTES_MAX, writes: 2 * PAGE_BYTES_MAX, polls: Infinity };
 
 export interface Queued {
-  readonly ask: TableAsk;
+  readonly request: TableRequest;
   readonly budget: Budget;
   readonly deadline: Millis;
   /** Sends the request to its group. */
@@ -36,14 +36,14 @@ export class GuestQueue {
   readonly #queues = new Map<string, Queue>();
 
   get memory(): unknown {
-    return [...this.#queues].map(([name, { waiting, room }]) => [name, room, waiting.map(({ ask }) => ask)]);
+    return [...this.#queues].map(([name, { waiting, room }]) => [name, room, waiting.map(({ request }) => request)]);
   }
 
-  add(person: Person, request: Queued): void {
-    const kind = "writes" in request.ask ? "writes" : request.ask.kind === "changes" ? "polls" : "reads";
+  add(person: Person, queued: Queued): void {
+    const kind = "writes" in queued.request ? "writes" : queued.request.kind === "changes" ? "polls" : "reads";
     const name = `${kind} ${person}`;
     const queue = this.#queues.get(name) ?? { waiting: [], room: RUNNING_BYTES_MAX[kind], running: 0 };
-    queue.waiting.push(request);
+    queue.waiting.push(queued);
     this.#queues.set(name, queue);
     this.wakeAt = 0;
   }
@@ -60,11 +60,11 @@ export class GuestQueue {
 
   /** Returns false if the queue is empty or has to wait. */
   #startNext(queue: Queue, now: Millis): boolean {
-    const [request] = queue.waiting;
-    if (request === undefined) return false;
-    const { ask, budget, deadline } = request;
-    const bytes = worstCaseBytes(ask);
-    const readyAt = budget.readyAt("writes" in ask);
+    const [queued] = queue.waiting;
+    if (queued === undefined) return false;
+    const { request, budget, deadline } = queued;
+    const bytes = worstCaseBytes(request);
+    const readyAt = budget.readyAt("writes" in request);
     const isReady = readyAt <= now && bytes <= queue.room;
     if (!isReady && readyAt <= deadline && now < deadline) {
       this.wakeAt = Math.min(this.wakeAt, readyAt > now ? readyAt : deadline);
@@ -72,17 +72,17 @@ export class GuestQueue {
     }
     queue.waiting.shift();
     if (!isReady) {
-      request.end({ outcome: "failed", failure: { code: "overloaded" } });
+      queued.end({ outcome: "failed", failure: { code: "overloaded" } });
       return true;
     }
     queue.room -= bytes;
     queue.running++;
-    request.start((result) => {
-      budget.charge(costOf(ask, result));
+    queued.start((result) => {
+      budget.charge(costOf(request, result));
       queue.room += bytes;
       queue.running--;
       this.wakeAt = 0;
-      request.end(result);
+      queued.end(result);
     });
     return true;
   }

@@ -8,7 +8,7 @@ import type { Message } from "../../protocol/message.ts";
 import { type Bench, cluster } from "../../testing/node-bench.ts";
 import { eraAfter } from "../raft/era.ts";
 import { type MessageOf, parseMessage } from "../group-message.ts";
-import type { Item, ItemWrite, TableAsk, TableResult } from "../table-request.ts";
+import type { Item, ItemWrite, TableRequest, TableResult } from "../table-request.ts";
 
 const ADA = "a".repeat(20);
 const ROLE: Role = { tables: { read: ["books"], write: ["orders/{self}"] } };
@@ -50,7 +50,7 @@ function guestAt(bench: Bench, member: NodeId) {
   };
   const replies = () =>
     received().flatMap((each) => (each.kind === "table-message" ? [JSON.parse(each.text) as MessageOf<"reply">] : []));
-  const ask = (asked: TableAsk, request = ++serial) => {
+  const ask = (asked: TableRequest, request = ++serial) => {
     send({ type: "request", request, ask: asked, ttlMs: 5_000, hops: 1 });
     return replies().findLast((reply) => reply.request === request)?.result;
   };
@@ -59,8 +59,8 @@ function guestAt(bench: Bench, member: NodeId) {
 
 function shop(size = 1, role = ROLE) {
   const { bench, ids } = cluster(size);
-  const asMember = (ask: TableAsk) =>
-    bench.deliver(ids[0]!, { kind: "client-table", request: 1e6 + ++serial, ask, timeoutMs: 9_000 });
+  const asMember = (request: TableRequest) =>
+    bench.deliver(ids[0]!, { kind: "client-table", request: 1e6 + ++serial, ask: request, timeoutMs: 9_000 });
   bench.changeAccess(ids[0]!, { kind: "set-role", name: "buyer", role });
   const settings = { partition: "buyer", sort: "n", indexes: { seller: { partition: "seller" } } };
   for (const table of ["orders", "books", "wages"])
@@ -81,9 +81,9 @@ test("each item's real partition key is checked at a leader, a follower and a me
     const guest = guestAt(bench, withRole(role));
     const check = { ...put(BOBS, "books"), kind: "check" } as const;
     const allowed = [write(put(MINE), check), get(MINE), query(ADA), query("bob", "books")];
-    expect(allowed.map((ask) => brief(guest.ask(ask)))).toEqual(["written", "read", "read", "read"]);
+    expect(allowed.map((request) => brief(guest.ask(request)))).toEqual(["written", "read", "read", "read"]);
     const { lastIndex } = viewOf(withRole("leading"));
-    const refused: TableAsk[] = [
+    const refused: TableRequest[] = [
       write(put(decoy)),
       write(put(MINE), put(decoy)),
       write(put(MINE), put(MINE, "books")),
@@ -102,7 +102,7 @@ test("each item's real partition key is checked at a leader, a follower and a me
       write(put(MINE, "wages")),
       write(put(MINE, "missing")),
     ];
-    expect(refused.map((ask) => brief(guest.ask(ask)))).toEqual(refused.map(() => "rights"));
+    expect(refused.map((request) => brief(guest.ask(request)))).toEqual(refused.map(() => "rights"));
     expect(viewOf(withRole("leading")).lastIndex).toBe(lastIndex);
     expect(JSON.stringify(guest.replies())).not.toContain("private");
   }
@@ -114,8 +114,8 @@ test("neither a cursor, a malformed key nor an update leads out of the partition
     for (const after of ["n", "s\uffff", "s\0"])
       expect(guest.ask({ ...query(ADA), after, isReverse })).toMatchObject({ items: [] });
   const move = { ...put(MINE), kind: "update", change: { set: { buyer: "bob" } } } as const;
-  for (const ask of [write(move), write(put({ buyer: [ADA], n: 1 })), get({ n: 1 })])
-    expect(brief(guest.ask(ask))).toBe("invalid");
+  for (const request of [write(move), write(put({ buyer: [ADA], n: 1 })), get({ n: 1 })])
+    expect(brief(guest.ask(request))).toBe("invalid");
 });
 
 test("another caller's operation id is refused in the same way whether or not it has been used", () => {
@@ -129,7 +129,7 @@ test("even with every table, a guest's administrative requests and Raft messages
   const { guest, ids, viewOf } = shop(1, { tables: { write: ["/"] } });
   const before = viewOf();
   const plan = { ...before, isNeeded: true, source: ids[0]!, lastWallMs: 0, isLastLeader: true };
-  const asks: TableAsk[] = [
+  const asks: TableRequest[] = [
     { kind: "define", table: "mine", settings: { partition: "id" }, operation: write().operation },
     { kind: "drop", table: "orders", operation: write().operation },
     { kind: "tables", isEventual: false },
@@ -141,7 +141,7 @@ test("even with every table, a guest's administrative requests and Raft messages
     { kind: "recover", plan },
     write(),
   ];
-  expect(asks.map((ask) => brief(guest.ask(ask)))).toEqual(asks.map(() => "members-only"));
+  expect(asks.map((request) => brief(guest.ask(request)))).toEqual(asks.map(() => "members-only"));
   for (const era of [before.era, eraAfter(before.era, 0, ids[0]!, 0)])
     for (const body of [
       { type: "vote", last: { index: 99, term: 99 }, isTrial: false, insists: true },
@@ -185,13 +185,13 @@ test("a request with guards is never sent to a leader of protocol 3, but the oth
   bench.nodes.get(follower)!.tables!.group!.replica.host.isOlder = (node) => node === leader;
   const guest = guestAt(bench, follower);
   const asks = [write(put(BOBS)), get(BOBS), query(ADA)];
-  expect(asks.map((ask) => brief(guest.ask(ask)))).toEqual(["older-node", "older-node", "read"]);
+  expect(asks.map((request) => brief(guest.ask(request)))).toEqual(["older-node", "older-node", "read"]);
 });
 
 test("size and rate limits are answered, and a duplicate of a refused write is not applied later", () => {
   const { bench, guest, viewOf } = shop(1, { ...ROLE, limits: { valueBytes: 500, requestsPerSecond: 1 } });
   const asks = [500, 5_000, 1, 1, 1].map((length) => write(put({ ...MINE, note: "x".repeat(length) })));
-  expect(asks.map((ask) => brief(guest.ask(ask)))).toEqual([
+  expect(asks.map((request) => brief(guest.ask(request)))).toEqual([
     "value-bytes",
     "value-bytes",
     "written",

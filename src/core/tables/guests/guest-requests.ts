@@ -16,7 +16,7 @@ import { type GroupMessage, type MessageOf, parseMessage } from "../group-messag
 import type { Group } from "../group.ts";
 import { GuestQueue } from "./guest-queue.ts";
 import { authorize, isStillAuthorized } from "./guest-rights.ts";
-import type { TableAsk, TableDenial, TableFailure, TableResult } from "../table-request.ts";
+import type { TableRequest, TableDenial, TableFailure, TableResult } from "../table-request.ts";
 
 const TIMEOUT_MS_MAX: Millis = 15_000;
 /** Long polls are counted apart from other requests, so that idle feeds never block a write. */
@@ -84,26 +84,31 @@ export class GuestRequests {
     return this.#replies.get(message)?.(to, rights) === true;
   }
 
-  #serve(from: NodeId, { request, ttlMs }: MessageOf<"request">, ask: TableAsk, sender: GuestSender): void {
+  #serve(
+    from: NodeId,
+    { request: number, ttlMs }: MessageOf<"request">,
+    request: TableRequest,
+    sender: GuestSender,
+  ): void {
     const { budget, currentRights } = sender;
     const rights = currentRights()!;
     if (this.#parts.group() === undefined) {
       // Routing the request would bootstrap the group. "no-majority" makes the guest try its other members.
       const votes = { needed: 1, reached: [], missing: [] };
       const hasTables = this.#parts.expectsTables();
-      return this.#refuse(from, request, { code: "no-majority", mayTakeEffect: false, hasTables, ...votes });
+      return this.#refuse(from, number, { code: "no-majority", mayTakeEffect: false, hasTables, ...votes });
     }
-    const all = ask.kind === "changes" ? "polls" : "requests";
+    const all = request.kind === "changes" ? "polls" : "requests";
     const own = `${all} ${rights.terms.person}`;
     const allMax = Math.max(IN_FLIGHT_MAX, all === "polls" ? Math.min(CROWD_POLLS_MAX, this.#parts.guestsMax) : 0);
     if ((this.#inFlight.get(all) ?? 0) >= allMax || (this.#inFlight.get(own) ?? 0) >= IN_FLIGHT_PER_PERSON_MAX)
-      return this.#refuse(from, request, { code: "overloaded" });
+      return this.#refuse(from, number, { code: "overloaded" });
     this.#count([all, own], 1);
     const [now, timeoutMs] = [this.#parts.now(), Math.min(Math.max(0, ttlMs), TIMEOUT_MS_MAX)];
     const isAllowed = (current: Rights | undefined): boolean =>
-      current === rights || (current !== undefined && isStillAuthorized(ask, current));
+      current === rights || (current !== undefined && isStillAuthorized(request, current));
     this.queue.add(rights.terms.person, {
-      ask,
+      request,
       budget,
       // The other half is left for serving the request, or for its refusal to reach the guest.
       deadline: now + timeoutMs / 2,
@@ -111,11 +116,11 @@ export class GuestRequests {
         // The guest may have lost its right while the request waited. Its retry then gets the denial.
         const group = isAllowed(currentRights()) ? this.#parts.group() : undefined;
         if (group === undefined) ended({ outcome: "failed", failure: { code: "overloaded" } });
-        else group.onGuest(ask, now + timeoutMs - this.#parts.now(), ended, from);
+        else group.onGuest(request, now + timeoutMs - this.#parts.now(), ended, from);
       },
       end: (result) => {
         this.#count([all, own], -1);
-        this.#reply(from, request, result, isAllowed);
+        this.#reply(from, number, result, isAllowed);
       },
     });
   }
@@ -128,8 +133,8 @@ export class GuestRequests {
     }
   }
 
-  #isDuplicate(from: NodeId, request: RequestId): boolean {
-    const name = `${from} ${request}`;
+  #isDuplicate(from: NodeId, number: RequestId): boolean {
+    const name = `${from} ${number}`;
     if (this.#seen.some((names) => names.has(name))) return true;
     if (this.#seen[0].add(name).size >= SEEN_MAX) this.#seen = [new Set(), this.#seen[0]];
     return false;
@@ -137,17 +142,17 @@ export class GuestRequests {
 
   /** Parsing is the work that the limits bound, so only the request's number is read. It precedes the `ask`. */
   #refuseUnparsed(from: NodeId, text: string, failure: TableFailure): void {
-    const request = Number(/"request":(\d{1,15})[,}]/.exec(text)?.[1]);
-    if (!Number.isNaN(request) && !this.#isDuplicate(from, request)) this.#refuse(from, request, failure);
+    const number = Number(/"request":(\d{1,15})[,}]/.exec(text)?.[1]);
+    if (!Number.isNaN(number) && !this.#isDuplicate(from, number)) this.#refuse(from, number, failure);
   }
 
-  #refuse(guest: NodeId, request: RequestId, failure: TableFailure): void {
-    this.#reply(guest, request, { outcome: "failed", failure }, () => true);
+  #refuse(guest: NodeId, number: RequestId, failure: TableFailure): void {
+    this.#reply(guest, number, { outcome: "failed", failure }, () => true);
   }
 
-  #reply(guest: NodeId, request: RequestId, result: TableResult, isAllowed: (rights: Rights) => boolean): void {
+  #reply(guest: NodeId, number: RequestId, result: TableResult, isAllowed: (rights: Rights) => boolean): void {
     if (result.outcome === "failed" && result.failure.code === "denied") this.#parts.denied(guest);
-    const reply: GroupMessage = { type: "reply", request, result, group: 0, era: "", term: 0, incarnation: 0 };
+    const reply: GroupMessage = { type: "reply", request: number, result, group: 0, era: "", term: 0, incarnation: 0 };
     const message = { kind: "table-message", topic: "reply", text: JSON.stringify(reply) } as const;
     this.#replies.set(message, (to, rights) => to === guest && isAllowed(rights));
     this.#parts.send(guest, message);
@@ -156,11 +161,11 @@ export class GuestRequests {
 
 const denied = (denial: TableDenial): TableFailure => ({ code: "denied", mayTakeEffect: false, denial });
 
-function writeDenial(ask: TableAsk, bytes: number, { limits, terms }: Rights): TableDenial | undefined {
-  if (!("writes" in ask)) return undefined;
+function writeDenial(request: TableRequest, bytes: number, { limits, terms }: Rights): TableDenial | undefined {
+  if (!("writes" in request)) return undefined;
   if (bytes > limits.valueBytes) return { why: "value-bytes", bytes };
   // With another caller's operation id, a guest could read that write's result, or use up the id before the write.
-  return ask.operation.startsWith(operationPrefix(terms.person)) ? undefined : { why: "claim" };
+  return request.operation.startsWith(operationPrefix(terms.person)) ? undefined : { why: "claim" };
 }
 
 /** Decides by the parsed type. The `topic` of the outer message is only the sender's claim. */

@@ -10,32 +10,33 @@
 import { unreachable } from "../../../base/assert.ts";
 import type { Rights } from "../../access/rights.ts";
 import { guardedItems } from "./guarded-items.ts";
-import type { Item, PartitionGuard, TableAction, TableAsk, TableDenial } from "../table-request.ts";
+import type { Item, PartitionGuard, TableAction, TableRequest, TableDenial } from "../table-request.ts";
 
 /** Returns the denial, or the request to serve. Any guards that the guest supplied are replaced. */
-export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial {
-  if (ask.route !== undefined) return { why: "members-only" };
-  switch (ask.kind) {
+export function authorize(request: TableRequest, rights: Rights): TableRequest | TableDenial {
+  if (request.route !== undefined) return { why: "members-only" };
+  switch (request.kind) {
     case "get":
     case "batch":
     case "write": {
       const guards: PartitionGuard[] = [];
-      for (const { action, table, item } of guardedItems(ask))
+      for (const { action, table, item } of guardedItems(request))
         if (rights.can(action, table)) guards.push(null);
         else if (coversPartOf(rights, action, table)) guards.push(guardOf(rights, action, table, item));
         else return { why: "rights", action, target: table };
       if (guards.length === 0) return { why: "members-only" };
-      return { ...ask, guards: guards.every((guard) => guard === null) ? undefined : guards };
+      return { ...request, guards: guards.every((guard) => guard === null) ? undefined : guards };
     }
     case "query": {
       // An index may group the items by another attribute. Only the serving replica knows whether this one does.
-      const query = ask.index === undefined ? ask : { ...ask, isConfined: !rights.can("read-table", ask.table) };
-      return ifReadable(query, rights, `${ask.table}/${ask.partition}`);
+      const query =
+        request.index === undefined ? request : { ...request, isConfined: !rights.can("read-table", request.table) };
+      return ifReadable(query, rights, `${request.table}/${request.partition}`);
     }
     case "scan":
     case "changes":
       // Rules are not filters, and these requests return the items of every partition key.
-      return ifReadable(ask, rights, ask.table);
+      return ifReadable(request, rights, request.table);
     case "define":
     case "draw":
     case "drop":
@@ -57,25 +58,26 @@ export function authorize(ask: TableAsk, rights: Rights): TableAsk | TableDenial
     case "recover":
       return { why: "members-only" };
     default:
-      return unreachable(ask);
+      return unreachable(request);
   }
 }
 
 /** Whether `rights` allow everything that was allowed when `authorize` returned this request. */
-export function isStillAuthorized(ask: TableAsk, rights: Rights): boolean {
-  const again = authorize(ask, rights);
-  if ("why" in again || (isConfined(again) && !isConfined(ask))) return false;
+export function isStillAuthorized(request: TableRequest, rights: Rights): boolean {
+  const again = authorize(request, rights);
+  if ("why" in again || (isConfined(again) && !isConfined(request))) return false;
   return guardsOf(again).every((guard, i) => {
     const names = new Set(guard);
-    return guard === null || guardsOf(ask)[i]?.every((name) => names.has(name)) === true;
+    return guard === null || guardsOf(request)[i]?.every((name) => names.has(name)) === true;
   });
 }
 
-const isConfined = (ask: TableAsk): boolean => ask.kind === "query" && ask.isConfined === true;
-const guardsOf = (ask: TableAsk): readonly PartitionGuard[] => ("guards" in ask ? (ask.guards ?? []) : []);
+const isConfined = (request: TableRequest): boolean => request.kind === "query" && request.isConfined === true;
+const guardsOf = (request: TableRequest): readonly PartitionGuard[] =>
+  "guards" in request ? (request.guards ?? []) : [];
 
-function ifReadable(ask: TableAsk, rights: Rights, target: string): TableAsk | TableDenial {
-  return rights.can("read-table", target) ? ask : { why: "rights", action: "read-table", target };
+function ifReadable(request: TableRequest, rights: Rights, target: string): TableRequest | TableDenial {
+  return rights.can("read-table", target) ? request : { why: "rights", action: "read-table", target };
 }
 
 /** A guest without any right to a table must not even learn whether the table exists. */

@@ -6,7 +6,7 @@ import { END, hashIn, tablePrefix } from "../rows/address.ts";
 import type { Row } from "../rows/entry.ts";
 import { anyText, count, era, flag, partition } from "../group-message.ts";
 import type { Rows } from "../rows/rows.ts";
-import type { TableAsk } from "../table-request.ts";
+import type { TableRequest } from "../table-request.ts";
 import { JsonRow } from "./json-row.ts";
 import { GROUPS_MAX, type Partition } from "./partition-request.ts";
 
@@ -55,6 +55,6 @@ export const itemsFrom = (rows: Rows, table: string, hash: string): Generator<Ro
   rows.between(tablePrefix(table) + hash, tablePrefix(table) + END);
 
 /** Whether the router that sent this request agrees with the group about its range and its table's settings. */
-export function isRoutedTo(descriptor: Descriptor, { route }: TableAsk, currentEra: string): boolean {
+export function isRoutedTo(descriptor: Descriptor, { route }: TableRequest, currentEra: string): boolean {
   return route?.to === descriptor.to && route.version === descriptor.version && descriptor.era === currentEra;
 }

@@ -11,7 +11,7 @@ import { settingsAddress } from "../plain/item.ts";
 import type { Decision, PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import type { Rows } from "../rows/rows.ts";
-import type { TableAsk, TableResult } from "../table-request.ts";
+import type { TableRequest, TableResult } from "../table-request.ts";
 import { CATALOG, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
 import { needsRouter } from "./needs-router.ts";
 import { DESCRIPTOR, isRoutedTo, partitionIn } from "./descriptor.ts";
@@ -26,7 +26,7 @@ import { manageTables } from "./table-lifecycle.ts";
 import { ELSEWHERE, Tasks, failed } from "./tasks.ts";
 import {
   RECEIPTS,
-  type WritesAsk,
+  type WritesRequest,
   finishRows,
   isPrepare,
   operationOf,
@@ -55,7 +55,7 @@ export class Gate {
   readonly #receipts: Receipts;
   readonly #stalled: StalledLocks;
   readonly #splitter: Splitter | undefined;
-  readonly #waiting = new WeakMap<TableAsk, Waiting>();
+  readonly #waiting = new WeakMap<TableRequest, Waiting>();
   /** The time at which each export's hold ends. */
   readonly #holds = new Map<string, Millis>();
   /** The holds that did not wait for uncommitted entries, because the disk fails. They end when it recovers. */
@@ -98,14 +98,15 @@ export class Gate {
   }
 
   /** Returns a result that ends the request, or undefined if the request may be served in this step. */
-  admit(ask: TableAsk): TableResult | "wait" | undefined {
+  admit(request: TableRequest): TableResult | "wait" | undefined {
     const pending = this.#pending;
-    const { route } = ask;
-    if (route !== undefined && "operation" in ask && pending.indexOf(ask.operation) !== undefined) return undefined;
+    const { route } = request;
+    if (route !== undefined && "operation" in request && pending.indexOf(request.operation) !== undefined)
+      return undefined;
     // The transaction was aborted while this request was on its way.
-    const abort = route?.transaction && operationOf(route.transaction.id, isPrepare(ask) ? "finish" : "resolve");
+    const abort = route?.transaction && operationOf(route.transaction.id, isPrepare(request) ? "finish" : "resolve");
     if (abort !== undefined && pending.indexOf(abort) !== undefined) return ELSEWHERE;
-    return this.#splitter === undefined ? this.#admitToMain(ask) : this.#admitToPartition(ask, this.#splitter);
+    return this.#splitter === undefined ? this.#admitToMain(request) : this.#admitToPartition(request, this.#splitter);
   }
 
   /** See `Splitter.copiedAt`. */
@@ -135,9 +136,9 @@ export class Gate {
   }
 
   /** Must precede the evaluation of a write, because it may append an entry. */
-  recordStamp(ask: TableAsk): void {
+  recordStamp(request: TableRequest): void {
     const { log, host } = this.#replica;
-    const stamp = ask.kind === "partition" ? ask.stamp : "since" in ask ? ask.since : undefined;
+    const stamp = request.kind === "partition" ? request.stamp : "since" in request ? request.since : undefined;
     if (typeof stamp !== "number" || this.sinceOf(stamp) < Infinity) return;
     const stamps = withStamp(this.#stamps, stamp, log.last.index, host.operationsMax);
     this.#pending.append({ rows: [STAMPS.row(stamps, log.last.index + 1)] });
@@ -176,88 +177,91 @@ export class Gate {
     return STAMPS.in(this.#replica.log.rows, this.#pending.rows) ?? [];
   }
 
-  #admitToMain(ask: TableAsk): TableResult | undefined {
+  #admitToMain(request: TableRequest): TableResult | undefined {
     const latest = catalogIn(this.#pending.view);
     const catalogs = [latest, CATALOG.in(this.#replica.log.rows) ?? latest];
-    if (catalogs.some((catalog) => needsRouter(ask, catalog))) return ELSEWHERE;
-    if ("writes" in ask && (this.#mayPrecedeDrop(ask, latest.droppedAt) || this.#mayPrecedeRecovery(ask)))
+    if (catalogs.some((catalog) => needsRouter(request, catalog))) return ELSEWHERE;
+    if ("writes" in request && (this.#mayPrecedeDrop(request, latest.droppedAt) || this.#mayPrecedeRecovery(request)))
       return failed({ code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex });
-    const isDropping = (ask.kind === "define" || ask.kind === "drop") && listed(latest, ask.table)?.isDropped === true;
+    const isDropping =
+      (request.kind === "define" || request.kind === "drop") && listed(latest, request.table)?.isDropped === true;
     return isDropping ? ELSEWHERE : undefined;
   }
 
   /** Whether a group of a dropped table may have committed this write, and taken its operation id along. */
-  #mayPrecedeDrop(ask: WritesAsk, droppedAt: number): boolean {
-    const { since = Infinity, operation } = ask;
+  #mayPrecedeDrop(request: WritesRequest, droppedAt: number): boolean {
+    const { since = Infinity, operation } = request;
     if (since >= droppedAt || this.#pending.indexOf(operation) !== undefined) return false;
-    return ownWrites(ask).some(({ table }) => (this.#pending.view.at(settingsAddress(table))?.[2] ?? Infinity) > since);
+    return ownWrites(request).some(
+      ({ table }) => (this.#pending.view.at(settingsAddress(table))?.[2] ?? Infinity) > since,
+    );
   }
 
   /** Whether a recovery may have lost this group's share of the transaction, while other groups have kept theirs. */
-  #mayPrecedeRecovery({ route, since = Infinity, operation }: WritesAsk): boolean {
+  #mayPrecedeRecovery({ route, since = Infinity, operation }: WritesRequest): boolean {
     if (route?.transaction === undefined || this.#pending.indexOf(operation) !== undefined) return false;
     return since < firstIndexOf(this.#replica.era);
   }
 
-  #admitToPartition(ask: TableAsk, splitter: Splitter): TableResult | "wait" | undefined {
+  #admitToPartition(request: TableRequest, splitter: Splitter): TableResult | "wait" | undefined {
     const { log, era } = this.#replica;
     // Internal steps, recoveries and the pages of an export's snapshot do not depend on the range.
-    if (ask.route === undefined) return undefined;
+    if (request.route === undefined) return undefined;
     if (splitter.isTrimming || this.#pending.rows.has(DESCRIPTOR.address)) return "wait";
     const descriptor = partitionIn(log.rows);
-    if (descriptor === undefined || !isRoutedTo(descriptor, ask, era)) {
+    if (descriptor === undefined || !isRoutedTo(descriptor, request, era)) {
       splitter.isSyncDue = true;
       return ELSEWHERE;
     }
-    if (ask.kind === "get" && ask.keys.length === 0)
+    if (request.kind === "get" && request.keys.length === 0)
       return descriptor.isSealed && this.#open.intents + this.#open.decisions > 0 ? "wait" : undefined;
     if (descriptor.isSealed) return ELSEWHERE;
-    if (ask.kind === "partition" || ask.kind === "changes") return undefined;
-    return this.#mustWait(ask, splitter) ? "wait" : undefined;
+    if (request.kind === "partition" || request.kind === "changes") return undefined;
+    return this.#mustWait(request, splitter) ? "wait" : undefined;
   }
 
-  #mustWait(ask: TableAsk, splitter: Splitter): boolean {
+  #mustWait(request: TableRequest, splitter: Splitter): boolean {
     const { now } = this.#replica.host;
     const { locks, intents } = this.#open;
-    if (ask.kind === "export") {
-      if (!this.#holds.has(ask.id)) this.#holds.set(ask.id, now + HOLD_MS);
+    if (request.kind === "export") {
+      if (!this.#holds.has(request.id)) this.#holds.set(request.id, now + HOLD_MS);
       const { isFailing } = this.#replica.disk;
-      if (isFailing) this.#heldByDisk.add(ask.id);
-      return now < this.#holds.get(ask.id)! && (intents > 0 || (this.#pending.weight > 0 && !isFailing));
+      if (isFailing) this.#heldByDisk.add(request.id);
+      return now < this.#holds.get(request.id)! && (intents > 0 || (this.#pending.weight > 0 && !isFailing));
     }
-    const waiting = this.#waiting.get(ask) ?? this.#arrive(ask, splitter);
+    const waiting = this.#waiting.get(request) ?? this.#arrive(request, splitter);
     const { scope } = waiting;
     const isTouched = (address: string): boolean =>
       typeof scope === "string" ? address.startsWith(scope) : scope.includes(address);
-    if (this.#replica.disk.isFailing && "isEventual" in ask)
-      return [...locks].some(isTouched) && !this.#stalled.mayPass(ask);
+    if (this.#replica.disk.isFailing && "isEventual" in request)
+      return [...locks].some(isTouched) && !this.#stalled.mayPass(request);
     if (typeof scope === "string") {
       const isLocked = [...locks].some(isTouched);
       if (isLocked && !waiting.hasWaited) [waiting.hasWaited, this.#priorityUntil] = [true, now + PRIORITY_MS];
       return isLocked;
     }
     if (scope.some((address) => locks.has(address))) return true;
-    if (ask.kind === "get") return false;
+    if (request.kind === "get") return false;
     if ([...this.#holds.values()].some((until) => now < until)) return true;
     const { frozenFrom } = splitter;
-    if (isPrepare(ask)) return frozenFrom !== undefined || now < this.#priorityUntil;
+    if (isPrepare(request)) return frozenFrom !== undefined || now < this.#priorityUntil;
     return frozenFrom !== undefined && scope.some((address) => hashIn(address) >= frozenFrom);
   }
 
-  #arrive(ask: TableAsk, { sampler }: Splitter): Waiting {
-    const waiting = { scope: this.#scopeOf(ask), hasWaited: false };
-    const weight = "operation" in ask ? 1 : READ_WEIGHT;
+  #arrive(request: TableRequest, { sampler }: Splitter): Waiting {
+    const waiting = { scope: this.#scopeOf(request), hasWaited: false };
+    const weight = "operation" in request ? 1 : READ_WEIGHT;
     for (const address of [waiting.scope].flat()) if (address !== "") sampler.record(address, weight);
-    this.#waiting.set(ask, waiting);
+    this.#waiting.set(request, waiting);
     return waiting;
   }
 
-  #scopeOf(ask: TableAsk): Waiting["scope"] {
+  #scopeOf(request: TableRequest): Waiting["scope"] {
     const { view } = this.#pending;
-    if ("writes" in ask) return ownWrites(ask).flatMap(({ table, item }) => addressIn(view, table, item) ?? []);
-    if (ask.kind === "get") return ask.keys.flatMap(({ table, key }) => addressIn(view, table, key) ?? []);
-    if (ask.kind === "restore-items")
-      return ask.items.flatMap((text) => addressIn(view, ask.target.name, parsed(deepItem, text) ?? {}) ?? []);
-    return ask.kind === "query" && ask.index === undefined ? addressOf(ask.table, [ask.partition]) : "";
+    if ("writes" in request) return ownWrites(request).flatMap(({ table, item }) => addressIn(view, table, item) ?? []);
+    if (request.kind === "get") return request.keys.flatMap(({ table, key }) => addressIn(view, table, key) ?? []);
+    if (request.kind === "restore-items")
+      return request.items.flatMap((text) => addressIn(view, request.target.name, parsed(deepItem, text) ?? {}) ?? []);
+    return request.kind === "query" && request.index === undefined ? addressOf(request.table, [request.partition]) : "";
   }
 }

@@ -47,11 +47,11 @@ export class Groups {
     this.#node = node;
     const routes = (): Routes | undefined => this.routes;
     this.#partitions = {
-      claims: (ask) => {
-        if (node.isLight || ask.route !== undefined) return false;
-        if (ask.kind === "plan-recovery") return this.all.size > 1 || (this.routes?.all.length ?? 0) > 0;
-        if (ask.kind === "get" && ask.keys.length === 0) return (this.routes?.all.length ?? 0) > 0;
-        return needsRouter(ask, this.routes?.catalog ?? NO_CATALOG);
+      claims: (request) => {
+        if (node.isLight || request.route !== undefined) return false;
+        if (request.kind === "plan-recovery") return this.all.size > 1 || (this.routes?.all.length ?? 0) > 0;
+        if (request.kind === "get" && request.keys.length === 0) return (this.routes?.all.length ?? 0) > 0;
+        return needsRouter(request, this.routes?.catalog ?? NO_CATALOG);
       },
       route: (...given) => this.#routerNow().route(...given),
       found: (number, seed) => this.#found(number, seed),
@@ -227,7 +227,7 @@ export class Groups {
     const own: Partial<GroupHost> = {
       groupNumber: number,
       partitions: this.#partitions,
-      call: (to, ask, timeoutMs, reply) => {
+      call: (to, request, timeoutMs, reply) => {
         const onResult = (result: TableResult): void =>
           void this.#deferred.push(() => {
             this.#touched.add(number);
@@ -236,7 +236,7 @@ export class Groups {
         this.#deferred.push(() => {
           const group = this.#touch(to);
           if (group === undefined) onResult(ELSEWHERE);
-          else group.onCall(ask, timeoutMs, onResult);
+          else group.onCall(request, timeoutMs, onResult);
         });
       },
     };

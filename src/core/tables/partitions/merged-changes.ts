@@ -8,7 +8,7 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import { continuing } from "../serving/cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
-import { type ItemChanged, type TableAsk, cursorAt } from "../table-request.ts";
+import { type ItemChanged, type TableRequest, cursorAt } from "../table-request.ts";
 import { type Target, routed } from "./routes.ts";
 import { ELSEWHERE, type Failed, type ResultOf, type Task, allOrFailure, callAll, failed } from "./tasks.ts";
 
@@ -73,15 +73,15 @@ export class MergedChanges {
 
   /** `isFresh` means that `targets` are from a catalog that was read for this request. */
   *read(
-    ask: Extract<TableAsk, { kind: "changes" }>,
+    request: Extract<TableRequest, { kind: "changes" }>,
     targets: readonly Target[],
     deadline: Millis,
     isFresh: boolean,
   ): Task<ResultOf<"changes">> {
     const host = this.#host;
-    const since = ask.tagged || ask.since;
+    const since = request.tagged || request.since;
     const given = since === undefined ? new Map(targets.map(({ group }) => [group, ""])) : positionsIn(since);
-    if (given === undefined) return unusable(ask.since!);
+    if (given === undefined) return unusable(request.since!);
     const positions: Positions = new Map();
     for (const target of targets) {
       const position = positionOf(target, targets, given);
@@ -91,7 +91,7 @@ export class MergedChanges {
       return isFresh ? failed({ code: "changes-gone" }) : ELSEWHERE;
     const starting = targets.filter(({ group }) => positions.get(group) === "");
     if (starting.length > 0) {
-      const requests = starting.map((target) => routed(target, askFrom(ask, undefined)));
+      const requests = starting.map((target) => routed(target, requestFrom(request, undefined)));
       const starts = allOrFailure(yield* callAll<"changes">(host, requests, deadline));
       if (!Array.isArray(starts)) return starts;
       for (const [i, { cursor }] of starts.entries()) positions.set(starting[i]!.group, cursor);
@@ -99,7 +99,9 @@ export class MergedChanges {
     }
     for (const [key, { endedAt }] of this.#polls) if (host.now > endedAt + KEPT_MS) this.#polls.delete(key);
     for (const at = host.now + WAIT_SHARE * (deadline - host.now); ;) {
-      const polls = targets.map((target) => this.#poll(target, askFrom(ask, positions.get(target.group)), deadline));
+      const polls = targets.map((target) =>
+        this.#poll(target, requestFrom(request, positions.get(target.group)), deadline),
+      );
       yield { at, until: () => polls.some(({ poll }) => poll.result !== undefined) };
       // The earliest result goes first, so that a busy group cannot starve the others.
       const { group, key, poll } = polls.reduce((a, b) => (b.poll.endedAt < a.poll.endedAt ? b : a));
@@ -116,21 +118,21 @@ export class MergedChanges {
     }
   }
 
-  #poll(target: Target, ask: TableAsk, deadline: Millis) {
+  #poll(target: Target, request: TableRequest, deadline: Millis) {
     const host = this.#host;
-    const request = routed(target, ask);
-    const key = JSON.stringify(request);
+    const call = routed(target, request);
+    const key = JSON.stringify(call);
     const poll = this.#polls.get(key) ?? { deadline, endedAt: Infinity };
     if (!this.#polls.has(key))
-      host.call!(...request, deadline - host.now, (result) => Object.assign(poll, { result, endedAt: host.now }));
+      host.call!(...call, deadline - host.now, (result) => Object.assign(poll, { result, endedAt: host.now }));
     this.#polls.set(key, poll);
     return { group: target.group, key, poll };
   }
 }
 
 /** The request for one group's changes. */
-function askFrom(ask: Extract<TableAsk, { kind: "changes" }>, position: string | undefined): TableAsk {
-  return { ...ask, ...(ask.tagged === undefined ? { since: position } : continuing(position)) };
+function requestFrom(request: Extract<TableRequest, { kind: "changes" }>, position: string | undefined): TableRequest {
+  return { ...request, ...(request.tagged === undefined ? { since: position } : continuing(position)) };
 }
 
 /** A cursor with a single position is from an earlier table of this name that was not partitioned. */

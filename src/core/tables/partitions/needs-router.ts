@@ -2,31 +2,33 @@
 
 import { parsed, settings } from "../group-message.ts";
 import type { Replica } from "../raft/replica.ts";
-import type { TableAsk } from "../table-request.ts";
+import type { TableRequest } from "../table-request.ts";
 import { CATALOG, type Catalog, listed } from "./catalog.ts";
 import { isRoutedTo, itemsFrom, partitionIn } from "./descriptor.ts";
 import { tablesOf } from "./routes.ts";
 import { ownWrites } from "./transaction-rows.ts";
 
 /** Whether group 0 must not serve this request by itself. */
-export function needsRouter(ask: TableAsk, catalog: Catalog): boolean {
+export function needsRouter(request: TableRequest, catalog: Catalog): boolean {
   const isListed = (table: string): boolean => listed(catalog, table) !== undefined;
   const isAny = catalog.tables.length > 0;
-  if (isAny && tablesOf("writes" in ask ? { ...ask, writes: ownWrites(ask) } : ask).some(isListed)) return true;
-  if (ask.route !== undefined) return false;
-  if (ask.kind === "define") return ask.settings.partitions !== undefined || isListed(ask.table);
-  if (ask.kind === "drop") return isListed(ask.table);
-  if (ask.kind === "export") return ask.group !== undefined || (isAny && ask.from === 0);
-  if (ask.kind === "recover") return ask.plan.groups !== undefined;
-  if (ask.kind !== "restore-tables") return false;
-  const plain = ask.tables.filter(({ typed }) => !typed);
+  if (isAny && tablesOf("writes" in request ? { ...request, writes: ownWrites(request) } : request).some(isListed))
+    return true;
+  if (request.route !== undefined) return false;
+  if (request.kind === "define") return request.settings.partitions !== undefined || isListed(request.table);
+  if (request.kind === "drop") return isListed(request.table);
+  if (request.kind === "export") return request.group !== undefined || (isAny && request.from === 0);
+  if (request.kind === "recover") return request.plan.groups !== undefined;
+  if (request.kind !== "restore-tables") return false;
+  const plain = request.tables.filter(({ typed }) => !typed);
   return plain.some((table) => isListed(table.name) || parsed(settings, table.settings)?.partitions !== undefined);
 }
 
 /** Whether this replica's committed rows cover exactly the range that an eventual read asks for. */
-export function mayReadCopy(ask: TableAsk, { group, log: { rows }, era }: Replica): boolean {
-  if (group === 0) return [CATALOG.in(rows)].every((catalog) => catalog === undefined || !needsRouter(ask, catalog));
+export function mayReadCopy(request: TableRequest, { group, log: { rows }, era }: Replica): boolean {
+  if (group === 0)
+    return [CATALOG.in(rows)].every((catalog) => catalog === undefined || !needsRouter(request, catalog));
   const descriptor = partitionIn(rows);
-  if (descriptor === undefined || descriptor.isSealed || !isRoutedTo(descriptor, ask, era)) return false;
+  if (descriptor === undefined || descriptor.isSealed || !isRoutedTo(descriptor, request, era)) return false;
   return itemsFrom(rows, descriptor.table, descriptor.to).next().done === true;
 }

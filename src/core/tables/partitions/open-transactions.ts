@@ -15,10 +15,10 @@ import {
   INTENTS,
   type Intent,
   RECEIPTS,
-  finishAsk,
+  finishRequest,
   intentIn,
   participantsIn,
-  resolveAsk,
+  resolveRequest,
 } from "./transaction-rows.ts";
 
 /** How long a transaction is left to its coordinator. */
@@ -82,11 +82,11 @@ export class OpenTransactions {
       // Asking aborts an undecided transaction, whose intent or next step may still be crossing a slow link.
       const { movedAt, toldAt } = linksOf(host);
       if (host.now - Math.max(toldAt, wasPending ? movedAt : -Infinity) < PATIENCE_MS) continue;
-      const outcome = yield* call<"written">(host, home, resolveAsk(id, since));
+      const outcome = yield* call<"written">(host, home, resolveRequest(id, since));
       // A group is retired only after it has delivered all its decisions.
       if (isFailed(outcome) && !host.partitions!.isRetired(home)) continue;
       const commits = !isFailed(outcome) && outcome.failed === undefined;
-      yield* call(host, host.groupNumber!, finishAsk(id, commits, commits ? outcome.items[0]?.text : undefined));
+      yield* call(host, host.groupNumber!, finishRequest(id, commits, commits ? outcome.items[0]?.text : undefined));
     }
   }
 
@@ -94,14 +94,14 @@ export class OpenTransactions {
   *#deliver(row: Row): Task {
     const { host, log } = this.#replica;
     const id = row[0].slice(DECISIONS.length);
-    const ask = finishAsk(id, true, this.#pending.view.at(RECEIPTS + id)?.[1] ?? undefined);
+    const request = finishRequest(id, true, this.#pending.view.at(RECEIPTS + id)?.[1] ?? undefined);
     yield { until: () => log.commitIndex >= row[2] };
     for (let groups = participantsIn(row); groups.length > 0;) {
       yield { at: host.now + RETRY_MS };
       if (!this.#isCopied(row[2])) continue;
       const results = yield* callAll(
         host,
-        groups.map((group) => [group, ask]),
+        groups.map((group) => [group, request]),
       );
       groups = groups.filter((group, i) => isFailed(results[i]!) && !host.partitions!.isRetired(group));
     }

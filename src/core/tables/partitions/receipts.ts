@@ -19,7 +19,7 @@ import { leftPages } from "../recovery/left-behind.ts";
 import type { PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import { PAGE_WEIGHT } from "../rows/rows.ts";
-import { BATCH_ITEMS_MAX, type LeftItem, TRANSACTION_ITEMS_MAX, type TableAsk } from "../table-request.ts";
+import { BATCH_ITEMS_MAX, type LeftItem, TRANSACTION_ITEMS_MAX, type TableRequest } from "../table-request.ts";
 import { partitionIn } from "./descriptor.ts";
 import { JsonRow } from "./json-row.ts";
 import type { LoggedStep, PartitionStep } from "./partition-request.ts";
@@ -82,7 +82,7 @@ export class Receipts {
       this.#pending.append({ rows: run.map(([address]) => [address, null, this.#replica.log.last.index + 1, 0]) });
   }
 
-  #tick(fields: Omit<Tick, "type">): TableAsk {
+  #tick(fields: Omit<Tick, "type">): TableRequest {
     return { kind: "partition", step: { type: "tick", ...fields }, operation: randomId(this.#replica.host) };
   }
 
@@ -153,8 +153,8 @@ export class Receipts {
   /** Names the items of the transactions whose steps their group has lost. Returns false if that must be repeated. */
   *#compare(receipts: readonly { row: Row; step: LoggedStep; addresses: readonly string[] }[]): Task<boolean> {
     for (const run of batchesOf(receipts, () => 1, BATCH_ITEMS_MAX)) {
-      const ask = this.#tick({ sought: run.map(({ step }) => step) });
-      const reply = yield* call<"written">(this.#replica.host, run[0]!.step.group, ask);
+      const request = this.#tick({ sought: run.map(({ step }) => step) });
+      const reply = yield* call<"written">(this.#replica.host, run[0]!.step.group, request);
       if (isFailed(reply)) return false;
       const torn = (shapes.parsed(positions, reply.items[0]?.text) ?? []).flatMap((position) => run[position] ?? []);
       if (torn.length === 0) continue;

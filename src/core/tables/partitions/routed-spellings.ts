@@ -6,7 +6,7 @@ import type { GroupHost } from "../group-host.ts";
 import { indexesOf } from "../plain/indexes.ts";
 import { settingsOf } from "../plain/item.ts";
 import { type HasItem, spelledItem, spelledQuery, spelledWrite } from "../plain/key-spellings.ts";
-import type { TableAsk } from "../table-request.ts";
+import type { TableRequest } from "../table-request.ts";
 import { ownerOf } from "./catalog.ts";
 import { type Routes, routed } from "./routes.ts";
 import { type Failed, type Request, type Task, callAll, isFailed } from "./tasks.ts";
@@ -14,15 +14,15 @@ import { type Failed, type Request, type Task, callAll, isFailed } from "./tasks
 /** No new key is stored uncomposed, so what the lookups find cannot race with another writer of the same name. */
 export function* withStoredKeys(
   host: GroupHost,
-  ask: TableAsk,
+  request: TableRequest,
   routes: Routes,
   deadline: Millis,
-): Task<TableAsk | Failed> {
-  const isEventual = "isEventual" in ask && ask.isEventual;
+): Task<TableRequest | Failed> {
+  const isEventual = "isEventual" in request && request.isEventual;
   const found = new Map<string, boolean>();
   for (;;) {
     const lookups = new Map<string, Request>();
-    const spelled = spelledAsk(ask, routes, (table) => (partition, from, isPrefix) => {
+    const spelled = spelledRequest(request, routes, (table) => (partition, from, isPrefix) => {
       const to = isPrefix === true ? `${from}\uffff` : from;
       const name = JSON.stringify([table, partition, from, to]);
       if (found.has(name)) return found.get(name)!;
@@ -42,24 +42,24 @@ export function* withStoredKeys(
   }
 }
 
-function spelledAsk(ask: TableAsk, routes: Routes, hasIn: (table: string) => HasItem): TableAsk {
+function spelledRequest(request: TableRequest, routes: Routes, hasIn: (table: string) => HasItem): TableRequest {
   const settings = (table: string) => settingsOf(table, (address) => routes.view.at(address));
-  if (ask.kind === "get") {
-    const keys = ask.keys.map(({ table, key }) => ({
+  if (request.kind === "get") {
+    const keys = request.keys.map(({ table, key }) => ({
       table,
       key: routes.has(table) ? spelledItem(key, settings(table), hasIn(table)) : key,
     }));
-    return { ...ask, keys };
+    return { ...request, keys };
   }
-  if ("writes" in ask) {
-    const writes = ask.writes.map((write) =>
+  if ("writes" in request) {
+    const writes = request.writes.map((write) =>
       routes.has(write.table) ? spelledWrite(write, settings(write.table), hasIn(write.table)) : write,
     );
-    return { ...ask, writes };
+    return { ...request, writes };
   }
-  if (ask.kind !== "query") return ask;
-  const index = ask.index === undefined ? undefined : indexesOf(ask.table, routes.view).get(ask.index);
-  return index === undefined || index.partition === settings(ask.table).partition
-    ? spelledQuery(ask, hasIn(ask.table))
-    : ask;
+  if (request.kind !== "query") return request;
+  const index = request.index === undefined ? undefined : indexesOf(request.table, routes.view).get(request.index);
+  return index === undefined || index.partition === settings(request.table).partition
+    ? spelledQuery(request, hasIn(request.table))
+    : request;
 }

@@ -8,7 +8,7 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
-import type { TableAsk, TableResult } from "../table-request.ts";
+import type { TableRequest, TableResult } from "../table-request.ts";
 import { listed } from "./catalog.ts";
 import { MergedChanges } from "./merged-changes.ts";
 import { readPage } from "./merged-pages.ts";
@@ -29,7 +29,7 @@ import {
   randomId,
   waitFor,
 } from "./tasks.ts";
-import type { WritesAsk } from "./transaction-rows.ts";
+import type { WritesRequest } from "./transaction-rows.ts";
 import { mayTakeEffect, transact, withEffect } from "./two-phase-commit.ts";
 import { directTo, planRecovery, recover, restoreItems, takeSnapshots } from "./whole-tables.ts";
 
@@ -38,7 +38,7 @@ const RETRY_MS = 20;
 const RETRY_MS_MAX = 250;
 const REREAD_MS = 1_000;
 
-type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
+type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
 
 export interface RouterParts {
   /** Called after each read of the catalog. */
@@ -80,9 +80,9 @@ export class Router {
     return (this.#reads.wanted = this.#reads.begun + 1);
   }
 
-  route(ask: TableAsk, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void {
+  route(request: TableRequest, deadline: Millis, isForwarded: boolean, reply: (result: TableResult) => void): void {
     if (this.tasks.size >= REQUESTS_MAX) return reply(failed({ code: "overloaded" }));
-    const task = this.#serve(ask, deadline, isForwarded);
+    const task = this.#serve(request, deadline, isForwarded);
     this.tasks.start(
       (function* () {
         reply(yield* task);
@@ -119,27 +119,27 @@ export class Router {
     return this.#reads.ended >= number ? this.#readFailure : this.#parts.timedOut();
   }
 
-  *#serve(ask: TableAsk, deadline: Millis, isForwarded: boolean): Task<TableResult> {
+  *#serve(request: TableRequest, deadline: Millis, isForwarded: boolean): Task<TableResult> {
     const host = this.#host;
-    if (!this.#hasRoutes && tablesOf(ask).length > 0) {
+    if (!this.#hasRoutes && tablesOf(request).length > 0) {
       const number = this.refresh();
       yield* waitFor(host, () => this.#hasRoutes || this.#reads.ended >= number, deadline);
     }
     // A guest's stamp from the future would make a partition take all later writes for forgotten ones.
-    const isAhead = (): boolean => isForwarded && "writes" in ask && (ask.since ?? 0) > this.#committed;
+    const isAhead = (): boolean => isForwarded && "writes" in request && (request.since ?? 0) > this.#committed;
     const unverified = isAhead() ? yield* this.#refreshed(deadline) : undefined;
     if (isAhead()) return unverified ?? failed({ code: "forgotten", mayTakeEffect: false, index: this.#committed });
     let isInDoubt = false;
     for (let attempt = 0; ; attempt++) {
-      const result = yield* this.#attempt(ask, deadline, attempt > 0);
+      const result = yield* this.#attempt(request, deadline, attempt > 0);
       if (!isFailed(result)) return result;
-      isInDoubt ||= mayTakeEffect(result) && ("operation" in ask || ask.kind === "recover");
+      isInDoubt ||= mayTakeEffect(result) && ("operation" in request || request.kind === "recover");
       const { code } = result.failure;
       let failure: Failed | undefined = result;
       if (code === "forgotten") {
-        const isBehind = "since" in ask && Number(ask.since) < this.#committed;
+        const isBehind = "since" in request && Number(request.since) < this.#committed;
         failure = isBehind ? undefined : yield* this.#tick(deadline);
-        if ("operation" in ask) failure ??= failed({ code, mayTakeEffect: false, index: this.#committed });
+        if ("operation" in request) failure ??= failed({ code, mayTakeEffect: false, index: this.#committed });
       } else if (code === "elsewhere") {
         yield { at: Math.min(extended(host, deadline), host.now + Math.min(RETRY_MS_MAX, attempt * RETRY_MS)) };
         failure = yield* this.#refreshed(deadline);
@@ -151,76 +151,80 @@ export class Router {
 
   /** Advances the log of group 0, so that the caller's next write has a stamp that no partition has seen. */
   *#tick(deadline: Millis): Task<Failed | undefined> {
-    const ask = { kind: "partition", step: { type: "tick" }, operation: randomId(this.#host) } as const;
-    const result = yield* call<"written">(this.#host, 0, ask, deadline);
+    const request = { kind: "partition", step: { type: "tick" }, operation: randomId(this.#host) } as const;
+    const result = yield* call<"written">(this.#host, 0, request, deadline);
     if (isFailed(result)) return result;
     this.#committed = result.report.index;
     return undefined;
   }
 
-  *#attempt(ask: TableAsk, deadline: Millis, isFresh: boolean): Task<TableResult> {
+  *#attempt(request: TableRequest, deadline: Millis, isFresh: boolean): Task<TableResult> {
     const [host, { routes }] = [this.#host, this];
-    if (ask.kind === "plan-recovery") return yield* planRecovery(host, this.#parts.groups(), deadline);
-    if (ask.kind === "recover") return yield* recover(host, ask.plan, deadline);
-    if (ask.kind === "define" || ask.kind === "drop" || ask.kind === "restore-tables")
-      return yield* this.#changeSettings(ask, deadline);
-    if (ask.kind === "export" && ask.group !== undefined)
-      return yield* call(host, ...directTo(ask.group, ask), deadline);
-    if (ask.kind === "export") return yield* takeSnapshots(host, routes, deadline);
+    if (request.kind === "plan-recovery") return yield* planRecovery(host, this.#parts.groups(), deadline);
+    if (request.kind === "recover") return yield* recover(host, request.plan, deadline);
+    if (request.kind === "define" || request.kind === "drop" || request.kind === "restore-tables")
+      return yield* this.#changeSettings(request, deadline);
+    if (request.kind === "export" && request.group !== undefined)
+      return yield* call(host, ...directTo(request.group, request), deadline);
+    if (request.kind === "export") return yield* takeSnapshots(host, routes, deadline);
     // An empty read makes every group elect a leader; see `store/tables/spare-seats.ts`.
-    if (ask.kind === "get" && ask.keys.length === 0)
+    if (request.kind === "get" && request.keys.length === 0)
       return (yield* callAll(host, [MAIN, ...routes.all].map(probeOf), deadline))[0]!;
-    const tables = tablesOf(ask).flatMap((table) => listed(routes.catalog, table) ?? []);
+    const tables = tablesOf(request).flatMap((table) => listed(routes.catalog, table) ?? []);
     if (tables.some(({ partitions, isDropped }) => isDropped || partitions.length === 0)) return ELSEWHERE;
     if (tables.length > 0) {
-      const spelled = yield* withStoredKeys(host, ask, routes, deadline);
+      const spelled = yield* withStoredKeys(host, request, routes, deadline);
       if ("outcome" in spelled) return spelled;
-      ask = spelled;
-      if ("writes" in ask) return yield* this.#write(ask, deadline);
-      if (ask.kind === "get") return yield* this.#get(ask, deadline);
-      if (ask.kind === "changes") return yield* this.#changes.read(ask, routes.of(ask.table), deadline, isFresh);
-      if (ask.kind === "query" || ask.kind === "scan") return yield* readPage(host, ask, routes, deadline);
-      if (ask.kind === "restore-items" && ask.items.length > 0) return yield* restoreItems(host, ask, routes, deadline);
+      request = spelled;
+      if ("writes" in request) return yield* this.#write(request, deadline);
+      if (request.kind === "get") return yield* this.#get(request, deadline);
+      if (request.kind === "changes")
+        return yield* this.#changes.read(request, routes.of(request.table), deadline, isFresh);
+      if (request.kind === "query" || request.kind === "scan") return yield* readPage(host, request, routes, deadline);
+      if (request.kind === "restore-items" && request.items.length > 0)
+        return yield* restoreItems(host, request, routes, deadline);
     }
-    return yield* call(host, ...routed(tables[0] ? routes.of(tables[0].name)[0]! : MAIN, ask), deadline);
+    return yield* call(host, ...routed(tables[0] ? routes.of(tables[0].name)[0]! : MAIN, request), deadline);
   }
 
-  #write(ask: WritesAsk, deadline: Millis): Task<TableResult> {
-    const division = this.routes.divide(ask.writes);
+  #write(request: WritesRequest, deadline: Millis): Task<TableResult> {
+    const division = this.routes.divide(request.writes);
     // The home group relies on `since` to refuse a commit whose abort it has forgotten.
     if (division.length > 1)
       return transact(
         this.#host,
-        { ...ask, since: ask.since ?? this.#committed },
+        { ...request, since: request.since ?? this.#committed },
         division,
         deadline,
         this.routes.view,
       );
-    return call(this.#host, ...routed(division[0]![0], ask), deadline);
+    return call(this.#host, ...routed(division[0]![0], request), deadline);
   }
 
-  #get(ask: AskOf<"get">, deadline: Millis): Task<TableResult> {
-    const division = this.routes.divide(checksOf(ask));
-    if (division.length === 1) return call(this.#host, ...routed(division[0]![0], ask), deadline);
-    return readSnapshot(this.#host, ask, division, this.#committed, deadline);
+  #get(request: RequestOf<"get">, deadline: Millis): Task<TableResult> {
+    const division = this.routes.divide(checksOf(request));
+    if (division.length === 1) return call(this.#host, ...routed(division[0]![0], request), deadline);
+    return readSnapshot(this.#host, request, division, this.#committed, deadline);
   }
 
   /** Changes the settings in group 0, and succeeds once all groups of the tables have them, or are dropped. */
-  *#changeSettings(ask: AskOf<"define" | "drop" | "restore-tables">, deadline: Millis): Task<TableResult> {
+  *#changeSettings(request: RequestOf<"define" | "drop" | "restore-tables">, deadline: Millis): Task<TableResult> {
     const host = this.#host;
-    const result = yield* call<"written">(host, ...routed(MAIN, ask), deadline);
+    const result = yield* call<"written">(host, ...routed(MAIN, request), deadline);
     if (isFailed(result)) return result;
     const unread = yield* this.#refreshed(deadline);
     if (unread !== undefined) return withEffect(unread, true);
     const { routes } = this;
     const names =
-      ask.kind === "restore-tables" ? ask.tables.map(({ name, typed }) => (typed ? "" : name)) : [ask.table];
+      request.kind === "restore-tables"
+        ? request.tables.map(({ name, typed }) => (typed ? "" : name))
+        : [request.table];
     const tables = names.flatMap((name) => listed(routes.catalog, name) ?? []);
     const probes = tables.flatMap(({ name }) => routes.of(name).map(probeOf));
     const failure = (yield* callAll(host, probes, deadline)).find(isFailed);
     if (failure !== undefined || tables.some(({ partitions, isDropped }) => isDropped || partitions.length === 0))
       return withEffect(failure ?? ELSEWHERE, true);
-    if (ask.kind !== "restore-tables" || result.items[0]?.text === undefined) return result;
+    if (request.kind !== "restore-tables" || result.items[0]?.text === undefined) return result;
     // Group 0 has no items of a partitioned table, so it cannot know whether that table is empty.
     const outcomes = JSON.parse(result.items[0].text) as { isEmpty: boolean }[];
     for (const { name: table } of tables) {

@@ -8,7 +8,7 @@ import type { Row } from "../rows/entry.ts";
 import { keyOf, settingsAddress, settingsOf } from "../plain/item.ts";
 import { Refused } from "../rows/refused.ts";
 import type { RowView } from "../rows/row-view.ts";
-import type { Item, TableAsk } from "../table-request.ts";
+import type { Item, TableRequest } from "../table-request.ts";
 import { RULE_ADDRESS } from "../raft/vote-rule.ts";
 import { CATALOG, type Catalog, catalogIn, ownerOf } from "./catalog.ts";
 import type { Partition, Route } from "./partition-request.ts";
@@ -47,20 +47,20 @@ export function catalogVersion(view: RowView): number | undefined {
 
 type Metering = Pick<Route<never>, "admitted" | "isFree">;
 
-export const routed = ({ group, route }: Target, ask: TableAsk, metering?: Metering): Request => [
+export const routed = ({ group, route }: Target, request: TableRequest, metering?: Metering): Request => [
   group,
-  { ...ask, route: { ...route, ...metering } },
+  { ...request, route: { ...route, ...metering } },
 ];
 
 /** Succeeds once the group agrees with the route, which it otherwise compares with the catalog. */
 export const probeOf = (target: Target): Request => routed(target, { kind: "get", keys: [], isEventual: false });
 
 /** The plain tables whose items a request reads or writes. */
-export function tablesOf(ask: TableAsk): string[] {
-  if ("writes" in ask) return ask.writes.map(({ table }) => table);
-  if (ask.kind === "get") return ask.keys.map(({ table }) => table);
-  if (ask.kind === "restore-items") return ask.target.typed ? [] : [ask.target.name];
-  return ask.kind === "query" || ask.kind === "scan" || ask.kind === "changes" ? [ask.table] : [];
+export function tablesOf(request: TableRequest): string[] {
+  if ("writes" in request) return request.writes.map(({ table }) => table);
+  if (request.kind === "get") return request.keys.map(({ table }) => table);
+  if (request.kind === "restore-items") return request.target.typed ? [] : [request.target.name];
+  return request.kind === "query" || request.kind === "scan" || request.kind === "changes" ? [request.table] : [];
 }
 
 /** Undefined if the table or the key is invalid. Evaluating the request then reports the mistake. */

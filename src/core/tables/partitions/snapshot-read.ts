@@ -11,7 +11,7 @@ import type { Millis } from "../../protocol/identifiers.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import { bytesIn, withCost } from "../serving/costs.ts";
 import type { GroupHost } from "../group-host.ts";
-import type { FoundItem, TableAsk } from "../table-request.ts";
+import type { FoundItem, TableRequest } from "../table-request.ts";
 import { type Target, routed } from "./routes.ts";
 import {
   ELSEWHERE,
@@ -27,17 +27,17 @@ import { transact } from "./two-phase-commit.ts";
 
 const ROUNDS = 3;
 
-type GetAsk = Extract<TableAsk, { kind: "get" }>;
+type GetRequest = Extract<TableRequest, { kind: "get" }>;
 type Division = readonly (readonly [Target, readonly number[]])[];
 type Share = Exclude<ResultOf<"read">, Failed>;
 
-export const checksOf = ({ keys }: GetAsk) =>
+export const checksOf = ({ keys }: GetRequest) =>
   keys.map(({ table, key }) => ({ table, kind: "check", item: key }) as const);
 
 /** `since` is an index that group 0 has committed. */
 export function* readSnapshot(
   host: GroupHost,
-  ask: GetAsk,
+  request: GetRequest,
   division: Division,
   since: number,
   deadline: Millis,
@@ -48,7 +48,7 @@ export function* readSnapshot(
   const found = (items: readonly FoundItem[], { report }: Pick<Share, "report">) =>
     ({ outcome: "read", items, report: withUnitsOf(report, rounds.flat()) }) as const;
   while (rounds.length < ROUNDS) {
-    const round = yield* readRound(host, ask, division, rounds.length > 0, deadline);
+    const round = yield* readRound(host, request, division, rounds.length > 0, deadline);
     if (!Array.isArray(round)) return costed(round);
     rounds.push(round);
     const snapshot = snapshotIn(rounds);
@@ -60,8 +60,8 @@ export function* readSnapshot(
   }
   const checks = {
     kind: "write",
-    writes: checksOf(ask),
-    guards: ask.guards,
+    writes: checksOf(request),
+    guards: request.guards,
     operation: randomId(host),
     since,
   } as const;
@@ -80,12 +80,12 @@ export function* readSnapshot(
  */
 function* readRound(
   host: GroupHost,
-  ask: GetAsk,
+  request: GetRequest,
   division: Division,
   isFree: boolean,
   deadline: Millis,
 ): Task<Share[] | Failed> {
-  const tablesOf = ([, positions]: Division[number]) => positions.map((position) => ask.keys[position]!.table);
+  const tablesOf = ([, positions]: Division[number]) => positions.map((position) => request.keys[position]!.table);
   const unlimited = new Set(isFree ? division.flatMap(tablesOf) : []);
   const found = new Map<Division[number], Share>();
   while (found.size < division.length) {
@@ -94,8 +94,8 @@ function* readRound(
     const shares = next === undefined ? unread : [unread.find((share) => tablesOf(share).includes(next))!];
     const admitted = [...new Set([...found.keys()].flatMap(tablesOf))];
     const requests = shares.map(([target, positions]) => {
-      const keys = positions.map((position) => ask.keys[position]!);
-      const guards = ask.guards?.filter((_, position) => positions.includes(position));
+      const keys = positions.map((position) => request.keys[position]!);
+      const guards = request.guards?.filter((_, position) => positions.includes(position));
       return routed(target, { kind: "get", keys, guards, isEventual: false }, { isFree, admitted });
     });
     const results = allOrFailure(yield* callAll<"read">(host, requests, deadline));

@@ -10,10 +10,10 @@ import type { Decision, PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import { viewOf } from "../rows/row-view.ts";
 import { Rows } from "../rows/rows.ts";
-import type { TableAsk } from "../table-request.ts";
+import type { TableRequest } from "../table-request.ts";
 import type { PartitionStep } from "./partition-request.ts";
 import { type Task, type Tasks, callAll, isFailed } from "./tasks.ts";
-import { INTENTS, intentIn, operationOf, resolveAsk } from "./transaction-rows.ts";
+import { INTENTS, intentIn, operationOf, resolveRequest } from "./transaction-rows.ts";
 
 const RETRY_MS = 500;
 
@@ -23,7 +23,7 @@ export class StalledLocks {
   readonly #tasks: Tasks;
   readonly #decisionOf: (step: PartitionStep) => Decision;
   /** The commit index at which each read has asked the home groups, and whether all have answered. */
-  readonly #asked = new WeakMap<TableAsk, { readonly index: number; isAnswered: boolean }>();
+  readonly #asked = new WeakMap<TableRequest, { readonly index: number; isAnswered: boolean }>();
   #copy: { readonly id: string; readonly rows: Rows } | undefined;
 
   constructor(replica: Replica, pending: PendingEntries, tasks: Tasks, decisionOf: (step: PartitionStep) => Decision) {
@@ -48,7 +48,7 @@ export class StalledLocks {
   }
 
   /** Whether the read may be served from `rows` in this step. */
-  mayPass(read: TableAsk): boolean {
+  mayPass(read: TableRequest): boolean {
     const index = this.#replica.log.commitIndex;
     const asked = this.#asked.get(read);
     if (asked?.index === index) return asked.isAnswered;
@@ -70,12 +70,12 @@ export class StalledLocks {
     return this.#intents.filter(({ id }) => !this.#pending.rows.has(INTENTS + id));
   }
 
-  *#askHomes(read: TableAsk, asking: { isAnswered: boolean }): Task {
+  *#askHomes(read: TableRequest, asking: { isAnswered: boolean }): Task {
     const { host } = this.#replica;
     const open = this.#open;
     const outcomes = yield* callAll<"written">(
       host,
-      open.map(({ id, home, since }) => [home, resolveAsk(id, since, true)]),
+      open.map(({ id, home, since }) => [home, resolveRequest(id, since, true)]),
     );
     for (const [i, { id }] of open.entries()) {
       const [outcome, operation] = [outcomes[i]!, operationOf(id, "finish")];

@@ -6,7 +6,7 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
 import { SILENCE_MS, linksOf } from "../raft/slow-links.ts";
-import type { TableAsk, TableFailure, TableResult } from "../table-request.ts";
+import type { TableRequest, TableFailure, TableResult } from "../table-request.ts";
 
 /** A task continues once `until` returns true, or at the time `at`. */
 interface Wait {
@@ -17,7 +17,7 @@ interface Wait {
 export type Task<Result = void> = Generator<Wait, Result, void>;
 export type ResultOf<Name> = Extract<TableResult, { outcome: Name | "failed" }>;
 export type Failed = ResultOf<"failed">;
-export type Request = readonly [group: number, ask: TableAsk];
+export type Request = readonly [group: number, request: TableRequest];
 
 /** The timeout of a request for which no caller is waiting. */
 export const BACKGROUND_MS = 5_000;
@@ -78,8 +78,8 @@ export function* callAll<Name>(
   const results: ResultOf<Name>[] = [];
   const timeoutMs = deadline === undefined ? BACKGROUND_MS : Math.max(0, extended(host, deadline) - host.now);
   let open = requests.length;
-  for (const [i, [group, ask]] of requests.entries())
-    host.call!(group, ask, timeoutMs, (result) => {
+  for (const [i, [group, request]] of requests.entries())
+    host.call!(group, request, timeoutMs, (result) => {
       results[i] = result as ResultOf<Name>;
       open--;
     });
@@ -87,8 +87,13 @@ export function* callAll<Name>(
   return results;
 }
 
-export function* call<Name>(host: GroupHost, group: number, ask: TableAsk, deadline?: Millis): Task<ResultOf<Name>> {
-  return (yield* callAll<Name>(host, [[group, ask]], deadline))[0]!;
+export function* call<Name>(
+  host: GroupHost,
+  group: number,
+  request: TableRequest,
+  deadline?: Millis,
+): Task<ResultOf<Name>> {
+  return (yield* callAll<Name>(host, [[group, request]], deadline))[0]!;
 }
 
 /** Returns the first failure, or all results if there is none. */

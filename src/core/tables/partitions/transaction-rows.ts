@@ -11,10 +11,10 @@ import * as shapes from "../group-message.ts";
 import { decide } from "../plain/item.ts";
 import { Refused } from "../rows/refused.ts";
 import type { RowView } from "../rows/row-view.ts";
-import { BATCH_ITEMS_MAX, type ItemWrite, type TableAsk, type TableFailure } from "../table-request.ts";
+import { BATCH_ITEMS_MAX, type ItemWrite, type TableRequest, type TableFailure } from "../table-request.ts";
 import { GROUPS_MAX, type PartitionStep, type Vote } from "./partition-request.ts";
 
-export type WritesAsk = Extract<TableAsk, { kind: "write" | "batch" }>;
+export type WritesRequest = Extract<TableRequest, { kind: "write" | "batch" }>;
 export type Verdict = Vote<TableFailure>;
 type Decision = Pick<Entry, "rows" | "failed">;
 
@@ -42,13 +42,13 @@ export const participantsIn = (row: Row): number[] => shapes.parsed(list(8 * GRO
 export const operationOf = (id: string, step: "prepare" | "finish" | "resolve"): string =>
   id.slice(0, -1) + { prepare: 0, finish: 1, resolve: 2 }[step];
 
-export const finishAsk = (id: string, commits: boolean, receipt?: string): TableAsk => ({
+export const finishRequest = (id: string, commits: boolean, receipt?: string): TableRequest => ({
   kind: "partition",
   step: { type: "finish", id, commits, receipt },
   operation: operationOf(id, "finish"),
 });
 
-export const resolveAsk = (id: string, stamp: number, isForRead?: true): TableAsk => ({
+export const resolveRequest = (id: string, stamp: number, isForRead?: true): TableRequest => ({
   kind: "partition",
   step: { type: "resolve", id, ...(isForRead && { isForRead }) },
   operation: operationOf(id, "resolve"),
@@ -69,10 +69,11 @@ export function resolution(view: RowView, id: string): Decision {
   return { rows: [], failed: address === undefined ? 0 : undefined };
 }
 
-export const isPrepare = ({ route }: TableAsk): boolean => route?.transaction !== undefined && route.vote === undefined;
+export const isPrepare = ({ route }: TableRequest): boolean =>
+  route?.transaction !== undefined && route.vote === undefined;
 
 /** The writes that the receiving group evaluates. */
-export function ownWrites({ writes, route }: WritesAsk): readonly ItemWrite[] {
+export function ownWrites({ writes, route }: WritesRequest): readonly ItemWrite[] {
   const home = route?.vote && route.transaction?.shares.at(-1);
   return home?.positions.flatMap((position) => writes[position] ?? []) ?? writes;
 }
@@ -89,26 +90,32 @@ export function combined(a: Verdict, b: Verdict, isBatch: boolean): Verdict {
 }
 
 /** Evaluates a participant's or the home group's share of a transaction. */
-export function transactionEntry(ask: WritesAsk, group: number, index: number, view: RowView, wall: Millis): Decision {
-  const { transaction, vote } = ask.route!;
+export function transactionEntry(
+  request: WritesRequest,
+  group: number,
+  index: number,
+  view: RowView,
+  wall: Millis,
+): Decision {
+  const { transaction, vote } = request.route!;
   if (vote?.failure !== undefined) throw new Refused(vote.failure);
   const { id, shares, isRead } = transaction!;
   const positions = shares.find((share) => share.group === group)?.positions ?? [];
-  const isBatch = ask.kind === "batch";
-  const own = decide(ownWrites(ask), index, view, wall, isBatch, positions);
+  const isBatch = request.kind === "batch";
+  const own = decide(ownWrites(request), index, view, wall, isBatch, positions);
   const found = { failed: positions[own.failed ?? -1], refused: own.refused?.map((i) => positions[i]!) };
   const { failed, refused } = combined(vote ?? {}, found, isBatch);
   const reply: Row = [REPLY_ADDRESS, JSON.stringify({ refused, transaction: vote && transaction }), 0, 0];
-  if (vote === undefined) return { rows: [...intentRows(ask, own.rows, index), reply], failed };
+  if (vote === undefined) return { rows: [...intentRows(request, own.rows, index), reply], failed };
   if (isRead || !commits({ failed, refused }))
     return { rows: [...own.rows.map(([address]) => unchanged(address, view)), reply], failed };
   const participants = JSON.stringify(shares.slice(0, -1).map((share) => share.group));
   const decision: Row = [DECISIONS + id, participants, index, 0];
-  return { rows: [...own.rows, decision, ...receiptRows(ask, group, index, own.rows), reply], failed };
+  return { rows: [...own.rows, decision, ...receiptRows(request, group, index, own.rows), reply], failed };
 }
 
 /** Completes the participants' receipt with the home group's share. */
-function receiptRows({ route, operation }: WritesAsk, group: number, index: number, rows: readonly Row[]): Row[] {
+function receiptRows({ route, operation }: WritesRequest, group: number, index: number, rows: readonly Row[]): Row[] {
   const { receipt, transaction } = route!;
   if (receipt === undefined) return [];
   const addresses = [...receipt.addresses, ...rows.flatMap((row) => (row[2] === index ? row[0] : []))];
@@ -119,7 +126,7 @@ function receiptRows({ route, operation }: WritesAsk, group: number, index: numb
 const unchanged = (address: string, view: Pick<RowView, "at">): Row => view.at(address) ?? [address, null, 0, 0];
 
 /** Items are locked even if a condition has failed, so that the caller gets all of them as of one moment. */
-function intentRows({ route, since = 0 }: WritesAsk, rows: readonly Row[], index: number): Row[] {
+function intentRows({ route, since = 0 }: WritesRequest, rows: readonly Row[], index: number): Row[] {
   const { id, shares } = route!.transaction!;
   const values: Row[] = [];
   const items = rows.map(([address, text, version, expiresAt], i) => {

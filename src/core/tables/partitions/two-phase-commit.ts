@@ -26,7 +26,7 @@ import {
   isFailed,
   randomId,
 } from "./tasks.ts";
-import { type Verdict, type WritesAsk, combined, commits, finishAsk, operationOf } from "./transaction-rows.ts";
+import { type Verdict, type WritesRequest, combined, commits, finishRequest, operationOf } from "./transaction-rows.ts";
 
 /** The failures that evaluating a write can have. The home group logs all of them but "throttled". */
 const REJECTIONS = ["invalid", "full", "no-table", "throttled"];
@@ -43,7 +43,7 @@ export function withEffect({ failure }: Failed, isPossible: boolean): Failed {
 /** `view` has the settings of the partitioned tables. Without it, the transaction only reads. */
 export function* transact(
   host: GroupHost,
-  ask: WritesAsk & { readonly since: number },
+  request: WritesRequest & { readonly since: number },
   division: readonly (readonly [Target, readonly number[]])[],
   deadline: Millis,
   view?: RowView,
@@ -52,7 +52,8 @@ export function* transact(
   const transaction: Transaction = { id: randomId(host), shares, isRead: view === undefined };
   const asked: Share[] = [];
   const abort = (): void => {
-    for (const { group } of asked) host.call!(group, finishAsk(transaction.id, false), BACKGROUND_MS, () => undefined);
+    for (const { group } of asked)
+      host.call!(group, finishRequest(transaction.id, false), BACKGROUND_MS, () => undefined);
   };
   let vote: Verdict = {};
   let admitted: string[] = [];
@@ -60,21 +61,21 @@ export function* transact(
   const receipt = { addresses: [] as string[], steps: [] as LoggedStep[] };
   for (const [{ group, route }, positions] of division.slice(0, -1)) {
     asked.push({ group, positions });
-    const writes = positions.map((position) => ask.writes[position]!);
-    const guards = ask.guards?.filter((_, position) => positions.includes(position));
+    const writes = positions.map((position) => request.writes[position]!);
+    const guards = request.guards?.filter((_, position) => positions.includes(position));
     const operation = operationOf(transaction.id, "prepare");
-    const prepare = { ...ask, writes, guards, operation, route: { ...route, transaction, admitted } };
+    const prepare = { ...request, writes, guards, operation, route: { ...route, transaction, admitted } };
     let result = yield* keepingLocks(host, prepared, call<"written">(host, group, prepare, deadline));
     admitted = [...new Set([...admitted, ...writes.map(({ table }) => table)])];
     prepared.push(result);
     const changed = writes.filter(({ kind }) => kind !== "check");
-    if (view !== undefined && ask.kind === "write" && !isFailed(result) && changed.length > 0) {
+    if (view !== undefined && request.kind === "write" && !isFailed(result) && changed.length > 0) {
       receipt.addresses.push(...changed.flatMap(({ table, item }) => addressIn(view, table, item) ?? []));
       receipt.steps.push({ group, operation, index: result.report.index, isPrepare: true });
     }
     // A repeated request whose entry has been compacted does not say which writes were refused.
-    if (!isFailed(result) && ask.kind === "batch" && result.refused === undefined) result = ELSEWHERE;
-    if (!isFailed(result)) vote = combined(vote, result, ask.kind === "batch");
+    if (!isFailed(result) && request.kind === "batch" && result.refused === undefined) result = ELSEWHERE;
+    if (!isFailed(result)) vote = combined(vote, result, request.kind === "batch");
     else if (REJECTIONS.includes(result.failure.code)) {
       // The home group is asked all the same: an earlier attempt may have been applied, and have caused the rejection.
       vote = { failure: result.failure };
@@ -86,7 +87,7 @@ export function* transact(
   }
   const [home] = division.at(-1)!;
   const more = receipt.steps.length > 0 && { receipt };
-  const commit = { ...ask, route: { ...home.route, transaction, vote, admitted, ...more } };
+  const commit = { ...request, route: { ...home.route, transaction, vote, admitted, ...more } };
   const decided = yield* keepingLocks(host, prepared, call<"written">(host, home.group, commit, deadline));
   if (isFailed(decided)) {
     if (!mayTakeEffect(decided)) abort();
@@ -120,10 +121,10 @@ function* keepingLocks<Result>(host: GroupHost, prepared: readonly TableResult[]
 function* finish(host: GroupHost, decided: Exclude<ResultOf<"written">, Failed>, deadline: Millis) {
   const { transaction, receipt, ...result } = decided;
   const { id, shares } = transaction!;
-  const ask = finishAsk(id, commits(decided), receipt);
+  const request = finishRequest(id, commits(decided), receipt);
   const replies = yield* callAll<"written">(
     host,
-    shares.slice(0, -1).map(({ group }) => [group, ask]),
+    shares.slice(0, -1).map(({ group }) => [group, request]),
     deadline,
   );
   const items: FoundItem[] = [];

@@ -4,7 +4,7 @@ import { hash52 } from "../../../base/hash52.ts";
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
 import { deepItem, parsed } from "../group-message.ts";
-import type { RecoveryPlan, TableAsk, TableReport, TableResult } from "../table-request.ts";
+import type { RecoveryPlan, TableRequest, TableReport, TableResult } from "../table-request.ts";
 import { MAIN, Routes, routed } from "./routes.ts";
 import {
   BACKGROUND_MS,
@@ -21,10 +21,11 @@ import {
 } from "./tasks.ts";
 import { withEffect } from "./two-phase-commit.ts";
 
-type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
+type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
 
 /** A request for this very group, whatever its range. In group 0, the route keeps it from being routed again. */
-export const directTo = (group: number, ask: TableAsk): Request => (group === 0 ? routed(MAIN, ask) : [group, ask]);
+export const directTo = (group: number, request: TableRequest): Request =>
+  group === 0 ? routed(MAIN, request) : [group, request];
 
 /**
  * Takes a snapshot of each group while all of them hold back writes, so that the snapshots are one moment. The groups
@@ -61,20 +62,20 @@ export function* takeSnapshots(host: GroupHost, routes: Routes, deadline: Millis
 /** Sends each group its items. Repeating this is harmless, because a restore skips the items that are equal. */
 export function* restoreItems(
   host: GroupHost,
-  ask: AskOf<"restore-items">,
+  request: RequestOf<"restore-items">,
   routes: Routes,
   deadline: Millis,
 ): Task<TableResult> {
   const division = routes.divide(
-    ask.items.map((text) => ({ table: ask.target.name, item: parsed(deepItem, text) ?? {} })),
+    request.items.map((text) => ({ table: request.target.name, item: parsed(deepItem, text) ?? {} })),
   );
   const requests = division.map(([target, positions]) => {
     // After a split the shares differ, and a group must not answer with the outcomes of another share.
     const operation =
-      hash52(JSON.stringify([ask.operation, positions]))
+      hash52(JSON.stringify([request.operation, positions]))
         .toString(16)
-        .padStart(14, "0") + ask.operation.slice(14);
-    return routed(target, { ...ask, operation, items: positions.map((position) => ask.items[position]!) });
+        .padStart(14, "0") + request.operation.slice(14);
+    return routed(target, { ...request, operation, items: positions.map((position) => request.items[position]!) });
   });
   const results = allOrFailure(yield* callAll<"written">(host, requests, deadline));
   if (!Array.isArray(results)) return results.failure.code === "no-majority" ? withEffect(results, true) : results;

@@ -5,7 +5,7 @@ import { define } from "./define.ts";
 import type { Row } from "../rows/entry.ts";
 import { decide, keyOf, settingsAddress } from "./item.ts";
 import type { Log } from "../raft/log.ts";
-import { type ReadAsk, read } from "../serving/reading.ts";
+import { type ReadRequest, read } from "../serving/reading.ts";
 import { Refused } from "../rows/refused.ts";
 import { protocolOf } from "../serving/request-protocol.ts";
 import { viewOf } from "../rows/row-view.ts";
@@ -66,8 +66,8 @@ class TestTable {
     });
   }
 
-  #read(ask: ReadAsk): unknown {
-    const result = read(ask, { rows: this.rows } as Log, {} as TableReport, 0);
+  #read(request: ReadRequest): unknown {
+    const result = read(request, { rows: this.rows } as Log, {} as TableReport, 0);
     if (result.outcome === "read") return result.items.flatMap(({ text = "[]" }) => JSON.parse(text) as Json);
     return result.outcome === "failed" && result.failure.code === "invalid" ? result.failure.fault : result;
   }

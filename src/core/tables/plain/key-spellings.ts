@@ -11,9 +11,9 @@ import { addressOf } from "../rows/address.ts";
 import { childOf } from "./attribute-path.ts";
 import type { RowView } from "../rows/row-view.ts";
 import type { Rows } from "../rows/rows.ts";
-import type { Item, ItemWrite, Json, KeyPart, TableAsk, TableSettings } from "../table-request.ts";
+import type { Item, ItemWrite, Json, KeyPart, TableRequest, TableSettings } from "../table-request.ts";
 
-type Query = Extract<TableAsk, { kind: "query" }>;
+type Query = Extract<TableRequest, { kind: "query" }>;
 
 /** Whether an item has this partition key, and a sort key that equals `sort` or, with `isPrefix`, starts with it. */
 export type HasItem = (partition: KeyPart, sort?: string, isPrefix?: boolean) => boolean;

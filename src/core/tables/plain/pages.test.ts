@@ -12,7 +12,7 @@ import { viewOf } from "../rows/row-view.ts";
 import { Rows } from "../rows/rows.ts";
 import type { Item, Json, KeyPart, TableSettings } from "../table-request.ts";
 
-type PageAsk = Parameters<typeof pageOf>[0];
+type PageRequest = Parameters<typeof pageOf>[0];
 
 const BEST = { partition: "team", sort: "points" };
 const SETTINGS: TableSettings = { partition: "id", indexes: { best: BEST, team: { partition: "team" } } };
@@ -26,8 +26,8 @@ function tableOf(settings = SETTINGS) {
   const setTable = (table: string, given: TableSettings) => commit((at) => define(table, given, at, view));
   setTable("t", settings);
   const page = (given: object, isShown = (_: Row) => true) => {
-    const ask = { kind: "query", table: "t", limit: 1_000, isReverse: false, ...given } as PageAsk;
-    const { items, next } = pageOf(ask, rows, isShown);
+    const request = { kind: "query", table: "t", limit: 1_000, isReverse: false, ...given } as PageRequest;
+    const { items, next } = pageOf(request, rows, isShown);
     return { items: items.map(({ text }) => JSON.parse(text!) as Item), next };
   };
   return {
@@ -106,13 +106,15 @@ test("a cursor is accepted only by the table, index and partition key that it ca
     { kind: "scan", index: "best" },
   ];
   const strangers = [{ partition: 1 }, { index: "best", partition: "b" }, { kind: "scan", table: "other" }];
-  for (const ask of asks) {
-    const { next } = table.page({ ...ask, limit: 1 });
+  for (const request of asks) {
+    const { next } = table.page({ ...request, limit: 1 });
     expect(decodeURIComponent(encodeURIComponent(next!))).not.toContain("\0");
     for (const other of [...asks, ...strangers])
-      expect(faultOf(() => table.page({ ...other, after: next }))).toMatch(other === ask ? "none" : "`after` must be");
+      expect(faultOf(() => table.page({ ...other, after: next }))).toMatch(
+        other === request ? "none" : "`after` must be",
+      );
     for (const after of ["", "s1", next!.slice(0, -1)])
-      expect(faultOf(() => table.page({ ...ask, after }))).toContain("`after` must be");
+      expect(faultOf(() => table.page({ ...request, after }))).toContain("`after` must be");
   }
 });
 

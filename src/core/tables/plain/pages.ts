@@ -15,12 +15,12 @@ import { Refused } from "../rows/refused.ts";
 import type { IndexEntry } from "../rows/row-index.ts";
 import { viewOf } from "../rows/row-view.ts";
 import type { Rows } from "../rows/rows.ts";
-import { type FoundItem, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, type TableAsk } from "../table-request.ts";
+import { type FoundItem, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, type TableRequest } from "../table-request.ts";
 
 /** A scan's page ends after this many rows, even if they have all expired and wait for the leader to delete them. */
 const SCANNED_MAX = 10 * PAGE_ITEMS_MAX;
 
-type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
+type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
 
 /** The rows that a request pages through. Positions begin with `prefix`; the inclusive bounds follow it. */
 interface Range {
@@ -33,70 +33,71 @@ interface Range {
 }
 
 export function pageOf(
-  ask: AskOf<"query" | "scan" | "left-behind">,
+  request: RequestOf<"query" | "scan" | "left-behind">,
   rows: Rows,
   isShown: (row: Row) => boolean,
 ): { items: FoundItem[]; next: string | undefined; cursors?: string[] } {
-  const range = rangeOf(ask, rows);
+  const range = rangeOf(request, rows);
   const { prefix, name } = range;
-  const limit = "limit" in ask ? ask.limit : PAGE_ITEMS_MAX;
-  const isReverse = ask.kind === "query" && ask.isReverse;
-  const after = name === undefined || ask.after === undefined ? ask.after : positionIn(ask.after, name, ask.kind);
+  const limit = "limit" in request ? request.limit : PAGE_ITEMS_MAX;
+  const isReverse = request.kind === "query" && request.isReverse;
+  const after =
+    name === undefined || request.after === undefined ? request.after : positionIn(request.after, name, request.kind);
   let { first = "", last = END } = range;
   if (after !== undefined && isReverse && after < last) last = after;
   if (after !== undefined && !isReverse && after > first) first = after;
   const items: FoundItem[] = [];
   // A router merges the pages of several groups, and may end its own page after any item.
-  const merging = ask.route !== undefined && name !== undefined ? { cursors: [] as string[] } : undefined;
+  const merging = request.route !== undefined && name !== undefined ? { cursors: [] as string[] } : undefined;
   let [weight, scanned, reached] = [0, 0, ""];
   for (const [position, row] of range.between(prefix + first, prefix + last, isReverse)) {
     if (after !== undefined && position === prefix + after) continue;
     const isTaken = isShown(row);
     const isFull = isTaken && (items.length === limit || ((weight += rowWeight(row)) > PAGE_BYTES_MAX && scanned > 0));
-    if (isFull || (ask.kind === "scan" && scanned === SCANNED_MAX)) {
+    if (isFull || (request.kind === "scan" && scanned === SCANNED_MAX)) {
       const rest = reached.slice(prefix.length);
       return { items, next: name === undefined ? rest : cursorOf(rest, name), ...merging };
     }
     if (isTaken) items.push(foundIn(row));
     if (isTaken) merging?.cursors.push(cursorOf(position.slice(prefix.length), name!));
-    if (isTaken || ask.kind === "scan") [scanned, reached] = [scanned + 1, position];
+    if (isTaken || request.kind === "scan") [scanned, reached] = [scanned + 1, position];
   }
   return { items, next: undefined, ...merging };
 }
 
-function rangeOf(ask: AskOf<"query" | "scan" | "left-behind">, rows: Rows): Range {
+function rangeOf(request: RequestOf<"query" | "scan" | "left-behind">, rows: Rows): Range {
   function* between(first: string, last: string, isReverse: boolean): Iterable<IndexEntry> {
     for (const row of rows.between(first, last, isReverse)) yield [row[0], row];
   }
-  if (ask.kind === "left-behind") return { between, prefix: tablePrefix(LEFT_BEHIND) };
-  const { table } = ask;
-  if (ask.index !== undefined) return indexRange(ask, ask.index, rows);
+  if (request.kind === "left-behind") return { between, prefix: tablePrefix(LEFT_BEHIND) };
+  const { table } = request;
+  if (request.index !== undefined) return indexRange(request, request.index, rows);
   const settings = settingsOf(table, (address) => rows.get(address));
-  if (ask.kind === "scan") return { between, prefix: tablePrefix(table), name: table };
-  if (settings.sort === undefined && (ask.from ?? ask.to) !== undefined)
+  if (request.kind === "scan") return { between, prefix: tablePrefix(table), name: table };
+  if (settings.sort === undefined && (request.from ?? request.to) !== undefined)
     throw new Refused("The table has no sort key, so a query cannot use `from` or `to`");
-  if (ask.after !== undefined && !/^[ns]/.test(ask.after))
+  if (request.after !== undefined && !/^[ns]/.test(request.after))
     throw new Refused("`after` must be the `next` of a previous query");
-  const { partition, from, to } = spelledQuery(ask, hasItemIn(viewOf(rows), table, settings, rows));
+  const { partition, from, to } = spelledQuery(request, hasItemIn(viewOf(rows), table, settings, rows));
   const prefix = addressOf(table, [checkedPart(settings.partition, partition)]);
   const checker = new KeyChecker(viewOf(rows));
-  for (const bound of [ask.from, ask.to]) checker.assertKnownTypes(table, settings, [ask.partition, bound]);
+  for (const bound of [request.from, request.to]) checker.assertKnownTypes(table, settings, [request.partition, bound]);
   const [first, last] = [from, to].map((bound) => (bound === undefined ? bound : encodePart(bound)));
   return { between, prefix, first, last };
 }
 
-function indexRange(ask: AskOf<"query" | "scan">, name: string, rows: Rows): Range {
-  const { table } = ask;
+function indexRange(request: RequestOf<"query" | "scan">, name: string, rows: Rows): Range {
+  const { table } = request;
   const view = viewOf(rows);
   const settings = settingsOf(table, (address) => rows.get(address));
   const index = indexOf(table, name, view);
   // The index is built at its first use, so wait until the request has passed every check.
   const between: Range["between"] = (...bounds) => rows.index(definitionOf(table, name, index)).between(...bounds);
   const names = [table, name, index.partition, index.sort];
-  if (ask.kind === "scan") return { between, prefix: "", name: JSON.stringify(names) };
-  const { partition, from, to } = ask;
+  if (request.kind === "scan") return { between, prefix: "", name: JSON.stringify(names) };
+  const { partition, from, to } = request;
   if (index.partition === settings.partition) new KeyChecker(view).assertKnownTypes(table, settings, [partition]);
-  else if (ask.isConfined === true) {
+  else if (request.isConfined === true) {
     const denial = { why: "rights", action: "read-table", target: table } as const;
     throw new Refused({ code: "denied", mayTakeEffect: false, denial });
   }

@@ -10,8 +10,8 @@ test("a restore can only be aborted once a recovery has lost one of its steps", 
   const rows = new Rows(16);
   const target = { name: "copy", typed: false, settings: '{"partition":"id"}' };
   const isApplied = (step: Parameters<typeof stage>[0]["step"], number: number, job = "own"): boolean => {
-    const ask = { kind: "stage", step, number, job, target, items: [`{"id":${number}}`], operation: "" } as const;
-    const decision = stage(ask, number + 1, viewOf(rows), undefined);
+    const request = { kind: "stage", step, number, job, target, items: [`{"id":${number}}`], operation: "" } as const;
+    const decision = stage(request, number + 1, viewOf(rows), undefined);
     rows.apply(number + 1, { ...decision, term: 1, wall: 1 });
     return decision.failed === undefined;
   };

@@ -10,14 +10,14 @@ import type { Row } from "../rows/entry.ts";
 import { settingsAddress } from "../plain/item.ts";
 import { restoredTable } from "../serving/restoring.ts";
 import type { RowView } from "../rows/row-view.ts";
-import type { TableAsk } from "../table-request.ts";
+import type { TableRequest } from "../table-request.ts";
 import { isRestoreMarker, jobIn, restoreMarker } from "./restore-marker.ts";
 
 const FAILED = { rows: [], failed: 0 };
 
 /** `failed` means that the name is taken ("begin"), or that the restore was cancelled or has lost a step. */
 export function stage(
-  { step, number, job, target, items }: Extract<TableAsk, { kind: "stage" }>,
+  { step, number, job, target, items }: Extract<TableRequest, { kind: "stage" }>,
   index: number,
   view: RowView,
   engine: DynamoDbEngine | undefined,

@@ -2,7 +2,7 @@
 
 import type { Cost } from "../../access/guest-rates.ts";
 import { entryWeight } from "../rows/entry.ts";
-import { ITEM_BYTES_MAX, PAGE_BYTES_MAX, type TableAsk, type TableResult } from "../table-request.ts";
+import { ITEM_BYTES_MAX, PAGE_BYTES_MAX, type TableRequest, type TableResult } from "../table-request.ts";
 
 /** The most that a rejected write is taken to have read. */
 const REJECTED_BYTES_MAX = 8 * PAGE_BYTES_MAX;
@@ -21,19 +21,19 @@ export function bytesIn(result: TableResult): number {
   return items.reduce((sum, { text = "" }) => sum + text.length, 0);
 }
 
-export function costOf(ask: TableAsk, result: TableResult): Cost {
-  if (!("writes" in ask)) return hiddenCosts.get(result) ?? { read: bytesIn(result), written: 0 };
+export function costOf(request: TableRequest, result: TableResult): Cost {
+  if (!("writes" in request)) return hiddenCosts.get(result) ?? { read: bytesIn(result), written: 0 };
   // The log has every resulting item in full, even one that was only checked.
-  const written = entryWeight({ rows: ask.writes.map(() => ["", null, 0, 0]) }) + bytesIn(result);
+  const written = entryWeight({ rows: request.writes.map(() => ["", null, 0, 0]) }) + bytesIn(result);
   if (result.outcome !== "failed") return { read: 0, written };
   // A write that is rejected at its last item has parsed all the others, but its result has none of them.
   const wasEvaluated = result.failure.code === "invalid" || result.failure.code === "full";
   if (!wasEvaluated) return { read: 0, written: 0 };
-  return { read: Math.min(ask.writes.length * ITEM_BYTES_MAX, REJECTED_BYTES_MAX), written };
+  return { read: Math.min(request.writes.length * ITEM_BYTES_MAX, REJECTED_BYTES_MAX), written };
 }
 
 /** The most bytes of items that the request can read or log in one group. */
-export function worstCaseBytes(ask: TableAsk): number {
-  const items = "writes" in ask ? ask.writes.length : ask.kind === "get" ? ask.keys.length : Infinity;
+export function worstCaseBytes(request: TableRequest): number {
+  const items = "writes" in request ? request.writes.length : request.kind === "get" ? request.keys.length : Infinity;
   return Math.min(items * ITEM_BYTES_MAX, PAGE_BYTES_MAX);
 }

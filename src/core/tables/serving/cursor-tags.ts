@@ -9,7 +9,7 @@
  */
 
 import type { Log } from "../raft/log.ts";
-import { CURSOR_TAG, type TableAsk, type TableResult, cursorAt, tagsIn } from "../table-request.ts";
+import { CURSOR_TAG, type TableRequest, type TableResult, cursorAt, tagsIn } from "../table-request.ts";
 
 export const untagged = (cursor: string): string => cursor.replace(CURSOR_TAG, "");
 
@@ -17,20 +17,21 @@ export const untagged = (cursor: string): string => cursor.replace(CURSOR_TAG, "
 export const continuing = (cursor: string | undefined) => ({ since: cursor && untagged(cursor), tagged: cursor ?? "" });
 
 /** Serves a read with `serve`, and tags the cursors of its result. */
-export function readWithTags(ask: TableAsk, log: Log, serve: () => TableResult): TableResult {
-  if (ask.kind !== "changes") {
+export function readWithTags(request: TableRequest, log: Log, serve: () => TableResult): TableResult {
+  if (request.kind !== "changes") {
     const result = serve();
     // A router gets the position of a partition that a page has not read with an empty "get".
-    const isPage = ask.kind === "query" || ask.kind === "scan" || (ask.kind === "get" && ask.keys.length === 0);
+    const isPage =
+      request.kind === "query" || request.kind === "scan" || (request.kind === "get" && request.keys.length === 0);
     if (!isPage || result.outcome !== "read") return result;
     return { ...result, tagged: taggerOf(log)(cursorAt(result.report.era, result.report.index + 1)) };
   }
   const result = serve();
   if (result.outcome !== "changes") return result;
   const withTag = taggerOf(log);
-  const [given, own] = [tagsIn(ask.tagged ?? ask.since ?? ""), tagsIn(withTag(untagged(ask.since ?? "")))];
+  const [given, own] = [tagsIn(request.tagged ?? request.since ?? ""), tagsIn(withTag(untagged(request.since ?? "")))];
   if (given !== "" && own !== "" && given !== own) return { outcome: "failed", failure: { code: "changes-gone" } };
-  if (ask.tagged === undefined) return result;
+  if (request.tagged === undefined) return result;
   const changes = result.changes.map((change) => ({ ...change, cursor: withTag(change.cursor) }));
   return { ...result, changes, cursor: withTag(result.cursor) };
 }

@@ -12,14 +12,14 @@ import { type Row, rowWeight } from "../rows/entry.ts";
 import { isBump, versionAt } from "./item-versions.ts";
 import { RECEIPTS } from "../partitions/transaction-rows.ts";
 import type { Rows } from "../rows/rows.ts";
-import type { TableAsk, TableReport, TableResult } from "../table-request.ts";
+import type { TableRequest, TableReport, TableResult } from "../table-request.ts";
 
 const SNAPSHOTS_MAX = 4;
 const HOLD_MS = 30_000;
 /** Small enough that a slow link delivers a page before the router sends its request again. */
 const EXPORT_PAGE_WEIGHT = 262_144;
 
-export type ExportAsk = Extract<TableAsk, { kind: "export" }>;
+export type ExportRequest = Extract<TableRequest, { kind: "export" }>;
 
 interface Snapshot {
   readonly rows: readonly Row[];
@@ -46,7 +46,7 @@ export class ExportSnapshots {
   }
 
   /** The caller must have confirmed that `committed` is current, as for any strong read. */
-  read({ id, from, route, group }: ExportAsk, committed: Rows, report: TableReport, now: Millis): TableResult {
+  read({ id, from, route, group }: ExportRequest, committed: Rows, report: TableReport, now: Millis): TableResult {
     if (from === undefined) {
       this.#held.delete(id);
       return { outcome: "rows", rows: [], report };

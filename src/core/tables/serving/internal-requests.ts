@@ -7,7 +7,7 @@
 
 import type { Replica } from "../raft/replica.ts";
 import type { Requests } from "./requests.ts";
-import type { TableAsk, TableResult, TableVotes } from "../table-request.ts";
+import type { TableRequest, TableResult, TableVotes } from "../table-request.ts";
 import { ruleIn } from "../raft/vote-rule.ts";
 
 const TIMEOUT_MS = 5_000;
@@ -42,19 +42,19 @@ export class InternalRequests {
     else if (this.#rule !== undefined && role !== "waiting") this.#start({ kind: "set-votes", rule: this.#rule });
   }
 
-  onEnded(ask: TableAsk, result: TableResult): void {
+  onEnded(request: TableRequest, result: TableResult): void {
     const isLate = result.outcome === "failed" && result.failure.code === "no-majority" && this.#replica.reachesLeader;
     this.#state = result.outcome === "written" || isLate ? "due" : "failed";
     if (result.outcome !== "written") return;
-    if (ask.kind === "hand-in") this.#replica.onHandedIn(ask.items);
+    if (request.kind === "hand-in") this.#replica.onHandedIn(request.items);
     else this.#rule = undefined;
   }
 
-  #start(ask: TableAsk): void {
+  #start(request: TableRequest): void {
     this.#state = "in flight";
     const { group, host } = this.#replica;
     // Group 0 keeps the left-behind items of all groups.
-    if (group === 0) this.#requests.start({ kind: "own" }, ask, TIMEOUT_MS);
-    else host.call!(0, ask, TIMEOUT_MS, (result) => this.onEnded(ask, result));
+    if (group === 0) this.#requests.start({ kind: "own" }, request, TIMEOUT_MS);
+    else host.call!(0, request, TIMEOUT_MS, (result) => this.onEnded(request, result));
   }
 }

@@ -16,7 +16,7 @@ import type { Row } from "../rows/entry.ts";
 import type { GroupHost } from "../group-host.ts";
 import type { Log } from "../raft/log.ts";
 import type { Rows } from "../rows/rows.ts";
-import type { FoundItem, TableAsk, TableResult } from "../table-request.ts";
+import type { FoundItem, TableRequest, TableResult } from "../table-request.ts";
 
 const PER_MS = 1_000;
 /** The year 2223. Versions from a later clock could exceed the safe integers. */
@@ -58,8 +58,9 @@ export function bumpRows({ log, host }: Replica): Row[] {
 }
 
 /** Replaces the versions in a request's conditions by indexes. One that this history has not issued matches no row. */
-export function withIndexes<Ask extends TableAsk>(ask: Ask, { log: { rows }, host }: Replica): Ask {
-  if (!("writes" in ask) || ask.writes.every(({ version, readVersion }) => !version && !readVersion)) return ask;
+export function withIndexes<Request extends TableRequest>(request: Request, { log: { rows }, host }: Replica): Request {
+  if (!("writes" in request) || request.writes.every(({ version, readVersion }) => !version && !readVersion))
+    return request;
   const indexOf = (version: number | undefined): number | undefined => {
     if (!version) return version;
     let index = version;
@@ -72,12 +73,12 @@ export function withIndexes<Ask extends TableAsk>(ask: Ask, { log: { rows }, hos
     // An older member may have joined since, and have read the plain index from its own copy.
     return host.allKnowBumps?.() === true ? NO_INDEX : version;
   };
-  const writes = ask.writes.map((write) => ({
+  const writes = request.writes.map((write) => ({
     ...write,
     version: indexOf(write.version),
     readVersion: indexOf(write.readVersion),
   }));
-  return { ...ask, writes };
+  return { ...request, writes };
 }
 
 /** Replaces the indexes of a result's items by their versions. */

@@ -1,7 +1,7 @@
 /** Distinguishes a retry of a write from a different write that reuses its operation id. */
 
 import { hash52 } from "../../../base/hash52.ts";
-import type { ItemWrite, Json, TableAsk } from "../table-request.ts";
+import type { ItemWrite, Json, TableRequest } from "../table-request.ts";
 
 /** Normalizes a value, because a retry may list an object's attributes or a condition's tests in another order. */
 function canonical(value: Json | undefined): unknown {
@@ -27,9 +27,9 @@ export function digestOf(writes: readonly ItemWrite[]): number {
 }
 
 /** Undefined for a request whose operation id is never chosen by the application. */
-export function digestOfAsk(ask: TableAsk): number | undefined {
-  if (ask.kind === "dynamodb-write") return hash52(`${ask.action} ${ask.body}`) || 1;
-  if (ask.kind === "drop") return hash52(JSON.stringify([ask.kind, ask.table, ask.index])) || 1;
-  if (ask.kind === "batch") return hash52(`${ask.kind} ${digestOf(ask.writes)}`) || 1;
-  return ask.kind === "write" ? digestOf(ask.writes) : undefined;
+export function digestOfRequest(request: TableRequest): number | undefined {
+  if (request.kind === "dynamodb-write") return hash52(`${request.action} ${request.body}`) || 1;
+  if (request.kind === "drop") return hash52(JSON.stringify([request.kind, request.table, request.index])) || 1;
+  if (request.kind === "batch") return hash52(`${request.kind} ${digestOf(request.writes)}`) || 1;
+  return request.kind === "write" ? digestOf(request.writes) : undefined;
 }

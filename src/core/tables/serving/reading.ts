@@ -21,18 +21,18 @@ import {
   type ItemChanged,
   PAGE_BYTES_MAX,
   PAGE_ITEMS_MAX,
-  type TableAsk,
+  type TableRequest,
   type TableReport,
   type TableResult,
   cursorAt,
 } from "../table-request.ts";
 
-type AskOf<Kind extends TableAsk["kind"]> = Extract<TableAsk, { kind: Kind }>;
-export type ReadAsk = AskOf<"get" | "query" | "scan" | "tables" | "left-behind" | "changes" | "catalog">;
+type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
+export type ReadRequest = RequestOf<"get" | "query" | "scan" | "tables" | "left-behind" | "changes" | "catalog">;
 
 /** Items that have expired by `clock` are hidden, unless their addresses are in `kept`. */
 export function read(
-  ask: ReadAsk,
+  request: ReadRequest,
   log: Log,
   report: TableReport,
   clock: Millis,
@@ -41,11 +41,11 @@ export function read(
 ): TableResult {
   const isShown = (row: Row | undefined): boolean =>
     row !== undefined && (row[3] === 0 || row[3] > clock || kept?.has(row[0]) === true);
-  return withVersions(evaluate(ask, log, rows, report, isShown), rows);
+  return withVersions(evaluate(request, log, rows, report, isShown), rows);
 }
 
 function evaluate(
-  ask: ReadAsk,
+  request: ReadRequest,
   log: Log,
   rows: Rows,
   report: TableReport,
@@ -54,13 +54,13 @@ function evaluate(
   const rowAt: RowAt = (address) => rows.get(address);
   const checker = new KeyChecker(viewOf(rows));
   try {
-    if (ask.kind === "changes") return changesOf(ask, log, report.era, rowAt);
-    if (ask.kind === "tables") return { outcome: "tables", tables: listTables(viewOf(rows)), report };
-    if (ask.kind === "catalog") return { outcome: "rows", rows: catalogRows(viewOf(rows)), report };
-    if (ask.kind === "get") {
-      const denial = guardFailure(ask, rowAt);
+    if (request.kind === "changes") return changesOf(request, log, report.era, rowAt);
+    if (request.kind === "tables") return { outcome: "tables", tables: listTables(viewOf(rows)), report };
+    if (request.kind === "catalog") return { outcome: "rows", rows: catalogRows(viewOf(rows)), report };
+    if (request.kind === "get") {
+      const denial = guardFailure(request, rowAt);
       if (denial !== undefined) throw new Refused(denial);
-      const found = ask.keys.map(({ table, key: item }) => {
+      const found = request.keys.map(({ table, key: item }) => {
         const settings = settingsOf(table, rowAt);
         const key = keyOf(settings, spelledItem(item, settings, hasItemIn(viewOf(rows), table, settings)));
         const row = rowAt(addressOf(table, key));
@@ -70,14 +70,14 @@ function evaluate(
       assertPage(found);
       return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
     }
-    return { outcome: "read", ...pageOf(ask, rows, isShown), report };
+    return { outcome: "read", ...pageOf(request, rows, isShown), report };
   } catch (error) {
     if (error instanceof Refused) return { outcome: "failed", failure: error.failure };
     throw error;
   }
 }
 
-function changesOf({ table, since }: AskOf<"changes">, log: Log, era: string, rowAt: RowAt): TableResult {
+function changesOf({ table, since }: RequestOf<"changes">, log: Log, era: string, rowAt: RowAt): TableResult {
   if (since === undefined) {
     settingsOf(table, rowAt);
     return { outcome: "changes", changes: [], cursor: cursorAt(era, log.commitIndex + 1) };

@@ -1,9 +1,9 @@
 /** The protocol version that a node must support to serve a request as its caller intends. */
 
 import { mayBePath } from "../plain/attribute-path.ts";
-import type { ItemWrite, TableAsk } from "../table-request.ts";
+import type { ItemWrite, TableRequest } from "../table-request.ts";
 
-const NEW_KINDS: readonly TableAsk["kind"][] = [
+const NEW_KINDS: readonly TableRequest["kind"][] = [
   "catalog",
   "partition",
   "batch",
@@ -26,19 +26,19 @@ const NEW_KINDS: readonly TableAsk["kind"][] = [
  * types, indexes, capacity and a guest's guards, treats a path as the name of a single attribute, and adds in binary
  * floating point.
  */
-export function protocolOf(ask: TableAsk): 3 | 4 {
-  if (NEW_KINDS.includes(ask.kind) || ("index" in ask && ask.index !== undefined)) return 4;
-  if (ask.kind === "recover") return ask.plan.groups === undefined ? 3 : 4;
-  if (ask.route !== undefined || (ask.kind === "define" && ask.settings.partitions !== undefined)) return 4;
-  if ("guards" in ask && ask.guards !== undefined) return 4;
-  if (ask.kind === "define" && ask.settings.capacity !== undefined) return 4;
-  if (ask.kind === "define" && ask.settings.history !== undefined) return 4;
-  if (ask.kind === "hand-in") return ask.items.some(({ typed }) => typed) ? 4 : 3;
-  if (ask.kind === "define") {
-    const { partitionType, sortType, indexes = {} } = ask.settings;
+export function protocolOf(request: TableRequest): 3 | 4 {
+  if (NEW_KINDS.includes(request.kind) || ("index" in request && request.index !== undefined)) return 4;
+  if (request.kind === "recover") return request.plan.groups === undefined ? 3 : 4;
+  if (request.route !== undefined || (request.kind === "define" && request.settings.partitions !== undefined)) return 4;
+  if ("guards" in request && request.guards !== undefined) return 4;
+  if (request.kind === "define" && request.settings.capacity !== undefined) return 4;
+  if (request.kind === "define" && request.settings.history !== undefined) return 4;
+  if (request.kind === "hand-in") return request.items.some(({ typed }) => typed) ? 4 : 3;
+  if (request.kind === "define") {
+    const { partitionType, sortType, indexes = {} } = request.settings;
     return (partitionType ?? sortType ?? Object.keys(indexes)[0]) === undefined ? 3 : 4;
   }
-  return ask.kind === "write" && ask.writes.some((write) => hasPath(write) || hasInexactAmount(write)) ? 4 : 3;
+  return request.kind === "write" && request.writes.some((write) => hasPath(write) || hasInexactAmount(write)) ? 4 : 3;
 }
 
 export function hasPath({ condition, change: { set = {}, add = {}, remove = [] } = {} }: ItemWrite): boolean {

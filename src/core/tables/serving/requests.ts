@@ -30,7 +30,7 @@ import { protocolOf } from "./request-protocol.ts";
 import { SLICE_PAUSE_MS } from "../rows/rows.ts";
 import { type Service, mayNeedNoEntry } from "./serving.ts";
 import { QUEUED_MS, REQUEST_LANES, SILENCE_MS, linksOf } from "../raft/slow-links.ts";
-import type { TableAsk, TableFailure, TableResult, VoteCount } from "../table-request.ts";
+import type { TableRequest, TableFailure, TableResult, VoteCount } from "../table-request.ts";
 
 const REQUESTS_MAX = 10_000;
 /** The longest route: from a light client to a member, then to a voter, then to the leader. */
@@ -59,9 +59,10 @@ type Caller =
   | { readonly kind: "own" };
 type NoMajority = Extract<TableFailure, { code: "no-majority" }>;
 
-interface Request {
+/** A request that has not been answered yet. */
+interface Pending {
   readonly caller: Caller;
-  readonly ask: TableAsk;
+  readonly request: TableRequest;
   readonly hops: number;
   readonly startedAt: Millis;
   deadline: Millis;
@@ -88,22 +89,22 @@ export interface RequestParts {
   /** Undefined unless this node is the leader. */
   service(): Service | undefined;
   /** Called when one of this node's internal requests has ended. */
-  ended(ask: TableAsk, result: TableResult): void;
+  ended(request: TableRequest, result: TableResult): void;
 }
 
-const isWrite = (ask: TableAsk): boolean => "operation" in ask || ask.kind === "recover";
-const needsEntry = (ask: TableAsk): boolean =>
-  isWrite(ask) || ["define", "hand-in", "set-votes", "partition"].includes(ask.kind);
+const isWrite = (request: TableRequest): boolean => "operation" in request || request.kind === "recover";
+const needsEntry = (request: TableRequest): boolean =>
+  isWrite(request) || ["define", "hand-in", "set-votes", "partition"].includes(request.kind);
 const failed = (failure: TableFailure): TableResult => ({ outcome: "failed", failure });
 
 export class Requests {
   readonly admission: Admission;
   readonly #replica: Replica;
   readonly #parts: RequestParts;
-  readonly #requests = new Set<Request>();
+  readonly #requests = new Set<Pending>();
   /** The requests that were passed to the router, which bounds their number. */
-  readonly #routed = new Set<Request>();
-  readonly #byAttempt = new Map<RequestId, Request>();
+  readonly #routed = new Set<Pending>();
+  readonly #byAttempt = new Map<RequestId, Pending>();
   /**
    * The attempts already received. Duplicates are dropped, because one could succeed after the original was rejected.
    * When the first set is full, it replaces the second.
@@ -118,8 +119,8 @@ export class Requests {
   constructor(replica: Replica, parts: RequestParts) {
     this.#replica = replica;
     this.#parts = parts;
-    this.admission = new Admission(replica, (ask, timeoutMs, reply) =>
-      this.start({ kind: "call", reply }, ask, timeoutMs),
+    this.admission = new Admission(replica, (request, timeoutMs, reply) =>
+      this.start({ kind: "call", reply }, request, timeoutMs),
     );
     this.#linkedAt = replica.host.now + LINKING_MS;
   }
@@ -140,12 +141,12 @@ export class Requests {
     return weakestCount(replica.knownSeats, (node) => replica.canVote(node));
   }
 
-  start(caller: Caller, ask: TableAsk, timeoutMs: Millis, hops = 0): void {
+  start(caller: Caller, request: TableRequest, timeoutMs: Millis, hops = 0): void {
     const { host } = this.#replica;
     const { now } = host;
-    const request: Request = {
+    const pending: Pending = {
       caller,
-      ask,
+      request,
       hops,
       startedAt: now,
       deadline: now + timeoutMs,
@@ -156,55 +157,55 @@ export class Requests {
       mayTakeEffect: false,
       refusal: undefined,
     };
-    if (host.members().length === 0) return this.#end(request, failed({ code: "not-ready" }));
-    if (this.#requests.size >= REQUESTS_MAX) return this.#end(request, failed({ code: "overloaded" }));
-    this.#requests.add(request);
-    this.#route(request);
+    if (host.members().length === 0) return this.#end(pending, failed({ code: "not-ready" }));
+    if (this.#requests.size >= REQUESTS_MAX) return this.#end(pending, failed({ code: "overloaded" }));
+    this.#requests.add(pending);
+    this.#route(pending);
   }
 
-  onRequest(from: NodeId, { request, ask, ttlMs, hops }: MessageOf<"request">): void {
-    const name = `${from} ${request}`;
+  onRequest(from: NodeId, { request: number, ask, ttlMs, hops }: MessageOf<"request">): void {
+    const name = `${from} ${number}`;
     if (this.#seen.some((names) => names.has(name))) return;
     if (this.#seen[0].add(name).size >= SEEN_MAX) this.#seen = [new Set(), this.#seen[0]];
-    this.start({ kind: "peer", from, request }, ask, ttlMs, Math.max(1, hops));
+    this.start({ kind: "peer", from, request: number }, ask, ttlMs, Math.max(1, hops));
   }
 
   onResult(from: NodeId, number: RequestId, result: TableResult): void {
-    const request = this.#byAttempt.get(number);
-    if (request?.open.get(number) !== from) return;
-    request.open.delete(number);
+    const pending = this.#byAttempt.get(number);
+    if (pending?.open.get(number) !== from) return;
+    pending.open.delete(number);
     this.#byAttempt.delete(number);
     const failure = result.outcome === "failed" ? result.failure : undefined;
-    if (failure?.code === "elsewhere" && this.#mayHandOver(request)) return this.#handOver(request);
+    if (failure?.code === "elsewhere" && this.#mayHandOver(pending)) return this.#handOver(pending);
     if (failure !== undefined && "mayTakeEffect" in failure && failure.code !== "no-majority") {
-      const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(request);
-      return this.#end(request, failed({ ...failure, mayTakeEffect }));
+      const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(pending);
+      return this.#end(pending, failed({ ...failure, mayTakeEffect }));
     }
     // An older build rejects a partitioned table without knowing what another attempt has written to it.
     const isUnreliable =
       failure?.code === "invalid"
         ? failure.fault === THROUGH_OLDER
-        : failure?.code === "no-table" && this.#mayTakeEffect(request);
+        : failure?.code === "no-table" && this.#mayTakeEffect(pending);
     if (isUnreliable && this.#replica.host.isOlder(from)) {
-      request.avoidsOlder = true;
-      return this.#wake(request, this.#replica.host.now);
+      pending.avoidsOlder = true;
+      return this.#wake(pending, this.#replica.host.now);
     }
-    if (failure?.code === "older-node") return this.#refuseAsOlder(request, failure.node);
+    if (failure?.code === "older-node") return this.#refuseAsOlder(pending, failure.node);
     if (failure?.code !== "no-majority" && failure?.code !== "not-ready" && failure?.code !== "overloaded") {
       if ("report" in result && result.report.proof !== "copy") this.#lastResponder = result.report.by;
-      return this.#end(request, result);
+      return this.#end(pending, result);
     }
     // "overloaded" promises that nothing was written, so report it only if no earlier attempt can take effect.
-    if (failure.code === "overloaded" && !this.#mayTakeEffect(request)) return this.#end(request, result);
+    if (failure.code === "overloaded" && !this.#mayTakeEffect(pending)) return this.#end(pending, result);
     if (failure.code === "no-majority") {
-      request.mayTakeEffect ||= failure.mayTakeEffect;
-      if (from !== this.#replica.host.self) request.refusal = { ...failure, countedBy: failure.countedBy ?? from };
-      request.failedDisk = failure.failedDisk ?? request.failedDisk;
+      pending.mayTakeEffect ||= failure.mayTakeEffect;
+      if (from !== this.#replica.host.self) pending.refusal = { ...failure, countedBy: failure.countedBy ?? from };
+      pending.failedDisk = failure.failedDisk ?? pending.failedDisk;
       // No other node can take a write that the only voter has no room for.
       const isOnlyVoter = failure.missing.length === 0 && failure.reached.length === 1;
-      if (failure.failedDisk?.isFull === true && isOnlyVoter && needsEntry(request.ask)) return this.#fail(request);
+      if (failure.failedDisk?.isFull === true && isOnlyVoter && needsEntry(pending.request)) return this.#fail(pending);
     }
-    this.#wake(request, this.#replica.host.now);
+    this.#wake(pending, this.#replica.host.now);
   }
 
   /** This node stepped down while it was serving this attempt. */
@@ -216,25 +217,25 @@ export class Requests {
   onProgress(replicatedAt: Millis): void {
     const { host } = this.#replica;
     const links = linksOf(host);
-    for (const request of [...this.#requests, ...this.#routed]) {
-      const { caller, open, limit, deadline } = request;
+    for (const pending of [...this.#requests, ...this.#routed]) {
+      const { caller, open, limit, deadline } = pending;
       // A long poll waits for changes, and not for the followers.
-      const isReplicating = [...open.values()].includes(host.self) && request.ask.kind !== "changes";
-      const ownAt = this.#routed.has(request) ? links.movedAt : isReplicating ? replicatedAt : -Infinity;
-      if (Math.max(ownAt, this.#movedAt(request)) < host.now) continue;
-      request.deadline = Math.min(limit, Math.max(deadline, host.now + SILENCE_MS));
+      const isReplicating = [...open.values()].includes(host.self) && pending.request.kind !== "changes";
+      const ownAt = this.#routed.has(pending) ? links.movedAt : isReplicating ? replicatedAt : -Infinity;
+      if (Math.max(ownAt, this.#movedAt(pending)) < host.now) continue;
+      pending.deadline = Math.min(limit, Math.max(deadline, host.now + SILENCE_MS));
       if ("from" in caller && caller.from !== undefined) links.keepWaiting(caller.from);
     }
   }
 
   /** When the link of one of the request's open attempts last made progress. */
-  #movedAt({ open }: Request): Millis {
+  #movedAt({ open }: Pending): Millis {
     const links = linksOf(this.#replica.host);
     return Math.max(...[...open.values()].map((node) => links.progressAt(node, REQUEST_LANES)));
   }
 
   /** The routed requests that the router would keep beyond their limit, because slow links extend its deadlines. */
-  #overrun(now: Millis): Request[] {
+  #overrun(now: Millis): Pending[] {
     const extendedTo = linksOf(this.#replica.host).movedAt + SILENCE_MS;
     return extendedTo <= now ? [] : [...this.#routed].filter(({ limit }) => limit < extendedTo);
   }
@@ -246,119 +247,119 @@ export class Requests {
 
   /** The group is retired, so its routers must read the catalog again. */
   redirectAll(): void {
-    for (const request of this.#requests)
-      this.#end(request, failed({ code: "elsewhere", mayTakeEffect: this.#mayTakeEffect(request) }));
+    for (const pending of this.#requests)
+      this.#end(pending, failed({ code: "elsewhere", mayTakeEffect: this.#mayTakeEffect(pending) }));
   }
 
   onCallerGone(number: RequestId): void {
-    for (const request of this.#requests)
-      if (request.caller.kind === "client" && request.caller.request === number) this.#forget(request);
+    for (const pending of this.#requests)
+      if (pending.caller.kind === "client" && pending.caller.request === number) this.#forget(pending);
   }
 
   /** Retries the requests that depend on the peer `lost`. Without one, the leader has changed and all are retried. */
   reroute(lost?: NodeId): void {
-    for (const request of this.#requests) {
-      const open = [...request.open].filter(([, node]) => node === lost);
+    for (const pending of this.#requests) {
+      const open = [...pending.open].filter(([, node]) => node === lost);
       if (lost !== undefined && open.length === 0) continue;
       for (const [number] of open) {
-        request.open.delete(number);
+        pending.open.delete(number);
         this.#byAttempt.delete(number);
-        request.mayTakeEffect = true;
+        pending.mayTakeEffect = true;
       }
-      if (lost === undefined) request.tried.clear();
-      this.#wake(request, this.#replica.host.now);
+      if (lost === undefined) pending.tried.clear();
+      this.#wake(pending, this.#replica.host.now);
     }
   }
 
   advance(): void {
     const { now } = this.#replica.host;
-    for (const request of this.#overrun(now))
-      if (now >= request.limit && this.#routed.delete(request))
-        this.#end(request, this.#noMajority(needsEntry(request.ask)));
+    for (const pending of this.#overrun(now))
+      if (now >= pending.limit && this.#routed.delete(pending))
+        this.#end(pending, this.#noMajority(needsEntry(pending.request)));
     if (this.#requests.size === 0) this.#dueAt = Infinity;
     if (now < this.#dueAt) return;
     this.#dueAt = Infinity;
-    for (const request of this.#requests)
-      if (now >= this.#deadlineOf(request)) this.#fail(request);
-      else if (now >= request.retryAt) this.#route(request);
-      else this.#wake(request, request.retryAt);
+    for (const pending of this.#requests)
+      if (now >= this.#deadlineOf(pending)) this.#fail(pending);
+      else if (now >= pending.retryAt) this.#route(pending);
+      else this.#wake(pending, pending.retryAt);
   }
 
-  #route(request: Request): void {
+  #route(pending: Pending): void {
     const replica = this.#replica;
     const { host, log } = replica;
-    const { ask, hops, open } = request;
+    const { request, hops, open } = pending;
     const { election, bootstrap } = this.#parts;
-    if ([...open.values()].includes(host.self)) return this.#wake(request, Infinity);
-    if (host.partitions?.claims(ask) === true && this.#mayHandOver(request)) return this.#handOver(request);
-    if (ask.kind === "plan-recovery" && !host.isLight)
-      return this.#parts.recovery.survey(this.#attempt(request, host.self));
-    if (ask.kind === "recover") return this.#recover(request, ask);
-    if (ask.kind === "archive") return this.#askArchive(request, ask);
+    if ([...open.values()].includes(host.self)) return this.#wake(pending, Infinity);
+    if (host.partitions?.claims(request) === true && this.#mayHandOver(pending)) return this.#handOver(pending);
+    if (request.kind === "plan-recovery" && !host.isLight)
+      return this.#parts.recovery.survey(this.#attempt(pending, host.self));
+    if (request.kind === "recover") return this.#recover(pending, request);
+    if (request.kind === "archive") return this.#routeToArchive(pending, request);
     // `Group` handles "resign" for its own node. Peers may not request it.
-    if (ask.kind === "resign") return this.#end(request, failed({ code: "not-ready" }));
-    const isEventual = "isEventual" in ask && ask.isEventual;
-    const readsAllTables = ask.kind === "export" || ask.kind === "catalog";
+    if (request.kind === "resign") return this.#end(pending, failed({ code: "not-ready" }));
+    const isEventual = "isEventual" in request && request.isEventual;
+    const readsAllTables = request.kind === "export" || request.kind === "catalog";
     // A backup or a look at the list of tables must not leave a group behind in a cluster that uses none.
     if (readsAllTables && replica.group === 0 && bootstrap.knowsOfNoGroup)
-      return this.#end(request, failed({ code: "no-table", table: "-" }));
-    if (ask.kind === "tables" && isEventual && bootstrap.knowsOfNoGroup)
-      return this.#end(request, { outcome: "tables", tables: [], report: this.#copyReport() });
-    if (isEventual && log.hasRows && !replica.isDoubtful && !request.tried.has(host.self)) {
-      const result = this.admission.read(ask, (meter) => this.#readCopy(ask, meter));
-      if (result === "waiting") return this.#wake(request, host.now + DRAW_POLL_MS);
-      if (result === "building") return this.#wake(request, host.now + SLICE_PAUSE_MS);
-      request.tried.add(host.self);
-      if (result !== undefined) return this.#end(request, result);
+      return this.#end(pending, failed({ code: "no-table", table: "-" }));
+    if (request.kind === "tables" && isEventual && bootstrap.knowsOfNoGroup)
+      return this.#end(pending, { outcome: "tables", tables: [], report: this.#copyReport() });
+    if (isEventual && log.hasRows && !replica.isDoubtful && !pending.tried.has(host.self)) {
+      const result = this.admission.read(request, (meter) => this.#readCopy(request, meter));
+      if (result === "waiting") return this.#wake(pending, host.now + DRAW_POLL_MS);
+      if (result === "building") return this.#wake(pending, host.now + SLICE_PAUSE_MS);
+      pending.tried.add(host.self);
+      if (result !== undefined) return this.#end(pending, result);
     }
     const service = this.#parts.service();
     // A leader that does not serve yet may not have applied the latest settings.
-    if (service !== undefined && ask.kind === "draw")
+    if (service !== undefined && request.kind === "draw")
       return replica.role === "leading"
-        ? this.#end(request, { outcome: "granted", ...service.buckets.grant(ask) })
-        : this.#wake(request, host.now + RETRY_MS);
+        ? this.#end(pending, { outcome: "granted", ...service.buckets.grant(request) })
+        : this.#wake(pending, host.now + RETRY_MS);
     // A write that the leader has not taken is certain not to take effect.
-    if (service !== undefined && replica.disk.isFailing && needsEntry(ask) && !mayNeedNoEntry(ask))
-      return this.#wake(request, host.now + RETRY_MS);
-    if (service !== undefined && ask.kind !== "plan-recovery" && ask.kind !== "draw")
-      return service.take(this.#attempt(request, host.self), ask, request.deadline - host.now);
+    if (service !== undefined && replica.disk.isFailing && needsEntry(request) && !mayNeedNoEntry(request))
+      return this.#wake(pending, host.now + RETRY_MS);
+    if (service !== undefined && request.kind !== "plan-recovery" && request.kind !== "draw")
+      return service.take(this.#attempt(pending, host.self), request, pending.deadline - host.now);
     // A long poll is already waiting at the leader, so the lack of a reply is no reason to retry.
-    if (ask.kind === "changes" && [...open.values()].includes(replica.leader ?? this.#lastResponder!))
-      return this.#wake(request, Infinity);
+    if (request.kind === "changes" && [...open.values()].includes(replica.leader ?? this.#lastResponder!))
+      return this.#wake(pending, Infinity);
     // Repeating a long poll would use up a guest's limits, and its member retries on its behalf anyway.
-    if (ask.kind === "changes" && open.size > 0 && isGuestId(host.self)) return this.#wake(request, Infinity);
-    const queuedUntil = this.#movedAt(request) + QUEUED_MS;
-    if (host.now < queuedUntil) return this.#wake(request, queuedUntil);
+    if (request.kind === "changes" && open.size > 0 && isGuestId(host.self)) return this.#wake(pending, Infinity);
+    const queuedUntil = this.#movedAt(pending) + QUEUED_MS;
+    if (host.now < queuedUntil) return this.#wake(pending, queuedUntil);
     const isReadable = (node: NodeId): boolean =>
-      (protocolOf(ask) === 3 && !request.avoidsOlder) || !host.isOlder(node);
+      (protocolOf(request) === 3 && !pending.avoidsOlder) || !host.isOlder(node);
     const targets = this.#targets(hops, isReadable);
-    if (replica.reachesLeader && !isReadable(replica.leader!)) return this.#refuseAsOlder(request, replica.leader!);
+    if (replica.reachesLeader && !isReadable(replica.leader!)) return this.#refuseAsOlder(pending, replica.leader!);
     const isFounder = replica.era === "" && !host.isLight && bootstrap.founder === host.self;
     const mayBeServed = host.isLight || isEnough(this.count);
     const [older] = targets.length === 0 && mayBeServed && !replica.mayLead && !isFounder ? this.#targets(hops) : [];
-    if (older !== undefined && host.now >= this.#linkedAt) return this.#refuseAsOlder(request, older);
-    const waitedMs = host.now - request.startedAt;
+    if (older !== undefined && host.now >= this.#linkedAt) return this.#refuseAsOlder(pending, older);
+    const waitedMs = host.now - pending.startedAt;
     if (replica.era === "" && !host.isLight) bootstrap.begin();
-    else election.schedule(waitedMs >= INSIST_MS && ask.kind !== "changes");
+    else election.schedule(waitedMs >= INSIST_MS && request.kind !== "changes");
     // If this node is about to bootstrap the group or to campaign, do not ask other nodes at first.
     const canServe = replica.era === "" ? bootstrap.wakeAt < Infinity : replica.mayLead && !replica.reachesLeader;
     const isAlone = hops > 0 || (waitedMs < RETRY_MS && election.via === undefined) || replica.era === "";
-    const target = canServe && isAlone ? undefined : targets.find((node) => !request.tried.has(node));
-    if (target !== undefined) return this.#send(request, target);
+    const target = canServe && isAlone ? undefined : targets.find((node) => !pending.tried.has(node));
+    if (target !== undefined) return this.#send(pending, target);
     const isEarly = hops === 0 && (host.now < this.#linkedAt || waitedMs < EARLIEST_MS);
-    const isHopeless = !canServe && open.size === 0 && (hops > 0 || !isEnough(request.refusal ?? this.count));
+    const isHopeless = !canServe && open.size === 0 && (hops > 0 || !isEnough(pending.refusal ?? this.count));
     // The node to which this node has conceded is about to become the leader.
     const awaitsWinner = replica.concededTo !== undefined && host.reachable(replica.concededTo);
-    if (isHopeless && !isEarly && !awaitsWinner) return this.#fail(request);
-    request.tried.clear();
-    if (request.caller.kind === "peer") request.tried.add(request.caller.from);
-    this.#wake(request, host.now + RETRY_MS);
+    if (isHopeless && !isEarly && !awaitsWinner) return this.#fail(pending);
+    pending.tried.clear();
+    if (pending.caller.kind === "peer") pending.tried.add(pending.caller.from);
+    this.#wake(pending, host.now + RETRY_MS);
   }
 
   /** An older build's recovery concerns only group 0, because it would drop the plans of the other groups. */
-  #mayHandOver({ ask, caller }: Request): boolean {
-    const isOlderPlan = ask.kind === "plan-recovery" && this.#isOlder(caller);
-    return this.#replica.group === 0 && ask.route === undefined && !isOlderPlan;
+  #mayHandOver({ request, caller }: Pending): boolean {
+    const isOlderPlan = request.kind === "plan-recovery" && this.#isOlder(caller);
+    return this.#replica.group === 0 && request.route === undefined && !isOlderPlan;
   }
 
   #isOlder(caller: Caller): boolean {
@@ -366,50 +367,50 @@ export class Requests {
   }
 
   /** Passes a request for a partitioned table to this node's router. */
-  #handOver(request: Request): void {
-    const { caller, ask, deadline } = request;
+  #handOver(pending: Pending): void {
+    const { caller, request, deadline } = pending;
     // Older builds send no `since`, which still shows after a member without the catalog has forwarded the write.
-    const isFromOlder = request.hops > 1 && "writes" in ask && ask.since === undefined;
+    const isFromOlder = pending.hops > 1 && "writes" in request && request.since === undefined;
     // An older build would mistake a partition's log index for one of group 0.
     if (isFromOlder || this.#isOlder(caller))
-      return this.#end(request, failed({ code: "invalid", fault: THROUGH_OLDER }));
-    const isInDoubt = this.#mayTakeEffect(request);
-    this.#forget(request);
-    this.#routed.add(request);
-    this.#replica.host.partitions!.route(ask, deadline, caller.kind !== "client", (result) => {
-      if (!this.#routed.delete(request)) return;
-      this.#end(request, isInDoubt && result.outcome === "failed" ? withEffect(result, true) : result);
+      return this.#end(pending, failed({ code: "invalid", fault: THROUGH_OLDER }));
+    const isInDoubt = this.#mayTakeEffect(pending);
+    this.#forget(pending);
+    this.#routed.add(pending);
+    this.#replica.host.partitions!.route(request, deadline, caller.kind !== "client", (result) => {
+      if (!this.#routed.delete(pending)) return;
+      this.#end(pending, isInDoubt && result.outcome === "failed" ? withEffect(result, true) : result);
     });
   }
 
   /** Serves an eventual read from this node's replica. Returns undefined if the leader has to be asked instead. */
-  #readCopy(ask: Extract<TableAsk, { isEventual: boolean }>, meter?: Meter): TableResult | undefined {
+  #readCopy(request: Extract<TableRequest, { isEventual: boolean }>, meter?: Meter): TableResult | undefined {
     const { host, log, clockOffsetMs } = this.#replica;
-    if (!mayReadCopy(ask, this.#replica)) return undefined;
+    if (!mayReadCopy(request, this.#replica)) return undefined;
     const [report, wall] = [this.#copyReport(), host.wall + clockOffsetMs];
     // Every page would have to skip the expired items, and the leader deletes them only when it serves a request.
-    const isPage = ask.kind === "query" || ask.kind === "scan";
+    const isPage = request.kind === "query" || request.kind === "scan";
     if (isPage && this.#replica.reachesLeader && log.rows.expiredAt(wall, EXPIRED_MAX).length === EXPIRED_MAX)
       return undefined;
     // An error may only mean that this replica does not have the table or the index yet.
-    if (ask.kind !== "dynamodb-read") {
-      const result = readWithTags(ask, log, () => read(ask, log, report, wall));
-      const usesIndex = "index" in ask && ask.index !== undefined;
+    if (request.kind !== "dynamodb-read") {
+      const result = readWithTags(request, log, () => read(request, log, report, wall));
+      const usesIndex = "index" in request && request.index !== undefined;
       return result.outcome === "failed" && (usesIndex || result.failure.code === "no-table") ? undefined : result;
     }
     const engine = host.dynamoDb?.();
-    if (engine === undefined || log.commitIndex < ask.atLeast) return undefined;
+    if (engine === undefined || log.commitIndex < request.atLeast) return undefined;
     // The leader deletes expired items only when it serves a request.
     if (this.#replica.reachesLeader && engine.expired(log.rows, wall, 1).length > 0) return undefined;
-    const reply = engine.read(ask, { rows: log.rows, wall, meter });
+    const reply = engine.read(request, { rows: log.rows, wall, meter });
     return reply.isError ? undefined : { outcome: "dynamodb", ...reply, report };
   }
 
   /** A node of protocol 3 would drop part of this request and serve the rest, so the request is never sent to it. */
-  #refuseAsOlder(request: Request, node: NodeId): void {
+  #refuseAsOlder(pending: Pending, node: NodeId): void {
     // "older-node" promises that nothing was written, so keep waiting if an earlier attempt may take effect.
-    if (this.#mayTakeEffect(request)) this.#wake(request, this.#replica.host.now + RETRY_MS);
-    else this.#end(request, failed({ code: "older-node", node }));
+    if (this.#mayTakeEffect(pending)) this.#wake(pending, this.#replica.host.now + RETRY_MS);
+    else this.#end(pending, failed({ code: "older-node", node }));
   }
 
   #targets(hops: number, suits = (_node: NodeId) => true): NodeId[] {
@@ -426,17 +427,17 @@ export class Requests {
     return all.filter(isOthers);
   }
 
-  #recover(request: Request, ask: Extract<TableAsk, { kind: "recover" }>): void {
+  #recover(pending: Pending, request: Extract<TableRequest, { kind: "recover" }>): void {
     const replica = this.#replica;
     const { host, log } = replica;
-    const { plan } = ask;
-    const invalid = (fault: string): void => this.#end(request, failed({ code: "invalid", fault }));
+    const { plan } = request;
+    const invalid = (fault: string): void => this.#end(pending, failed({ code: "invalid", fault }));
     if (plan.source !== host.self) {
       const target = host.reachable(plan.source) || !host.isLight ? plan.source : this.#targets(0)[0];
-      const mayGo = target !== undefined && host.reachable(target) && request.hops < HOPS_MAX;
-      if (mayGo && !request.tried.has(target)) return this.#send(request, target);
-      request.tried.clear();
-      return this.#wake(request, host.now + RETRY_MS);
+      const mayGo = target !== undefined && host.reachable(target) && pending.hops < HOPS_MAX;
+      if (mayGo && !pending.tried.has(target)) return this.#send(pending, target);
+      pending.tried.clear();
+      return this.#wake(pending, host.now + RETRY_MS);
     }
     // Committing the same plan twice must recover only once.
     if (!isBegunBy(replica.era, plan.era, host.self)) {
@@ -445,28 +446,29 @@ export class Requests {
         return invalid("The tables have changed since the plan was made");
       replica.beginEra();
       this.#parts.election.becomeCandidate();
-      request.mayTakeEffect = true;
+      pending.mayTakeEffect = true;
     }
     const service = this.#parts.service();
-    if (service !== undefined) return service.take(this.#attempt(request, host.self), ask, request.deadline - host.now);
-    if (!replica.reachesLeader) return this.#wake(request, host.now + RETRY_MS);
-    this.#end(request, { outcome: "written", items: [], report: this.#copyReport() });
+    if (service !== undefined)
+      return service.take(this.#attempt(pending, host.self), request, pending.deadline - host.now);
+    if (!replica.reachesLeader) return this.#wake(pending, host.now + RETRY_MS);
+    this.#end(pending, { outcome: "written", items: [], report: this.#copyReport() });
   }
 
   /** An archive belongs to one server, which need not be the leader. */
-  #askArchive(request: Request, { server, id, job }: Extract<TableAsk, { kind: "archive" }>): void {
+  #routeToArchive(pending: Pending, { server, id, job }: Extract<TableRequest, { kind: "archive" }>): void {
     const { host } = this.#replica;
     if (server === undefined)
-      return this.#end(request, { outcome: "archive", body: JSON.stringify(archiveServers(host)) });
+      return this.#end(pending, { outcome: "archive", body: JSON.stringify(archiveServers(host)) });
     if (server === host.self && host.archive !== undefined)
-      return this.#end(request, { outcome: "archive", body: host.archive.poll(id, job) });
+      return this.#end(pending, { outcome: "archive", body: host.archive.poll(id, job) });
     const suits = (node: NodeId): boolean =>
-      node !== host.self && host.reachable(node) && !host.isOlder(node) && !request.tried.has(node);
-    const target = [server, ...(request.hops === 0 ? this.#targets(0) : [])].find(suits);
-    if (target !== undefined) return this.#send(request, target);
-    if (request.open.size === 0 && host.now >= this.#linkedAt) return this.#end(request, failed({ code: "not-ready" }));
-    request.tried.clear();
-    this.#wake(request, host.now + RETRY_MS);
+      node !== host.self && host.reachable(node) && !host.isOlder(node) && !pending.tried.has(node);
+    const target = [server, ...(pending.hops === 0 ? this.#targets(0) : [])].find(suits);
+    if (target !== undefined) return this.#send(pending, target);
+    if (pending.open.size === 0 && host.now >= this.#linkedAt) return this.#end(pending, failed({ code: "not-ready" }));
+    pending.tried.clear();
+    this.#wake(pending, host.now + RETRY_MS);
   }
 
   #copyReport() {
@@ -476,39 +478,45 @@ export class Requests {
     return { ...source, index: log.commitIndex, proof: "copy", votes: [], heardAgoMs } as const;
   }
 
-  #send(request: Request, to: NodeId): void {
+  #send(pending: Pending, to: NodeId): void {
     const { now } = this.#replica.host;
-    const { ask, deadline, hops } = request;
-    const number = this.#attempt(request, to);
-    this.#replica.sendNow(to, { type: "request", request: number, ask, ttlMs: deadline - now, hops: hops + 1 });
-    this.#wake(request, now + ATTEMPT_MS);
+    const { request, deadline, hops } = pending;
+    const number = this.#attempt(pending, to);
+    this.#replica.sendNow(to, {
+      type: "request",
+      request: number,
+      ask: request,
+      ttlMs: deadline - now,
+      hops: hops + 1,
+    });
+    this.#wake(pending, now + ATTEMPT_MS);
   }
 
-  #attempt(request: Request, node: NodeId): RequestId {
+  #attempt(pending: Pending, node: NodeId): RequestId {
     const number = this.#replica.host.nextRequest();
-    request.open.set(number, node);
-    request.tried.add(node);
-    this.#byAttempt.set(number, request);
-    this.#wake(request, Infinity);
+    pending.open.set(number, node);
+    pending.tried.add(node);
+    this.#byAttempt.set(number, pending);
+    this.#wake(pending, Infinity);
     return number;
   }
 
-  #wake(request: Request, at: Millis): void {
-    request.retryAt = at;
-    this.#dueAt = Math.min(this.#dueAt, at, this.#deadlineOf(request));
+  #wake(pending: Pending, at: Millis): void {
+    pending.retryAt = at;
+    this.#dueAt = Math.min(this.#dueAt, at, this.#deadlineOf(pending));
   }
 
   /** A leader whose disk fails gives up early: on writes if the disk is full, and in time to tell a peer the cause. */
-  #deadlineOf({ ask, caller, startedAt, deadline }: Request): Millis {
+  #deadlineOf({ request, caller, startedAt, deadline }: Pending): Millis {
     const { disk, leads, host } = this.#replica;
     if (!disk.isFailing || !leads) return deadline;
     const earliest = Math.min(deadline, startedAt + EARLIEST_MS);
-    if (needsEntry(ask) && host.isDiskFull?.() === true) return earliest;
-    return caller.kind === "peer" && ask.kind !== "changes" ? Math.max(earliest, deadline - RETRY_MS) : deadline;
+    if (needsEntry(request) && host.isDiskFull?.() === true) return earliest;
+    return caller.kind === "peer" && request.kind !== "changes" ? Math.max(earliest, deadline - RETRY_MS) : deadline;
   }
 
-  #mayTakeEffect({ ask, mayTakeEffect, open }: Request): boolean {
-    return isWrite(ask) && (mayTakeEffect || open.size > 0);
+  #mayTakeEffect({ request, mayTakeEffect, open }: Pending): boolean {
+    return isWrite(request) && (mayTakeEffect || open.size > 0);
   }
 
   #noMajority(mayTakeEffect: boolean, reported?: NoMajority["failedDisk"]): TableResult {
@@ -519,15 +527,15 @@ export class Requests {
     return failed({ code: "no-majority", ...facts });
   }
 
-  #fail(request: Request): void {
-    const mayTakeEffect = this.#mayTakeEffect(request);
+  #fail(pending: Pending): void {
+    const mayTakeEffect = this.#mayTakeEffect(pending);
     // A light client knows the voters only through members. Also prefer a peer's count if it lacks a quorum and ours
     // does not: a voter with fewer links than this node explains the failure.
-    const { refusal, failedDisk } = request;
+    const { refusal, failedDisk } = pending;
     const isBetter = refusal !== undefined && !isEnough(refusal) && isEnough(this.count);
     const told = this.#replica.host.isLight || isBetter ? refusal : undefined;
-    if (told === undefined) this.#end(request, this.#noMajority(mayTakeEffect, failedDisk));
-    else this.#end(request, failed({ ...told, mayTakeEffect, ...(failedDisk && { failedDisk }) }));
+    if (told === undefined) this.#end(pending, this.#noMajority(mayTakeEffect, failedDisk));
+    else this.#end(pending, failed({ ...told, mayTakeEffect, ...(failedDisk && { failedDisk }) }));
   }
 
   /** A node of protocol 3 would drop "throttled", so it gets the nearest failure that makes the same promise. */
@@ -537,19 +545,19 @@ export class Requests {
     return result.failure.mayTakeEffect ? this.#noMajority(true) : failed({ code: "overloaded" });
   }
 
-  #end(request: Request, given: TableResult): void {
-    const { caller } = request;
+  #end(pending: Pending, given: TableResult): void {
+    const { caller } = pending;
     const result = this.#readableBy(caller, given);
-    this.#forget(request);
+    this.#forget(pending);
     if (caller.kind === "client") this.#replica.host.answer(caller.request, result);
     else if ("reply" in caller) caller.reply(result);
-    else if (caller.kind === "own") this.#parts.ended(request.ask, result);
+    else if (caller.kind === "own") this.#parts.ended(pending.request, result);
     else this.#replica.sendNow(caller.from, { type: "reply", request: caller.request, result });
   }
 
-  #forget(request: Request): void {
-    this.#requests.delete(request);
-    for (const number of request.open.keys()) {
+  #forget(pending: Pending): void {
+    this.#requests.delete(pending);
+    for (const number of pending.open.keys()) {
       this.#byAttempt.delete(number);
       this.#parts.service()?.drop(number);
     }

@@ -14,9 +14,9 @@ import { isSameJson } from "./operations.ts";
 import { restoredPlainTable } from "../plain/restored-plain-table.ts";
 import { type RestoredTable, type TableState, tableRefusal } from "./restored-table.ts";
 import type { RowView } from "../rows/row-view.ts";
-import type { ArchivedTable, TableAsk } from "../table-request.ts";
+import type { ArchivedTable, TableRequest } from "../table-request.ts";
 
-export type RestoreAsk = Extract<TableAsk, { kind: "restore-tables" | "restore-items" }>;
+export type RestoreRequest = Extract<TableRequest, { kind: "restore-tables" | "restore-items" }>;
 
 export interface TableOutcome {
   readonly state: TableState;
@@ -26,11 +26,13 @@ export interface TableOutcome {
 /** "changed" and "deleted" mean that the table keeps its different item, or stays without the item. */
 export type ItemOutcome = "written" | "unchanged" | "changed" | "deleted" | "expired";
 
-export const isRestore = (ask: TableAsk): ask is RestoreAsk =>
-  ask.kind === "restore-tables" || ask.kind === "restore-items";
+export const isRestore = (request: TableRequest): request is RestoreRequest =>
+  request.kind === "restore-tables" || request.kind === "restore-items";
 
-export const restoresTyped = (ask: TableAsk): boolean =>
-  "target" in ask ? ask.target.typed : ask.kind === "restore-tables" && ask.tables.some(({ typed }) => typed);
+export const restoresTyped = (request: TableRequest): boolean =>
+  "target" in request
+    ? request.target.typed
+    : request.kind === "restore-tables" && request.tables.some(({ typed }) => typed);
 
 interface Context {
   readonly view: RowView;
@@ -42,10 +44,12 @@ interface Context {
 }
 
 /** Returns the rows for the log entry. The last one is the reply: a JSON array of one outcome per table or item. */
-export function restore(ask: RestoreAsk, context: Context): { rows: Row[] } {
+export function restore(request: RestoreRequest, context: Context): { rows: Row[] } {
   const rows: Row[] = [];
   const outcomes =
-    ask.kind === "restore-tables" ? restoreTables(ask.tables, context, rows) : restoreItems(ask, context, rows);
+    request.kind === "restore-tables"
+      ? restoreTables(request.tables, context, rows)
+      : restoreItems(request, context, rows);
   return { rows: [...rows, [REPLY_ADDRESS, JSON.stringify(outcomes), 0, 0]] };
 }
 
@@ -69,17 +73,17 @@ function restoreTables(tables: readonly ArchivedTable[], { view, index, engine }
   });
 }
 
-function restoreItems(ask: Extract<RestoreAsk, { kind: "restore-items" }>, context: Context, rows: Row[]) {
+function restoreItems(request: Extract<RestoreRequest, { kind: "restore-items" }>, context: Context, rows: Row[]) {
   const { view, index, wall, engine } = context;
-  const table = restoredTable(ask.target, engine);
+  const table = restoredTable(request.target, engine);
   // Creating it again would lose the items of the earlier requests without a word.
-  if (table.stateIn(view) === "absent") throw tableRefusal(ask.target, "was dropped during the restore");
-  return ask.items.map((given): ItemOutcome => {
+  if (table.stateIn(view) === "absent") throw tableRefusal(request.target, "was dropped during the restore");
+  return request.items.map((given): ItemOutcome => {
     const { address, text, expiresAt, isExpired } = table.itemOf(given);
     const present = view.at(address)?.[1];
     if (typeof present === "string" && isSameJson(present, text)) return "unchanged";
     if (isExpired(wall, view)) return "expired";
-    if (present === undefined ? !ask.adds : !ask.replaces) return present === undefined ? "deleted" : "changed";
+    if (present === undefined ? !request.adds : !request.replaces) return present === undefined ? "deleted" : "changed";
     rows.push([address, text, index, expiresAt]);
     return "written";
   });

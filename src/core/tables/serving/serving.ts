@@ -20,21 +20,21 @@ import { type Entry, foundIn } from "../rows/entry.ts";
 import { ExportSnapshots } from "./export-snapshots.ts";
 import { withIndexes, withVersions } from "./item-versions.ts";
 import type { Leader } from "../raft/leader.ts";
-import { digestOfAsk } from "./operations.ts";
+import { digestOfRequest } from "./operations.ts";
 import { guardFailure } from "../guests/partition-guard.ts";
 import { CATALOG } from "../partitions/catalog.ts";
 import { Gate } from "../partitions/gate.ts";
 import { decisionIn, isForRead, resolution } from "../partitions/transaction-rows.ts";
 import { type Decision, PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "../raft/quorum.ts";
-import { type ReadAsk, read } from "./reading.ts";
+import { type ReadRequest, read } from "./reading.ts";
 import type { Replica } from "../raft/replica.ts";
 import { restoresTyped } from "./restoring.ts";
 import { viewOf } from "../rows/row-view.ts";
 import { SLICE_PAUSE_MS } from "../rows/rows.ts";
 import { Sweeper } from "./sweeper.ts";
-import type { TableAsk, TableReport, TableResult } from "../table-request.ts";
-import { type WriteAsk, decisionOf, resultOfEntry, resultOfOutcome } from "./writing.ts";
+import type { TableRequest, TableReport, TableResult } from "../table-request.ts";
+import { type WriteRequest, decisionOf, resultOfEntry, resultOfOutcome } from "./writing.ts";
 
 const PENDING_WEIGHT_MAX = 1_048_576;
 /** A read renews the lease if less than this share of it is left. */
@@ -44,11 +44,11 @@ const WATCH_SHARE = 0.75;
 /** How often a request checks whether the host has loaded the code for DynamoDB's requests. */
 const ENGINE_POLL_MS = 20;
 
-export type ServedAsk = Exclude<TableAsk, { kind: "archive" | "draw" | "plan-recovery" | "resign" }>;
-type AnyReadAsk = ReadAsk | Extract<TableAsk, { kind: "dynamodb-read" | "export" }>;
+export type ServedRequest = Exclude<TableRequest, { kind: "archive" | "draw" | "plan-recovery" | "resign" }>;
+type AnyReadRequest = ReadRequest | Extract<TableRequest, { kind: "dynamodb-read" | "export" }>;
 
 interface Served {
-  readonly ask: ServedAsk;
+  readonly request: ServedRequest;
   /** The first round that can prove that this node was still the leader after the request arrived. */
   readonly round: number;
   readonly watchUntil: Millis;
@@ -67,23 +67,26 @@ const REUSED: TableResult = {
   failure: { code: "invalid", fault: "The operation id was already used for a different write", isReused: true },
 };
 
-const isRead = (ask: ServedAsk): ask is AnyReadAsk =>
-  "isEventual" in ask || ask.kind === "changes" || ask.kind === "left-behind" || ask.kind === "export";
+const isRead = (request: ServedRequest): request is AnyReadRequest =>
+  "isEventual" in request || request.kind === "changes" || request.kind === "left-behind" || request.kind === "export";
 
 /** Whether a leader whose disk fails may be able to answer this request; see `Service.#withoutEntry`. */
-export const mayNeedNoEntry = (ask: TableAsk): boolean =>
-  ask.kind === "define" || (ask.kind === "partition" && (ask.step.type === "release" || isForRead(ask.step)));
+export const mayNeedNoEntry = (request: TableRequest): boolean =>
+  request.kind === "define" ||
+  (request.kind === "partition" && (request.step.type === "release" || isForRead(request.step)));
 
 /** Other groups act on the reply to such a request, so its entry must outlive a restore of this server. */
-const isStepOfTransaction = (ask: ServedAsk): boolean =>
-  ask.kind === "partition" ? ["finish", "resolve"].includes(ask.step.type) : ask.route?.transaction?.isRead === false;
+const isStepOfTransaction = (request: ServedRequest): boolean =>
+  request.kind === "partition"
+    ? ["finish", "resolve"].includes(request.step.type)
+    : request.route?.transaction?.isRead === false;
 
 export class Service {
   readonly buckets: TokenBuckets;
   readonly #admission: Admission;
   readonly #replica: Replica;
   readonly #leader: Leader;
-  readonly #answer: (request: RequestId, result: TableResult) => void;
+  readonly #answer: (id: RequestId, result: TableResult) => void;
   readonly #served = new Map<RequestId, Served>();
   readonly #pending: PendingEntries;
   readonly #sweeper: Sweeper;
@@ -98,7 +101,7 @@ export class Service {
     replica: Replica,
     leader: Leader,
     admission: Admission,
-    answer: (request: RequestId, result: TableResult) => void,
+    answer: (id: RequestId, result: TableResult) => void,
   ) {
     this.#replica = replica;
     this.#leader = leader;
@@ -117,8 +120,8 @@ export class Service {
   get wakeAt(): Millis {
     const { now } = this.#replica.host;
     let at = Math.min(this.#enginePollAt, this.#nextSliceAt, this.#exports.wakeAt(now));
-    for (const { ask, index, watchUntil } of this.#served.values())
-      if (ask.kind === "changes" && index !== undefined && watchUntil > now) at = Math.min(at, watchUntil);
+    for (const { request, index, watchUntil } of this.#served.values())
+      if (request.kind === "changes" && index !== undefined && watchUntil > now) at = Math.min(at, watchUntil);
     return Math.min(at, this.#gate?.wakeAt ?? Infinity);
   }
 
@@ -127,19 +130,19 @@ export class Service {
     return this.#gate?.copiedAt ?? -Infinity;
   }
 
-  take(request: RequestId, ask: ServedAsk, ttlMs: Millis): void {
+  take(id: RequestId, request: ServedRequest, ttlMs: Millis): void {
     const watchUntil = this.#replica.host.now + WATCH_SHARE * ttlMs;
-    const digest = digestOfAsk(ask);
-    this.#served.set(request, { ask, round: this.#leader.nextRound, watchUntil, digest });
+    const digest = digestOfRequest(request);
+    this.#served.set(id, { request, round: this.#leader.nextRound, watchUntil, digest });
   }
 
-  drop(request: RequestId): void {
-    this.#served.delete(request);
+  drop(id: RequestId): void {
+    this.#served.delete(id);
   }
 
   /** Called after stepping down. Returns the open requests, each with whether its entry may still be committed. */
   abandon(): (readonly [RequestId, mayTakeEffect: boolean])[] {
-    return [...this.#served].map(([request, { ask, index }]) => [request, !isRead(ask) && index !== undefined]);
+    return [...this.#served].map(([id, { request, index }]) => [id, !isRead(request) && index !== undefined]);
   }
 
   /** With `isTransferring`, new writes wait so that the target of a leadership transfer can catch up. */
@@ -158,29 +161,29 @@ export class Service {
     const lease = leader.votesOfLease();
     // Writes keep their order, so none may overtake one whose admission is undecided.
     let isUndecided = false;
-    for (const [request, served] of this.#served) {
-      const { ask } = served;
-      if (this.#replica.disk.isFailing && !isRead(ask)) {
-        const decision = this.#withoutEntry(ask, served.index);
+    for (const [id, served] of this.#served) {
+      const { request } = served;
+      if (this.#replica.disk.isFailing && !isRead(request)) {
+        const decision = this.#withoutEntry(request, served.index);
         const report = this.#report("lease", [host.self]);
-        const items = ask.kind === "partition" ? (decision?.rows.map(foundIn) ?? []) : [];
-        if (decision !== undefined) this.#end(request, { outcome: "written", failed: decision.failed, items, report });
+        const items = request.kind === "partition" ? (decision?.rows.map(foundIn) ?? []) : [];
+        if (decision !== undefined) this.#end(id, { outcome: "written", failed: decision.failed, items, report });
         continue;
       }
-      if (!isRead(ask) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
-      const verdict = this.#gate?.admit(ask);
+      if (!isRead(request) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
+      const verdict = this.#gate?.admit(request);
       if (verdict !== undefined) {
-        if (verdict !== "wait") this.#end(request, verdict);
+        if (verdict !== "wait") this.#end(id, verdict);
         continue;
       }
-      if (("action" in ask || restoresTyped(ask)) && host.dynamoDb?.() === undefined) {
+      if (("action" in request || restoresTyped(request)) && host.dynamoDb?.() === undefined) {
         this.#enginePollAt = host.now + ENGINE_POLL_MS;
         continue;
       }
-      if (isUndecided && !isRead(ask)) continue;
+      if (isUndecided && !isRead(request)) continue;
       // A write needs a round only to read the voters' clocks for expiry.
-      const needsRound = isRead(ask) || this.#sweeper.hasExpiring;
-      const isWatching = ask.kind === "changes" && served.index !== undefined;
+      const needsRound = isRead(request) || this.#sweeper.hasExpiring;
+      const isWatching = request.kind === "changes" && served.index !== undefined;
       const votes = needsRound && !isWatching ? (lease ?? leader.votesOfRound(served.round)) : [];
       if (votes === undefined) {
         leader.requestRound(served.round);
@@ -189,21 +192,28 @@ export class Service {
       served.clock ??= needsRound ? leader.clockOf(votes) : 0;
       // The expiry of typed items needs the clocks of a quorum, but a write does not wait for them.
       const clocks = needsRound ? votes : lease;
-      if ("action" in ask && !isTransferring && clocks && !this.#sweeper.expireTyped(() => leader.clockOf(clocks))) {
+      if (
+        "action" in request &&
+        !isTransferring &&
+        clocks &&
+        !this.#sweeper.expireTyped(() => leader.clockOf(clocks))
+      ) {
         this.#nextSliceAt = host.now + SLICE_PAUSE_MS;
         continue;
       }
       // A denial is not logged: followers of protocol 3 could not parse it, and a later attempt may be allowed.
-      const denial = "writes" in ask ? guardFailure(ask, (address) => this.#pending.view.at(address)) : undefined;
-      if (isRead(ask)) this.#read(request, served, ask, this.#report(lease === undefined ? "round" : "lease", votes));
-      else if (denial !== undefined) this.#end(request, { outcome: "failed", failure: denial });
-      else if (this.#mayHaveForgotten(ask)) {
+      const denial =
+        "writes" in request ? guardFailure(request, (address) => this.#pending.view.at(address)) : undefined;
+      if (isRead(request))
+        this.#read(id, served, request, this.#report(lease === undefined ? "round" : "lease", votes));
+      else if (denial !== undefined) this.#end(id, { outcome: "failed", failure: denial });
+      else if (this.#mayHaveForgotten(request)) {
         const failure = { code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex } as const;
-        this.#end(request, { outcome: "failed", failure });
+        this.#end(id, { outcome: "failed", failure });
       } else {
-        const written = this.#write(ask, served);
+        const written = this.#write(request, served);
         if (typeof written === "number") served.index = written;
-        else isUndecided = !this.#throttle(request, served, written);
+        else isUndecided = !this.#throttle(id, served, written);
       }
     }
     // A retried operation may be committed already.
@@ -216,19 +226,19 @@ export class Service {
    * question about a transaction, or a `define` such as applications repeat at every start. `index` is that of its
    * entry, if it has one already.
    */
-  #withoutEntry(ask: WriteAsk, index: number | undefined): Decision | undefined {
+  #withoutEntry(request: WriteRequest, index: number | undefined): Decision | undefined {
     const { log } = this.#replica;
-    if (ask.kind === "partition" && isForRead(ask.step)) {
+    if (request.kind === "partition" && isForRead(request.step)) {
       const committed = viewOf(log.rows);
-      const decision = decisionIn(committed, ask.step.id);
+      const decision = decisionIn(committed, request.step.id);
       return decision === undefined || this.#leader.isCopied(decision[2])
-        ? resolution(committed, ask.step.id)
+        ? resolution(committed, request.step.id)
         : undefined;
     }
-    if (ask.kind === "partition" && ask.step.type === "release")
-      return index === undefined ? this.#gate?.decisionOf(ask.step) : log.entry(index);
-    if (ask.kind !== "define" || this.#sweeper.isDropping) return undefined;
-    const decision = decisionOf(ask, this.#replica, this.#pending, 0);
+    if (request.kind === "partition" && request.step.type === "release")
+      return index === undefined ? this.#gate?.decisionOf(request.step) : log.entry(index);
+    if (request.kind !== "define" || this.#sweeper.isDropping) return undefined;
+    const decision = decisionOf(request, this.#replica, this.#pending, 0);
     const isSame = decision.failure === undefined && decision.rows.every((row) => row === log.rows.get(row[0]));
     return isSame ? decision : undefined;
   }
@@ -237,13 +247,13 @@ export class Service {
    * Whether the read would see an expired item that an unfinished write may renew once the disk works. Such an item can
    * be neither shown nor reported as gone.
    */
-  #dependsOnRenewal(ask: ReadAsk, report: TableReport, clock: Millis): boolean {
+  #dependsOnRenewal(request: ReadRequest, report: TableReport, clock: Millis): boolean {
     const { log } = this.#replica;
     const rows = this.#gate?.rows ?? log.rows;
     const written = [...this.#pending.rows.values()].flatMap(([address, text]) => (text === null ? [] : address));
     const isExpired = (address: string): boolean => (rows.get(address)?.[3] || Infinity) <= clock;
     const kept = new Set([...written, ...(this.#gate?.locks ?? [])].filter(isExpired));
-    const textOf = (shown?: Set<string>): string => JSON.stringify(read(ask, log, report, clock, rows, shown));
+    const textOf = (shown?: Set<string>): string => JSON.stringify(read(request, log, report, clock, rows, shown));
     return kept.size > 0 && textOf(kept) !== textOf();
   }
 
@@ -253,7 +263,7 @@ export class Service {
       this.#gate = new Gate(this.#replica, this.#pending, (index) => this.#leader.isCopied(index));
   }
 
-  #read(request: RequestId, served: Served, ask: AnyReadAsk, report: TableReport): void {
+  #read(id: RequestId, served: Served, request: AnyReadRequest, report: TableReport): void {
     const { log, host, disk } = this.#replica;
     if (this.#sweeper.hasExpired(served.clock!, this.#gate)) {
       this.#sweeper.expire(served.clock!, this.#gate);
@@ -261,36 +271,40 @@ export class Service {
     }
     // A failing disk cannot commit those deletes, so the items are hidden. An archive has their expiry times instead.
     const hiddenBy = disk.isFailing ? served.clock! : 0;
-    if (ask.kind === "export") return this.#end(request, this.#exports.read(ask, log.rows, report, host.now));
-    const mayWatch = ask.kind === "changes" && ask.since !== undefined && host.now < served.watchUntil;
+    if (request.kind === "export") return this.#end(id, this.#exports.read(request, log.rows, report, host.now));
+    const mayWatch = request.kind === "changes" && request.since !== undefined && host.now < served.watchUntil;
     if (mayWatch && served.index === log.commitIndex) return;
     // On a failing disk typed items outlast their time to live, as they may in DynamoDB.
-    if (ask.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;
-    if (ask.kind !== "dynamodb-read" && disk.isFailing && this.#dependsOnRenewal(ask, report, hiddenBy)) return;
-    const result = this.#admission.read(ask, (meter): TableResult =>
-      ask.kind === "dynamodb-read"
-        ? { outcome: "dynamodb", ...host.dynamoDb!()!.read(ask, { rows: log.rows, wall: host.wall, meter }), report }
-        : readWithTags(ask, log, () => read(ask, log, report, hiddenBy, this.#gate?.rows)),
+    if (request.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;
+    if (request.kind !== "dynamodb-read" && disk.isFailing && this.#dependsOnRenewal(request, report, hiddenBy)) return;
+    const result = this.#admission.read(request, (meter): TableResult =>
+      request.kind === "dynamodb-read"
+        ? {
+            outcome: "dynamodb",
+            ...host.dynamoDb!()!.read(request, { rows: log.rows, wall: host.wall, meter }),
+            report,
+          }
+        : readWithTags(request, log, () => read(request, log, report, hiddenBy, this.#gate?.rows)),
     );
     if (result === "waiting") return void (this.#nextSliceAt = host.now + DRAW_POLL_MS);
     if (result === "building") return void (this.#nextSliceAt = host.now + SLICE_PAUSE_MS);
     if (mayWatch && result.outcome === "changes" && result.changes.length === 0)
       return void (served.index = log.commitIndex);
-    if (report.proof === "lease" && ask.kind !== "changes" && this.#leader.votesOfLease(RENEW_SHARE) === undefined)
+    if (report.proof === "lease" && request.kind !== "changes" && this.#leader.votesOfLease(RENEW_SHARE) === undefined)
       this.#leader.requestRound();
-    this.#end(request, result);
+    this.#end(id, result);
   }
 
   /**
    * Returns false if the write has to wait. Like a read, throttling needs proof that this node still leads: otherwise
    * the write could be the retry of one that a later leader has applied.
    */
-  #throttle(request: RequestId, { round }: Served, refusal: Refusal): boolean {
+  #throttle(id: RequestId, { round }: Served, refusal: Refusal): boolean {
     const leader = this.#leader;
     if (refusal === "waiting") this.#nextSliceAt = this.#replica.host.now + DRAW_POLL_MS;
     else if ((leader.votesOfLease() ?? leader.votesOfRound(round)) === undefined) leader.requestRound(round);
-    else this.#end(request, refusal);
-    return !this.#served.has(request);
+    else this.#end(id, refusal);
+    return !this.#served.has(id);
   }
 
   /** Writes also wait for a drop to finish, because the space that it frees counts only once it is committed. */
@@ -299,32 +313,32 @@ export class Service {
   }
 
   /** Whether an earlier attempt of this write may have been applied so long ago that its outcome is forgotten. */
-  #mayHaveForgotten(ask: WriteAsk): boolean {
-    if (!("since" in ask) || this.#pending.indexOf(ask.operation) !== undefined) return false;
-    const since = ask.since ?? Infinity;
+  #mayHaveForgotten(request: WriteRequest): boolean {
+    if (!("since" in request) || this.#pending.indexOf(request.operation) !== undefined) return false;
+    const since = request.since ?? Infinity;
     return (this.#gate?.sinceOf(since) ?? since) < this.#replica.log.rows.forgottenUpTo;
   }
 
   /** Appends the write unless its operation is known already. Returns the index of its entry, if it is admitted. */
-  #write(ask: WriteAsk, served: Served): number | Refusal {
+  #write(request: WriteRequest, served: Served): number | Refusal {
     const { clock = 0, digest } = served;
-    const operation = "operation" in ask ? ask.operation : undefined;
+    const operation = "operation" in request ? request.operation : undefined;
     // An internal step reads no items, and may have to release the locks that keep them from expiring.
-    if (ask.kind !== "partition" && !this.#sweeper.expire(clock, this.#gate)) return "waiting";
+    if (request.kind !== "partition" && !this.#sweeper.expire(clock, this.#gate)) return "waiting";
     const known = operation === undefined ? undefined : this.#pending.indexOf(operation);
     if (known !== undefined) return known;
     // A participant has throttled this transaction, and its coordinator only had to learn that it is no retry.
-    const failure = ask.route?.vote?.failure;
+    const failure = request.route?.vote?.failure;
     if (failure?.code === "throttled") return { outcome: "failed", failure: { ...failure, mayTakeEffect: false } };
-    const meter = this.#admission.meterFor(ask);
+    const meter = this.#admission.meterFor(request);
     const early = meter?.refusal();
     if (early !== undefined) return early;
-    if (ask.kind === "partition" || ask.route !== undefined) this.#openGate(true);
-    this.#gate?.recordStamp(ask);
+    if (request.kind === "partition" || request.route !== undefined) this.#openGate(true);
+    this.#gate?.recordStamp(request);
     const decision =
-      ask.kind === "partition"
-        ? this.#gate!.decisionOf(ask.step)
-        : decisionOf(withIndexes(ask, this.#replica), this.#replica, this.#pending, clock, meter);
+      request.kind === "partition"
+        ? this.#gate!.decisionOf(request.step)
+        : decisionOf(withIndexes(request, this.#replica), this.#replica, this.#pending, clock, meter);
     // The budgets of a typed request are known only now.
     const refusal = meter?.refusal();
     if (refusal !== undefined) return refusal;
@@ -338,22 +352,22 @@ export class Service {
   #answerWrites(): void {
     const { log } = this.#replica;
     const done = this.#pending.takeCommitted();
-    for (const [request, { ask, digest, units, index = Infinity }] of this.#served)
-      if (index <= log.commitIndex && !isRead(ask)) {
-        if (isStepOfTransaction(ask) && !this.#leader.isCopied(index)) continue;
+    for (const [id, { request, digest, units, index = Infinity }] of this.#served)
+      if (index <= log.commitIndex && !isRead(request)) {
+        if (isStepOfTransaction(request) && !this.#leader.isCopied(index)) continue;
         const entry = done.get(index) ?? log.entry(index);
-        const first = entry?.digest ?? ("operation" in ask ? log.rows.digestOf(ask.operation) : 0);
-        this.#end(request, first !== 0 && first !== digest ? REUSED : this.#resultOf(ask, index, entry, units));
+        const first = entry?.digest ?? ("operation" in request ? log.rows.digestOf(request.operation) : 0);
+        this.#end(id, first !== 0 && first !== digest ? REUSED : this.#resultOf(request, index, entry, units));
       }
   }
 
-  #resultOf(ask: WriteAsk, index: number, entry: Entry | undefined, units: number | undefined): TableResult {
+  #resultOf(request: WriteRequest, index: number, entry: Entry | undefined, units: number | undefined): TableResult {
     const { log } = this.#replica;
     const votes = votersOf(log.config).filter((node) => this.#leader.has(node, index));
     const report = { ...this.#report("log", votes), index, ...(units !== undefined && { units }) };
     if (entry === undefined)
-      return resultOfOutcome(ask, log.rows.outcomeOf("operation" in ask ? ask.operation : ""), report);
-    return withVersions(resultOfEntry(ask, entry, report), log.rows);
+      return resultOfOutcome(request, log.rows.outcomeOf("operation" in request ? request.operation : ""), report);
+    return withVersions(resultOfEntry(request, entry, report), log.rows);
   }
 
   #report(proof: TableReport["proof"], votes: readonly NodeId[]): TableReport {
@@ -362,8 +376,8 @@ export class Service {
     return { ...source, term: this.#leader.term, index: log.commitIndex, proof, votes };
   }
 
-  #end(request: RequestId, result: TableResult): void {
-    this.#served.delete(request);
-    this.#answer(request, result);
+  #end(id: RequestId, result: TableResult): void {
+    this.#served.delete(id);
+    this.#answer(id, result);
   }
 }
