@@ -5,6 +5,7 @@ import type { Row } from "../tables/rows/entry.ts";
 import type { DynamoDbReply } from "../tables/table-request.ts";
 import { describeContinuousBackups, updateContinuousBackups } from "./backups/continuous-backups.ts";
 import { createTable } from "./catalog/create-table.ts";
+import * as recorded from "./catalog/recorded-settings.ts";
 import { deleteTable, describeLimits, describeTable, listTables } from "./catalog/tables.ts";
 import { listTagsOfResource, tagResource, untagResource } from "./catalog/tags.ts";
 import { describeTimeToLive, expired, updateTimeToLive } from "./catalog/time-to-live.ts";
@@ -34,6 +35,10 @@ const READS = new Map<string, ReadOperation>([
   ["ListTagsOfResource", listTagsOfResource],
   ["DescribeLimits", describeLimits],
   ["DescribeContinuousBackups", describeContinuousBackups],
+  ["GetResourcePolicy", recorded.getResourcePolicy],
+  ["DescribeContributorInsights", recorded.describeContributorInsights],
+  ["ListContributorInsights", recorded.listContributorInsights],
+  ["DescribeKinesisStreamingDestination", recorded.describeKinesisStreamingDestination],
 ]);
 
 const WRITES = new Map<string, WriteOperation>([
@@ -49,6 +54,9 @@ const WRITES = new Map<string, WriteOperation>([
   ["UpdateContinuousBackups", updateContinuousBackups],
   ["TagResource", tagResource],
   ["UntagResource", untagResource],
+  ["PutResourcePolicy", recorded.putResourcePolicy],
+  ["DeleteResourcePolicy", recorded.deleteResourcePolicy],
+  ["UpdateContributorInsights", recorded.updateContributorInsights],
 ]);
 
 export const engine: DynamoDbEngine = {

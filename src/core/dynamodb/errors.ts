@@ -35,7 +35,9 @@ export class DynamoDbError extends Error {
   }
 
   get reply(): DynamoDbReply {
-    const member = CAPITALIZED.includes(this.type) ? "Message" : "message";
+    // A failed condition has that spelling only if it returns the item.
+    const hasItem = "Item" in this.details && this.details.Item !== undefined;
+    const member = hasItem || CAPITALIZED.includes(this.type) ? "Message" : "message";
     const body = {
       __type: `${NAMESPACES[this.type] ?? SERVICE}#${this.type}`,
       [member]: this.message,

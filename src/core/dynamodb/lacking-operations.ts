@@ -7,16 +7,13 @@ const FEATURES: Readonly<Record<string, string>> = {
   PartiQL: "ExecuteStatement BatchExecuteStatement ExecuteTransaction",
   "DynamoDB Streams": "ListStreams DescribeStream GetShardIterator GetRecords",
   "Kinesis streams":
-    "EnableKinesisStreamingDestination DisableKinesisStreamingDestination UpdateKinesisStreamingDestination " +
-    "DescribeKinesisStreamingDestination",
+    "EnableKinesisStreamingDestination DisableKinesisStreamingDestination UpdateKinesisStreamingDestination",
   "exports to S3": "ExportTableToPointInTime DescribeExport ListExports",
   "imports from S3": "ImportTable DescribeImport ListImports",
   "bulk operations": "StartBulkPutItems CancelBulkOperation DescribeBulkOperation ListBulkOperations",
   "global tables":
     "CreateGlobalTable UpdateGlobalTable DescribeGlobalTable ListGlobalTables DescribeGlobalTableSettings " +
     "UpdateGlobalTableSettings DescribeTableReplicaAutoScaling UpdateTableReplicaAutoScaling",
-  "Contributor Insights": "DescribeContributorInsights ListContributorInsights UpdateContributorInsights",
-  "resource-based policies": "GetResourcePolicy PutResourcePolicy DeleteResourcePolicy",
   "vector indexes": "SearchVectors",
   // Only the endpoint knows its address, so it answers this operation itself.
   "endpoint discovery": "DescribeEndpoints",

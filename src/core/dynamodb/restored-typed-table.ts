@@ -10,6 +10,7 @@ import type { ArchivedTable, Item } from "../tables/table-request.ts";
 import { TYPED_TABLES_MAX, uuidOf } from "./catalog/create-table.ts";
 import { checkIndexes, keyAttributesOf, repeatedIn } from "./catalog/key-schema.ts";
 import { addressOfItem, keyIn } from "./catalog/keys.ts";
+import { INSIGHTS_MODES, KMS_KEY_LENGTH_MAX, POLICY_BYTES_MAX } from "./catalog/recorded-settings.ts";
 import { type KeySchema, type TypedSettings, type Units, findTable, settingsRow } from "./catalog/table.ts";
 import { settingsAddressOf, tableOf, tablesIn } from "./catalog/table.ts";
 import { withTags } from "./catalog/tags.ts";
@@ -57,6 +58,9 @@ const SETTINGS: { readonly [Name in keyof Required<TypedSettings>]: Shape<TypedS
   ttlAttribute: maybe(attribute),
   isProtected: maybe(flag),
   tableClass: maybe(oneOf("STANDARD", "STANDARD_INFREQUENT_ACCESS")),
+  kmsKey: maybe(text(1, KMS_KEY_LENGTH_MAX)),
+  policy: maybe(object({ document: text(1, POLICY_BYTES_MAX), revision: time })),
+  insights: maybe(list(32, object({ index: maybe(text(3, 255, NAME)), mode: oneOf(...INSIGHTS_MODES) }))),
   tags: list(50, pair<string, TypedSettings["tags"][number]>(text(0, 256))),
 };
 
@@ -122,7 +126,7 @@ function settingsIn(json: string): TypedSettings | undefined {
 /** The settings that requests choose, in an order that does not depend on the order of those requests. */
 function chosenIn({ id: _id, createdAt: _at, perRequestAt: _since, defined: _order, ...chosen }: TypedSettings) {
   const indexes = Object.fromEntries(chosen.indexes.map((index) => [index.name, index]));
-  return JSON.stringify({ ...chosen, indexes, tags: Object.fromEntries(chosen.tags) });
+  return JSON.stringify({ ...chosen, indexes, policy: chosen.policy?.document, tags: Object.fromEntries(chosen.tags) });
 }
 
 const describedKey = ({ partition, sort }: KeySchema): string =>

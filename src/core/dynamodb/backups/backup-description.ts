@@ -2,6 +2,7 @@
 
 import { arnOf } from "../catalog/arn.ts";
 import { capacityDescription, elementsOf } from "../catalog/description.ts";
+import { encryptionDescription } from "../catalog/recorded-settings.ts";
 import type { TypedSettings } from "../catalog/table.ts";
 
 /** The manifest of a backup. This is a stored format. */
@@ -37,7 +38,7 @@ export const backupSummary = (backup: Backup): object => ({
 });
 
 export function backupDescription(backup: Backup, status: Status): object {
-  const { key, createdAt, capacity, indexes, ttlAttribute } = backup.settings;
+  const { key, createdAt, capacity, indexes, ttlAttribute, kmsKey } = backup.settings;
   const described = (isGlobal: boolean): object[] | undefined => {
     const own = indexes.filter((index) => index.isGlobal === isGlobal);
     if (own.length === 0) return undefined;
@@ -61,6 +62,7 @@ export function backupDescription(backup: Backup, status: Status): object {
     SourceTableFeatureDetails: {
       LocalSecondaryIndexes: described(false),
       GlobalSecondaryIndexes: described(true),
+      SSEDescription: encryptionDescription(kmsKey),
       TimeToLiveDescription: ttlAttribute && { TimeToLiveStatus: "ENABLED", AttributeName: ttlAttribute },
     },
   };

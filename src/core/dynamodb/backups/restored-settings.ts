@@ -3,9 +3,10 @@
 import { isSameJson } from "../../tables/serving/operations.ts";
 import { uuidOf } from "../catalog/create-table.ts";
 import { GLOBAL_INDEX, LOCAL_INDEX, checkIndexes, indexOf, keyAttributesOf } from "../catalog/key-schema.ts";
+import { kmsKeyAfter } from "../catalog/recorded-settings.ts";
 import { CAPACITY, TABLE_OPTIONS, capacityAfter } from "../catalog/table-options.ts";
 import type { IndexSettings, TypedSettings } from "../catalog/table.ts";
-import { invalidParameter, unsupported } from "../errors.ts";
+import { invalidParameter } from "../errors.ts";
 import { resourceName } from "../validation/members.ts";
 import { type Structure, lacking, list, required, structure } from "../validation/shape.ts";
 
@@ -21,11 +22,9 @@ export const RESTORE_TARGET = {
 };
 export type RestoreTarget = Structure<typeof RESTORE_TARGET>;
 
-/** Tags, the time to live and deletion protection are not restored. */
+/** Tags, the time to live, deletion protection, the policy and Contributor Insights are not restored. */
 export function restoredSettings(source: TypedSettings, input: RestoreTarget, wall: number): TypedSettings {
   const { TargetTableName: name, BillingModeOverride: mode, SSESpecificationOverride: encryption } = input;
-  if (encryption?.Enabled ?? (encryption?.SSEType ?? encryption?.KMSMasterKeyId) !== undefined)
-    throw unsupported("encryption with a KMS key (SSESpecificationOverride)");
   const isPerRequest = mode === undefined ? source.capacity.provisioned === undefined : mode === "PAY_PER_REQUEST";
   const throughput = {
     ProvisionedThroughput: input.ProvisionedThroughputOverride,
@@ -45,6 +44,7 @@ export function restoredSettings(source: TypedSettings, input: RestoreTarget, wa
     capacity: capacityAfter(source.capacity, throughput, isPerRequest),
     perRequestAt: isPerRequest ? wall : undefined,
     tableClass,
+    kmsKey: kmsKeyAfter(source.kmsKey, encryption),
     tags: [],
   };
 }

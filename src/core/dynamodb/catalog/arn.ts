@@ -10,6 +10,10 @@ const TABLE_ARN = /^arn:aws[a-z-]*:dynamodb:[a-z0-9-]+:(\d{1,12}):table\/([^/]+)
 
 export const arnOf = (name: string): string => `arn:aws:dynamodb:us-east-1:${ACCOUNT}:table/${name}`;
 
+/** A KMS key is named by its ARN, its id or an alias. */
+export const kmsArnOf = (key: string): string =>
+  key.startsWith("arn:") ? key : `arn:aws:kms:us-east-1:${ACCOUNT}:${key.startsWith("alias/") ? "" : "key/"}${key}`;
+
 /** Returns the table's name if given its ARN, and any other string unchanged. */
 export function nameIn(nameOrArn: string): string {
   const [, account = ACCOUNT, name = nameOrArn] = TABLE_ARN.exec(nameOrArn) ?? [];

@@ -5,11 +5,12 @@ import { md5Of } from "../../../base/md5.ts";
 import { DynamoDbError, invalid, invalidParameter } from "../errors.ts";
 import type { WriteOperation } from "../operation.ts";
 import { requireTableName, tableName } from "../validation/members.ts";
-import { type Infer, lacking, list, required, structure, validated } from "../validation/shape.ts";
+import { type Infer, lacking, list, required, structure, text, validated } from "../validation/shape.ts";
 import { nameIn } from "./arn.ts";
 import { descriptionOf } from "./description.ts";
 import { GLOBAL_INDEX, LOCAL_INDEX, attributeDefinitions, checkIndexes, checkUnique, checkUsed } from "./key-schema.ts";
 import { indexOf, keyAttributesOf, keySchema, keySchemaOf, namesIn } from "./key-schema.ts";
+import { kmsKeyAfter, policyOf } from "./recorded-settings.ts";
 import { CAPACITY, TABLE_OPTIONS, capacityAfter, refuseLackingOptions } from "./table-options.ts";
 import { type IndexSettings, type KeySchema, type TypedSettings, findTable, settingsRow } from "./table.ts";
 import { isBeingRestored, tableOf, tablesIn } from "./table.ts";
@@ -26,7 +27,7 @@ const INPUT = structure("CreateTableInput", {
   GlobalSecondaryIndexes: list(structure("GlobalSecondaryIndex", { ...GLOBAL_INDEX, ...CAPACITY })),
   ...TABLE_OPTIONS,
   Tags: tagList,
-  ResourcePolicy: lacking("resource-based policies (ResourcePolicy)"),
+  ResourcePolicy: text(),
   GlobalTableSourceArn: lacking("global tables (GlobalTableSourceArn)"),
   VectorIndexes: lacking("vector indexes (VectorIndexes)"),
 });
@@ -63,6 +64,8 @@ export const createTable: WriteOperation = (request, { view, index, wall }) => {
     perRequestAt: isPerRequest ? wall : undefined,
     isProtected: input.DeletionProtectionEnabled,
     tableClass: input.TableClass,
+    kmsKey: kmsKeyAfter(undefined, input.SSESpecification),
+    policy: input.ResourcePolicy === undefined ? undefined : policyOf(input.ResourcePolicy, wall),
     tags: withTags([], input.Tags ?? []),
   };
   if (findTable(view, name) !== undefined || isBeingRestored(view, name))

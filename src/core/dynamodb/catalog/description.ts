@@ -3,12 +3,14 @@
  * it, so a large table's sizes and index counts are extrapolated from its first items instead of parsing them all.
  */
 
+import { ON_DEMAND } from "../../tables/capacity/limits.ts";
 import { tablePrefix } from "../../tables/rows/address.ts";
 import type { RowView } from "../../tables/rows/row-view.ts";
 import type { TypedItem } from "../values/attribute-value.ts";
 import { itemBytes } from "../values/size.ts";
 import { keyAttributesOf } from "./key-schema.ts";
 import { isInIndex, projectedInto } from "./keys.ts";
+import { encryptionDescription } from "./recorded-settings.ts";
 import type { Capacity, KeySchema, TypedIndex, TypedTable, Units } from "./table.ts";
 
 const SAMPLE_LENGTH_MAX = 2 * 1_048_576;
@@ -44,6 +46,7 @@ export function descriptionOf(
     ItemCount: usage!.count,
     TableSizeBytes: usage!.bytes,
     ...capacityDescription(settings.capacity),
+    WarmThroughput: warmDescription(settings.capacity),
     // DynamoDB omits the summary if the table has always been provisioned.
     BillingModeSummary: settings.perRequestAt && {
       BillingMode: settings.capacity.provisioned === undefined ? "PAY_PER_REQUEST" : "PROVISIONED",
@@ -60,6 +63,7 @@ export function descriptionOf(
       LocalSecondaryIndexes: indexes(false),
       GlobalSecondaryIndexes: indexes(true),
     }),
+    SSEDescription: encryptionDescription(settings.kmsKey),
     TableClassSummary: settings.tableClass && { TableClass: settings.tableClass },
     DeletionProtectionEnabled: settings.isProtected ?? false,
   };
@@ -72,7 +76,11 @@ const indexDescription = (table: TypedTable, index: TypedIndex, usage: Usage, st
   Projection: { ProjectionType: index.projection, NonKeyAttributes: index.included },
   ItemCount: usage.count,
   IndexSizeBytes: usage.bytes,
-  ...(index.capacity && { IndexStatus: status, ...capacityDescription(index.capacity) }),
+  ...(index.capacity && {
+    IndexStatus: status,
+    ...capacityDescription(index.capacity),
+    WarmThroughput: warmDescription(index.capacity),
+  }),
 });
 
 export const elementsOf = ({ partition, sort }: KeySchema): object[] => [
@@ -80,14 +88,21 @@ export const elementsOf = ({ partition, sort }: KeySchema): object[] => [
   ...sort.map(({ name }) => ({ AttributeName: name, KeyType: "RANGE" })),
 ];
 
-export const capacityDescription = ({ provisioned = [0, 0], onDemand, warm }: Capacity): object => ({
+export const capacityDescription = ({ provisioned = [0, 0], onDemand }: Capacity): object => ({
   ProvisionedThroughput: {
     ...named(provisioned, "ReadCapacityUnits", "WriteCapacityUnits"),
     NumberOfDecreasesToday: 0,
   },
   OnDemandThroughput: onDemand && named(onDemand, "MaxReadRequestUnits", "MaxWriteRequestUnits"),
-  WarmThroughput: warm && { ...named(warm, "ReadUnitsPerSecond", "WriteUnitsPerSecond"), Status: "ACTIVE" },
 });
+
+/** DynamoDB always describes a warm throughput, and Terraform waits until it is "ACTIVE". */
+function warmDescription({ provisioned, warm }: Capacity): object {
+  const [ReadUnitsPerSecond, WriteUnitsPerSecond] = [ON_DEMAND.reads, ON_DEMAND.writes].map((onDemand, i) =>
+    provisioned === undefined ? (warm?.[i] ?? onDemand) : Math.max(provisioned[i] ?? 0, warm?.[i] ?? 0),
+  );
+  return { ReadUnitsPerSecond, WriteUnitsPerSecond, Status: "ACTIVE" };
+}
 
 const named = ([read, write]: Units, readName: string, writeName: string): object => ({
   [readName]: read ?? undefined,

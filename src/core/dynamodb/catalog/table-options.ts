@@ -1,7 +1,8 @@
 /** The members that CreateTable and UpdateTable share, apart from keys and indexes. */
 
 import { invalid, invalidParameter, unsupported } from "../errors.ts";
-import { type Structure, boolean, integer, lacking, oneOf, required, structure, text } from "../validation/shape.ts";
+import { type Structure, boolean, integer, lacking, oneOf, required, structure } from "../validation/shape.ts";
+import { encryption } from "./recorded-settings.ts";
 import type { Capacity, Units } from "./table.ts";
 
 export const UNITS_MAX = 1_000_000_000_000;
@@ -32,20 +33,14 @@ export const TABLE_OPTIONS = {
     StreamEnabled: required(boolean),
     StreamViewType: oneOf("NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES", "KEYS_ONLY"),
   }),
-  SSESpecification: structure("SSESpecification", {
-    Enabled: boolean,
-    SSEType: oneOf("AES256", "KMS"),
-    KMSMasterKeyId: text(),
-  }),
+  SSESpecification: encryption,
   GlobalTableSettingsReplicationMode: lacking("global tables (GlobalTableSettingsReplicationMode)"),
 };
 
 /** Tools such as Terraform send these members to switch the features off, which is accepted. */
 export function refuseLackingOptions(input: Structure<typeof TABLE_OPTIONS>): void {
-  const { StreamSpecification: stream, SSESpecification: encryption } = input;
+  const { StreamSpecification: stream } = input;
   if (stream?.StreamEnabled === true) throw unsupported("DynamoDB Streams (StreamSpecification)");
-  if (encryption?.Enabled ?? (encryption?.SSEType ?? encryption?.KMSMasterKeyId) !== undefined)
-    throw unsupported("encryption with a KMS key (SSESpecification)");
 }
 
 /** The capacity of a table, or of the global index `indexName`, after a request. */

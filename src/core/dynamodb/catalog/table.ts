@@ -61,6 +61,10 @@ export interface TypedSettings {
   readonly ttlAttribute?: string | undefined;
   readonly isProtected?: boolean | undefined;
   readonly tableClass?: string | undefined;
+  /** These three have no effect; see `recorded-settings.ts`. An entry of `insights` without an index is the table's. */
+  readonly kmsKey?: string | undefined;
+  readonly policy?: { readonly document: string; readonly revision: number } | undefined;
+  readonly insights?: readonly { readonly index?: string | undefined; readonly mode: string }[] | undefined;
   readonly tags: readonly (readonly [key: string, value: string])[];
 }
 

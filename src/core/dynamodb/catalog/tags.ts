@@ -14,7 +14,7 @@ type Tags = TypedSettings["tags"];
 
 const tagKey = text({ min: 1, max: 128 });
 export const tagList = list(structure("Tag", { Key: required(tagKey), Value: required(text({ max: 256 })) }));
-const ResourceArn = required(text({ max: 1_283 }));
+export const ResourceArn = required(text({ max: 1_283 }));
 const TAG = structure("TagResourceInput", { ResourceArn, Tags: required(tagList) });
 const UNTAG = structure("UntagResourceInput", { ResourceArn, TagKeys: required(list(tagKey)) });
 const LIST = structure("ListTagsOfResourceInput", { ResourceArn, NextToken: text() });
@@ -62,13 +62,13 @@ function requireArn(request: Request): void {
   if (typeof request["ResourceArn"] !== "string") throw invalid("Invalid TableArn");
 }
 
-function checkArn(arn: string): void {
+export function checkArn(arn: string): void {
   if (!arn.startsWith("arn:")) throw invalidParameter(`ARNs must start with 'arn:': ${arn}`);
   const name = nameIn(arn);
   if (name === arn || name.length < 3) throw invalid(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`);
 }
 
-function settingsAt(source: TableSource, arn: string): TypedSettings {
+export function settingsAt(source: TableSource, arn: string): TypedSettings {
   const table = findTable(source, arn);
   if (table !== undefined) return table.settings;
   // The misspelling is DynamoDB's.

@@ -7,6 +7,7 @@ import { type Infer, lacking, list, required, structure, validated } from "../va
 import { descriptionOf } from "./description.ts";
 import { GLOBAL_INDEX, GLOBAL_INDEXES_MAX, attributeDefinitions, checkUnique, checkUsed } from "./key-schema.ts";
 import { checkIndexes, indexOf, keyAttributesOf, namesIn, repeatedIn } from "./key-schema.ts";
+import { kmsKeyAfter } from "./recorded-settings.ts";
 import { CAPACITY, TABLE_OPTIONS, capacityAfter, checkUnits, refuseLackingOptions } from "./table-options.ts";
 import { type Capacity, type IndexSettings, type TypedSettings, namedTableIn, settingsRow, tableOf } from "./table.ts";
 
@@ -52,6 +53,8 @@ export const updateTable: WriteOperation = (request, { view, index, wall }) => {
     perRequestAt: isPerRequest && !wasPerRequest ? wall : before.perRequestAt,
     isProtected: input.DeletionProtectionEnabled ?? before.isProtected,
     tableClass: input.TableClass ?? before.tableClass,
+    kmsKey: kmsKeyAfter(before.kmsKey, input.SSESpecification),
+    insights: before.insights?.filter((each) => !each.index || indexes.some(({ name }) => name === each.index)),
   };
   checkUsed(definitions, new Map([...known, ...used]));
   if (input.ProvisionedThroughput !== undefined && JSON.stringify(settings) === JSON.stringify(before))

@@ -67,7 +67,8 @@ export function legacyCondition(request: JsonObject, member: string): Condition 
 
 export function legacyKeyCondition(given: unknown): KeyCondition {
   const comparisons = comparisonsIn(given, "KeyConditions");
-  checkKeyCount(comparisons.length);
+  // The greatest number of conditions depends on the index, so Query checks it.
+  if (comparisons.length === 0) checkKeyCount(0);
   return comparisons.map(({ attribute, operator, values }) => {
     const [test] = OPERATORS[operator];
     return { attribute, operator: isKeyOperator(test) ? test : undefined, values };

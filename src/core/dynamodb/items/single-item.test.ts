@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { LocalEngine } from "../testing/local-engine.ts";
+import { LocalEngine } from "../testing/local-engine.ts";
 import { type Members, shop, typed } from "../testing/shop.ts";
 
 const emma = { TableName: "stock", Key: typed({ id: "emma" }) };
@@ -162,4 +162,19 @@ test("item collection metrics are reported only for a table with a local index",
   const orders = [1, 2].map((at) => ({ DeleteRequest: { Key: typed({ customer: "ada", at }) } }));
   const RequestItems = { orders, stock: [{ DeleteRequest: { Key: emma.Key } }] };
   expect(db.call("BatchWriteItem", { RequestItems, ...size }).ItemCollectionMetrics).toEqual({ orders: [metrics] });
+});
+
+test("a failed condition spells its member Message only beside an item", () => {
+  const db = new LocalEngine();
+  db.createTable("items", { id: "S" });
+  const put = { TableName: "items", Item: { id: { S: "a" } } };
+  const failing = {
+    ...put,
+    ConditionExpression: "attribute_exists(absent)",
+    ReturnValuesOnConditionCheckFailure: "ALL_OLD",
+  };
+  const members = () => Object.keys(JSON.parse(db.send("PutItem", JSON.stringify(failing)).body) as object);
+  expect(members()).toEqual(["__type", "message"]);
+  db.call("PutItem", put);
+  expect(members()).toEqual(["__type", "Message", "Item"]);
 });

@@ -112,6 +112,19 @@ test("a legacy key condition that no range can answer is refused", () => {
   expect(() => filled(0).call("Query", { TableName: "books", KeyConditions })).toThrow("not an indexable operation");
 });
 
+test("a legacy key condition may name all three key attributes of an index, but not of a table", () => {
+  const db = new LocalEngine();
+  const AttributeDefinitions = attributeDefinitions({ p: "S", a: "S", b: "S" });
+  const index = { IndexName: "three", KeySchema: keySchema("p", "a", "b"), Projection: KEYS_ONLY };
+  db.createTable("items", { p: "S" }, { AttributeDefinitions, GlobalSecondaryIndexes: [index] });
+  const Item = { p: { S: "x" }, a: { S: "x" }, b: { S: "x" } };
+  db.call("PutItem", { TableName: "items", Item });
+  const equal = { ComparisonOperator: "EQ", AttributeValueList: [{ S: "x" }] };
+  const request = { TableName: "items", KeyConditions: { p: equal, a: equal, b: equal } };
+  expect(db.call("Query", { ...request, IndexName: "three" }).Items).toEqual([Item]);
+  expect(() => db.call("Query", request)).toThrow("Conditions can be of length 1 or 2 only");
+});
+
 test("a scan refuses a starting key from another segment", () => {
   const db = filled(0);
   const failures = [0, 1, 2].filter(

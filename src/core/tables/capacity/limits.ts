@@ -12,7 +12,7 @@ import { capacityAddress, capacityIn } from "./capacity-setting.ts";
 const BURST_SECONDS = 300;
 const GROWTH_SECONDS = 1_800;
 /** The rates that DynamoDB gives a new on-demand table. */
-const ON_DEMAND: TableCapacity = { mode: "on-demand", reads: 12_000, writes: 4_000 };
+export const ON_DEMAND: TableCapacity = { mode: "on-demand", reads: 12_000, writes: 4_000 };
 
 export interface Limit {
   /** Changes whenever the limit is set anew. */
