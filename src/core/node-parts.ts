@@ -263,6 +263,7 @@ export class NodeParts {
       isReady: (key) =>
         env.listOf(key) !== undefined && this.membership.self !== undefined && host.phase() !== "starting",
       mayCoordinate: (what) => this.eligibility.mayCoordinate(what),
+      preferred: ({ kind, key }) => (kind === "put" ? this.fence.coordinatorFor(key) : undefined),
       coordinate: (request, what, timeoutMs) => {
         if (!this.merge.delays(request, what, undefined, timeoutMs)) this.#coordinate(request, what, timeoutMs);
       },
@@ -541,7 +542,7 @@ export class NodeParts {
   #peerDown(peer: NodeId): void {
     this.access?.lists.onPeerDown(peer);
     this.gossip.onPeerDown(peer);
-    this.fence.standings.onPeerDown(peer);
+    this.fence.onPeerDown(peer);
     this.dormancy.onPeerDown(peer);
     this.puts.onPeerDown(peer);
     this.gets.onPeerDown(peer);

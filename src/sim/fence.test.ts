@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { floorOf } from "../core/forgetting/horizon.ts";
+import { floorOf, horizonOf } from "../core/forgetting/horizon.ts";
 import { stampOf } from "../core/forgetting/stamp.ts";
 import type { Actor } from "../core/protocol/identifiers.ts";
 import { idOf } from "./scenarios/scenario-words.ts";
@@ -55,11 +55,29 @@ describe("a member that returns after the cluster has forgotten", () => {
     // Only pings reach a, so it sends its record to a cluster that it takes for unchanged.
     for (const kind of ["sync-request", "sync-reply", "gossip-news", "gossip-entry", "tree-reply"] as const)
       world.simulator.network.drop(k, a, kind, 1_000);
+    world.simulator.network.drop(a, k, "coordinate-put", 1_000);
     world.simulator.restart(a);
     world.wait(300);
     world.put("a", "x/gone", "new", { w: 1 });
     world.wait(1_000);
     expect(world.stored("k", "x/gone")).not.toContain("old");
+  });
+
+  test.each(["a restart", "a partition"])("learns at once that its first put after %s has too old a stamp", (how) => {
+    const world = new ForgettingCluster(["k", "a"]);
+    const since = horizonOf(world.simulator.viewOf(a))!.generation;
+    if (how === "a restart") world.close("a");
+    else world.simulator.partition([[k], [a]]);
+    world.outlast("k");
+    for (const kind of ["sync-request", "sync-reply", "gossip-news", "gossip-entry", "tree-reply"] as const)
+      world.simulator.network.drop(k, a, kind, 1_000);
+    if (how === "a restart") world.simulator.restart(a);
+    else world.simulator.heal();
+    world.until("a has a link", () => world.simulator.inspect(a)?.peers.some(({ linked }) => linked) === true, 5);
+    world.wait(100);
+    // With a generation in the refusal, the store knows that nothing was written, and sends the write again.
+    expect(() => world.put("a", "x/new", "unsent", { since, w: 1 })).toThrow(/"too-old","generation":\d+/);
+    expect(world.anywhere("x/new")).toEqual([]);
   });
 
   test("delivers what it wrote without a link, but not the deleted sibling beside it", () => {

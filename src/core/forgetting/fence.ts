@@ -88,6 +88,8 @@ export class Fence {
   #synced: Generation;
   /** The highest floor in a stamp, which may be ahead of gossip. */
   #heardFloor: Generation = 0;
+  /** Whether a stamp has arrived since this node was last without a link. */
+  #hasHeard = false;
   /** True while this node's records cannot be ones that this cluster has deleted. */
   #isNew: boolean;
   #isOnlyKeeper = false;
@@ -146,6 +148,7 @@ export class Fence {
     const own = [this.#synced, this.#heardFloor, this.#putAt, this.#wakeAt, this.#saveAt, !this.#hasDrained];
     return [
       own,
+      this.isOn && this.#hasHeard,
       this.#arrivals?.memory,
       [this.standings, this.olderBuilds, this.pass, this.judge].map((part) => part?.memory),
     ];
@@ -154,6 +157,19 @@ export class Fence {
   /** Undefined for a member that has not said so on its current link, such as an older build. */
   syncedOf(node: NodeId): Generation | undefined {
     return node === this.#env.self ? this.#synced : this.standings.of(node)?.synced;
+  }
+
+  /**
+   * The member that should coordinate a caller's put of the key, if this node has just returned and may be below the
+   * floor without knowing it. The replicas would then refuse this node's copies, and the put would end in doubt with a
+   * stamp that is too old to be sent again. Another coordinator refuses it outright, so the store stamps it anew.
+   */
+  coordinatorFor(key: Key): NodeId | undefined {
+    if (this.#hasHeard || !this.isOn || this.#isKeeper) return undefined;
+    const isFit = (node: NodeId) =>
+      node !== this.#env.self && this.#env.reachable(node) && this.#env.reads(node, "sync-request");
+    const holders = this.#env.listOf(key)?.counted.filter(isFit) ?? [];
+    return holders.find((node) => this.#isKeeperNode(node)) ?? holders[0];
   }
 
   /** Records in the new format would make the disk unreadable for the release that an operator may return to. */
@@ -199,6 +215,11 @@ export class Fence {
     this.#arrivals.onLinked();
     if (this.#isKeeperNode(peer)) this.pass!.onKeeperUp();
     if (!this.#node.isLight(peer)) this.#wake(0);
+  }
+
+  onPeerDown(peer: NodeId): void {
+    this.standings.onPeerDown(peer);
+    if (this.#hasHeard && this.isOn && !this.#isKeeper && !this.#node.hasLinks()) this.#hasHeard = false;
   }
 
   /** Some store has become durable. If it was the metadata, members may have to be told, or a pass may begin. */
@@ -306,6 +327,7 @@ export class Fence {
   /** The message as this node may process it; undefined if it has been refused or dropped. */
   incoming<M extends Message>(from: NodeId, message: M): M | undefined {
     const stamp = stampOf(message);
+    this.#hasHeard ||= stamp !== undefined;
     if (stamp !== undefined && stamp.floor > this.#heardFloor) {
       this.#heardFloor = stamp.floor;
       this.#evaluate();

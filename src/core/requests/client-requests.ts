@@ -32,6 +32,8 @@ export interface ClientRequestsActions {
   isReady(key: Key): boolean;
   /** Whether this node can coordinate the request as a quorum member rather than as a fallback. */
   mayCoordinate(what: ForwardedRequest): boolean;
+  /** A coordinator that takes precedence over this node and over the caller's choice; see `Fence.coordinatorFor`. */
+  preferred?(what: ForwardedRequest): NodeId | undefined;
   coordinate(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void;
   forward(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan, timeoutMs: Millis): void;
   /** The client has stopped waiting for a forwarded request. */
@@ -196,7 +198,7 @@ export class ClientRequests {
       this.#env.note({ what: "handed-on", key: what.key, from });
       return this.#node.forward(own, this.#repeatable(what), { tried: [from], hops: hops + 1 }, timeoutMs);
     }
-    const { prefer } = caller;
+    const prefer = this.#node.preferred?.(what) ?? caller.prefer;
     const countsHere = !this.#isLight && this.#node.mayCoordinate(what);
     if (countsHere && !this.#isElsewhere(what.key, prefer)) return this.#node.coordinate(own, what, timeoutMs);
     this.#statistics.count("forwarded");

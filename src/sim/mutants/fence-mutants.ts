@@ -8,7 +8,30 @@ const BACK = "A deleted value comes back.";
 const LOST = "An acknowledged write is lost.";
 
 export const fenceMutants = mutantsIn<Mutant>({
+  "core/forgetting/generations.ts": {
+    "floor-without-ageing": {
+      trap: "A device that was away for a moment has its writes refused.",
+      bug: "A generation becomes the floor as soon as it is closed.",
+      ...by("forgetting-waits-for-a-keeper"),
+      find: "({ ageMs }) => ageMs >= afterMs)",
+      replace: "({ ageMs }) => ageMs >= 0)",
+    },
+    "floor-without-a-keeper": {
+      trap: LOST,
+      bug: "The horizon advances while a keeper is down.",
+      ...by("forgetting-waits-for-a-keeper"),
+      find: "    return late.length === 0;",
+      replace: "    return late.length === absent.length;",
+    },
+  },
   "core/forgetting/fence.ts": {
+    "returning-member-coordinates": {
+      trap: "A write that was never sent is refused as too old.",
+      bug: "A member coordinates puts before it has heard the floor.",
+      ...by("fenced-before-it-knows"),
+      find: "if (this.#hasHeard || !this.isOn || this.#isKeeper) return undefined;",
+      replace: "if (key !== undefined) return undefined;",
+    },
     "stamp-not-checked": {
       trap: BACK,
       bug: "A record from below the floor is accepted.",
