@@ -15,6 +15,7 @@ import type { TableRequest, TableResult } from "../table-request.ts";
 import { CATALOG, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
 import { needsRouter } from "./needs-router.ts";
 import { DESCRIPTOR, isRoutedTo, partitionIn } from "./descriptor.ts";
+import { checkEntry, checkPartitions } from "./invariants.ts";
 import { OpenTransactions } from "./open-transactions.ts";
 import type { PartitionStep } from "./partition-request.ts";
 import { Receipts } from "./receipts.ts";
@@ -145,6 +146,13 @@ export class Gate {
   }
 
   onAppended({ rows }: Decision): void {
+    const { log } = this.#replica;
+    checkEntry(rows, log.last.index, {
+      descriptor: partitionIn(log.rows),
+      locks: this.locks,
+      frozenFrom: this.#splitter?.frozenFrom,
+      hasOperation: (operation) => this.#pending.indexOf(operation) !== undefined,
+    });
     this.#open.onAppended(rows);
     this.#receipts.onAppended(rows);
   }
@@ -170,6 +178,7 @@ export class Gate {
     let next = step.type === "report" ? withReport(catalog, step) : catalog;
     if (step.type === "retire" && catalog.tables.flatMap(groupsOf).every(({ group }) => group !== step.group))
       next = withRetired(catalog, [step.group]);
+    for (const { partitions } of next.tables) checkPartitions(partitions);
     return { rows: next === catalog ? [] : [CATALOG.row(next, index)] };
   }
 

@@ -19,6 +19,7 @@ import { CatalogSync } from "./catalog-sync.ts";
 import { hasRoom, listed } from "./catalog.ts";
 import { DESCRIPTOR, type Descriptor, itemsFrom, partitionIn } from "./descriptor.ts";
 import { found, newGroupNumber } from "./founding.ts";
+import { checkSplit } from "./invariants.ts";
 import type { OpenTransactions } from "./open-transactions.ts";
 import { SPLIT_DEFAULTS } from "./partition-request.ts";
 import { tabsFor } from "./placement.ts";
@@ -149,6 +150,7 @@ export class Splitter {
     yield { at: host.now + ANNOUNCE_MS, until: () => this.#pending.isAnnounced(bornAt) };
     if (!(yield* found(replica, group, host.partitions!.seedOf(group)!))) return false;
     const child = { group, from, parent: replica.group, bornAt, slot };
+    checkSplit(parent, child, log.rows, this.#open.intents);
     const rest = { ...parent, to: from, children: [...parent.children, child], count };
     this.#pending.append({ rows: [DESCRIPTOR.row(rest, log.last.index + 1)] });
     yield* this.#trim();

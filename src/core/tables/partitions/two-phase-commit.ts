@@ -12,6 +12,7 @@ import type { GroupHost } from "../group-host.ts";
 import type { RowView } from "../rows/row-view.ts";
 import { linksOf } from "../raft/slow-links.ts";
 import type { FoundItem, TableResult } from "../table-request.ts";
+import { checkShares } from "./invariants.ts";
 import type { LoggedStep, Share, Transaction } from "./partition-request.ts";
 import { type Target, addressIn } from "./routes.ts";
 import {
@@ -49,6 +50,7 @@ export function* transact(
   view?: RowView,
 ): Task<ResultOf<"written">> {
   const shares = division.map(([{ group }, positions]) => ({ group, positions }));
+  checkShares(shares, request.writes.length);
   const transaction: Transaction = { id: randomId(host), shares, isRead: view === undefined };
   const asked: Share[] = [];
   const abort = (): void => {
