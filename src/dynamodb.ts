@@ -2,7 +2,8 @@
 
 import type { Store } from "./api.ts";
 import { FLAG, MILLIS, parseOptions } from "./driver/arguments.ts";
-import { Gateway } from "./dynamodb/gateway.ts";
+import { INJECTOR, type WithInjector } from "./dynamodb/faults/attached-injector.ts";
+import { type DynamoDbRequest, Gateway } from "./dynamodb/gateway.ts";
 import { type DynamoDbHandler, handlerOf } from "./dynamodb/sdk-handler.ts";
 import { fastForward } from "./store/fast-forward.ts";
 
@@ -50,8 +51,10 @@ export function dynamodbConfig(store: Store, options?: DynamoDbOptions): DynamoD
   const own = parseOptions<DynamoDbOptions>("dynamodbConfig", options, kinds, "Nothing was sent.", "refused");
   const gateway = gateways.get(store) ?? new Gateway(store);
   gateways.set(store, gateway);
+  const answer = (request: DynamoDbRequest) =>
+    (store as WithInjector)[INJECTOR]?.answer(request, gateway) ?? gateway.answer(request);
   return {
-    requestHandler: handlerOf((request) => fastForward(store, gateway.answer({ ...own, ...request }))),
+    requestHandler: handlerOf((request) => fastForward(store, answer({ ...own, ...request }))),
     region: "us-east-1",
     endpoint: "https://tabring.invalid",
     credentials: { accessKeyId: "tabring", secretAccessKey: "tabring" },

@@ -17,6 +17,9 @@ import {
 import type { LineSpeed } from "./driver/memory-line.ts";
 import { GRANT_SOURCE, InvalidClusterOptionsError } from "./store/open-options.ts";
 
+export type { DynamoDbFault, InjectedFault } from "./dynamodb/faults/fault-options.ts";
+export { type AddedFault, type DynamoDbFaults, dynamodbFaults } from "./testing/dynamodb-faults.ts";
+
 const SIZE_MAX = 64;
 /** Fewer partitions than the default, so that a cluster is ready sooner. */
 const PARTITIONS = 16;

@@ -6,6 +6,7 @@ const SERVICE = "com.amazonaws.dynamodb.v20120810";
 /** The errors that DynamoDB's framework reports have other namespaces than the service's own. */
 const NAMESPACES: Readonly<Record<string, string>> = {
   ValidationException: "com.amazon.coral.validate",
+  ThrottlingException: "com.amazon.coral.availability",
   SerializationException: "com.amazon.coral.service",
   AccessDeniedException: "com.amazon.coral.service",
   UnknownOperationException: "com.amazon.coral.service",

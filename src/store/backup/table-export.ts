@@ -39,11 +39,22 @@ export async function readTables(
   timeoutMs: Millis,
   signal: AbortSignal | undefined,
 ): Promise<TableContents[] | TablesGap | undefined> {
+  const read = await readRows(host, timeoutMs, signal);
+  return Array.isArray(read) ? tablesIn(read) : read;
+}
+
+/** Like `readTables`. With `lastAddress`, no further page is read once a row has reached that address. */
+export async function readRows(
+  host: StoreHost,
+  timeoutMs: Millis,
+  signal: AbortSignal | undefined,
+  lastAddress?: string,
+): Promise<Row[] | TablesGap | undefined> {
   const sender = new TableSender(host);
-  const limits = { timeoutMs: Math.max(timeoutMs, PAGE_TIMEOUT_MS_MIN), signal };
+  const limits = { timeoutMs: Math.max(timeoutMs, PAGE_TIMEOUT_MS_MIN), signal, lastAddress };
   for (let attempt = 1; ; attempt++) {
     const read = await readSnapshot(host, sender, limits, { id: toHex(host.parts().random(16)) });
-    if (Array.isArray(read)) return tablesIn(read);
+    if (Array.isArray(read)) return read;
     if (read.code === "no-table" && !hasHeardOfTables(host)) return undefined;
     if (read.code === "older-node" && !hasHeardOfTables(host)) {
       // Nodes of protocol 3 do not gossip about tables. Only a survey does not make them create a group.
@@ -57,6 +68,7 @@ export async function readTables(
 interface Limits {
   readonly timeoutMs: Millis;
   readonly signal: AbortSignal | undefined;
+  readonly lastAddress: string | undefined;
 }
 
 interface SnapshotName {
@@ -90,7 +102,8 @@ async function readSnapshot(
       // A delayed copy of the first request can make another leader take a later snapshot under the same id.
       if ((moment ??= momentOf(page.report)) !== momentOf(page.report)) return { code: "changes-gone" };
       pages.push(page.rows);
-      from = page.next;
+      const { lastAddress } = limits;
+      from = lastAddress !== undefined && page.rows.some(([address]) => address >= lastAddress) ? undefined : page.next;
     }
     return pages.flat();
   } finally {

@@ -64,7 +64,7 @@ function reasonFor(error: unknown): Reason {
   return { Code: "ValidationError", ...reason };
 }
 
-function cancellation(reasons: readonly Reason[]): DynamoDbError {
+export function cancellation(reasons: readonly Reason[]): DynamoDbError {
   const codes = reasons.map(({ Code }) => Code).join(", ");
   const message = `Transaction cancelled, please refer cancellation reasons for specific reasons [${codes}]`;
   return new DynamoDbError("TransactionCanceledException", message, { CancellationReasons: reasons });
