@@ -31,8 +31,8 @@ export interface AddedFault extends AsyncDisposable {
 /** The faults of one store or endpoint. */
 export interface DynamoDbFaults {
   /**
-   * Adds a fault, which affects the requests that follow. Rejects with an `InvalidArgumentError` if an option is invalid
-   * or unknown, and with a `NotReadyError` if the endpoint is unreachable or not in development mode.
+   * Adds a fault, which affects the requests that follow. Rejects with an `InvalidArgumentError` if an option is
+   * invalid or unknown, and with a `NotReadyError` if the endpoint is unreachable or not in development mode.
    */
   add(fault: DynamoDbFault): Promise<AddedFault>;
   /** Stops all faults, including those that other tests have added to the same endpoint. */

@@ -73,7 +73,7 @@ const CHANCE = kind("a number from 0 to 1", (given) => typeof given === "number"
 const SEED = kind("a whole number", Number.isSafeInteger);
 const FAULT = kind('an object such as { kind: "lag" }', isPlain);
 
-/** Returns a copy. Throws an `InvalidArgumentError` for options that are unknown, or that could never have an effect. */
+/** Returns a copy. Throws an `InvalidArgumentError` for an option that is unknown or could have no effect. */
 export function parseFault(given: unknown): DynamoDbFault {
   const options = parseArgument<Readonly<Record<string, unknown>>>("The fault", given, FAULT, NOT_ADDED);
   const name = parseArgument<DynamoDbFault["kind"]>("The `kind` of the fault", options["kind"], KIND, NOT_ADDED);

@@ -94,7 +94,7 @@ test("the keys that a batch does process are stale if there is a lag too", async
   expect([batch.Responses, Object.keys(batch.UnprocessedKeys!)]).toEqual([{ counters: [] }, ["counters"]]);
 });
 
-test("a conflict refuses a single write, cancels a transaction for one item, and leaves other reads alone", async () => {
+test("a conflict refuses a single write, cancels a transaction for one item, and spares other reads", async () => {
   const { client, db, faults } = await withUsers();
   await db.put({ TableName: "counters", Item: { id: "a", n: 1 } });
   await faults.add({ kind: "conflict", table: "counters" });
