@@ -62,6 +62,18 @@ interface AllowedImports {
 
 /** Files in `from` may import only the listed parts of `src`. */
 const ALLOWED_IMPORTS: readonly AllowedImports[] = [
+  // Raft knows nothing of items or requests. It gets what it needs of them through `raft/application.ts`.
+  {
+    from: "src/core/tables/raft/",
+    modules: [
+      "src/base/",
+      "src/core/protocol/",
+      "src/core/tables/raft/",
+      "src/core/tables/rows/",
+      "src/core/tables/group-message.ts",
+    ],
+    types: ["src/core/tables/group-host.ts"],
+  },
   // This page assembles its own stores from in-memory parts. The first matching rule applies.
   {
     from: "app/pair/",
@@ -292,6 +304,15 @@ test("the demo and the server use only their allowed imports", () => {
   for (const path of ["signaling/a.ts", "cli/a.ts", "playwright/a.ts"])
     expect(unlistedImports(files({ [path]: `import "../src/browser/b.ts";` })), path).toHaveLength(1);
   expect(unlistedImports(tree)).toEqual([]);
+});
+
+test("Raft imports nothing that knows of items or requests", () => {
+  const violations = (specifier: string): string[] =>
+    unlistedImports(files({ "src/core/tables/raft/a.ts": `import type { X } from "${specifier}";` }));
+  for (const folder of ["recovery", "partitions", "plain", "serving"])
+    expect(violations(`../${folder}/x.ts`), folder).toHaveLength(1);
+  expect(violations("../table-request.ts")).toHaveLength(1);
+  expect(violations("../rows/entry.ts")).toEqual([]);
 });
 
 // Paper: D48, E21.

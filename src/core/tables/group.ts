@@ -5,6 +5,7 @@
 
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import { fitting } from "../protocol/shapes.ts";
+import { TABLES } from "./application.ts";
 import { Bootstrap } from "./recovery/bootstrap.ts";
 import { Divergence } from "./recovery/divergence.ts";
 import { Election } from "./raft/election.ts";
@@ -19,7 +20,7 @@ import { Reconfiguration } from "./raft/reconfiguration.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { Replica, type SavedTables } from "./raft/replica.ts";
 import { Requests } from "./serving/requests.ts";
-import { Resignation } from "./raft/resignation.ts";
+import { Resignation } from "./serving/resignation.ts";
 import { viewOf } from "./rows/row-view.ts";
 import { Service } from "./serving/serving.ts";
 import type { TableRequest, TableResult, TablesView, VoteCount } from "./table-request.ts";
@@ -61,7 +62,7 @@ export class Group {
   #catalogIndex = 0;
 
   constructor(host: GroupHost, saved: SavedTables = new Map()) {
-    const replica = (this.replica = new Replica(host, saved));
+    const replica = (this.replica = new Replica(host, saved, TABLES));
     this.#host = host;
     this.#checkedAt = host.now;
     this.#election = new Election(replica);

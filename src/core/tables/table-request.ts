@@ -2,6 +2,10 @@
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { PartitionSettings, PartitionStep, Route, Transaction } from "./partitions/partition-request.ts";
+import type { Seat, TableVotes, VoteCount } from "./raft/group-types.ts";
+
+export { GROUP_BYTES_MAX, type GroupChange } from "./raft/group-types.ts";
+export type { Seat, TableVotes, VoteCount };
 
 export type Json = null | boolean | number | string | readonly Json[] | Item;
 export interface Item {
@@ -25,8 +29,6 @@ export const BATCH_ITEMS_MAX = 1_000;
 /** The maximum size of a transaction, of a batch, and of a page of results. */
 export const PAGE_BYTES_MAX = 1_048_576;
 export const PAGE_ITEMS_MAX = 1_000;
-/** The maximum size of a group in which tabs may vote; see `Replica.bytesMax`. */
-export const GROUP_BYTES_MAX = 16 * 1_048_576;
 /** The maximum length of a row's text. Every build drops a message that has a longer one. */
 export const ROW_LENGTH_MAX = 2 ** 21;
 /**
@@ -180,9 +182,6 @@ export interface ItemWrite {
 }
 
 export const MARK_LENGTH_MAX = 1_024;
-
-/** Which nodes may be voters for the tables: only servers, or both servers and tabs. */
-export type TableVotes = "servers" | "shared";
 
 /**
  * Confines one item of a guest's request: the table's partition attribute must be one of these names. Null if the guest
@@ -417,12 +416,6 @@ export interface LeftItem {
   readonly halfApplied?: boolean | undefined;
 }
 
-/** A voter of the Raft group, with the number of votes that it holds. */
-export interface Seat {
-  readonly node: NodeId;
-  readonly votes: number;
-}
-
 export interface TableReport {
   /** The node that answered: the leader, except for an eventual read. */
   readonly by: NodeId;
@@ -443,13 +436,6 @@ export interface TableReport {
   readonly heardAgoMs?: Millis | undefined;
   /** The capacity units that the whole request consumed from tables with a `capacity`. Absent if none was charged. */
   readonly units?: number | undefined;
-}
-
-/** The voters as far as the node knows them. Before the first table exists, the nodes that must agree to create it. */
-export interface VoteCount {
-  readonly needed: number;
-  readonly reached: readonly Seat[];
-  readonly missing: readonly Seat[];
 }
 
 export interface RecoveryPlan extends VoteCount {
@@ -604,21 +590,6 @@ export interface TablesView extends VoteCount {
   readonly items: number;
   readonly bytes: number;
 }
-
-/**
- * What the note "table" reports. "elected" precedes "leading", which begins once the old lease has expired. "founded"
- * is the bootstrap, "seats" a configuration change, and "doubtful" the discovery of an untrusted disk.
- */
-export type GroupChange =
-  | "founded"
-  | "elected"
-  | "leading"
-  | "stepped-down"
-  | "seats"
-  | "left-behind"
-  | "doubtful"
-  | "diverged"
-  | "recovered";
 
 /** A change cursor has the form `era:index:row`, and points to the next row of the log to read. */
 export const cursorAt = (era: string, index: number, row = 0): string => `${era}:${index}:${row}`;

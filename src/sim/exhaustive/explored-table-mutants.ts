@@ -101,8 +101,8 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       trap: LOST,
       bug: "A node that learns of a recovery drops what only the earlier era had.",
       caughtBy: ["recovery"],
-      find: "this.surplus(Math.min(agreed, sharedUpTo(this.era, era)));",
-      replace: "this.surplus(Infinity);",
+      find: "(log, this.era, Math.min(agreed, sharedUpTo(this.era, era)));",
+      replace: "(log, this.era, Infinity);",
     },
   },
   "core/tables/raft/quorum.ts": {

@@ -6,6 +6,7 @@
 import { assert, unreachable } from "../../base/assert.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
+import { TABLES } from "../../core/tables/application.ts";
 import type { GroupHost, GroupMember } from "../../core/tables/group-host.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
 import { Group } from "../../core/tables/group.ts";
@@ -110,7 +111,7 @@ export class GroupNode implements GroupHost {
 
   /** The state that a restart after a power failure would find. */
   restored(): { readonly era: string; readonly log: Log } {
-    return new Replica(this, this.flushed);
+    return new Replica(this, this.flushed, TABLES);
   }
 
   step(event: GroupEvent): GroupEffect[] {

@@ -167,7 +167,7 @@ export const historyMutants = mutantsIn<Mutant>({
       find: "this.#rule = replica.host.tableVotes;",
     },
   },
-  "core/tables/raft/resignation.ts": {
+  "core/tables/serving/resignation.ts": {
     "vote-stops-with-its-server": {
       trap: STUCK,
       bug: "A server that stops keeps its vote although another server is available.",

@@ -6,6 +6,7 @@
  *   follows or among the items that it will hand in
  */
 
+import { leftItems, parsed } from "../../core/tables/group-message.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { CAPACITY, INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../../core/tables/rows/address.ts";
 import { isDropMarker } from "../../core/tables/plain/drop.ts";
@@ -77,7 +78,8 @@ export class BranchChecker {
   #checkDrop(name: string, { replica, era, last, committed }: Seen, now: Link | undefined): void {
     const { log, left } = replica;
     const followed = now ? [now] : era === replica.era ? this.#at(era, log.base) : this.#beginningsOf(replica.era);
-    const isLeft = (row: Row): boolean => left.some((items) => items.some((item) => standsFor(item, row)));
+    const isLeft = (row: Row): boolean =>
+      left.some((page) => parsed(leftItems, page)?.some((item) => standsFor(item, row)));
     const isKept = (link: Link): boolean => followed.some((each) => momentAt(each, link.index) === link);
     const checked = new Set<string>();
     // The items of a table that was dropped later need not be listed. The drop itself is.

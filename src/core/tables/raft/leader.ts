@@ -19,7 +19,6 @@ import { BULK_ABOVE_BYTES } from "../../protocol/link-progress.ts";
 import { eliderOf } from "./elided-entries.ts";
 import { type Entry, type Page, entryWeight } from "../rows/entry.ts";
 import type { MessageOf } from "../group-message.ts";
-import { bumpRows } from "../serving/item-versions.ts";
 import type { Snapshot } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
@@ -107,7 +106,7 @@ export class Leader {
     for (const node of votersOf(replica.log.config)) this.add(node);
     // Append a no-op: entries of earlier terms can be committed only through an entry of this term (Raft thesis,
     // 3.6.2).
-    this.#noOpIndex = this.append({ rows: bumpRows(replica) });
+    this.#noOpIndex = this.append({ rows: replica.application.firstRows(replica) });
   }
 
   get memory(): unknown {

@@ -11,6 +11,7 @@ import type { TableDisk } from "./table-disk.ts";
 const MIB = 1_048_576;
 const OPERATIONS = 16;
 const TEXT = "x".repeat(8_000);
+const NO_OBSERVER = { onCommitted: () => {}, onCompacted: () => {} };
 
 class StoredLog {
   readonly values = new Map<string, string>();
@@ -23,7 +24,7 @@ class StoredLog {
       if (key.startsWith("page/")) this.pageBytes += text?.length ?? 0;
     },
   } satisfies Partial<TableDisk> as unknown as TableDisk;
-  log = new Log(this.#disk, OPERATIONS);
+  log = new Log(this.#disk, OPERATIONS, () => NO_OBSERVER);
 
   constructor() {
     this.log.install({ base: START, seats: NO_CONFIG, pages: [] }, NO_HISTORY);
@@ -49,7 +50,7 @@ class StoredLog {
 
   reopen(): boolean {
     const { saved } = this.log;
-    this.log = new Log(this.#disk, OPERATIONS);
+    this.log = new Log(this.#disk, OPERATIONS, () => NO_OBSERVER);
     return this.log.restore(saved, (shape, key) => parsed(shape, this.values.get(key)));
   }
 

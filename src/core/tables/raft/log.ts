@@ -11,7 +11,6 @@
 
 import { assert } from "../../../base/assert.ts";
 import type { Shape } from "../../protocol/shapes.ts";
-import { ChangeFeeds } from "../serving/change-feeds.ts";
 import { type Entry, type LogPosition, type Page, entryWeight, batchesOf } from "../rows/entry.ts";
 import * as shapes from "../group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, type TermStart, lastTerms, unknownUpTo, upTo } from "./term-history.ts";
@@ -60,6 +59,16 @@ export interface Snapshot {
   readonly pages: readonly Page[];
 }
 
+/** State that is derived from the committed entries and kept in memory only. */
+export interface LogObserver {
+  onCommitted(index: number, entry: Entry): void;
+  /** The log, whose entries now weigh `logWeight`, no longer has those up to `base`. */
+  onCompacted(base: number, logWeight: number): void;
+}
+
+/** Called whenever the log starts afresh after the index `base`. It is compacted once it weighs `weightMax`. */
+export type ObserverFactory = (base: number, weightMax: number) => LogObserver;
+
 export const NO_CONFIG: shapes.IndexedConfiguration = { now: [], index: 0 };
 export const START: LogPosition = { index: 0, term: 0 };
 
@@ -68,7 +77,7 @@ export class Log {
   hasRows = false;
   commitIndex = 0;
   rows: Rows;
-  feeds = new ChangeFeeds(0, LOG_WEIGHT_MAX);
+  observer: LogObserver;
   /** The latest configuration in the log. It takes effect when appended, committed or not (Raft thesis, 4.1). */
   config = NO_CONFIG;
   committedConfig = NO_CONFIG;
@@ -80,6 +89,7 @@ export class Log {
   neededFrom = Infinity;
   readonly #disk: TableDisk;
   readonly #operationsMax: number;
+  readonly #observerFrom: ObserverFactory;
   #entries: Entry[] = [];
   /** The terms that began up to `base`, and those that began within the remaining entries. */
   #compacted = NO_HISTORY;
@@ -93,7 +103,9 @@ export class Log {
   #credit = CREDIT_MAX;
   #incoming: { readonly id: string; readonly pages: Page[]; readonly rows: Rows } | undefined;
 
-  constructor(disk: TableDisk, operationsMax: number) {
+  constructor(disk: TableDisk, operationsMax: number, observerFrom: ObserverFactory) {
+    this.#observerFrom = observerFrom;
+    this.observer = observerFrom(0, LOG_WEIGHT_MAX);
     this.#disk = disk;
     this.#pages = new StoredPages(disk);
     this.#operationsMax = operationsMax;
@@ -114,7 +126,7 @@ export class Log {
     this.#pages.load(pages);
     this.#pagesUpTo = saved.pagesUpTo;
     this.base = saved.base;
-    this.feeds = new ChangeFeeds(saved.base.index, LOG_WEIGHT_MAX);
+    this.observer = this.#observerFrom(saved.base.index, LOG_WEIGHT_MAX);
     this.commitIndex = this.#snapshot = saved.snapshot;
     this.config = this.committedConfig = saved.seats;
     for (let index = saved.base.index + 1; index <= saved.lastIndex; index++) {
@@ -233,7 +245,7 @@ export class Log {
       }
     }
     if (count > 0) this.#entries.splice(0, count);
-    if (count > 0) this.feeds.onCompacted(this.base.index, this.#weight);
+    if (count > 0) this.observer.onCompacted(this.base.index, this.#weight);
     this.#snapshot = Math.max(this.#snapshot, this.base.index);
   }
 
@@ -321,7 +333,7 @@ export class Log {
     this.commitIndex = base.index;
     this.rows = new Rows(this.#operationsMax);
     this.config = this.committedConfig = seats;
-    this.feeds = new ChangeFeeds(base.index, LOG_WEIGHT_MAX);
+    this.observer = this.#observerFrom(base.index, LOG_WEIGHT_MAX);
     this.#entries = [];
     this.#starts = [];
     this.#storeHistory(history ?? unknownUpTo(base.index));
@@ -352,7 +364,7 @@ export class Log {
 
   #count(index: number, committed: Entry): void {
     this.#weight += entryWeight(committed);
-    this.feeds.onCommitted(index, committed);
+    this.observer.onCommitted(index, committed);
   }
 
   #storeHistory(history: History): void {

@@ -14,11 +14,9 @@ import { assert } from "../../../base/assert.ts";
 import type { Millis, NodeId } from "../../protocol/identifiers.ts";
 import type { GroupMember } from "../group-host.ts";
 import type { Leader } from "./leader.ts";
-import { partitionIn } from "../partitions/descriptor.ts";
-import { preferredFor } from "../partitions/placement.ts";
 import { isQuorum, sameVoters, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
-import type { TableVotes } from "../table-request.ts";
+import type { TableVotes } from "./group-types.ts";
 import { ruleIn } from "./vote-rule.ts";
 import { selectVoters } from "./voter-selection.ts";
 
@@ -125,7 +123,7 @@ export class Reconfiguration {
     const { host, log, firstVoters } = this.#replica;
     const members = host.members();
     const eligible = this.#eligible();
-    const preferred = preferredFor(partitionIn(log.rows), eligible);
+    const preferred = this.#replica.application.preferred(log.rows, eligible);
     const incumbents = [...preferred.map(({ node }) => node), host.self, ...votersOf(log.config), ...leader.followers];
     // Writes wait until a split's new group has voters, so it begins with those that need no copy.
     if (firstVoters?.at === log.config.index) incumbents.unshift(...firstVoters.nodes);

@@ -17,12 +17,12 @@ import type { GroupHost, GroupSeed } from "../group-host.ts";
 import type { Body, GroupMessage, IndexedConfiguration, MessageOf } from "../group-message.ts";
 import * as shapes from "../group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, agreedUpTo, hasDiverged, lastTerms } from "./term-history.ts";
-import { changedAfter, leftPages } from "../recovery/left-behind.ts";
+import type { Application } from "./application.ts";
 import { Log, NO_CONFIG, START } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import { STATE_FORMAT, type SavedState, savedState } from "./saved-state.ts";
 import { TableDisk, diskPrefix } from "./table-disk.ts";
-import { GROUP_BYTES_MAX, type GroupChange, type LeftItem, type TableVotes } from "../table-request.ts";
+import { GROUP_BYTES_MAX, type GroupChange, type TableVotes } from "./group-types.ts";
 import { defaultRule, ruleIn, ruleRow } from "./vote-rule.ts";
 
 /** A status message carries two terms: the last committed one, and possibly an uncommitted one. */
@@ -35,13 +35,14 @@ export type SavedTables = ReadonlyMap<string, string | undefined>;
 
 export class Replica {
   readonly host: GroupHost;
+  readonly application: Application;
   readonly group: number;
   readonly disk: TableDisk;
   readonly log: Log;
   /** Messages from this node to itself. Its own vote and acknowledgement wait for the flush like anyone else's. */
   readonly inbox: GroupMessage[] = [];
-  /** Pages of items left behind by an earlier era, to be handed in to the leader. */
-  readonly left: (readonly LeftItem[])[] = [];
+  /** What earlier eras have left behind, in pages that are to be handed in to the leader. A corrupt page is empty. */
+  readonly left: string[] = [];
   /** The nodes whose last message asked not to be made a voter. Bounded by the number of members. */
   readonly spares = new Set<NodeId>();
   /** The nodes whose last message said that they do not trust their disk. Bounded by the number of members. */
@@ -75,11 +76,12 @@ export class Replica {
   /** The history of the previous era that this era continues; undefined if this node has not learned it. */
   #origin: History | undefined;
 
-  constructor(host: GroupHost, saved: SavedTables) {
+  constructor(host: GroupHost, saved: SavedTables, application: Application) {
     this.host = host;
+    this.application = application;
     this.group = host.groupNumber ?? 0;
     this.disk = new TableDisk(host);
-    this.log = new Log(this.disk, host.operationsMax);
+    this.log = new Log(this.disk, host.operationsMax, application.observerFrom);
     this.ackedAt = host.now;
     if (host.isSpare === true) this.spares.add(host.self);
     if (saved.size > 0) this.#restore(saved);
@@ -92,7 +94,7 @@ export class Replica {
     if (state === undefined) return this.distrustDisk();
     ({ era: this.era, term: this.term, vote: this.vote, served: this.served, promised: this.promised } = state);
     ({ isDoubtful: this.isDoubtful, rumour: this.#reportedConfig } = state);
-    for (let i = 0; i < state.left; i++) this.left.push(read(shapes.leftItems, `left/${i}`) ?? []);
+    for (let i = 0; i < state.left; i++) this.left.push(saved.get(`${diskPrefix(this.group)}left/${i}`) ?? "");
     const origin = read(shapes.origin, "origin");
     if (origin?.era === this.era) this.#origin = origin.history;
     if (!this.log.restore(state.log, read)) this.distrustDisk();
@@ -290,8 +292,8 @@ export class Replica {
     const { log } = this;
     // The era may continue a different branch from this node's, with different entries at the same indexes.
     const agreed = origin === undefined ? Infinity : agreedUpTo(log.history, log.last.index, origin);
-    const surplus = this.surplus(Math.min(agreed, sharedUpTo(this.era, era)));
-    for (const items of leftPages(surplus)) this.disk.set(`left/${this.left.push(items) - 1}`, JSON.stringify(items));
+    const surplus = this.application.leftBehind(log, this.era, Math.min(agreed, sharedUpTo(this.era, era)));
+    for (const page of surplus) this.disk.set(`left/${this.left.push(page) - 1}`, page);
     // An untrusted disk stays untrusted: if it was rolled back to before this era, it may have lost votes in it.
     this.#setEra(era, origin);
     this.log.clear(START, NO_CONFIG, NO_HISTORY);
@@ -355,14 +357,9 @@ export class Replica {
     this.disk.set("origin", JSON.stringify({ era: this.era, history }));
   }
 
-  /** The items that this node would lose if its entries after this index were dropped. */
-  surplus(after: number): LeftItem[] {
-    return changedAfter(this.log, this.era, after);
-  }
-
   /** The leader has stored the last page of `left`, so it can be deleted here. */
-  onHandedIn(items: readonly LeftItem[]): void {
-    if (this.left.at(-1) !== items) return;
+  onHandedIn(page: string): void {
+    if (this.left.at(-1) !== page) return;
     this.left.pop();
     this.disk.set(`left/${this.left.length}`, null);
     // The warning points to `leftBehind()`, so it waits until that lists the items.

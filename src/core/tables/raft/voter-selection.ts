@@ -21,7 +21,7 @@
 
 import type { NodeId } from "../../protocol/identifiers.ts";
 import type { GroupMember } from "../group-host.ts";
-import type { Seat, TableVotes } from "../table-request.ts";
+import type { Seat, TableVotes } from "./group-types.ts";
 
 /** The maximum number of voters and learners together. */
 const CHOSEN_MAX = 5;

@@ -25,6 +25,7 @@ import { type History, agreedUpTo, branchedAt, hasDiverged } from "../raft/term-
 import type { Leader } from "../raft/leader.ts";
 import { isQuorum } from "../raft/quorum.ts";
 import type { Replica } from "../raft/replica.ts";
+import { changedAfter } from "./left-behind.ts";
 
 const COMPARING_MS = 3_000;
 
@@ -91,7 +92,7 @@ export class Divergence {
     }
     this.#hasMetBranch = true;
     const agreed = agreedUpTo(log.history, log.last.index, message.history);
-    const items = replica.surplus(agreed).length;
+    const items = changedAfter(log, era, agreed).length;
     if (this.#challenged?.era !== era) replica.note("diverged");
     this.#challenged = { leader: from, era };
     if (items === 0) {
@@ -135,7 +136,7 @@ export class Divergence {
   /** Returns true if the leader's branch wins, so that it should begin a new era. Otherwise the leader steps down. */
   onReport(from: NodeId, branch: NonNullable<MessageOf<"append-reply">["branch"]>): boolean {
     const replica = this.#replica;
-    const items = replica.surplus(branch.agreed).length;
+    const items = changedAfter(replica.log, replica.era, branch.agreed).length;
     const isOlder = branchedAt(replica.log.history, branch.agreed) < branch.wall;
     this.#hasMetBranch = true;
     replica.note("diverged");

@@ -7,6 +7,8 @@
  * and all tables together twice that; the table with the most gives way.
  */
 
+import { assert } from "../../../base/assert.ts";
+import type { Log, LogObserver } from "../raft/log.ts";
 import { SETTINGS, parseAddress } from "../rows/address.ts";
 import { isDropMarker } from "../plain/drop.ts";
 import { type Entry, type Row, entryWeight } from "../rows/entry.ts";
@@ -31,7 +33,12 @@ interface Feed {
   weight: number;
 }
 
-export class ChangeFeeds {
+export function feedsOf({ observer }: Log): ChangeFeeds {
+  assert(observer instanceof ChangeFeeds, "the log of tables must have change feeds");
+  return observer;
+}
+
+export class ChangeFeeds implements LogObserver {
   readonly #feeds = new Map<string, Feed>();
   readonly #weightMax: number;
   /** A table without a feed has had no change after this index. */
@@ -71,7 +78,6 @@ export class ChangeFeeds {
     for (const table of dropped) this.#begin(table, index);
   }
 
-  /** The log, whose entries now weigh `logWeight`, no longer has those up to `base`. */
   onCompacted(base: number, logWeight: number): void {
     const canShrink = ({ changes, first }: Feed): boolean => (changes[first]?.index ?? Infinity) <= base;
     const feeds = [...this.#feeds.values()];

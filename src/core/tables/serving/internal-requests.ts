@@ -5,6 +5,7 @@
  * Limits: one request at a time.
  */
 
+import { leftItems, parsed } from "../group-message.ts";
 import type { Replica } from "../raft/replica.ts";
 import type { Requests } from "./requests.ts";
 import type { TableRequest, TableResult, TableVotes } from "../table-request.ts";
@@ -18,6 +19,8 @@ export class InternalRequests {
   #state: "due" | "in flight" | "failed" = "due";
   /** Applied once per start. Otherwise two servers with different options would keep overriding each other. */
   #rule: TableVotes | undefined;
+  /** The page of left-behind items that was sent last. */
+  #page = "";
 
   constructor(replica: Replica, requests: Requests) {
     this.#replica = replica;
@@ -38,7 +41,7 @@ export class InternalRequests {
     const { left, reachesLeader, role, log } = this.#replica;
     if (role === "leading" && ruleIn(log.rows) === this.#rule) this.#rule = undefined;
     if (this.#state !== "due" || !reachesLeader) return;
-    if (left.length > 0) this.#start({ kind: "hand-in", items: left.at(-1)! });
+    if (left.length > 0) this.#start({ kind: "hand-in", items: parsed(leftItems, (this.#page = left.at(-1)!)) ?? [] });
     else if (this.#rule !== undefined && role !== "waiting") this.#start({ kind: "set-votes", rule: this.#rule });
   }
 
@@ -46,7 +49,7 @@ export class InternalRequests {
     const isLate = result.outcome === "failed" && result.failure.code === "no-majority" && this.#replica.reachesLeader;
     this.#state = result.outcome === "written" || isLate ? "due" : "failed";
     if (result.outcome !== "written") return;
-    if (request.kind === "hand-in") this.#replica.onHandedIn(request.items);
+    if (request.kind === "hand-in") this.#replica.onHandedIn(this.#page);
     else this.#rule = undefined;
   }
 

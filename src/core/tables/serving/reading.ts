@@ -1,5 +1,6 @@
 /** Evaluates reads against a replica's committed state. The caller must ensure that this state is recent enough. */
 
+import { feedsOf } from "./change-feeds.ts";
 import type { Millis } from "../../protocol/identifiers.ts";
 import { addressOf, parseAddress } from "../rows/address.ts";
 import { untagged } from "./cursor-tags.ts";
@@ -87,7 +88,7 @@ function changesOf({ table, since }: RequestOf<"changes">, log: Log, era: string
   if (/^\d+=/.test(since)) throw new Refused({ code: "changes-gone" });
   if (ofEra === undefined) throw new Refused("`since` must be the cursor of a previous change");
   const first = Number(from);
-  const entries = log.feeds.from(table, first);
+  const entries = feedsOf(log).from(table, first);
   if (ofEra !== era || entries === undefined || first > log.commitIndex + 1)
     throw new Refused({ code: "changes-gone" });
   const settings = settingsOf(table, rowAt);

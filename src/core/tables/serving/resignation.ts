@@ -6,8 +6,8 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import type { Reconfiguration } from "./reconfiguration.ts";
-import type { Replica } from "./replica.ts";
+import type { Reconfiguration } from "../raft/reconfiguration.ts";
+import type { Replica } from "../raft/replica.ts";
 import type { TableResult } from "../table-request.ts";
 
 export class Resignation {

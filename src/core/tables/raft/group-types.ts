@@ -1,0 +1,37 @@
+/** The parts of a group that callers see too. Pages load this file at startup, so it imports no code. */
+
+import type { NodeId } from "../../protocol/identifiers.ts";
+
+/** The maximum size of a group in which tabs may vote; see `Replica.bytesMax`. */
+export const GROUP_BYTES_MAX = 16 * 1_048_576;
+
+/** Which nodes may be voters for the tables: only servers, or both servers and tabs. */
+export type TableVotes = "servers" | "shared";
+
+/** A voter of the Raft group, with the number of votes that it holds. */
+export interface Seat {
+  readonly node: NodeId;
+  readonly votes: number;
+}
+
+/** The voters as far as the node knows them. Before the first table exists, the nodes that must agree to create it. */
+export interface VoteCount {
+  readonly needed: number;
+  readonly reached: readonly Seat[];
+  readonly missing: readonly Seat[];
+}
+
+/**
+ * What the note "table" reports. "elected" precedes "leading", which begins once the old lease has expired. "founded"
+ * is the bootstrap, "seats" a configuration change, and "doubtful" the discovery of an untrusted disk.
+ */
+export type GroupChange =
+  | "founded"
+  | "elected"
+  | "leading"
+  | "stepped-down"
+  | "seats"
+  | "left-behind"
+  | "doubtful"
+  | "diverged"
+  | "recovered";
