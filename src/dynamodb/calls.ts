@@ -1,10 +1,11 @@
 /** What a gateway must know about a DynamoDB request in order to route it. The node that serves it validates it. */
 
 import { utf8Length } from "../base/bytes.ts";
-import { DynamoDbError, unsupported } from "../core/dynamodb/errors.ts";
+import { DynamoDbError } from "../core/dynamodb/errors.ts";
 import { DYNAMODB_BYTES_MAX, type DynamoDbCall } from "../core/tables/table-request.ts";
 
 const TARGET = /^DynamoDB(Streams)?_20120810\.(\w{1,64})$/;
+const OF_STREAMS = /^(ListStreams|DescribeStream|GetShardIterator|GetRecords)$/;
 const WRITE = /^(Put|Update|Delete|Create|Tag|Untag|BatchWrite|TransactWrite)/;
 /** The longest escape in a JSON string, `\u0000`. */
 const ESCAPE_BYTES_MAX = 6;
@@ -24,7 +25,8 @@ export function callOf(target: string | undefined, given: string | Uint8Array): 
       "UnknownOperationException",
       'The header X-Amz-Target must name an operation of DynamoDB, such as "DynamoDB_20120810.GetItem".',
     );
-  if (streams !== undefined) throw unsupported(`DynamoDB Streams (${action})`);
+  if ((streams !== undefined) !== OF_STREAMS.test(action))
+    throw new DynamoDbError("UnknownOperationException", `Unknown operation: ${target}`);
   const body = typeof given === "string" ? given : textOf(given);
   if (body.length * ESCAPE_BYTES_MAX + 2 > DYNAMODB_BYTES_MAX && utf8Length(JSON.stringify(body)) > DYNAMODB_BYTES_MAX)
     throw tooLarge();
@@ -41,6 +43,8 @@ export const isRead = ({ action }: DynamoDbCall): boolean => !WRITE.test(action)
 export function sourceOf(call: DynamoDbCall): "leader" | "leader-first" | "any" {
   if (call.action === "TransactGetItems") return "leader";
   if (/^(Describe|List)/.test(call.action)) return "leader-first";
+  // A replica that lags would take a position beyond its log for one of a lost history.
+  if (OF_STREAMS.test(call.action)) return "leader";
   const request = membersOf(call);
   const reads = call.action === "BatchGetItem" ? Object.values(Object(request["RequestItems"]) as object) : [request];
   return reads.some((read: Members | null) => read?.["ConsistentRead"]) ? "leader" : "any";

@@ -176,7 +176,7 @@ test("every response has a checksum and an id of its own, also for a malformed r
     ["DynamoDB_20120810.PutItem", Uint8Array.of(0xff), 400, "not valid UTF-8"],
     ["DynamoDB_20120810.PutItem", '"'.repeat(8 * 1_048_576), 413, "RequestEntityTooLarge"],
     ["DynamoDB_20120810.Misspelt", "{}", 400, "UnknownOperationException"],
-    ["DynamoDBStreams_20120810.ListStreams", "{}", 400, "does not support DynamoDB Streams"],
+    ["DynamoDBStreams_20120810.ListTables", "{}", 400, "Unknown operation"],
     [undefined, "{}", 400, "X-Amz-Target"],
   ] as const) {
     const headers = { "x-amz-target": target, host: "example.org" };

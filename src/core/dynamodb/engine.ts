@@ -22,6 +22,9 @@ import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
 import { query } from "./reading/query.ts";
 import { scan } from "./reading/scan.ts";
 import { restoredTypedTable } from "./restored-typed-table.ts";
+import { describeStream, listStreams } from "./streams/listing.ts";
+import { getRecords, getShardIterator } from "./streams/reading.ts";
+import { withRecords } from "./streams/recording.ts";
 
 const READS = new Map<string, ReadOperation>([
   ["GetItem", getItem],
@@ -35,6 +38,10 @@ const READS = new Map<string, ReadOperation>([
   ["ListTagsOfResource", listTagsOfResource],
   ["DescribeLimits", describeLimits],
   ["DescribeContinuousBackups", describeContinuousBackups],
+  ["ListStreams", listStreams],
+  ["DescribeStream", describeStream],
+  ["GetShardIterator", getShardIterator],
+  ["GetRecords", getRecords],
   ["GetResourcePolicy", recorded.getResourcePolicy],
   ["DescribeContributorInsights", recorded.describeContributorInsights],
   ["ListContributorInsights", recorded.listContributorInsights],
@@ -70,12 +77,14 @@ export const engine: DynamoDbEngine = {
   write({ action, body }, context) {
     try {
       const { rows, response } = operationIn(WRITES, action)(requestIn(body), context);
-      return { rows, reply: success(response, rows) };
+      const reply = success(response, rows);
+      return { rows: withRecords(rows, context, { reply: reply.body }), reply };
     } catch (error) {
       return { rows: [], reply: failure(error) };
     }
   },
   expired,
+  withRecords,
   restoredTable: restoredTypedTable,
 };
 

@@ -5,7 +5,6 @@ import { excerpt } from "./values/json-casts.ts";
 
 const FEATURES: Readonly<Record<string, string>> = {
   PartiQL: "ExecuteStatement BatchExecuteStatement ExecuteTransaction",
-  "DynamoDB Streams": "ListStreams DescribeStream GetShardIterator GetRecords",
   "Kinesis streams":
     "EnableKinesisStreamingDestination DisableKinesisStreamingDestination UpdateKinesisStreamingDestination",
   "exports to S3": "ExportTableToPointInTime DescribeExport ListExports",

@@ -36,10 +36,13 @@ export function fitsUnmeasured(replyLength: number, rows: readonly Row[]): boole
   return length * UNIT_BYTES_MAX + rows.length * ROW_OVERHEAD_BYTES < DYNAMODB_BYTES_MAX;
 }
 
+export const fitsMessage = (reply: string, rows: readonly Row[]): boolean =>
+  fitsUnmeasured(reply.length, rows) ||
+  rows.reduce((sum, row) => sum + sentRowBytes(row), sentBytes(reply)) <= DYNAMODB_BYTES_MAX;
+
 /** Throws unless the reply and the rows that its request writes fit into one message. */
 export function checkMessageSize(reply: string, rows: readonly Row[] = []): void {
   for (const row of rows) checkRowLength(row[1]);
-  if (fitsUnmeasured(reply.length, rows)) return;
-  if (rows.reduce((sum, row) => sum + sentRowBytes(row), sentBytes(reply)) > DYNAMODB_BYTES_MAX)
+  if (!fitsMessage(reply, rows))
     throw unsupported(`a request whose response and written items exceed ${DYNAMODB_BYTES_MAX} bytes as escaped JSON`);
 }

@@ -12,11 +12,12 @@ import { checkIndexes, keyAttributesOf, repeatedIn } from "./catalog/key-schema.
 import { addressOfItem, keyIn } from "./catalog/keys.ts";
 import { INSIGHTS_MODES, KMS_KEY_LENGTH_MAX, POLICY_BYTES_MAX } from "./catalog/recorded-settings.ts";
 import { type KeySchema, type TypedSettings, type Units, findTable, settingsRow } from "./catalog/table.ts";
-import { settingsAddressOf, tableOf, tablesIn } from "./catalog/table.ts";
+import { STREAM_VIEWS, settingsAddressOf, tableOf, tablesIn } from "./catalog/table.ts";
 import { withTags } from "./catalog/tags.ts";
 import { hasExpired } from "./catalog/time-to-live.ts";
 import { DynamoDbError } from "./errors.ts";
 import { checkRowLength } from "./message-size.ts";
+import { withNewStream } from "./streams/specification.ts";
 import { TYPED_ITEM_BYTES_MAX } from "./values/attribute-value.ts";
 import { parseItem } from "./values/parse-value.ts";
 import { itemBytes } from "./values/size.ts";
@@ -61,6 +62,7 @@ const SETTINGS: { readonly [Name in keyof Required<TypedSettings>]: Shape<TypedS
   kmsKey: maybe(text(1, KMS_KEY_LENGTH_MAX)),
   policy: maybe(object({ document: text(1, POLICY_BYTES_MAX), revision: time })),
   insights: maybe(list(32, object({ index: maybe(text(3, 255, NAME)), mode: oneOf(...INSIGHTS_MODES) }))),
+  stream: maybe(object({ label: text(1, 64), createdAt: time, view: maybe(oneOf(...STREAM_VIEWS)) })),
   tags: list(50, pair<string, TypedSettings["tags"][number]>(text(0, 256))),
 };
 
@@ -83,9 +85,14 @@ export function restoredTypedTable(archived: ArchivedTable): RestoredTable {
       if (own !== other) throw tableRefusal(archived, `exists with other keys: ${own}, where the archive has ${other}`);
       return isSameJson(chosenIn(present), chosenIn(settings)) ? "same" : "other";
     },
-    create(view, index) {
-      if (tablesIn(view).length < TYPED_TABLES_MAX) return [settingsRow(settings, index)];
-      throw new Refused(`The cluster already has the maximum of ${TYPED_TABLES_MAX} DynamoDB tables`);
+    create(view, index, wall) {
+      if (tablesIn(view).length >= TYPED_TABLES_MAX)
+        throw new Refused(`The cluster already has the maximum of ${TYPED_TABLES_MAX} DynamoDB tables`);
+      // Archives have no records, so the archived stream cannot continue.
+      const bare = { ...settings, stream: undefined };
+      if (wall === undefined) return [settingsRow(bare, index)];
+      const created = withNewStream(bare, settings.stream?.view, { view, index, wall });
+      return [settingsRow(created.settings, index), ...created.rows];
     },
     itemOf: (given) =>
       refusing(() => {
@@ -126,7 +133,8 @@ function settingsIn(json: string): TypedSettings | undefined {
 /** The settings that requests choose, in an order that does not depend on the order of those requests. */
 function chosenIn({ id: _id, createdAt: _at, perRequestAt: _since, defined: _order, ...chosen }: TypedSettings) {
   const indexes = Object.fromEntries(chosen.indexes.map((index) => [index.name, index]));
-  return JSON.stringify({ ...chosen, indexes, policy: chosen.policy?.document, tags: Object.fromEntries(chosen.tags) });
+  const [policy, stream] = [chosen.policy?.document, chosen.stream?.view];
+  return JSON.stringify({ ...chosen, indexes, policy, stream, tags: Object.fromEntries(chosen.tags) });
 }
 
 const describedKey = ({ partition, sort }: KeySchema): string =>

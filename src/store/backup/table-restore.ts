@@ -41,7 +41,7 @@ const SKIPPED_MAX = 10_000;
 const NOTHING = "Nothing was restored.";
 const REPEAT = "The restore is incomplete, and is safe to run again.";
 
-type Engine = Pick<DynamoDbEngine, "restoredTable"> | undefined;
+type Engine = DynamoDbEngine | undefined;
 
 /** A table whose settings and items are valid. */
 export interface CheckedTable {

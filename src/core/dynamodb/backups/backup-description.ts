@@ -4,6 +4,7 @@ import { arnOf } from "../catalog/arn.ts";
 import { capacityDescription, elementsOf } from "../catalog/description.ts";
 import { encryptionDescription } from "../catalog/recorded-settings.ts";
 import type { TypedSettings } from "../catalog/table.ts";
+import { specificationOf } from "../streams/specification.ts";
 
 /** The manifest of a backup. This is a stored format. */
 export interface Backup {
@@ -63,6 +64,7 @@ export function backupDescription(backup: Backup, status: Status): object {
       LocalSecondaryIndexes: described(false),
       GlobalSecondaryIndexes: described(true),
       SSEDescription: encryptionDescription(kmsKey),
+      StreamDescription: specificationOf(backup.settings.stream?.view),
       TimeToLiveDescription: ttlAttribute && { TimeToLiveStatus: "ENABLED", AttributeName: ttlAttribute },
     },
   };

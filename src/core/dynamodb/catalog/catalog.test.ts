@@ -106,10 +106,6 @@ describe("tables", () => {
   });
 
   test.each([
-    [
-      { StreamSpecification: { StreamEnabled: true, StreamViewType: "NEW_IMAGE" } },
-      "does not support DynamoDB Streams",
-    ],
     [{ SSESpecification: { Enabled: true, SSEType: "AES256" } }, "SSEType AES256 is not supported"],
     [{ ResourcePolicy: "{" }, "Invalid policy document"],
     [{ BillingMode: "PROVISIONED" }, "must both be specified"],

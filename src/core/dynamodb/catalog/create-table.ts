@@ -4,6 +4,7 @@ import { toHex, utf8Encode } from "../../../base/bytes.ts";
 import { md5Of } from "../../../base/md5.ts";
 import { DynamoDbError, invalid, invalidParameter } from "../errors.ts";
 import type { WriteOperation } from "../operation.ts";
+import { checkSpecification, withNewStream } from "../streams/specification.ts";
 import { requireTableName, tableName } from "../validation/members.ts";
 import { type Infer, lacking, list, required, structure, text, validated } from "../validation/shape.ts";
 import { nameIn } from "./arn.ts";
@@ -11,7 +12,7 @@ import { descriptionOf } from "./description.ts";
 import { GLOBAL_INDEX, LOCAL_INDEX, attributeDefinitions, checkIndexes, checkUnique, checkUsed } from "./key-schema.ts";
 import { indexOf, keyAttributesOf, keySchema, keySchemaOf, namesIn } from "./key-schema.ts";
 import { kmsKeyAfter, policyOf } from "./recorded-settings.ts";
-import { CAPACITY, TABLE_OPTIONS, capacityAfter, refuseLackingOptions } from "./table-options.ts";
+import { CAPACITY, TABLE_OPTIONS, capacityAfter } from "./table-options.ts";
 import { type IndexSettings, type KeySchema, type TypedSettings, findTable, settingsRow } from "./table.ts";
 import { isBeingRestored, tableOf, tablesIn } from "./table.ts";
 import { tagList, withTags } from "./tags.ts";
@@ -33,11 +34,12 @@ const INPUT = structure("CreateTableInput", {
 });
 type Input = NonNullable<Infer<typeof INPUT>>;
 
-export const createTable: WriteOperation = (request, { view, index, wall }) => {
+export const createTable: WriteOperation = (request, context) => {
+  const { view, index, wall } = context;
   const input = validated(INPUT, request, requireTableName);
   const { AttributeDefinitions: definitions, KeySchema: elements } = input;
   const [name, isPerRequest] = [nameIn(input.TableName), input.BillingMode === "PAY_PER_REQUEST"];
-  refuseLackingOptions(input);
+  checkSpecification(input.StreamSpecification, "create");
   const capacity = capacityAfter({}, input, isPerRequest);
   if (elements.length > definitions.length)
     throw invalid("Invalid KeySchema: Some index key attribute have no definition");
@@ -52,7 +54,7 @@ export const createTable: WriteOperation = (request, { view, index, wall }) => {
     );
   const indexes = indexesIn(input, key, isPerRequest);
   checkUsed(definitions, keyAttributesOf({ key, indexes }));
-  const settings: TypedSettings = {
+  const defined: TypedSettings = {
     format: "dynamodb",
     name,
     id: uuidOf(`${name} ${index} ${wall}`),
@@ -74,8 +76,9 @@ export const createTable: WriteOperation = (request, { view, index, wall }) => {
     const message = `Subscriber limit exceeded: There is a limit of ${TYPED_TABLES_MAX} tables per subscriber`;
     throw new DynamoDbError("LimitExceededException", message);
   }
+  const { settings, rows } = withNewStream(defined, input.StreamSpecification?.StreamViewType, context);
   const TableDescription = descriptionOf(tableOf(settings), view, "CREATING", () => "CREATING");
-  return { rows: [settingsRow(settings, index)], response: { TableDescription } };
+  return { rows: [settingsRow(settings, index), ...rows], response: { TableDescription } };
 };
 
 function indexesIn(input: Input, key: KeySchema, isPerRequest: boolean): IndexSettings[] {

@@ -6,6 +6,7 @@
 import { ON_DEMAND } from "../../tables/capacity/limits.ts";
 import { tablePrefix } from "../../tables/rows/address.ts";
 import type { RowView } from "../../tables/rows/row-view.ts";
+import { streamMembers } from "../streams/specification.ts";
 import type { TypedItem } from "../values/attribute-value.ts";
 import { itemBytes } from "../values/size.ts";
 import { keyAttributesOf } from "./key-schema.ts";
@@ -64,6 +65,7 @@ export function descriptionOf(
       GlobalSecondaryIndexes: indexes(true),
     }),
     SSEDescription: encryptionDescription(settings.kmsKey),
+    ...streamMembers(settings),
     TableClassSummary: settings.tableClass && { TableClass: settings.tableClass },
     DeletionProtectionEnabled: settings.isProtected ?? false,
   };

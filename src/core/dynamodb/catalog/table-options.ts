@@ -1,6 +1,7 @@
 /** The members that CreateTable and UpdateTable share, apart from keys and indexes. */
 
-import { invalid, invalidParameter, unsupported } from "../errors.ts";
+import { invalid, invalidParameter } from "../errors.ts";
+import { streamSpecification } from "../streams/specification.ts";
 import { type Structure, boolean, integer, lacking, oneOf, required, structure } from "../validation/shape.ts";
 import { encryption } from "./recorded-settings.ts";
 import type { Capacity, Units } from "./table.ts";
@@ -29,19 +30,10 @@ export const TABLE_OPTIONS = {
   ...CAPACITY,
   TableClass: oneOf("STANDARD", "STANDARD_INFREQUENT_ACCESS"),
   DeletionProtectionEnabled: boolean,
-  StreamSpecification: structure("StreamSpecification", {
-    StreamEnabled: required(boolean),
-    StreamViewType: oneOf("NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES", "KEYS_ONLY"),
-  }),
+  StreamSpecification: streamSpecification,
   SSESpecification: encryption,
   GlobalTableSettingsReplicationMode: lacking("global tables (GlobalTableSettingsReplicationMode)"),
 };
-
-/** Tools such as Terraform send these members to switch the features off, which is accepted. */
-export function refuseLackingOptions(input: Structure<typeof TABLE_OPTIONS>): void {
-  const { StreamSpecification: stream } = input;
-  if (stream?.StreamEnabled === true) throw unsupported("DynamoDB Streams (StreamSpecification)");
-}
 
 /** The capacity of a table, or of the global index `indexName`, after a request. */
 export function capacityAfter(

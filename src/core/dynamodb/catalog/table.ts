@@ -44,6 +44,9 @@ export interface IndexSettings extends KeySchema {
   readonly capacity?: Capacity | undefined;
 }
 
+export const STREAM_VIEWS = ["NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES", "KEYS_ONLY"] as const;
+export type StreamView = (typeof STREAM_VIEWS)[number];
+
 /** The JSON in a table's settings row. This is a stored format (docs/storage.md). Times are in milliseconds. */
 export interface TypedSettings {
   readonly format: "dynamodb";
@@ -65,6 +68,10 @@ export interface TypedSettings {
   readonly kmsKey?: string | undefined;
   readonly policy?: { readonly document: string; readonly revision: number } | undefined;
   readonly insights?: readonly { readonly index?: string | undefined; readonly mode: string }[] | undefined;
+  /** The table's latest stream, which has no `view` once it is disabled. */
+  readonly stream?:
+    | { readonly label: string; readonly createdAt: number; readonly view?: StreamView | undefined }
+    | undefined;
   readonly tags: readonly (readonly [key: string, value: string])[];
 }
 

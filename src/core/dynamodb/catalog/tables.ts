@@ -6,6 +6,7 @@ import { historyRows } from "../../tables/point-in-time/history-setting.ts";
 import { viewOf } from "../../tables/rows/row-view.ts";
 import { invalid } from "../errors.ts";
 import type { ReadOperation, WriteOperation } from "../operation.ts";
+import { closingRows } from "../streams/stream.ts";
 import { checkTableName, resourceName, tableName } from "../validation/members.ts";
 import { integer, structure, validated } from "../validation/shape.ts";
 import { nameIn } from "./arn.ts";
@@ -28,7 +29,7 @@ export const describeTable: ReadOperation = (request, { rows }) => {
   return { Table: descriptionOf(table, viewOf(rows)) };
 };
 
-export const deleteTable: WriteOperation = (request, { view, index }) => {
+export const deleteTable: WriteOperation = (request, { view, index, wall }) => {
   const TableName = nameIn(validated(DELETE, request, checkTableName).TableName);
   if (isBeingRestored(view, TableName)) {
     const response = { TableDescription: { TableName, TableStatus: "DELETING" } };
@@ -41,7 +42,8 @@ export const deleteTable: WriteOperation = (request, { view, index }) => {
     );
   const TableDescription = descriptionOf(table, view, "DELETING");
   const ofHistory = historyRows(table.storedName, { history: "off" }, index, view);
-  return { rows: [dropMarker(table.storedName, index), ...ofHistory], response: { TableDescription } };
+  const ofStream = closingRows(view, table.settings, index, wall);
+  return { rows: [dropMarker(table.storedName, index), ...ofHistory, ...ofStream], response: { TableDescription } };
 };
 
 export const listTables: ReadOperation = (request, { rows }) => {

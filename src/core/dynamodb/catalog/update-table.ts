@@ -2,13 +2,14 @@
 
 import { DynamoDbError, invalid, invalidParameter } from "../errors.ts";
 import type { WriteOperation } from "../operation.ts";
+import { checkSpecification, withSpecification } from "../streams/specification.ts";
 import { checkTableName, resourceName, tableName } from "../validation/members.ts";
 import { type Infer, lacking, list, required, structure, validated } from "../validation/shape.ts";
 import { descriptionOf } from "./description.ts";
 import { GLOBAL_INDEX, GLOBAL_INDEXES_MAX, attributeDefinitions, checkUnique, checkUsed } from "./key-schema.ts";
 import { checkIndexes, indexOf, keyAttributesOf, namesIn, repeatedIn } from "./key-schema.ts";
 import { kmsKeyAfter } from "./recorded-settings.ts";
-import { CAPACITY, TABLE_OPTIONS, capacityAfter, checkUnits, refuseLackingOptions } from "./table-options.ts";
+import { CAPACITY, TABLE_OPTIONS, capacityAfter, checkUnits } from "./table-options.ts";
 import { type Capacity, type IndexSettings, type TypedSettings, namedTableIn, settingsRow, tableOf } from "./table.ts";
 
 const INPUT = structure("UpdateTableInput", {
@@ -30,7 +31,8 @@ const INPUT = structure("UpdateTableInput", {
 });
 type Input = NonNullable<Infer<typeof INPUT>>;
 
-export const updateTable: WriteOperation = (request, { view, index, wall }) => {
+export const updateTable: WriteOperation = (request, context) => {
+  const { view, index, wall } = context;
   const input = validated(INPUT, request, checkTableName);
   checkRequest(input);
   const before = namedTableIn(view, input.TableName).settings;
@@ -45,7 +47,7 @@ export const updateTable: WriteOperation = (request, { view, index, wall }) => {
       throw invalidParameter(
         `Attributes cannot be redefined. ${name} has the type ${known.get(name)!.type}, not ${type}`,
       );
-  const settings: TypedSettings = {
+  const updated: TypedSettings = {
     ...before,
     defined: [...new Set([...before.defined, ...namesIn(definitions)])].filter((name) => used.has(name)),
     indexes,
@@ -57,20 +59,21 @@ export const updateTable: WriteOperation = (request, { view, index, wall }) => {
     insights: before.insights?.filter((each) => !each.index || indexes.some(({ name }) => name === each.index)),
   };
   checkUsed(definitions, new Map([...known, ...used]));
+  const { settings, rows } = withSpecification(updated, input.StreamSpecification, context);
   if (input.ProvisionedThroughput !== undefined && JSON.stringify(settings) === JSON.stringify(before))
     throw unchanged(capacity);
   const isNew = (name: string): boolean => !before.indexes.some((each) => each.name === name);
   const description = descriptionOf(tableOf(settings), view, "UPDATING", (name) =>
     isNew(name) ? "CREATING" : "ACTIVE",
   );
-  return { rows: [settingsRow(settings, index)], response: { TableDescription: description } };
+  return { rows: [settingsRow(settings, index), ...rows], response: { TableDescription: description } };
 };
 
 /** The checks that need no table. */
 function checkRequest(input: Input): void {
   const { TableName: _name, AttributeDefinitions: _definitions, GlobalSecondaryIndexUpdates, ...options } = input;
   const updates = GlobalSecondaryIndexUpdates ?? [];
-  refuseLackingOptions(input);
+  checkSpecification(input.StreamSpecification, "update");
   if (updates.length === 0 && Object.values(options).every((option) => option === undefined))
     throw invalid(
       "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates or " +

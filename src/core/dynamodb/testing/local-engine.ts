@@ -2,7 +2,8 @@
 
 import { remainsOfDropped } from "../../tables/plain/drop.ts";
 import { entryOf } from "../../tables/serving/dynamodb-engine.ts";
-import type { Entry } from "../../tables/rows/entry.ts";
+import { surplusRecords } from "../../tables/serving/stream-upkeep.ts";
+import type { Entry, Row } from "../../tables/rows/entry.ts";
 import { viewOf } from "../../tables/rows/row-view.ts";
 import { Rows } from "../../tables/rows/rows.ts";
 import type { DynamoDbReply } from "../../tables/table-request.ts";
@@ -37,7 +38,8 @@ export class LocalEngine {
 
   send(action: string, body: string): DynamoDbReply {
     const { rows, wall } = this;
-    this.#delete([...rows.expiredAt(wall).map(([address]) => address), ...engine.expired(rows, wall)]);
+    const expired = [...rows.expiredAt(wall).map(([address]) => address), ...engine.expired(rows, wall)];
+    this.#delete([...expired, ...surplusRecords(rows)], true);
     if (READ_ACTION.test(action)) return engine.read({ action, body }, { rows, wall });
     const result = engine.write({ action, body }, { view: viewOf(rows), index: ++this.#index, wall });
     this.lastEntry = { term: 1, wall, ...entryOf(result) };
@@ -57,9 +59,12 @@ export class LocalEngine {
     });
   }
 
-  #delete(addresses: readonly string[]): void {
+  #delete(addresses: readonly string[], isExpiry = false): void {
     const index = ++this.#index;
-    this.rows.apply(index, { term: 1, wall: this.wall, rows: addresses.map((address) => [address, null, index, 0]) });
+    const { wall } = this;
+    const deletes = addresses.map((address): Row => [address, null, index, 0]);
+    const rows = engine.withRecords(deletes, { view: viewOf(this.rows), index, wall }, { isExpiry });
+    this.rows.apply(index, { term: 1, wall, rows });
   }
 }
 

@@ -2,9 +2,10 @@
 
 import { SortedList } from "../../../base/sorted-list.ts";
 import type { Millis } from "../../protocol/identifiers.ts";
-import { encodePart, typeIn } from "./address.ts";
+import { END, encodePart, typeIn } from "./address.ts";
 import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, batchesOf } from "./entry.ts";
 import { type IndexDefinition, RowIndex } from "./row-index.ts";
+import { isOfStream, isRecord } from "./stream-rows.ts";
 
 export const OUTCOME_WEIGHT = 64;
 /** Keeps a page below 64 KiB, the size at which Chromium moves a value into a file of its own. */
@@ -26,7 +27,9 @@ export function countKey(counts: KeyCounts, address: string, change: number): vo
 }
 
 export class Rows {
+  /** Without the rows of streams. */
   bytes = 0;
+  recordBytes = 0;
   /** Whether the rows are too large for a tab to keep a copy. */
   isLarge = false;
   /** Sorted by address. */
@@ -133,6 +136,11 @@ export class Rows {
     return rows;
   }
 
+  /** The rows that can expire, earliest first. */
+  *expiring(): Iterable<Row> {
+    for (const [, row] of this.#expiring.between("", END)) yield row;
+  }
+
   outcomeOf(operation: string): Outcome | undefined {
     return this.#outcomes.get(operation)?.outcome;
   }
@@ -179,7 +187,9 @@ export class Rows {
     const old = row[1] === null ? this.#rows.delete(row[0]) : this.#rows.set(row);
     if ((old === undefined) !== (row[1] === null)) this.#count(row[0], old === undefined ? 1 : -1);
     if (this.#indexes.size > 0) this.#updateIndexes(row);
-    this.bytes += (row[1] === null ? 0 : rowWeight(row)) - (old === undefined ? 0 : rowWeight(old));
+    const growth = (row[1] === null ? 0 : rowWeight(row)) - (old === undefined ? 0 : rowWeight(old));
+    if (!isOfStream(row)) this.bytes += growth;
+    else if (isRecord(row)) this.recordBytes += growth;
     this.isLarge = this.bytes > (this.isLarge ? LARGE_DOWN_TO_BYTES : LARGE_ABOVE_BYTES);
     if (old !== undefined && old[3] > 0) this.#expiring.delete(expiryKeyOf(old));
     if (row[3] > 0 && row[1] !== null) this.#expiring.set([expiryKeyOf(row), row]);

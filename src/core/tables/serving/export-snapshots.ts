@@ -12,6 +12,7 @@ import { type Row, rowWeight } from "../rows/entry.ts";
 import { isBump, versionAt } from "./item-versions.ts";
 import { RECEIPTS } from "../partitions/transaction-rows.ts";
 import type { Rows } from "../rows/rows.ts";
+import { isOfStream } from "../rows/stream-rows.ts";
 import type { TableRequest, TableReport, TableResult } from "../table-request.ts";
 
 const SNAPSHOTS_MAX = 4;
@@ -55,11 +56,13 @@ export class ExportSnapshots {
     if (snapshot === undefined) {
       if (from > 0) return { outcome: "failed", failure: { code: "changes-gone" } };
       if (this.#held.size >= SNAPSHOTS_MAX) return { outcome: "failed", failure: { code: "overloaded" } };
-      // Left-behind items, receipts and bumps belong to this cluster's history, not to its tables.
+      // Left-behind items, receipts, bumps and streams belong to this cluster's history, not to its tables.
       const leftBehind = tablePrefix(LEFT_BEHIND);
       const rows = committed
         .all()
-        .filter((row) => !row[0].startsWith(leftBehind) && !row[0].startsWith(RECEIPTS) && !isBump(row));
+        .filter(
+          (row) => !row[0].startsWith(leftBehind) && !row[0].startsWith(RECEIPTS) && !isBump(row) && !isOfStream(row),
+        );
       snapshot = { rows, report, heldUntil: 0 };
       this.#held.set(id, snapshot);
     }

@@ -1,15 +1,18 @@
 /** The entries that this leader has appended and not yet seen committed, and the latest state that they produce. */
 
 import { assert } from "../../../base/assert.ts";
-import { type Entry, type Row, entryWeight } from "../rows/entry.ts";
+import { type Entry, type Row, entryWeight, rowWeight } from "../rows/entry.ts";
 import type { Leader } from "../raft/leader.ts";
 import type { Replica } from "../raft/replica.ts";
 import { type RowView, viewOf } from "../rows/row-view.ts";
+import { isOfStream } from "../rows/stream-rows.ts";
 
 export type Decision = Omit<Entry, "term" | "wall">;
 
 export class PendingEntries {
   weight = 0;
+  /** The part of `weight` that belongs to streams. */
+  streamWeight = 0;
   /** The number of their rows that can expire. */
   expiring = 0;
   readonly #replica: Replica;
@@ -77,6 +80,7 @@ export class PendingEntries {
 
   #count(entry: Entry, sign: 1 | -1): void {
     this.weight += sign * entryWeight(entry);
+    for (const row of entry.rows) if (isOfStream(row)) this.streamWeight += sign * rowWeight(row);
     this.expiring += sign * entry.rows.filter((row) => row[3] > 0).length;
   }
 }

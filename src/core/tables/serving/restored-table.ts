@@ -27,8 +27,8 @@ export interface RestoredTable {
   readonly prefix: string;
   /** Throws if a table of this name exists with other keys. */
   stateIn(view: RowView): TableState;
-  /** The rows that create the table, for the log entry at `index`. */
-  create(view: RowView, index: number): Row[];
+  /** The rows that create the table, for the log entry at `index`. With `wall`, an archived stream is begun anew. */
+  create(view: RowView, index: number, wall?: Millis): Row[];
   /** Validates an archived item. It accepts whatever any release may have stored in such a table. */
   itemOf(text: string): RestoredItem;
 }

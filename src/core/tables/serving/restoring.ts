@@ -40,7 +40,7 @@ interface Context {
   readonly index: number;
   readonly wall: Millis;
   /** Needed only if the request has a typed table. */
-  readonly engine: Pick<DynamoDbEngine, "restoredTable"> | undefined;
+  readonly engine: DynamoDbEngine | undefined;
 }
 
 /** Returns the rows for the log entry. The last one is the reply: a JSON array of one outcome per table or item. */
@@ -50,13 +50,14 @@ export function restore(request: RestoreRequest, context: Context): { rows: Row[
     request.kind === "restore-tables"
       ? restoreTables(request.tables, context, rows)
       : restoreItems(request, context, rows);
-  return { rows: [...rows, [REPLY_ADDRESS, JSON.stringify(outcomes), 0, 0]] };
+  const written = context.engine?.withRecords(rows, context) ?? rows;
+  return { rows: [...written, [REPLY_ADDRESS, JSON.stringify(outcomes), 0, 0]] };
 }
 
 export const restoredTable = (table: ArchivedTable, engine: Context["engine"]): RestoredTable =>
   table.typed ? engine!.restoredTable(table) : restoredPlainTable(table);
 
-function restoreTables(tables: readonly ArchivedTable[], { view, index, engine }: Context, rows: Row[]) {
+function restoreTables(tables: readonly ArchivedTable[], { view, index, wall, engine }: Context, rows: Row[]) {
   // The limit on the number of tables must count those that this request has already created.
   const latest: RowView = {
     at: (address) => rows.find((row) => row[0] === address) ?? view.at(address),
@@ -68,7 +69,7 @@ function restoreTables(tables: readonly ArchivedTable[], { view, index, engine }
   return tables.map((archived): TableOutcome => {
     const table = restoredTable(archived, engine);
     const state = table.stateIn(latest);
-    if (state === "absent") rows.push(...table.create(latest, index));
+    if (state === "absent") rows.push(...table.create(latest, index, wall));
     return { state, isEmpty: view.within(table.prefix)[Symbol.iterator]().next().done === true };
   });
 }

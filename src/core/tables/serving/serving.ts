@@ -152,6 +152,7 @@ export class Service {
     this.#exports.advance(host.now);
     if (role !== "leading") return;
     if (!isTransferring) this.buckets.recordPeaks();
+    if (!isTransferring) this.#sweeper.keepStreams();
     if (!isTransferring) this.#sweeper.finishDrops();
     this.#answerWrites();
     this.#openGate();

@@ -1,5 +1,6 @@
 /**
- * The deletes that the leader appends of its own accord: expired items, and the rows of dropped tables.
+ * The deletes that the leader appends of its own accord: expired items, the rows of dropped tables, and the
+ * oldest records of streams.
  *
  * Expired items are deleted through the log before a request would see them, so that the next leader's clocks cannot
  * bring them back.
@@ -8,17 +9,21 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import { parseAddress } from "../rows/address.ts";
 import { isDropMarker, remainsOfDropped } from "../plain/drop.ts";
-import { batchesOf, rowWeight } from "../rows/entry.ts";
+import { type Row, batchesOf, rowWeight } from "../rows/entry.ts";
 import { settingsAddress } from "../plain/item.ts";
 import type { Gate } from "../partitions/gate.ts";
 import type { Decision, PendingEntries } from "./pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import { PAGE_WEIGHT } from "../rows/rows.ts";
+import { STREAM_MARK } from "../rows/stream-rows.ts";
+import { renewedMark, surplusRecords } from "./stream-upkeep.ts";
 
 /** Typed tables count their time to live in seconds. */
 const TTL_CHECK_MS = 1_000;
 /** The most rows that are deleted in one step. The next slice waits until they are committed. */
 const SLICE_ROWS = 2_048;
+/** A stream may copy the items that expire into records, so a slice also ends at this weight of them. */
+const SLICE_WEIGHT = 1_048_576;
 
 export class Sweeper {
   readonly #replica: Replica;
@@ -29,6 +34,8 @@ export class Sweeper {
   #droppedUpTo = 0;
   /** When typed items are next checked for expiry (0 between two slices), and the last entry that deleted any. */
   #typedExpiry = { checkAt: 0, index: 0 };
+  /** The last entry that trimmed records. Undefined until this term has renewed the mark of the streams. */
+  #trimmedUpTo: number | undefined;
 
   constructor(replica: Replica, pending: PendingEntries) {
     this.#replica = replica;
@@ -36,7 +43,7 @@ export class Sweeper {
   }
 
   get memory(): unknown {
-    return [this.#mayHaveDropped, this.#droppedUpTo, this.#typedExpiry];
+    return [this.#mayHaveDropped, this.#droppedUpTo, this.#typedExpiry, this.#trimmedUpTo];
   }
 
   /** Whether any row, committed or not, can expire. */
@@ -88,11 +95,22 @@ export class Sweeper {
     // An uncommitted entry may have extended the item's time, or disabled its table's time to live.
     const isPending = (address: string): boolean =>
       [address, settingsAddress(parseAddress(address).table)].some((each) => this.#pending.rows.has(each));
-    this.#delete(expired.filter((address) => !isPending(address)));
+    const isWhole = this.#deleteTyped(expired.filter((address) => !isPending(address)));
     const index = expired.length > 0 ? log.last.index : this.#typedExpiry.index;
-    const isDone = expired.length < SLICE_ROWS;
+    const isDone = isWhole && expired.length < SLICE_ROWS;
     this.#typedExpiry = { checkAt: isDone ? host.now + TTL_CHECK_MS : 0, index };
     return isDone;
+  }
+
+  /** Must run before the term's first write, so that no record hides a gap in its stream. */
+  keepStreams(): void {
+    const { log, disk } = this.#replica;
+    if (disk.isFailing || log.commitIndex < (this.#trimmedUpTo ?? 0)) return;
+    const mark = this.#trimmedUpTo === undefined ? renewedMark(log) : undefined;
+    if (mark !== undefined) this.#pending.append({ rows: [mark] });
+    const surplus = surplusRecords(log.rows);
+    this.#delete(surplus);
+    this.#trimmedUpTo = surplus.length > 0 ? log.last.index : 0;
   }
 
   /** Must run before any further write, so that a table of the same name starts empty. */
@@ -103,6 +121,22 @@ export class Sweeper {
     this.#mayHaveDropped = remains.length >= SLICE_ROWS;
     this.#delete(remains);
     if (remains.length > 0) this.#droppedUpTo = this.#replica.log.last.index;
+  }
+
+  /** Returns false if it has left some of the items for a later slice. */
+  #deleteTyped(addresses: readonly string[]): boolean {
+    const { log, host } = this.#replica;
+    const { view } = this.#pending;
+    if (view.at(STREAM_MARK) === undefined) {
+      this.#delete(addresses);
+      return true;
+    }
+    const [slice = []] = batchesOf(addresses, (address) => rowWeight(view.at(address)!), SLICE_WEIGHT);
+    const context = { view, index: log.last.index + 1, wall: host.wall };
+    const deletes = slice.map((address): Row => [address, null, context.index, 0]);
+    if (deletes.length > 0)
+      this.#pending.append({ rows: host.dynamoDb!()!.withRecords(deletes, context, { isExpiry: true }) });
+    return slice.length === addresses.length;
   }
 
   #delete(addresses: readonly string[]): void {

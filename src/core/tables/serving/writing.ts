@@ -18,6 +18,7 @@ import type { ReadRequest } from "./reading.ts";
 import type { Replica } from "../raft/replica.ts";
 import { isRestore, restore, restoresTyped } from "./restoring.ts";
 import type { RowView } from "../rows/row-view.ts";
+import { isOfStream } from "../rows/stream-rows.ts";
 import { GROUP_BYTES_MAX, type TableRequest, type TableReport, type TableResult } from "../table-request.ts";
 import { ruleRow } from "../raft/vote-rule.ts";
 
@@ -40,13 +41,14 @@ export function decisionOf(
   try {
     const decision = evaluate(request, replica, view, index, clock, meter);
     // The locks and decisions of transactions do not count, so that a full table accepts deletes across its groups.
-    const written = decision.rows.filter((row) => row[2] === index && !isBookkeeping(row));
+    const written = decision.rows.filter((row) => row[2] === index && !isBookkeeping(row) && !isOfStream(row));
     if (request.kind === "define" || request.kind === "dynamodb-write") assertRecordable(written, replica.host);
     const growth = written.reduce((sum, row) => sum + weightOf(row) - weightOf(view.at(row[0])), 0);
     // Left-behind items and the group's internal settings must fit even when the group is full.
     const reserve = request.kind === "hand-in" ? 2 * GROUP_BYTES_MAX : 0;
     const { bytesMax } = replica;
-    if (growth > 0 && request.kind !== "set-votes" && log.rows.bytes + pending.weight + growth > bytesMax + reserve)
+    const bytes = log.rows.bytes + pending.weight - pending.streamWeight;
+    if (growth > 0 && request.kind !== "set-votes" && bytes + growth > bytesMax + reserve)
       throw new Refused({ code: "full", ...(bytesMax !== GROUP_BYTES_MAX && { bytesMax }) });
     if (meter !== undefined && "writes" in request) {
       // The entry of a transaction across groups has intents in place of the resulting rows.
