@@ -1,8 +1,8 @@
-/** Starts both DynamoDB endpoints, each in its own process, on loopback and with its data on disk. */
+/** Starts both DynamoDB endpoints, each in its own process, on loopback. */
 
 import { exec } from "node:child_process";
 import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { ChildServer } from "../signaling/testing/child-server.ts";
 import type { Scope } from "./scope.ts";
@@ -19,7 +19,9 @@ reporter.unref().listen(0, "127.0.0.1", () => console.log("CPU time on port", re
 const DYNALITE_MAIN = `${CPU_REPORTER}
 import dynalite from "dynalite";
 const server = dynalite({ path: process.argv[2], createTableMs: 0 });
-server.listen(0, "127.0.0.1", () => console.log(\`AWS_ENDPOINT_URL=http://127.0.0.1:\${server.address().port}\`));
+server.listen(0, "127.0.0.1", () => {
+  console.log(\`AWS_ENDPOINT_URL_DYNAMODB=http://127.0.0.1:\${server.address().port}\`);
+});
 `;
 
 export interface Endpoint {
@@ -38,10 +40,22 @@ async function watched(scope: Scope, server: ChildServer): Promise<Pick<Endpoint
   server.process.stderr?.pipe(process.stderr);
   const reporter = `http://127.0.0.1:${await server.printed(/CPU time on port (\d+)\s/)}`;
   return {
-    endpoint: await variable(server, "AWS_ENDPOINT_URL"),
+    endpoint: await variable(server, "AWS_ENDPOINT_URL_DYNAMODB"),
     async cpuMicros() {
       const { user, system } = (await (await fetch(reporter)).json()) as NodeJS.CpuUsage;
       return user + system;
+    },
+  };
+}
+
+const ANY_KEYS = { region: "us-east-1", credentials: { accessKeyId: "dummy", secretAccessKey: "dummy" } };
+
+async function keysOf(server: ChildServer): Promise<typeof ANY_KEYS> {
+  return {
+    region: await variable(server, "AWS_REGION"),
+    credentials: {
+      accessKeyId: await variable(server, "AWS_ACCESS_KEY_ID"),
+      secretAccessKey: await variable(server, "AWS_SECRET_ACCESS_KEY"),
     },
   };
 }
@@ -51,18 +65,20 @@ export async function startTabring(scope: Scope): Promise<Endpoint> {
   const folder = await scope.folder("tabring");
   const args = ["--port", "0", "--data", join(folder, "data"), "--keep", "--dynamodb"];
   const server = await ChildServer.start(folder, args, CPU_REPORTER);
-  return {
-    ...(await watched(scope, server)),
-    region: await variable(server, "AWS_REGION"),
-    credentials: {
-      accessKeyId: await variable(server, "AWS_ACCESS_KEY_ID"),
-      secretAccessKey: await variable(server, "AWS_SECRET_ACCESS_KEY"),
-    },
-  };
+  return { ...(await watched(scope, server)), ...(await keysOf(server)) };
 }
 
-/** Installs dynalite into a temporary folder first. Its LevelDB binding is prebuilt, so it needs no install script. */
-export async function startDynalite(scope: Scope): Promise<Endpoint> {
+/** Runs the command in `dist`, which must be up to date. `argsOf` gets the path for a new data folder. */
+export async function startBuiltCommand(scope: Scope, argsOf: (data: string) => string[]): Promise<Endpoint> {
+  const folder = await scope.folder("tabring");
+  const [main, args] = [join(folder, "main.mjs"), argsOf(join(folder, "data"))];
+  await writeFile(main, `${CPU_REPORTER}import "${new URL("../dist/signaling/main.js", import.meta.url).href}";`);
+  const server = new ChildServer([main, ...args, "--port", "0"]);
+  return { ...(await watched(scope, server)), ...(args.includes("--dynamodb") ? await keysOf(server) : ANY_KEYS) };
+}
+
+/** Returns the script that starts dynalite. Its LevelDB binding is prebuilt, so it needs no install script. */
+export async function installDynalite(scope: Scope): Promise<string> {
   const folder = await scope.folder("dynalite");
   const main = join(folder, "main.mjs");
   await writeFile(main, DYNALITE_MAIN);
@@ -70,9 +86,15 @@ export async function startDynalite(scope: Scope): Promise<Endpoint> {
   await promisify(exec)("npm install --prefix . --prefer-offline --ignore-scripts --no-audit --no-fund", {
     cwd: folder,
   });
-  return {
-    ...(await watched(scope, new ChildServer([main, join(folder, "data")]))),
-    region: "us-east-1",
-    credentials: { accessKeyId: "dummy", secretAccessKey: "dummy" },
-  };
+  return main;
+}
+
+/** Without a `data` folder, dynalite keeps its data in memory. */
+export async function startInstalledDynalite(scope: Scope, main: string, ...data: [] | [string]): Promise<Endpoint> {
+  return { ...(await watched(scope, new ChildServer([main, ...data]))), ...ANY_KEYS };
+}
+
+export async function startDynalite(scope: Scope): Promise<Endpoint> {
+  const main = await installDynalite(scope);
+  return startInstalledDynalite(scope, main, join(dirname(main), "data"));
 }

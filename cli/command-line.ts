@@ -1,44 +1,31 @@
-/** Runs the subcommands of `tabring`, which are clients of a cluster. Without one, `main.ts` starts a server. */
+/** Runs the subcommands of `tabring`, most of which are clients of a cluster. Each is loaded when it is needed. */
 
 import { setMaxListeners } from "node:events";
 import { constants } from "node:os";
 import type { Store } from "../src/api.ts";
 import { TabringError } from "../src/base/errors.ts";
-import { openClient } from "../src/node/open-client.ts";
 import { TIMEOUT_MS, commonFlags, durationOf, helpOf, parseCall, tokensOf } from "./arguments.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure, EXIT, exitOf } from "./exit-codes.ts";
-import { exportArchive } from "./export.ts";
-import { get } from "./get.ts";
-import { inviteOf } from "./link-source.ts";
-import { list } from "./list.ts";
 import { jsonLine } from "./printable.ts";
-import { purge } from "./purge.ts";
-import { put, remove } from "./put.ts";
-import { restore } from "./restore.ts";
-import { rewind } from "./rewind.ts";
-import { setAside } from "./set-aside.ts";
-import { snapshot } from "./snapshot.ts";
-import { status } from "./status.ts";
 import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
-import { reclaim, usage } from "./usage.ts";
-import { watch } from "./watch.ts";
 
-const COMMANDS: Readonly<Record<string, Command>> = {
-  status,
-  get,
-  put,
-  delete: remove,
-  list,
-  watch,
-  export: exportArchive,
-  restore,
-  rewind,
-  purge,
-  "set-aside": setAside,
-  snapshot,
-  usage,
-  reclaim,
+const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
+  status: async () => (await import("./status.ts")).status,
+  get: async () => (await import("./get.ts")).get,
+  put: async () => (await import("./put.ts")).put,
+  delete: async () => (await import("./put.ts")).remove,
+  list: async () => (await import("./list.ts")).list,
+  watch: async () => (await import("./watch.ts")).watch,
+  export: async () => (await import("./export.ts")).exportArchive,
+  restore: async () => (await import("./restore.ts")).restore,
+  rewind: async () => (await import("./rewind.ts")).rewind,
+  purge: async () => (await import("./purge.ts")).purge,
+  "set-aside": async () => (await import("./set-aside.ts")).setAside,
+  snapshot: async () => (await import("./snapshot.ts")).snapshot,
+  usage: async () => (await import("./usage.ts")).usage,
+  reclaim: async () => (await import("./usage.ts")).reclaim,
+  "dynamodb-dev": async () => (await import("./dynamodb-dev.ts")).dynamoDbDev,
 };
 
 const TIMEOUT_MS_MAX = 86_400_000;
@@ -46,16 +33,19 @@ const TIMEOUT_MS_MAX = 86_400_000;
 const SIGNALLED = 128;
 const SIGPIPE = 13;
 
-export const COMMANDS_HELP = [
-  "Usage: tabring COMMAND [arguments] [flags]",
-  "",
-  "Reads and writes the cluster of $TABRING_LINK, --link-file FILE, or the running server of --data FOLDER.",
-  "",
-  ...Object.entries(COMMANDS).map(([name, { summary }]) => `  ${name.padEnd(21)}${summary}`),
-  "",
-  '"tabring COMMAND --help" describes a command. Exit codes: 0 success, 1 failure, 2 usage, 3 not found, 4 conflict,',
-  "5 unreachable, 6 refused, 7 incomplete, 8 invalid archive.",
-].join("\n");
+export const commandsHelp = async (): Promise<string> =>
+  [
+    "Usage: tabring COMMAND [arguments] [flags]",
+    "",
+    "Reads and writes the cluster of $TABRING_LINK, --link-file FILE, or the running server of --data FOLDER.",
+    "",
+    ...(await Promise.all(
+      Object.entries(COMMANDS).map(async ([name, load]) => `  ${name.padEnd(21)}${(await load()).summary}`),
+    )),
+    "",
+    '"tabring COMMAND --help" describes a command. Exit codes: 0 success, 1 failure, 2 usage, 3 not found, 4 conflict,',
+    "5 unreachable, 6 refused, 7 incomplete, 8 invalid archive.",
+  ].join("\n");
 
 export interface Invocation {
   readonly name: string;
@@ -105,7 +95,7 @@ export async function runCommand(
   signal.addEventListener("abort", () => void close());
   try {
     if (!Object.hasOwn(COMMANDS, name)) throw unknownCommand(name);
-    const command = COMMANDS[name]!;
+    const command = await COMMANDS[name]!();
     const { operands, flags } = parseCall(name, command, args);
     if ("help" in flags) return await terminal.lines([helpOf(name, command)]).then(() => EXIT.ok);
     const { timeout } = flags;
@@ -125,6 +115,10 @@ export async function runCommand(
 }
 
 async function connectTo({ flags, timeoutMs, signal }: Call, environment: NodeJS.ProcessEnv): Promise<Store> {
+  const [{ inviteOf }, { openClient }] = await Promise.all([
+    import("./link-source.ts"),
+    import("../src/node/open-client.ts"),
+  ]);
   const invite = await inviteOf(flags, environment);
   const limit = AbortSignal.timeout(timeoutMs);
   // `found` and `cache` in a link are meant for browsers.

@@ -11,7 +11,8 @@ import { type Certificate, tidyPem } from "../signaling/http/certificate.ts";
 import { ICE_FLAG_ADVICE, iceServersOfFlag } from "./ice-flag.ts";
 import { DEFAULT_HOST } from "../signaling/http/listening.ts";
 import { LIST_FLAGS, NODE_FLAGS, type NodeOptions, nodeOptionsOf } from "./node-flags.ts";
-import { DEFAULT_DATA_FOLDER, SECRET_LABEL, isFolder, publicAddressOf } from "../signaling/server-options.ts";
+import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
+import { SECRET_LABEL, isFolder, publicAddressOf } from "../signaling/server-options.ts";
 import { readUserFile } from "../signaling/user-files.ts";
 
 /** A flag or its value is invalid. Nothing was started. */

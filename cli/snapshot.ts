@@ -1,7 +1,7 @@
 /** `tabring snapshot`: copies a server's data folder, with its tables, while the server keeps running. */
 
 import { resolve } from "node:path";
-import { DEFAULT_DATA_FOLDER } from "../signaling/server-options.ts";
+import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
 import { saveSnapshot } from "../signaling/storage/snapshot.ts";
 import { usageFailure } from "./arguments.ts";
 import type { Command } from "./command.ts";

@@ -2,7 +2,7 @@
 
 import { readIdentityFile } from "../signaling/node/seed-identity.ts";
 import { recordedClock } from "../signaling/node/server-clock.ts";
-import { DEFAULT_DATA_FOLDER } from "../signaling/server-options.ts";
+import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
 import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
 import { NoMajorityError, TabringError } from "../src/base/errors.ts";
 import { distanceOf, serverAdvice } from "../src/driver/guarded-clock.ts";

@@ -14,7 +14,8 @@ import {
   parseArgument,
   parseOptions,
 } from "../src/driver/arguments.ts";
-import { NOTHING_STARTED, SERVER_OPTIONS } from "../signaling/server-options.ts";
+import { NOTHING_STARTED } from "../signaling/option-kinds.ts";
+import { SERVER_OPTIONS } from "../signaling/server-options.ts";
 import type { DeviceOptions, TabringOptions, Throttle, WaitOptions } from "./fixture-api.ts";
 import { SERVER } from "./network.ts";
 

@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { type Config, defaultConfig } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import { NOTHING_STARTED } from "./server-options.ts";
+import { NOTHING_STARTED } from "./option-kinds.ts";
 import { type ServerLimits, defaultLimits } from "./server.ts";
 
 /** All guests share one core, and a write that all of them follow takes it for a good part of a second. */

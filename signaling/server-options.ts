@@ -9,7 +9,6 @@ import {
   FLAG,
   FUNCTION,
   InvalidArgumentError,
-  type Kind,
   type Kinds,
   kind,
   oneOf,
@@ -27,6 +26,7 @@ import { FORGET_AFTER_MS_MIN } from "../src/core/forgetting/settings.ts";
 import { SPAN, memberOptions } from "../src/driver/member-options.ts";
 import { iceOption } from "../src/driver/ice-option.ts";
 import { validateCertificate, tidyPem } from "./http/certificate.ts";
+import { DEFAULT_DATA_FOLDER, NAME, NOTHING_STARTED, upTo } from "./option-kinds.ts";
 
 /** The options of `startServer`. */
 export interface ServerOptions {
@@ -145,18 +145,10 @@ export interface ServerOptions {
   readonly onNotice?: (text: string) => void;
 }
 
-export const NOTHING_STARTED = "Nothing was started.";
-export const DEFAULT_DATA_FOLDER = ".tabring";
 /** Excludes words such as "false", with which a user means not to replace the secret. */
 export const SECRET_LABEL = /^(?!(true|false|no|off|0)$)[\w.-]{1,32}$/i;
 
-const upTo = (most: number): Kind =>
-  kind(
-    `a whole number from 0 to ${most}`,
-    (given) => typeof given === "number" && Number.isInteger(given) && given >= 0 && given <= most,
-  );
 const POSITIVE = kind("a whole number, 1 or more", (given) => Number.isSafeInteger(given) && Number(given) >= 1);
-const NAME = kind("a non-empty string", (given) => typeof given === "string" && given !== "");
 
 export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   port: upTo(65_535),

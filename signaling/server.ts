@@ -123,7 +123,7 @@ export interface ServerOptions {
   /** Returns the body of `/metrics`. Without it, that path is like any other. */
   readonly metrics?: (() => string) | undefined;
   /** Answers the requests of DynamoDB's clients. */
-  readonly dynamoDb?: RequestListener;
+  readonly dynamoDb?: RequestListener | undefined;
   /** If true, only clusters with a seed on this server get a room. */
   readonly ownClusterOnly?: boolean | undefined;
   /** Called when a limit is reached, at most every ten minutes for each limit. */

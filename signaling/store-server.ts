@@ -10,13 +10,14 @@ import * as keeperCode from "../src/core/keeper-parts.ts";
 import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import * as memberCode from "../src/driver/member-start.ts";
+import { Gateway } from "../src/dynamodb/gateway.ts";
 import { TabringStore } from "../src/store.ts";
 import { removeLeftovers } from "../src/store/leftovers.ts";
 import { TableArchive } from "./table-history/table-archive.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
-import { DYNAMODB_PATH, Endpoint, serveDisabled } from "./dynamodb/endpoint.ts";
+import { DYNAMODB_PATH, Endpoint, REGION } from "./dynamodb/endpoint.ts";
 import { SavedWrites } from "./dynamodb/saved-writes.ts";
-import { credentialsOf } from "./dynamodb/signature.ts";
+import { credentialsOf, requiringSignature } from "./dynamodb/signature.ts";
 import { historyFolder } from "./table-history/history-folder.ts";
 import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "./rooms/cluster-rooms.ts";
@@ -86,7 +87,6 @@ export interface TabringServer {
 }
 
 const START_POLL_MS = 10;
-const REGION = "us-east-1";
 
 const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes));
 
@@ -123,7 +123,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     ]);
   };
   const endpoint = own.dynamodb === true ? new Endpoint(own.address, own.enforceCapacity) : undefined;
-  const routes = { health: () => health(), metrics: meter && metrics, dynamoDb: endpoint?.serve ?? serveDisabled };
+  const routes = { health: () => health(), metrics: meter && metrics, dynamoDb: endpoint?.serve };
   const server = await startSignaling({ port: 8787, ...own, ...routes, certificate, limits: limits.server });
   if (own.http !== undefined) endpoint?.attach(own.http);
   let closeNode = () => Promise.resolve();
@@ -236,7 +236,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     if (others.length > 0) await remember();
     await leftStarting(store, () => storage.trouble === "failing");
     const credentials = credentialsOf(cluster, secretBytes);
-    endpoint?.open(store, savedWrites!, credentials);
+    endpoint?.open(new Gateway(store, savedWrites), requiringSignature(credentials, own.address));
     if (own.leave === true) {
       const retired = retire(store, notice);
       const closeStore = closeNode;

@@ -93,10 +93,10 @@ test("with `dynamodb`, the printed variables lead to the endpoint, and their fil
   const { config, variables } = await project({ dynamodb: true });
   const vite = await (await createServer({ ...config, base: "/app/" })).listen();
   onTestFinished(() => vite.close());
-  await expect.poll(() => Object.keys(variables), PATIENT).toHaveLength(4);
-  const [endpoint = "", region = "", accessKeyId = "", secretAccessKey = ""] = Object.values(variables);
+  await expect.poll(() => Object.keys(variables), PATIENT).toContain("AWS_ENDPOINT_URL");
+  const [endpoint = "", , region = "", accessKeyId = "", secretAccessKey = ""] = Object.values(variables);
   const client = new DynamoDB({ endpoint, region, credentials: { accessKeyId, secretAccessKey } });
   onTestFinished(() => client.destroy());
   expect((await client.listTables()).TableNames).toEqual([]);
-  expect((await fetch(new URL("/app/.tabring/tabring.dynamodb", endpoint))).status).toBe(404);
+  expect((await fetch(new URL("/app/.tabring/tabring.dynamodb.env", endpoint))).status).toBe(404);
 });

@@ -7,13 +7,8 @@ import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 import { InvalidArgumentError, type Kinds, parseOptions } from "../src/driver/arguments.ts";
 import { dynamoDbLines } from "./dynamodb-lines.ts";
 import { inviteLines } from "./invite-lines.ts";
-import {
-  DEFAULT_DATA_FOLDER,
-  NOTHING_STARTED,
-  SERVER_OPTIONS,
-  type ServerOptions,
-  checkMemberOptions,
-} from "./server-options.ts";
+import { DEFAULT_DATA_FOLDER, NOTHING_STARTED } from "./option-kinds.ts";
+import { SERVER_OPTIONS, type ServerOptions, checkMemberOptions } from "./server-options.ts";
 import { DATA_FILE, answerText } from "./http/static-files.ts";
 import { startServer } from "./store-server.ts";
 

@@ -31,7 +31,9 @@ const GOSSIP_MS = 5_000;
 const JOINING_MS = 120_000;
 
 const NOTHING = "Nothing was changed.";
+const NOT_OPENED = "Nothing was opened.";
 const SPAN = kind("a finite number of milliseconds, 0 or more", (ms) => Number.isFinite(ms) && (ms as number) >= 0);
+const DELAY = kind("a number of milliseconds, 0 or more", (ms) => typeof ms === "number" && ms >= 0);
 const RATE = kind("a finite number of kilobits a second, 1 or more", (n) => Number.isFinite(n) && (n as number) >= 1);
 const SPEED = kind("an object such as { kbps: 1000, latencyMs: 100 }", isPlain);
 const GROUP = kind("an array of indexes, such as [0, 1]", Array.isArray);
@@ -40,6 +42,20 @@ const GRANT: Kind = {
   own: (given, of) => GRANT_SOURCE.own(isPlain(given) ? given["grant"] : given, of),
 };
 const PARAMETERS = { n: NUMBER, r: NUMBER, w: NUMBER, partitions: NUMBER, placement: NUMBER, tokensPerNode: NUMBER };
+
+/** The options of `testCluster` that concern time. */
+export interface TestClusterTimes {
+  /**
+   * The date at which the stores' clock starts, such as `Date.now()`; 14 November 2023 by default. Opening the cluster
+   * takes several seconds of that clock.
+   */
+  readonly now?: number | undefined;
+  /**
+   * Keeps an item of a DynamoDB table for this long after its time to live has passed, and after its last write. With
+   * Infinity, no such item expires. By default, it is deleted within about a second.
+   */
+  readonly ttlDelayMs?: number | undefined;
+}
 
 /** A cluster of stores in one process, each of which behaves like a separate device. */
 export interface TestCluster extends AsyncDisposable {
@@ -158,11 +174,19 @@ export interface TestCluster extends AsyncDisposable {
  * await cluster.close();
  * ```
  */
-export async function testCluster(size = 3, parameters?: Partial<ClusterParameters>): Promise<TestCluster> {
-  parseArgument("The size of testCluster", size, whole(1, SIZE_MAX), "Nothing was opened.");
+export async function testCluster(
+  size = 3,
+  options?: Partial<ClusterParameters> & TestClusterTimes,
+): Promise<TestCluster> {
+  parseArgument("The size of testCluster", size, whole(1, SIZE_MAX), NOT_OPENED);
+  const kinds = { ...PARAMETERS, now: SPAN, ttlDelayMs: DELAY };
+  const own = parseOptions<NonNullable<typeof options>>("testCluster", options, kinds, NOT_OPENED, "refused");
+  const { now, ttlDelayMs, ...parameters } = own;
   const found = parametersOf(parameters);
   const nodes = new TestNodes();
   const { clock, stores } = nodes;
+  if (now !== undefined) clock.wallStart = Math.floor(now) - clock.time;
+  nodes.partsOf = () => ({ ttlDelayMs });
   let closing: Promise<void> | undefined;
 
   const indexOf = (given: unknown) =>
@@ -218,12 +242,11 @@ export async function testCluster(size = 3, parameters?: Partial<ClusterParamete
   };
 }
 
-function parametersOf(given: unknown): ClusterParameters {
-  const nothing = "Nothing was opened.";
-  const asked = parseOptions<Partial<ClusterParameters>>("testCluster", given, PARAMETERS, nothing, "refused");
+function parametersOf(asked: Partial<ClusterParameters>): ClusterParameters {
   const parameters = parametersFrom({ partitions: PARTITIONS, ...asked });
   const fault = parametersFault(parameters);
-  if (fault !== undefined) throw new InvalidClusterOptionsError(`The parameters cannot be used: ${fault}. ${nothing}`);
+  if (fault !== undefined)
+    throw new InvalidClusterOptionsError(`The parameters cannot be used: ${fault}. ${NOT_OPENED}`);
   return parameters;
 }
 

@@ -11,7 +11,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { ChildServer } from "../../signaling/testing/child-server.ts";
 import { COUNTERS, countedAdd, keyOf } from "../../src/dynamodb/testing/requests.ts";
 
-const VARIABLES = /^AWS_ENDPOINT_URL=(.+)\nAWS_REGION=(.+)\nAWS_ACCESS_KEY_ID=(.+)\nAWS_SECRET_ACCESS_KEY=(.+)\n/m;
+const VARIABLES =
+  /^AWS_ENDPOINT_URL_DYNAMODB=(.+)\n.+\nAWS_REGION=(.+)\nAWS_ACCESS_KEY_ID=(.+)\nAWS_SECRET_ACCESS_KEY=(.+)\n/m;
 
 async function folder() {
   const data = await mkdtemp(join(tmpdir(), "tabring-dynamodb-"));

@@ -1,13 +1,16 @@
 /** The endpoint of a real server, with the real SDK: signatures, limits, and where it is served. */
 
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { createServer } from "node:http";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { createServer, request as post } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { gzipSync } from "node:zlib";
 import { DynamoDB, type DynamoDBClientConfig } from "@aws-sdk/client-dynamodb";
 import { expect, onTestFinished, test } from "vitest";
 import { COUNTERS, addOne, keyOf } from "../../src/dynamodb/testing/requests.ts";
+import { dynamoDbLines } from "../dynamodb-lines.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../store-server.ts";
 
 async function start(options?: ServerOptions) {
@@ -65,6 +68,75 @@ test("a wrong key, a changed request and an old date are refused, and change not
   expect(await add({ endpoint: server.address.href })).toBe("accepted");
   // The SDK corrects its clock from the refusal.
   expect(await add({ systemClockOffset: -60 * 60_000, maxAttempts: 2 })).toBe("accepted");
+});
+
+/** Has the SDK sign a ListTables with these parts, and sends it with the parts of `sent` instead. */
+async function signedAs(server: TabringServer, parts: Partial<Signed>, sent: { path?: string; headers?: object } = {}) {
+  let signed!: Signed;
+  const client = clientOf(server, {}, (request) => {
+    signed = request;
+    throw new Error("not sent");
+  });
+  const change = (request: Signed) => {
+    const { "content-length": _, ...headers } = request.headers;
+    Object.assign(request, parts, { headers: { ...headers, ...parts.headers } });
+  };
+  client.middlewareStack.add((next) => (given) => (change(given.request as Signed), next(given)), {
+    step: "build",
+    priority: "low",
+  });
+  await refusalOf(client.listTables());
+  const options = { method: "POST", path: sent.path ?? signed.path, headers: { ...signed.headers, ...sent.headers } };
+  return new Promise<string>((resolve, reject) => {
+    const request = post(server.address, { ...options, agent: false }, (response) => resolve(text(response)));
+    request.on("error", reject).end(signed.body);
+  });
+}
+
+test("a repeated header, a path with an empty segment and a gzipped body are accepted", async () => {
+  const { server } = await start();
+  const answers = [
+    await signedAs(server, { headers: { "x-twice": "a,b" } }, { headers: { "x-twice": ["a", "b"] } }),
+    await signedAs(server, { path: "/dynamodb//" }),
+    await signedAs(server, { body: gzipSync("{}"), headers: { "content-encoding": "gzip" } }),
+  ];
+  expect(answers).toEqual(answers.map(() => '{"TableNames":[]}'));
+});
+
+test("an old date, another encoding, a huge gzipped body and a presigned URL are refused by name", async () => {
+  const { server } = await start();
+  const authorization = "AWS4-HMAC-SHA256 Credential=a, Signature=b, SignedHeaders=c";
+  const old = { authorization, "x-amz-date": "20200101T000000Z" };
+  expect.soft(await signedAs(server, {}, { headers: old })).toMatch(/InvalidSignatureException.*Signature expired/);
+  const encoded = (encoding: string, body: unknown) =>
+    signedAs(server, { body, headers: { "content-encoding": encoding } });
+  expect.soft(await encoded("br", "{}")).toContain("does not support the Content-Encoding");
+  expect.soft(await encoded("gzip", "{}")).toContain("not valid gzip");
+  expect.soft(await encoded("gzip", gzipSync(Buffer.alloc(16 * 1_048_576)))).toContain("RequestEntityTooLarge");
+  const presigned = await fetch(`${server.dynamodb!.endpoint}?X-Amz-Signature=a`, { method: "POST" });
+  expect(await presigned.text()).toContain("does not support a signature in the query string");
+});
+
+test("a GET of the endpoint succeeds, and a change of tags has an empty reply", async () => {
+  const { server } = await start();
+  const urls = [server.dynamodb!.endpoint, server.address, new URL("other", server.address)];
+  expect.soft(await Promise.all(urls.map(async (url) => (await fetch(url)).status))).toEqual([200, 200, 404]);
+  const ResourceArn = (await clientOf(server).createTable(COUNTERS)).TableDescription!.TableArn;
+  await clientOf(server).tagResource({ ResourceArn, Tags: [{ Key: "a", Value: "b" }] });
+  const body = JSON.stringify({ ResourceArn, TagKeys: ["a"] });
+  expect(await signedAs(server, { body, headers: { "x-amz-target": "DynamoDB_20120810.UntagResource" } })).toBe("");
+});
+
+test("the saved variables redirect only DynamoDB, and the file of 0.3.0 keeps its own", async () => {
+  const { server, dataFolder } = await start();
+  const printed = await dynamoDbLines(server.dynamodb!, dataFolder);
+  const urlsIn = async (file: string) => (await readFile(join(dataFolder, file), "utf8")).match(/^AWS_ENDPOINT\w+/gm);
+  expect(await urlsIn("tabring.dynamodb.env")).toEqual([
+    "AWS_ENDPOINT_URL_DYNAMODB",
+    "AWS_ENDPOINT_URL_DYNAMODB_STREAMS",
+  ]);
+  expect(await urlsIn("tabring.dynamodb")).toEqual(["AWS_ENDPOINT_URL"]);
+  expect(printed).toContain(`AWS_ENDPOINT_URL=${server.dynamodb!.endpoint}`);
 });
 
 test("a body over the limit is refused with or without a length, and no response allows another origin", async () => {

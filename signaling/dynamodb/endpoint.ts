@@ -1,5 +1,5 @@
 /**
- * The HTTP endpoint for DynamoDB's clients. It checks a request's signature and passes the request to a gateway. It
+ * The HTTP endpoint for DynamoDB's clients. It passes the requests that its guard admits to a gateway. It
  * sends no CORS headers: pages use `tabring/dynamodb` instead.
  *
  * Limits: DYNAMODB_BYTES_MAX for one body, and BUFFERED_BYTES_MAX for the bodies of all requests in flight.
@@ -7,26 +7,42 @@
 
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import type { Store } from "../../src/api.ts";
-import { DynamoDbError } from "../../src/core/dynamodb/errors.ts";
+import { gunzipSync } from "node:zlib";
+import { DynamoDbError, unsupported } from "../../src/core/dynamodb/errors.ts";
 import { DYNAMODB_BYTES_MAX } from "../../src/core/tables/table-request.ts";
 import { tooLarge } from "../../src/dynamodb/calls.ts";
-import { Gateway } from "../../src/dynamodb/gateway.ts";
+import type { Gateway } from "../../src/dynamodb/gateway.ts";
 import { type DynamoDbResponse, responseOf } from "../../src/dynamodb/responses.ts";
-import type { SeenWrites } from "../../src/dynamodb/seen-writes.ts";
-import { type Credentials, type SignedUrl, claimOf, verify } from "./signature.ts";
 
 export const DYNAMODB_PATH = "dynamodb";
+/** The region in the ARNs of tables. */
+export const REGION = "us-east-1";
 const BUFFERED_BYTES_MAX = 128 * 1_048_576;
 /** Process managers often allow 10 s for a stop, and handing over the vote may take 5 s. */
 const DRAIN_MS = 2_000;
+const HEALTHY: DynamoDbResponse = {
+  statusCode: 200,
+  headers: { "content-type": "text/plain", "cache-control": "no-store" },
+  body: Buffer.from(`healthy: dynamodb.${REGION}.amazonaws.com `),
+};
+
+/** Decides who may use the endpoint: `signature.ts` for a server, and `web-pages.ts` in development mode. */
+export interface Guard {
+  /** Called before the body is read. May return a further check, which needs the body. Both throw a `DynamoDbError`. */
+  admit(request: IncomingMessage): ((body: Uint8Array) => void) | undefined;
+}
+
+interface Opened {
+  readonly gateway: Gateway;
+  readonly guard: Guard;
+}
 
 export class Endpoint {
   readonly #address: URL | undefined;
   readonly #enforceCapacity: boolean;
   /** Requests wait for this, because the port opens before the data is loaded. Undefined after a failed start. */
-  readonly #opened: Promise<{ gateway: Gateway; credentials: Credentials } | undefined>;
-  #settle!: (parts: { gateway: Gateway; credentials: Credentials } | undefined) => void;
+  readonly #opened: Promise<Opened | undefined>;
+  #settle!: (parts: Opened | undefined) => void;
   #detach = (): void => undefined;
   #bufferedBytes = 0;
   /** The requests that the gateway is answering. Bounded by the server's connections. */
@@ -40,8 +56,8 @@ export class Endpoint {
     this.#opened = new Promise((resolve) => (this.#settle = resolve));
   }
 
-  open(store: Store, seen: SeenWrites, credentials: Credentials): void {
-    this.#settle({ gateway: new Gateway(store, seen), credentials });
+  open(gateway: Gateway, guard: Guard): void {
+    this.#settle({ gateway, guard });
   }
 
   /** Takes the endpoint's requests away from an application's HTTP server, until `close`. */
@@ -53,7 +69,7 @@ export class Endpoint {
     http.emit = (...args: unknown[]) => {
       const [event, request, response] = args as [string, IncomingMessage, ServerResponse];
       if (!isAttached || event !== "request" || request.method !== "POST") return emit(...args);
-      if (!paths.includes(request.url!.replace(/\/?(\?.*)?$/, ""))) return emit(...args);
+      if (!paths.includes(request.url!.replace(/\/*(\?.*)?$/, ""))) return emit(...args);
       this.serve(request, response);
       return true;
     };
@@ -89,22 +105,29 @@ export class Endpoint {
     const { headers } = request;
     const opened = await this.#opened;
     if (opened === undefined) throw new DynamoDbError("ServiceUnavailable", "The server could not start.");
-    const { accessKeyId, secretAccessKey } = opened.credentials;
-    const claim = claimOf(headers, accessKeyId, Date.now());
+    // DynamoDB answers this readiness check without a signature.
+    if (request.method === "GET" || request.method === "HEAD") return HEALTHY;
+    const checkBody = opened.guard.admit(request);
+    if (request.method !== "POST") throw new DynamoDbError("UnknownOperationException", "Requests must use POST.");
     if (Number(headers["content-length"]) > DYNAMODB_BYTES_MAX) throw tooLarge();
     const chunks: Buffer[] = [];
     let bytes = 0;
+    const count = (more: number): void => {
+      bytes += more;
+      this.#bufferedBytes += more;
+      if (bytes > DYNAMODB_BYTES_MAX) throw tooLarge();
+      if (this.#bufferedBytes > BUFFERED_BYTES_MAX)
+        throw new DynamoDbError("ThrottlingException", "The server has too many large requests in flight.");
+    };
     try {
       for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
         chunks.push(chunk);
-        bytes += chunk.length;
-        this.#bufferedBytes += chunk.length;
-        if (bytes > DYNAMODB_BYTES_MAX) throw tooLarge();
-        if (this.#bufferedBytes > BUFFERED_BYTES_MAX)
-          throw new DynamoDbError("ThrottlingException", "The server has too many large requests in flight.");
+        count(chunk.length);
       }
-      const body = Buffer.concat(chunks.splice(0));
-      verify(claim, secretAccessKey, { headers, urls: this.#urlsOf(request), body });
+      const sent = Buffer.concat(chunks.splice(0));
+      checkBody?.(sent);
+      const body = decoded(sent, headers["content-encoding"]);
+      count(body.length - sent.length);
       if (this.#isStopping)
         throw new DynamoDbError("ServiceUnavailable", "The server is stopping. This attempt changed nothing.");
       const answer = opened.gateway.answer({ headers, body, enforceCapacity: this.#enforceCapacity });
@@ -114,14 +137,17 @@ export class Endpoint {
       this.#bufferedBytes -= bytes;
     }
   }
+}
 
-  /** A proxy may have removed the path prefix, and the port or the whole name from the host. */
-  #urlsOf({ headers, url = "/" }: IncomingMessage): SignedUrl[] {
-    const [, path = "", query = ""] = /^([^?]*)\??(.*)$/s.exec(url)!;
-    const host = String(headers.host ?? headers[":authority"]);
-    const hosts = new Set([host, this.#address?.host ?? host]);
-    const paths = new Set([path, (this.#address?.pathname.slice(0, -1) ?? "") + path]);
-    return [...hosts].flatMap((each) => [...paths].map((signed) => ({ host: each, path: signed, query })));
+/** SDKs sign a compressed body as it is sent. @throws DynamoDbError */
+function decoded(body: Buffer, encoding = "identity"): Buffer {
+  if (/^(identity|amz-1\.0|)$/i.test(encoding)) return body;
+  if (!/^gzip$/i.test(encoding)) throw unsupported(`the Content-Encoding ${JSON.stringify(encoding)}`);
+  try {
+    return gunzipSync(body, { maxOutputLength: DYNAMODB_BYTES_MAX });
+  } catch (error) {
+    if (error instanceof RangeError) throw tooLarge();
+    throw new DynamoDbError("SerializationException", "The body of the request is not valid gzip");
   }
 }
 

@@ -4,8 +4,10 @@
  */
 
 import { createHmac, hash, timingSafeEqual } from "node:crypto";
-import type { IncomingHttpHeaders } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { posix } from "node:path";
 import { DynamoDbError } from "../../src/core/dynamodb/errors.ts";
+import type { Guard } from "./endpoint.ts";
 
 const SKEW_MS_MAX = 15 * 60_000;
 const ALGORITHM = "AWS4-HMAC-SHA256";
@@ -18,13 +20,13 @@ const PARAMETERS = {
 const STAMP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 const ADVICE = "Use the values that the server printed at its start.";
 
-export interface Credentials {
+interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
 }
 
 /** The parts of a request's signature that can be checked before its body is read. */
-export interface Claim {
+interface Claim {
   readonly stamp: string;
   readonly scope: string;
   readonly signedHeaders: readonly string[];
@@ -32,7 +34,7 @@ export interface Claim {
 }
 
 /** The URL as the client may have signed it. A proxy may have changed the host and the path. */
-export interface SignedUrl {
+interface SignedUrl {
   readonly host: string;
   readonly path: string;
   readonly query: string;
@@ -43,9 +45,33 @@ export function credentialsOf(cluster: string, secret: Uint8Array): Credentials 
   return { accessKeyId: cluster, secretAccessKey: hmac(secret, "tabring dynamodb 1").toString("hex").slice(0, 40) };
 }
 
+/** `address` is the server's public URL, if it has one. */
+export function requiringSignature({ accessKeyId, secretAccessKey }: Credentials, address?: string | URL): Guard {
+  const known = address === undefined ? undefined : new URL(address);
+  return {
+    admit(request) {
+      const claim = claimOf(request, accessKeyId, Date.now());
+      return (body) => verify(claim, secretAccessKey, request, urlsOf(request, known), body);
+    },
+  };
+}
+
+/** A proxy may have removed the path prefix, and the port or the whole name from the host. */
+function urlsOf({ headers, url = "/" }: IncomingMessage, address: URL | undefined): SignedUrl[] {
+  const [, path = "", query = ""] = /^([^?]*)\??(.*)$/s.exec(url)!;
+  const host = String(headers.host ?? headers[":authority"]);
+  const hosts = new Set([host, address?.host ?? host]);
+  const whole = (address?.pathname.slice(0, -1) ?? "") + path;
+  // The specification removes empty and relative segments before signing, but not every client does.
+  const paths = new Set([path, whole, posix.normalize(path), posix.normalize(whole)]);
+  return [...hosts].flatMap((each) => [...paths].map((signed) => ({ host: each, path: signed, query })));
+}
+
 /** @throws DynamoDbError */
-export function claimOf(headers: IncomingHttpHeaders, accessKeyId: string, wall: number): Claim {
+function claimOf({ headers, url = "" }: IncomingMessage, accessKeyId: string, wall: number): Claim {
   const { authorization } = headers;
+  if (authorization === undefined && /[?&]X-Amz-(Algorithm|Signature)=/.test(url))
+    throw incomplete("Tabring does not support a signature in the query string. Sign with the Authorization header.");
   if (authorization === undefined)
     throw new DynamoDbError("MissingAuthenticationTokenException", "Request is missing Authentication Token");
   const parameter = (name: keyof typeof PARAMETERS): string => {
@@ -56,6 +82,12 @@ export function claimOf(headers: IncomingHttpHeaders, accessKeyId: string, wall:
   if (!authorization.startsWith(`${ALGORITHM} `)) throw incomplete(`Authorization header must use ${ALGORITHM}.`);
   const [credential, signature, signed] = [parameter("Credential"), parameter("Signature"), parameter("SignedHeaders")];
   const signedAt = timeOf(headers);
+  const stamp = stampOf(signedAt);
+  const limit = (sign: "-" | "+") =>
+    `${stampOf(sign === "-" ? wall - SKEW_MS_MAX : wall + SKEW_MS_MAX)} (${stampOf(wall)} ${sign} 15 min.)`;
+  if (signedAt < wall - SKEW_MS_MAX) throw invalid(`Signature expired: ${stamp} is now earlier than ${limit("-")}`);
+  if (signedAt > wall + SKEW_MS_MAX)
+    throw invalid(`Signature not yet current: ${stamp} is still later than ${limit("+")}`);
   const [, keyId, scope] = CREDENTIAL.exec(credential) ?? [];
   if (scope === undefined) throw incomplete("Credential must have the form KEY/DATE/REGION/dynamodb/aws4_request.");
   const signedHeaders = signed.split(";");
@@ -67,37 +99,36 @@ export function claimOf(headers: IncomingHttpHeaders, accessKeyId: string, wall:
       "UnrecognizedClientException",
       `The security token included in the request is invalid. The access key id is not this cluster's. ${ADVICE}`,
     );
-  const stamp = stampOf(signedAt);
-  const limit = (sign: "-" | "+") =>
-    `${stampOf(sign === "-" ? wall - SKEW_MS_MAX : wall + SKEW_MS_MAX)} (${stampOf(wall)} ${sign} 15 min.)`;
-  if (signedAt < wall - SKEW_MS_MAX) throw invalid(`Signature expired: ${stamp} is now earlier than ${limit("-")}`);
-  if (signedAt > wall + SKEW_MS_MAX)
-    throw invalid(`Signature not yet current: ${stamp} is still later than ${limit("+")}`);
   if (!scope.startsWith(stamp.slice(0, 8)))
     throw invalid("Date in Credential scope does not match the request's date.");
   return { stamp, scope, signedHeaders, signature: Buffer.from(signature) };
 }
 
 /** Passes if the signature is valid for one of the URLs. @throws DynamoDbError */
-export function verify(
+function verify(
   { stamp, scope, signedHeaders, signature }: Claim,
   secretAccessKey: string,
-  request: { readonly headers: IncomingHttpHeaders; readonly urls: readonly SignedUrl[]; readonly body: Uint8Array },
+  { rawHeaders }: IncomingMessage,
+  urls: readonly SignedUrl[],
+  body: Uint8Array,
 ): void {
   const key = signingKeyOf(secretAccessKey, scope);
-  const bodyHash = sha256(request.body);
+  const bodyHash = sha256(body);
+  // Node's own `headers` joins the values of a repeated header with a space, or drops some.
+  const values = new Map<string, string>();
+  for (let i = 0; i < rawHeaders.length; i += 2) {
+    const [name, value] = [rawHeaders[i]!.toLowerCase(), rawHeaders[i + 1]!.trim().replace(/\s+/g, " ")];
+    values.set(name, values.has(name) ? `${values.get(name)},${value}` : value);
+  }
   const matches = ({ host, path, query }: SignedUrl): boolean => {
-    const lines = signedHeaders.map((name) => {
-      const value = name === "host" ? host : String(request.headers[name] ?? "");
-      return `${name}:${value.trim().replace(/\s+/g, " ")}\n`;
-    });
+    const lines = signedHeaders.map((name) => `${name}:${name === "host" ? host : (values.get(name) ?? "")}\n`);
     // The path is signed with its escapes escaped again.
     const uri = path.split("/").map(escape).join("/");
     const canonical = ["POST", uri, canonicalQuery(query), lines.join(""), signedHeaders.join(";"), bodyHash];
     const expected = hmac(key, [ALGORITHM, stamp, scope, sha256(canonical.join("\n"))].join("\n")).toString("hex");
     return signature.length === expected.length && timingSafeEqual(signature, Buffer.from(expected));
   };
-  if (!request.urls.some(matches))
+  if (!urls.some(matches))
     throw invalid(
       "The request signature we calculated does not match the signature you provided. Check your AWS Secret Access " +
         `Key and signing method. ${ADVICE} Behind a proxy, start the server with its public URL as --address.`,

@@ -6,6 +6,7 @@
 
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { isLoopback } from "../../src/wire/signaling-news.ts";
+import { serveDisabled } from "../dynamodb/endpoint.ts";
 import { METRICS_TYPE } from "../metrics/text-format.ts";
 import { HEALTH_TEXTS, type Health } from "./health.ts";
 import type { JoinCodes } from "./join-codes.ts";
@@ -34,8 +35,8 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   const path = requestedPath(url);
   if (path === "/health") return answerHealth(routes, response);
   // The path does not matter, because some clients drop the path of their endpoint.
-  const isDynamoDb = "x-amz-target" in request.headers || /\/dynamodb\/?$/.test(path ?? "");
-  if (method === "POST" && isDynamoDb && routes.dynamoDb !== undefined) return routes.dynamoDb(request, response);
+  const isDynamoDb = "x-amz-target" in request.headers || /\/dynamodb\/*$/.test(path ?? "");
+  if (method === "POST" && isDynamoDb) return (routes.dynamoDb ?? serveDisabled)(request, response);
   const joinCodes = path?.endsWith("/join") === true ? routes.joinCodes : undefined;
   if (joinCodes !== undefined && method === "POST") return joinCodes.answer(request, response);
   if (method !== "GET" && method !== "HEAD")
@@ -60,7 +61,8 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   if (repaired !== undefined)
     return answerText(response, 302, "Redirecting to the unescaped link.", { Location: repaired });
   if (site !== undefined && (await serveFallback(site, path, request, response))) return;
-  answerText(response, 404, site === undefined ? "Only /health and /signal are served." : "There is no such file.");
+  if (routes.dynamoDb !== undefined && /^\/?(dynamodb\/*)?$/.test(within)) return routes.dynamoDb(request, response);
+  answerText(response, 404, site === undefined ? "This server serves no pages." : "There is no such file.");
 }
 
 function answerHealth({ health }: Routes, response: ServerResponse): void {

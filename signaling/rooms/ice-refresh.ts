@@ -3,7 +3,7 @@
 import type { IceServer, IceServers } from "../../src/api.ts";
 import { InvalidArgumentError } from "../../src/driver/arguments.ts";
 import { ICE_SERVERS_WANTED, checkIceServers } from "../../src/wire/ice-list.ts";
-import { NOTHING_STARTED } from "../server-options.ts";
+import { NOTHING_STARTED } from "../option-kinds.ts";
 
 const REFRESH_MS = 60_000;
 

@@ -15,7 +15,7 @@ import { type Found, SALVAGE_ADVICE } from "./database-opening.ts";
 import { type Readable, hasTables, pagesOf } from "./database.ts";
 import { FileStorage } from "./file-storage.ts";
 import { type WriteCheck, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
-import { COPY_FILE, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
+import { COPY_FILE, DEVELOPMENT_KEY, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
   IDENTITY_KEY,
   SERVERS_KEY,
@@ -189,9 +189,14 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
       ...(invite ? [metaWrite(SERVERS_KEY, [])] : []),
       ...firstHistory(options, folder),
     ];
-  const [identityRow, historyRow, accessRow, serversRow] = await disk.read(
-    [IDENTITY_KEY, SECRETS_KEY, ACCESS_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
+  const [identityRow, historyRow, accessRow, serversRow, developmentRow] = await disk.read(
+    [IDENTITY_KEY, SECRETS_KEY, ACCESS_KEY, SERVERS_KEY, DEVELOPMENT_KEY].map((key) => ({ store: "meta", key })),
   );
+  if (developmentRow !== undefined)
+    throw new StorageError(
+      `The data folder ${folder} belongs to the development mode, and to no cluster. Nothing was changed. Choose ` +
+        "another folder, or open this one with `tabring dynamodb-dev --data`.",
+    );
   const file = await readIdentityFile(folder);
   const inFile = typeof file === "object" ? file : undefined;
   const stored = parseIdentity(identityRow);

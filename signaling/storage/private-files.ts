@@ -4,6 +4,8 @@ import { chmod, open, readFile, readdir, rename, rm, stat, writeFile, type FileH
 import { dirname, join } from "node:path";
 
 export const PRIVATE_MODE = 0o600;
+/** A key in the `meta` store, which marks the database of `tabring dynamodb-dev`. */
+export const DEVELOPMENT_KEY = "dynamodb-dev";
 export const DATABASE_FILE = "tabring.db";
 /** The data of release 0.3.0 and earlier. */
 export const LOG_FILE = "tabring.log";

@@ -168,7 +168,9 @@ export class BackupOperations {
     const settings = restoredSettings(source, input, Math.floor(this.#parts.clock.wall()));
     const target = { name: settings.name, typed: true, settings: JSON.stringify(settings) };
     const isLive = ([, text]: Row): boolean =>
-      source.ttlAttribute === undefined || !hasExpired(source, JSON.parse(text!) as TypedItem, at);
+      this.#parts.keepsExpired === true ||
+      source.ttlAttribute === undefined ||
+      !hasExpired(source, JSON.parse(text!) as TypedItem, at);
     const ItemCount = await this.#tables.restore(target, pages, isLive);
     const RestoreSummary = {
       SourceBackupArn: arn,

@@ -33,6 +33,8 @@ export interface ArchiveParts {
   readonly clock: Clock;
   readonly random: (bytes: number) => Uint8Array;
   readonly notice: (text: string) => void;
+  /** Whether a restored typed table includes expired items, because the node delays their deletion. */
+  readonly keepsExpired?: boolean;
   /** Tests lower this limit. */
   readonly pendingWeightMax?: number;
 }

@@ -520,7 +520,7 @@ export class Driver {
 
   #startTables(): Promise<void> {
     return (this.#tablesStart ??= tableCode()
-      .then(({ startTables }) => startTables(this.#node!, this.#disk, this.#options.tableArchive))
+      .then(({ startTables }) => startTables(this.#node!, this.#disk, this.#options))
       .then(
         (watch) => {
           this.tables = watch;

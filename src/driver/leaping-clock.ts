@@ -23,9 +23,11 @@ function nextTask(): Promise<void> {
 
 export class LeapingClock implements Clock {
   time = 1_000;
+  /** The wall-clock time at which `time` was 0. */
+  wallStart = WALL_START;
   readonly #timers: { at: number; callback: () => void }[] = [];
   now = () => this.time;
-  wall = () => WALL_START + this.time;
+  wall = () => this.wallStart + this.time;
   after = (delayMs: number, callback: () => void) => {
     const timer = { at: this.time + delayMs, callback };
     this.#timers.push(timer);

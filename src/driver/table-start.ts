@@ -6,6 +6,7 @@
 import type { LightClient } from "../core/light-client.ts";
 import { memberOf } from "../core/membership/membership.ts";
 import type { MemberNode } from "../core/node.ts";
+import type { Config } from "../core/protocol/config.ts";
 import type { ArchiveJobs } from "../core/tables/group-host.ts";
 import { partitionStatuses } from "../core/tables/partitions/status.ts";
 import { isEnough } from "../core/tables/raft/quorum.ts";
@@ -33,7 +34,7 @@ export interface ArchivePort extends ArchiveJobs {
 export async function startTables(
   node: MemberNode | LightClient,
   disk: NodeDisk | undefined,
-  archive?: ArchivePort,
+  { tableArchive: archive, config }: { readonly tableArchive?: ArchivePort | undefined; readonly config: Config },
 ): Promise<TablesWatch> {
   const saved = new Map<string, string | undefined>();
   for (let after: string | undefined, done = false; disk !== undefined && !done;) {
@@ -44,18 +45,20 @@ export async function startTables(
   if (disk !== undefined) disk.encodeTableRow = encodeTableRow;
   node.addTables(Tables, saved);
   if (archive !== undefined) node.tables!.archive = archive;
-  return new TablesWatch(node, archive);
+  return new TablesWatch(node, archive, config.ttlDelayMs);
 }
 
 /** Tracks the status of a node's tables. The fields are documented in `api/tables.ts`. */
 export class TablesWatch {
   readonly #node: MemberNode | LightClient;
   readonly #archive: ArchivePort | undefined;
+  readonly #ttlDelayMs: number;
   #before: string | undefined;
   #sources: readonly unknown[] = [];
   #isLoading = false;
 
-  constructor(node: MemberNode | LightClient, archive?: ArchivePort) {
+  constructor(node: MemberNode | LightClient, archive?: ArchivePort, ttlDelayMs = 0) {
+    this.#ttlDelayMs = ttlDelayMs;
     this.#node = node;
     this.#archive = archive;
   }
@@ -107,7 +110,7 @@ export class TablesWatch {
     if (this.#isLoading) return;
     this.#isLoading = true;
     dynamoDbCode().then(
-      ({ engine }) => (tables.dynamoDb = engine),
+      ({ engine, withTtlDelay }) => (tables.dynamoDb = withTtlDelay(engine, this.#ttlDelayMs)),
       () => (this.#isLoading = false),
     );
   }

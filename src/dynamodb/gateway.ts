@@ -112,6 +112,7 @@ export class Gateway {
     }
     const { isError, body: text = !isError && hasEmptyReply(call) ? "{}" : undefined } = result;
     if (text === undefined) throw replyLost(isError);
+    if (!isError && /^(Tag|Untag)Resource$/.test(call.action)) return { isError, body: "" };
     if (isError || !call.action.endsWith("ContinuousBackups")) return { isError, body: text };
     return { isError, body: await withRestorableTimes(call, text, this.#archives(request)) };
   }

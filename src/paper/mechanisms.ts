@@ -393,7 +393,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   D35: {
     from: "Dynamo 4.8.2",
     title: "seeds: nodes that are known from outside and with which all others reconcile, so that separate rings merge",
-    source: ["signaling/main.ts", "signaling/node/seed-transport.ts", "src/core/membership/gossip.ts"],
+    source: ["cli/serve.ts", "signaling/node/seed-transport.ts", "src/core/membership/gossip.ts"],
     scenarios: ["newcomers-in-both-halves", "seed-without-data-founds"],
     faults: ["seed-outages"],
     limits: "The server of the demo is the seed: a node of capacity 0 behind a WebSocket.",

@@ -56,6 +56,7 @@ const CONFIGURABLE = [
   "isSpare",
   "tableVotes",
   "tableOperationsMax",
+  "ttlDelayMs",
 ] as const;
 
 /** The parts of a node's configuration that a store can set. */

@@ -2,8 +2,10 @@
  * Builds the published package into `dist`, unless it is up to date. npm runs this script after `npm install`, before
  * it packs, and twice when it installs the package from git.
  *
- *   src/, signaling/, cli/, playwright/
+ *   src/, signaling/, playwright/
  *                      one module, source map and declaration file for each source file; see `compile.ts`
+ *   signaling/main.js, command/
+ *                      the `tabring` command; see `command-bundle.ts`
  *   tabring.min.js     the whole library in one file, for a script tag
  *   browser/           bundles for an import map, which load rarely used code on demand
  *   deep/              the targets of deep imports such as `tabring/src/index.ts`
@@ -100,6 +102,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const { register } = await import("tsx/esm/api");
   const unregister = register();
   const { compile } = await import("./compile.ts");
+  const { bundleCommand } = await import("./command-bundle.ts");
   const { filesOf, generated, traced } = await import("./source-maps.ts");
   const { DEEP } = await import("./entries.ts");
   const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
@@ -109,6 +112,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   // The client for Node is exempt, because it never runs in a browser.
   assertSupported(new Map([...files].filter(([path]) => /^src\/(?!node\/)/.test(path))));
   for (const [path, text] of files) write(`dist/${path}`, text);
+  for (const [path, text] of filesOf(await bundleCommand())) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   // Editors then show the same documentation of `openStore`, whichever condition TypeScript resolves.

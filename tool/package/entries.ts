@@ -46,5 +46,4 @@ export const ENTRIES: readonly string[] = [
   ...Object.values(ENTRY_POINTS),
   ...Object.values(NODE_ENTRY_POINTS),
   ...Object.values(DEEP).flatMap((modules) => modules.map((module) => `src/${module}.ts`)),
-  "signaling/main.ts",
 ];

@@ -13,6 +13,7 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "tabring/unstorage": "src/unstorage.ts",
   "tabring/testing": "src/testing.ts",
   "tabring/server": "signaling/store-server.ts",
+  "tabring/dynamodb-dev": "signaling/dynamodb/dev-server.ts",
   "tabring/vite": "signaling/vite.ts",
   "tabring/playwright": "playwright/index.ts",
 };

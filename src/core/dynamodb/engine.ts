@@ -26,6 +26,8 @@ import { describeStream, listStreams } from "./streams/listing.ts";
 import { getRecords, getShardIterator } from "./streams/reading.ts";
 import { withRecords } from "./streams/recording.ts";
 
+export { withTtlDelay } from "./catalog/expiry-delay.ts";
+
 const READS = new Map<string, ReadOperation>([
   ["GetItem", getItem],
   ["BatchGetItem", batchGetItem],

@@ -244,6 +244,8 @@ export interface Config {
   readonly tableOperationsMax: number;
   /** The voting rule for tables. This node applies it to the whole cluster, once after each start. */
   readonly tableVotes?: "servers" | "shared";
+  /** How long this node keeps expired items of DynamoDB's tables while it leads. Only tests set it. */
+  readonly ttlDelayMs?: Millis;
   /** True if a page runs this node only for its vote for the tables, and closes it once that vote has moved. */
   readonly isSpare: boolean;
   /** The maximum number of live values and lists for local callers. The limits for peers are multiples of this. */
