@@ -11,6 +11,7 @@ import { SPAN } from "../../src/driver/member-options.ts";
 import { Gateway } from "../../src/dynamodb/gateway.ts";
 import { DEFAULT_HOST, listen } from "../http/listening.ts";
 import { NAME, NOTHING_STARTED, upTo } from "../option-kinds.ts";
+import { withFaults } from "./dev-faults.ts";
 import { type DevNode, openDevNode } from "./dev-node.ts";
 import { Endpoint, REGION } from "./endpoint.ts";
 import { refusingPages } from "./web-pages.ts";
@@ -87,7 +88,7 @@ const OPTIONS: Kinds<DynamoDbDevOptions> = {
 
 /**
  * Starts a DynamoDB endpoint that accepts any keys and any date, and refuses web pages. Every program that can reach
- * its port can read, change and delete its tables.
+ * its port can read, change and delete its tables, and inject faults.
  *
  * Rejects with an `InvalidArgumentError` for an invalid option, a `ListenError` if the port or host cannot be used, and
  * a `StorageError` if the data folder is in use, is corrupt or is a cluster's. A failed start leaves nothing open.
@@ -120,7 +121,7 @@ export async function startDynamoDbDev(options?: DynamoDbDevOptions): Promise<Dy
   const close = () => (closed ??= stop());
   try {
     node = await openDevNode({ ...own, onNotice });
-    endpoint.open(new Gateway(node.store, node.seenWrites), refusingPages(allowedHosts));
+    endpoint.open(withFaults(node.store, new Gateway(node.store, node.seenWrites)), refusingPages(allowedHosts));
     const bound = http.address() as AddressInfo;
     if (!/^(::1$|(::ffff:)?127\.)/.test(bound.address)) onNotice(exposureOf(bound));
     const url = urlOf(bound);

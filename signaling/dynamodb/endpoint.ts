@@ -33,7 +33,7 @@ export interface Guard {
 }
 
 interface Opened {
-  readonly gateway: Gateway;
+  readonly gateway: Pick<Gateway, "answer">;
   readonly guard: Guard;
 }
 
@@ -56,7 +56,7 @@ export class Endpoint {
     this.#opened = new Promise((resolve) => (this.#settle = resolve));
   }
 
-  open(gateway: Gateway, guard: Guard): void {
+  open(gateway: Pick<Gateway, "answer">, guard: Guard): void {
     this.#settle({ gateway, guard });
   }
 
@@ -96,7 +96,7 @@ export class Endpoint {
   readonly serve = (request: IncomingMessage, response: ServerResponse): void => {
     this.#answer(request).then(
       (answer) => send(response, answer),
-      // Any other error means that the connection broke while the body was being read.
+      // Any other error means that the connection broke while the body was being read, or that a fault loses the reply.
       (error: unknown) => (error instanceof DynamoDbError ? refuse(response, error) : response.destroy()),
     );
   };

@@ -43,8 +43,8 @@ type Send = (action: string, body: string) => Promise<{ readonly statusCode: num
 
 /**
  * Makes the DynamoDB API misbehave as DynamoDB may: with stale reads, throttling, unprocessed entries, conflicts and
- * lost replies. Given a store, faults affect the clients that use `dynamodbConfig(store)`. Given the URL of a server in
- * development mode, they affect all clients of its endpoint. Throws an `InvalidArgumentError` for any other argument.
+ * lost replies. Given a store, faults affect the clients that use `dynamodbConfig(store)`. Given the URL of an endpoint
+ * in development mode, they affect all of its clients. Throws an `InvalidArgumentError` for any other argument.
  *
  * ```ts
  * const lag = await dynamodbFaults(store).add({ kind: "lag", table: "users" });
@@ -109,6 +109,6 @@ function outputOf(statusCode: number, text: string): object {
   if (type === "ValidationException") throw new InvalidArgumentError(message);
   if (type === "ServiceUnavailable" || type === "AccessDeniedException") throw new NotReadyError(message);
   throw new NotReadyError(
-    `The endpoint accepts no faults. Nothing was changed. Start a Tabring server in development mode. (${message})`,
+    `The endpoint accepts no faults. Nothing was changed. Start it with "tabring dynamodb-dev". (${message})`,
   );
 }

@@ -20,8 +20,8 @@ import { isRead } from "../calls.ts";
 import type { ItemRequest } from "./request-entries.ts";
 
 const TIMEOUT_MS: Millis = 10_000;
-/** The errors of valid requests, which depend on the stored items. */
-const OF_ITEMS = /^\{"__type":"[^"#]*#(ConditionalCheckFailed|TransactionCanceled)Exception"/;
+/** Other errors, such as a failed condition, depend on the stored items. */
+const INVALID = /^\{"__type":"[^"#]*#(Validation|Serialization|ResourceNotFound|IdempotentParameterMismatch)Exception"/;
 
 const pageOf = (rows: readonly Row[]) => ({ rows, outcomes: [], entries: [] });
 
@@ -65,7 +65,7 @@ export class EmptyTables {
     const written = engine.write(request, { view: viewOf(rows), index: 1, wall });
     const { isError, body } = written.reply;
     // An update that is invalid for an absent item, such as `SET n = n + :one`, may be valid for the stored one.
-    if (isError) return OF_ITEMS.test(body) || request.action === "UpdateItem" ? "valid" : "invalid";
+    if (isError) return INVALID.test(body) && request.action !== "UpdateItem" ? "invalid" : "valid";
     const hasToken = typeof request.input["ClientRequestToken"] === "string";
     return hasToken && written.rows.length === 0 ? "repeated" : "valid";
   }

@@ -1,4 +1,4 @@
-/** For tests of faults: a table of users with an index, a table of counters, and the real SDK. */
+/** For tests of faults: a table of users with an index and a stream, a table of counters, and the real SDK. */
 
 import { DynamoDB, type DynamoDBClientConfig } from "@aws-sdk/client-dynamodb";
 import { DynamoDBDocument } from "@aws-sdk/lib-dynamodb";
@@ -18,6 +18,7 @@ export const USERS = {
   TableName: "users",
   AttributeDefinitions: [...COUNTERS.AttributeDefinitions, { AttributeName: "email", AttributeType: "S" as const }],
   GlobalSecondaryIndexes: [BY_EMAIL],
+  StreamSpecification: { StreamEnabled: true, StreamViewType: "NEW_IMAGE" as const },
 };
 
 /** By default the client makes one attempt, so that a test sees each error. */
