@@ -2,6 +2,7 @@
 
 import { utf8Length } from "../base/bytes.ts";
 import { DynamoDbError } from "../core/dynamodb/errors.ts";
+import { type Outline, isPartiQl, outlineOf } from "../core/dynamodb/partiql/outline.ts";
 import { DYNAMODB_BYTES_MAX, type DynamoDbCall } from "../core/tables/table-request.ts";
 
 const TARGET = /^DynamoDB(Streams)?_20120810\.(\w{1,64})$/;
@@ -33,15 +34,19 @@ export function callOf(target: string | undefined, given: string | Uint8Array): 
   return { action, body };
 }
 
+/** Undefined unless the call has PartiQL statements. */
+const statementsOf = (call: DynamoDbCall): Outline | undefined =>
+  isPartiQl(call.action) ? outlineOf(call.action, membersOf(call)) : undefined;
+
 /** An unknown operation counts as a read, so that its refusal is not logged. */
-export const isRead = ({ action }: DynamoDbCall): boolean => !WRITE.test(action);
+export const isRead = (call: DynamoDbCall): boolean => !(statementsOf(call)?.isWrite ?? WRITE.test(call.action));
 
 /**
  * Which node may serve a read. "leader-first" is for descriptions of tables: DynamoDB does not promise that they are
  * current, but programs wait on them to see their changes.
  */
 export function sourceOf(call: DynamoDbCall): "leader" | "leader-first" | "any" {
-  if (call.action === "TransactGetItems") return "leader";
+  if (call.action === "TransactGetItems" || statementsOf(call)?.isConsistent === true) return "leader";
   if (/^(Describe|List)/.test(call.action)) return "leader-first";
   // A replica that lags would take a position beyond its log for one of a lost history.
   if (OF_STREAMS.test(call.action)) return "leader";
@@ -60,7 +65,8 @@ export function hasEmptyReply(call: DynamoDbCall): boolean {
 
 /** Whether the engine recognizes a repeat of this write by itself. */
 export const hasToken = (call: DynamoDbCall): boolean =>
-  call.action === "TransactWriteItems" && typeof membersOf(call)["ClientRequestToken"] === "string";
+  /^(TransactWriteItems|ExecuteTransaction)$/.test(call.action) &&
+  typeof membersOf(call)["ClientRequestToken"] === "string";
 
 type Members = Readonly<Record<string, unknown>>;
 

@@ -22,7 +22,15 @@ import { ArchiveCalls } from "../store/point-in-time/archive-calls.ts";
 import { type Outcome, TableSender } from "../store/tables/table-sender.ts";
 import { backupReply, isBackupCall, withRestorableTimes } from "./backups.ts";
 import { callOf, hasEmptyReply, hasToken, isRead, sourceOf } from "./calls.ts";
-import { type DynamoDbResponse, type Failure, errorOf, guestRefusal, replyLost, responseOf } from "./responses.ts";
+import {
+  type DynamoDbResponse,
+  type Failure,
+  checkKnowsPartiQl,
+  errorOf,
+  guestRefusal,
+  replyLost,
+  responseOf,
+} from "./responses.ts";
 import type { Deadline } from "../driver/time-limit.ts";
 import { SeenWrites } from "./seen-writes.ts";
 
@@ -113,6 +121,7 @@ export class Gateway {
     const { isError, body: text = !isError && hasEmptyReply(call) ? "{}" : undefined } = result;
     if (text === undefined) throw replyLost(isError);
     if (!isError && /^(Tag|Untag)Resource$/.test(call.action)) return { isError, body: "" };
+    if (isError) checkKnowsPartiQl(text);
     if (isError || !call.action.endsWith("ContinuousBackups")) return { isError, body: text };
     return { isError, body: await withRestorableTimes(call, text, this.#archives(request)) };
   }

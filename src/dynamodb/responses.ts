@@ -107,6 +107,16 @@ export function errorOf(failure: Failure, doubt: Doubt): DynamoDbError {
   }
 }
 
+/** The engine of 0.3.0 says that Tabring lacks PartiQL, which would mislead the user of this version. */
+export function checkKnowsPartiQl(error: string): void {
+  if (!error.includes('"message":"Tabring does not support PartiQL (the operation ')) return;
+  throw new DynamoDbError(
+    "ServiceUnavailable",
+    `The tables' leader runs an older version of Tabring, which has no PartiQL. ${NOTHING} ` +
+      "Reload that tab, or upgrade that server.",
+  );
+}
+
 /** For a retry of which the tables remember the outcome, but not the reply. */
 export const replyLost = (wasRefused: boolean): DynamoDbError =>
   new DynamoDbError(

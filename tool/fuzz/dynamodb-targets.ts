@@ -1,4 +1,4 @@
-/** Fuzz targets for what the leader evaluates on behalf of DynamoDB's clients: expressions, and whole requests. */
+/** Fuzz targets for what the leader evaluates on behalf of DynamoDB's clients: expressions, requests and PartiQL. */
 
 import { deepStrictEqual, equal, ok } from "node:assert";
 import type { Prng } from "../../src/base/prng.ts";
@@ -23,7 +23,8 @@ import {
   someLegacyParameters,
 } from "./dynamodb-inputs.ts";
 import type { Target } from "./fuzzer.ts";
-import { mutateJson, oneOf } from "./mutations.ts";
+import { mutateJson, mutateText, oneOf } from "./mutations.ts";
+import { somePartiQlRequest } from "./partiql-inputs.ts";
 
 const TableName = "things";
 const KINDS = {
@@ -204,7 +205,29 @@ function evaluateRequests(prng: Prng): boolean {
   return isAccepted;
 }
 
+/** Like `evaluateRequests`. A SELECT is also continued, with its NextToken or a damaged one. */
+function evaluateStatements(prng: Prng): boolean {
+  const engine = new LocalEngine();
+  engine.call("CreateTable", TABLE);
+  for (let i = 0; i < 8; i++) sendChecked(engine, "PutItem", JSON.stringify({ TableName, Item: someItem(prng) }));
+  let isAccepted = false;
+  for (let i = 0; i < 10; i++) {
+    const [action, request] = somePartiQlRequest(prng);
+    const body = prng.chance(0.15) ? mutateJson(prng, request) : JSON.stringify(request);
+    const earlier = engine.lastEntry;
+    isAccepted = sendChecked(engine, action, body);
+    if (engine.lastEntry !== earlier) continue;
+    const { NextToken: token } = membersIn(engine.send(action, body).body);
+    if (typeof token !== "string") continue;
+    const next = (NextToken: string) => sendChecked(engine, action, JSON.stringify({ ...membersIn(body), NextToken }));
+    ok(next(token), "a NextToken was refused");
+    next(Buffer.from(mutateText(prng, Buffer.from(token, "base64").toString())).toString("base64"));
+  }
+  return isAccepted;
+}
+
 export const DYNAMODB_TARGETS: Readonly<Record<string, Target>> = {
   expression: evaluateExpressions,
   dynamodb: evaluateRequests,
+  partiql: evaluateStatements,
 };

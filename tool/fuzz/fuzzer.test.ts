@@ -9,7 +9,7 @@ import { TEXT_TARGETS } from "./text-targets.ts";
 test.each(Object.entries({ ...LINK_TARGETS, ...TEXT_TARGETS, ...DYNAMODB_TARGETS }))(
   "%s survives a short run, in which some inputs are accepted and others rejected",
   (name, target) => {
-    const cases = ["handshake", "frames", "dynamodb"].includes(name) ? 40 : 200;
+    const cases = ["handshake", "frames", "dynamodb", "partiql"].includes(name) ? 40 : 200;
     const accepted = fuzz(name, target, 1, cases);
     expect(accepted).toBeGreaterThan(cases / 20);
     expect(accepted).toBeLessThan(cases);

@@ -19,6 +19,10 @@ import { transactWriteItems } from "./items/transact-write.ts";
 import { missingOperationError } from "./lacking-operations.ts";
 import { checkMessageSize } from "./message-size.ts";
 import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
+import { readBatch, writeBatch } from "./partiql/execute-batch.ts";
+import { readStatement, writeStatement } from "./partiql/execute-statement.ts";
+import { readTransaction, writeTransaction } from "./partiql/execute-transaction.ts";
+import { checkRoutedRead } from "./partiql/requests.ts";
 import { query } from "./reading/query.ts";
 import { scan } from "./reading/scan.ts";
 import { restoredTypedTable } from "./restored-typed-table.ts";
@@ -34,6 +38,9 @@ const READS = new Map<string, ReadOperation>([
   ["TransactGetItems", transactGetItems],
   ["Query", query],
   ["Scan", scan],
+  ["ExecuteStatement", readStatement],
+  ["BatchExecuteStatement", readBatch],
+  ["ExecuteTransaction", readTransaction],
   ["DescribeTable", describeTable],
   ["ListTables", listTables],
   ["DescribeTimeToLive", describeTimeToLive],
@@ -56,6 +63,9 @@ const WRITES = new Map<string, WriteOperation>([
   ["DeleteItem", deleteItem],
   ["BatchWriteItem", batchWriteItem],
   ["TransactWriteItems", transactWriteItems],
+  ["ExecuteStatement", writeStatement],
+  ["BatchExecuteStatement", writeBatch],
+  ["ExecuteTransaction", writeTransaction],
   ["CreateTable", createTable],
   ["UpdateTable", updateTable],
   ["DeleteTable", deleteTable],
@@ -69,9 +79,11 @@ const WRITES = new Map<string, WriteOperation>([
 ]);
 
 export const engine: DynamoDbEngine = {
-  read({ action, body }, context) {
+  read({ action, body, isEventual = false }, context) {
     try {
-      return success(operationIn(READS, action)(requestIn(body), context));
+      const [operation, request] = [operationIn(READS, action), requestIn(body)];
+      checkRoutedRead(action, request, isEventual);
+      return success(operation(request, context));
     } catch (error) {
       return failure(error);
     }

@@ -4,7 +4,6 @@ import { DynamoDbError, unsupported } from "./errors.ts";
 import { excerpt } from "./values/json-casts.ts";
 
 const FEATURES: Readonly<Record<string, string>> = {
-  PartiQL: "ExecuteStatement BatchExecuteStatement ExecuteTransaction",
   "Kinesis streams":
     "EnableKinesisStreamingDestination DisableKinesisStreamingDestination UpdateKinesisStreamingDestination",
   "exports to S3": "ExportTableToPointInTime DescribeExport ListExports",

@@ -126,7 +126,7 @@ describe("tables", () => {
 
   test("an operation that Tabring lacks is refused by name, and one that DynamoDB lacks is unknown", () => {
     const db = new LocalEngine();
-    expect(db.errorOf("ExecuteStatement", {}).message).toContain("does not support PartiQL");
+    expect(db.errorOf("SearchVectors", {}).message).toContain("does not support vector indexes");
     expect(db.errorOf("constructor", {}).type).toBe("UnknownOperationException");
   });
 });

@@ -5,7 +5,15 @@ import type { Condition, KeyComparison, KeyCondition, KeyOperator } from "./synt
 
 const INVALID_CONDITION = "Invalid condition in KeyConditionExpression";
 /** The operator with the same meaning when the operands are swapped, as in `:v < key`. */
-const MIRRORED = { "=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<=", BETWEEN: undefined, begins_with: undefined };
+export const MIRRORED = {
+  "=": "=",
+  "<": ">",
+  "<=": ">=",
+  ">": "<",
+  ">=": "<=",
+  BETWEEN: undefined,
+  begins_with: undefined,
+} as const;
 
 export function keyConditionOf(condition: Condition): KeyCondition {
   const comparisons = comparisonsIn(condition);
@@ -26,7 +34,7 @@ function comparisonsIn(condition: Condition): KeyComparison[] {
   if ("conditions" in condition || !isKeyOperator(kind))
     throw invalid(`Invalid operator used in KeyConditionExpression: ${kind}`);
   const { operands } = condition;
-  const operator = operands[0]!.kind === "path" ? kind : (MIRRORED[kind] as KeyOperator | undefined);
+  const operator = operands[0]!.kind === "path" ? kind : MIRRORED[kind];
   if (operator === undefined)
     throw invalid(`${INVALID_CONDITION}: ${kind} operator must have the key attribute as its first operand`);
   let attribute: string | undefined;

@@ -14,6 +14,7 @@
 import { type AttributeValue, SCALAR_TYPES, VALUE_TYPES, type ValueType, typeOf } from "../values/attribute-value.ts";
 import { compareValues } from "../values/compare.ts";
 import { excerpt } from "../values/json-casts.ts";
+import type { Faults } from "./faults.ts";
 import { IN_OPERANDS_MAX } from "./limits.ts";
 import { describePath } from "./paths.ts";
 import { ARITIES, type Grammar, Scanner, type Source } from "./scanner.ts";
@@ -111,51 +112,51 @@ function asCondition(scanner: Scanner, node: Node): Condition {
 const knownTypeOf = (node: Operand): ValueType | undefined =>
   "value" in node ? typeOf(node.value) : node.kind === "size" ? "N" : undefined;
 
-function checkOperands(scanner: Scanner, kind: Test | "size", operands: readonly Operand[]): void {
-  checkDistinct(scanner, kind, operands);
+export function checkOperands(faults: Faults, kind: Test | "size", operands: readonly Operand[]): void {
+  checkDistinct(faults, kind, operands);
   const allowed = OPERAND_TYPES.get(kind);
   const wrong = allowed && operands.map(knownTypeOf).find((type) => type !== undefined && !allowed.includes(type));
-  if (wrong !== undefined) scanner.noteOperandType(kind, wrong);
+  if (wrong !== undefined) faults.noteOperandType(kind, wrong);
   const [first, second, third] = operands;
   if (kind === "attribute_exists" || kind === "attribute_not_exists") {
-    if (!("path" in first!)) scanner.noteMissingPath(kind);
-  } else if (kind === "attribute_type") checkTypeName(scanner, second!);
+    if (!("path" in first!)) faults.noteMissingPath(kind);
+  } else if (kind === "attribute_type") checkTypeName(faults, second!);
   else if (kind === "BETWEEN") {
-    if (wrong === undefined && "value" in second! && "value" in third!) checkBounds(scanner, second.value, third.value);
+    if (wrong === undefined && "value" in second! && "value" in third!) checkBounds(faults, second.value, third.value);
   } else if (kind === "IN" && operands.length - 1 > IN_OPERANDS_MAX)
-    scanner.note(
+    faults.note(
       "operand",
       `The IN operator is provided with too many operands; number of operands: ${operands.length - 1}`,
     );
 }
 
-function checkDistinct(scanner: Scanner, kind: string, [first, second, third]: readonly Operand[]): void {
+function checkDistinct(faults: Faults, kind: string, [first, second, third]: readonly Operand[]): void {
   if (second === undefined || third !== undefined || kind === "IN" || !("path" in first! && "path" in second)) return;
   if (first.path.length === second.path.length && first.path.every((step, i) => step === second.path[i]))
-    scanner.note(
+    faults.note(
       "operand",
       "The first operand must be distinct from the remaining operands for this operator or function; " +
         `operator: ${kind}, first operand: ${describePath(first.path)}`,
     );
 }
 
-function checkTypeName(scanner: Scanner, node: Operand): void {
+function checkTypeName(faults: Faults, node: Operand): void {
   const name = "value" in node ? node.value.S : undefined;
   if (name === undefined)
-    scanner.noteOperandType("attribute_type", knownTypeOf(node) ?? "{NS,SS,L,BS,N,M,B,BOOL,NULL,S}");
+    faults.noteOperandType("attribute_type", knownTypeOf(node) ?? "{NS,SS,L,BS,N,M,B,BOOL,NULL,S}");
   else if (!VALUE_TYPES.includes(name as ValueType))
-    scanner.note(
+    faults.note(
       "operand",
       `Invalid attribute type name found; type: ${excerpt(name)}, valid types: {B,NULL,SS,BOOL,L,BS,N,NS,S,M}`,
     );
 }
 
-function checkBounds(scanner: Scanner, lower: AttributeValue, upper: AttributeValue): void {
+function checkBounds(faults: Faults, lower: AttributeValue, upper: AttributeValue): void {
   const order = compareValues(lower, upper);
   if (order <= 0) return;
   const describe = (value: AttributeValue): string =>
     `bound operand: AttributeValue: {${typeOf(value)}:${excerpt(value.S ?? value.N ?? value.B!)}}`;
   const rule =
     order > 0 ? "upper bound to be greater than or equal to lower bound" : "same data type for lower and upper bounds";
-  scanner.note("operand", `The BETWEEN operator requires ${rule}; lower ${describe(lower)}, upper ${describe(upper)}`);
+  faults.note("operand", `The BETWEEN operator requires ${rule}; lower ${describe(lower)}, upper ${describe(upper)}`);
 }

@@ -69,7 +69,7 @@ function sum(scanner: Scanner): Term {
   if ((kind !== "+" && kind !== "-") || first.kind === "+" || first.kind === "-") return first;
   scanner.acceptOperator(kind);
   const operands = [first, operand(scanner)];
-  checkValues(scanner, kind, operands, "N");
+  scanner.checkTermTypes(kind, operands, "N");
   return { kind, operands };
 }
 
@@ -77,14 +77,9 @@ function operand(scanner: Scanner): Term {
   if (scanner.token === "(") return scanner.group(() => operand(scanner));
   const call = scanner.call(FUNCTIONS, () => operand(scanner));
   if (call?.kind === "list_append") {
-    checkValues(scanner, call.kind, call.operands, "L");
+    scanner.checkTermTypes(call.kind, call.operands, "L");
     if (call.operands.some(({ kind }) => kind === "list_append")) scanner.noteMisuse(call.kind);
   }
   if (call?.kind === "if_not_exists" && call.operands[0]!.kind !== "path") scanner.noteMissingPath(call.kind);
   return call ?? scanner.leaf();
-}
-
-function checkValues(scanner: Scanner, operator: string, operands: readonly Term[], type: ValueType): void {
-  for (const term of operands)
-    if (term.kind === "value" && term.value[type] === undefined) scanner.noteOperandType(operator, typeOf(term.value));
 }

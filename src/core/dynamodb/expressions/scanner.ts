@@ -7,24 +7,11 @@
 
 import { type DynamoDbError, invalid } from "../errors.ts";
 import type { AttributeValue } from "../values/attribute-value.ts";
+import { type Fault, Faults } from "./faults.ts";
 import { EXPRESSION_BYTES_MAX, LIST_INDEX_MAX, NESTING_MAX, OPERATORS_MAX, PATH_DEPTH_MAX } from "./limits.ts";
-import { describePath, treeOf } from "./paths.ts";
 import type { Placeholders } from "./placeholders.ts";
 import { RESERVED_WORDS } from "./reserved-words.ts";
 import type { Leaf, Path, Step } from "./syntax-tree.ts";
-
-export type Fault =
-  | "parentheses"
-  | "function"
-  | "misuse"
-  | "reserved"
-  | "section"
-  | "name"
-  | "value"
-  | "overlap"
-  | "conflict"
-  | "action"
-  | "operand";
 
 export interface Grammar {
   /** For error messages. */
@@ -61,7 +48,7 @@ const UNDEFINED: AttributeValue = { NULL: true };
 
 const isWord = (token: string): boolean => token >= "A" && (token < "[" || (token >= "a" && token < "{"));
 
-export class Scanner {
+export class Scanner extends Faults {
   /** The current token, and the same in upper case. */
   token = "";
   upper = "";
@@ -75,6 +62,7 @@ export class Scanner {
   #fault: { readonly rank: number; readonly message: string } | undefined;
 
   constructor(source: Source, grammar: Grammar) {
+    super();
     this.#source = source;
     this.#grammar = grammar;
     // A character outside ASCII is a syntax error, so the length of a valid expression is its size in bytes.
@@ -220,38 +208,15 @@ export class Scanner {
     return Number(digits);
   }
 
-  checkCollisions(paths: readonly Path[]): void {
-    if (paths.length === 1) return;
-    treeOf(paths, (collision, first, second) => {
-      if (!this.#isWorst(collision)) return;
-      this.note(
-        collision,
-        `Two document paths ${collision} with each other; must remove or rewrite one of these paths; ` +
-          `path one: ${describePath(first)}, path two: ${describePath(second)}`,
-      );
-    });
-  }
-
-  noteOperandType(operator: string, type: string): void {
-    this.note(
-      "operand",
-      `Incorrect operand type for operator or function; operator or function: ${operator}, operand type: ${type}`,
-    );
-  }
-
   noteMisuse(name: string): void {
     this.note("misuse", `The function is not allowed to be used this way in an expression; function: ${name}`);
   }
 
-  noteMissingPath(operator: string): void {
-    this.note("operand", `Operator or function requires a document path; operator or function: ${operator}`);
+  override note(fault: Fault, message: string): void {
+    if (this.isWorst(fault)) this.#fault = { rank: this.#rankOf(fault), message };
   }
 
-  note(fault: Fault, message: string): void {
-    if (this.#isWorst(fault)) this.#fault = { rank: this.#rankOf(fault), message };
-  }
-
-  #isWorst(fault: Fault): boolean {
+  protected override isWorst(fault: Fault): boolean {
     return this.#fault === undefined || this.#rankOf(fault) < this.#fault.rank;
   }
 

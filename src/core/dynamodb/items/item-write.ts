@@ -23,6 +23,7 @@ import { itemIn, rowOf } from "./stored-item.ts";
 export type WriteKind = "Put" | "Update" | "Delete" | "ConditionCheck";
 
 export const CONDITION_FAILED = "ConditionalCheckFailedException";
+export const DUPLICATE_ITEM = "DuplicateItemException";
 export const ON_FAILURE = { ReturnValuesOnConditionCheckFailure: oneOf("ALL_OLD", "NONE") };
 
 export interface ItemWrite extends Pick<Expressions, "condition" | "update"> {
@@ -33,6 +34,8 @@ export interface ItemWrite extends Pick<Expressions, "condition" | "update"> {
   readonly target: TypedItem;
   /** Whether the error for a failed condition includes the item. */
   readonly returnsItem?: boolean;
+  /** For the put of PartiQL's INSERT, which never replaces an item. */
+  readonly isInsert?: boolean;
 }
 
 export interface PlacedWrite extends ItemWrite {
@@ -68,6 +71,8 @@ export function evaluateWrite(write: PlacedWrite, { view, index }: WriteContext)
   const row = view.at(address);
   let parsed: TypedItem | undefined;
   const before = (): TypedItem | undefined => (parsed ??= itemIn(row));
+  if (write.isInsert === true && before() !== undefined)
+    throw new DynamoDbError(DUPLICATE_ITEM, "Duplicate primary key exists in table");
   if (condition !== undefined && !matches(condition, before()))
     throw new DynamoDbError(CONDITION_FAILED, "The conditional request failed", {
       Item: write.returnsItem === true ? before() : undefined,

@@ -16,13 +16,25 @@ const budgetsOf = (change: ItemChange, factor: number) =>
 
 /** Like `evaluateWrite`. A write whose condition fails is charged too, but not for any index. */
 export function meteredWrite(write: PlacedWrite, context: WriteContext, factor = 1): ItemChange {
+  const { meter } = context;
+  const change = chargedIfRefused(write, context, factor);
+  if (meter !== undefined) for (const [budget, units] of budgetsOf(change, factor)) meter.add(budget, units);
+  return change;
+}
+
+/** Like `meteredWrite`, for a statement of a batch. Returns undefined if the statement is throttled. */
+export function meteredIfRoom(write: PlacedWrite, context: WriteContext): ItemChange | undefined {
+  if (context.meter?.hasRoom(budgetOf(write.tableName, "writes")) === false) return undefined;
+  const change = chargedIfRefused(write, context, 1);
+  return meterIfRoom(change, context.meter) ? change : undefined;
+}
+
+function chargedIfRefused(write: PlacedWrite, context: WriteContext, factor: number): ItemChange {
   const { meter, view } = context;
-  if (meter === undefined) return evaluateWrite(write, context);
   try {
-    const change = evaluateWrite(write, context);
-    for (const [budget, units] of budgetsOf(change, factor)) meter.add(budget, units);
-    return change;
+    return evaluateWrite(write, context);
   } catch (error) {
+    if (meter === undefined) throw error;
     const bytes = Math.max(itemBytes(itemIn(view.at(write.address)) ?? {}), itemBytes(write.target));
     meter.add(budgetOf(write.tableName, "writes"), factor * writeUnits(bytes));
     throw error;

@@ -47,6 +47,7 @@ const WRITE = {
   ...LEGACY_CONDITION,
 };
 type WriteInput = Structure<typeof WRITE>;
+export type ReturnValues = NonNullable<WriteInput["ReturnValues"]>;
 
 const PUT = structure("PutItemInput", { ...WRITE, Item: required(attributeMap) });
 const DELETE = structure("DeleteItemInput", { ...WRITE, Key: required(attributeMap) });
@@ -106,7 +107,7 @@ function writeItem(
   return { rows: change.rows, response };
 }
 
-function attributesOf(change: ItemChange, wanted: NonNullable<WriteInput["ReturnValues"]>): TypedItem | undefined {
+export function attributesOf(change: ItemChange, wanted: ReturnValues): TypedItem | undefined {
   if (wanted === "NONE") return undefined;
   const item = wanted.endsWith("_OLD") ? change.before() : change.after;
   if (item === undefined || wanted.startsWith("ALL_")) return item;

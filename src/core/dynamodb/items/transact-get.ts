@@ -1,5 +1,6 @@
 /** TransactGetItems. The committed rows are one snapshot, so it never conflicts with a write. */
 
+import type { Meter } from "../../tables/capacity/meter.ts";
 import { TRANSACTION_FACTOR, readUnits } from "../../tables/capacity/units.ts";
 import { ConsumedCapacity } from "../capacity.ts";
 import { addressOfKey } from "../catalog/keys.ts";
@@ -10,7 +11,7 @@ import { PROJECTION, attributeMap, returnConsumedCapacity, tableName } from "../
 import { list, required, structure, validated } from "../validation/shape.ts";
 import { parseItem } from "../values/parse-value.ts";
 import { itemBytes } from "../values/size.ts";
-import { readItem } from "./item-read.ts";
+import { type ItemRead, readItem } from "./item-read.ts";
 import { checkScalarKeys } from "./key-paths.ts";
 import { ACTION_COUNT, checkPayload, placeAll } from "./transaction.ts";
 
@@ -31,14 +32,23 @@ export const transactGetItems: ReadOperation = (request, { rows, meter }) => {
   const placed = placeAll(gets, (get) => {
     const address = addressOfKey(get.table, get.key);
     checkScalarKeys(get.table, get.projection);
-    return { ...get, address };
+    return { name: get.name, address, read: () => readItem(rows, address, get.projection) };
   });
-  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity, meter);
-  const responses = placed.map(({ name, address, projection }) => {
-    const read = readItem(rows, address, projection);
-    if (capacity.isWanted) capacity.add(name, TRANSACTION_FACTOR * readUnits(read.bytes(), true));
+  return readTogether(placed, input.ReturnConsumedCapacity, meter);
+};
+
+/** `name` is that of the item's table, and `detail` is the request's `ReturnConsumedCapacity`. */
+export function readTogether(
+  gets: readonly { readonly name: string; readonly read: () => ItemRead }[],
+  detail: string | undefined,
+  meter: Meter | undefined,
+): object {
+  const capacity = new ConsumedCapacity(detail, meter);
+  const responses = gets.map((get) => {
+    const read = get.read();
+    if (capacity.isWanted) capacity.add(get.name, TRANSACTION_FACTOR * readUnits(read.bytes(), true));
     return { Item: read.item };
   });
   checkPayload(responses.reduce((bytes, { Item = {} }) => bytes + itemBytes(Item), 0));
   return { Responses: responses, ...capacity.ofTables("ReadCapacityUnits") };
-};
+}

@@ -6,7 +6,7 @@ import { ConsumedCapacity } from "../capacity.ts";
 import { tableIn } from "../catalog/table.ts";
 import { invalid } from "../errors.ts";
 import { parseExpressions } from "../expressions/parse-expressions.ts";
-import type { WriteOperation } from "../operation.ts";
+import type { Request, WriteOperation } from "../operation.ts";
 import { CONDITION, attributeMap, tableName } from "../validation/members.ts";
 import { type Infer, list, required, structure, text, validated } from "../validation/shape.ts";
 import { parseItem, parseValue } from "../values/parse-value.ts";
@@ -29,9 +29,11 @@ const ACTION = structure("TransactWriteItem", {
   Update: structure("Update", { ...BY_KEY, UpdateExpression: required(text()) }),
 });
 
+export const requestToken = text({ min: 1, max: 36 });
+
 const INPUT = structure("TransactWriteItemsInput", {
   TransactItems: required(list(ACTION, ACTION_COUNT)),
-  ClientRequestToken: text({ min: 1, max: 36 }),
+  ClientRequestToken: requestToken,
   ...REPORTS,
 });
 
@@ -43,13 +45,23 @@ export const transactWriteItems: WriteOperation = (request, context) => {
     actions.map(({ write }) => ({ write, table: tableIn(context.view, write.tableName) })),
     ({ write, table }) => placeWrite(write, table),
   );
+  return writeTogether(writes, input, request, context);
+};
+
+/** Applies all writes or none, unless the request's token shows that they were applied before. */
+export function writeTogether(
+  writes: readonly PlacedWrite[],
+  input: Wanted & { readonly ClientRequestToken: string | undefined },
+  request: Request,
+  context: WriteContext,
+): ReturnType<WriteOperation> {
   const token = input.ClientRequestToken;
   const claim = token === undefined ? undefined : claimToken(token, request, context);
   if (claim === "repeated") return { rows: [], response: reportOfRepeat(writes, input, context) };
   const changes = evaluateAll(writes, (write) => meteredWrite(write, context, TRANSACTION_FACTOR));
   const rows = changes.flatMap((change) => change.rows);
   return { rows: claim === undefined ? rows : [...rows, claim], response: reportOfTransaction(changes, input) };
-};
+}
 
 /** `bytes` is the data in the request. The stored items that an action updates or deletes do not count. */
 function parseAction(action: NonNullable<Infer<typeof ACTION>>): { write: ItemWrite; bytes: number } {

@@ -1,7 +1,7 @@
 /** What TransactGetItems and TransactWriteItems share: their limits, and how they are cancelled. */
 
 import { DynamoDbError, invalid } from "../errors.ts";
-import { CONDITION_FAILED } from "./item-write.ts";
+import { CONDITION_FAILED, DUPLICATE_ITEM } from "./item-write.ts";
 
 export const ACTION_COUNT = { min: 1, max: 100 };
 const TRANSACTION_BYTES_MAX = 4 * 1_048_576;
@@ -58,6 +58,7 @@ function reasonFor(error: unknown): Reason {
   if (!(error instanceof DynamoDbError)) throw error;
   const reason = { Message: error.message, ...error.details };
   if (error.type === CONDITION_FAILED) return { Code: "ConditionalCheckFailed", ...reason };
+  if (error.type === DUPLICATE_ITEM) return { Code: "DuplicateItem", ...reason };
   // DynamoDB rejects an empty key before it starts the transaction, unlike a key of the wrong type or size.
   if (error.type !== "ValidationException" || error.message.includes("key attribute cannot contain an empty"))
     throw error;

@@ -15,7 +15,7 @@ export const REPORTS = {
   ReturnConsumedCapacity: returnConsumedCapacity,
   ReturnItemCollectionMetrics: oneOf("SIZE", "NONE"),
 };
-export type Wanted = Structure<typeof REPORTS>;
+export type Wanted = Partial<Structure<typeof REPORTS>>;
 
 /** All tables together are far smaller than one gigabyte. */
 const SIZE_RANGE_GB = [0, 1];

@@ -1,5 +1,5 @@
 /**
- * Reads one page of a Query or Scan. As in DynamoDB, `Limit` and the 1 MB count the items that are read, before the
+ * Reads one page of a Query, Scan or SELECT. As in DynamoDB, `Limit` and the 1 MB count the items that are read, before the
  * filter. A page is read in one step of the serving node, so two further limits bound its work. They end a page early,
  * which DynamoDB's contract allows: only a missing LastEvaluatedKey says that nothing is left.
  */
@@ -51,53 +51,90 @@ export interface Traversal {
   readonly looksAhead: boolean;
 }
 
+export type PageInput = Pick<
+  Structure<typeof PAGE_MEMBERS>,
+  "TableName" | "Limit" | "ConsistentRead" | "ReturnConsumedCapacity"
+>;
+
+interface Page {
+  readonly items: TypedItem[];
+  readonly capacity: ConsumedCapacity;
+  count: number;
+  scanned: number;
+  /** The number of traversals that were read to their end. */
+  finished: number;
+  /** The key of the last item that was read, unless all traversals are finished. */
+  lastKey?: TypedItem;
+  /** Whether that item belongs to a traversal that is not finished. */
+  endsInside?: boolean;
+}
+
 export function readPage(
   source: Source,
-  { range, isReverse, looksAhead }: Traversal,
-  { filter, projection, isCount, isFetching }: Selection,
-  input: Structure<typeof PAGE_MEMBERS>,
+  traversal: Traversal,
+  selection: Selection,
+  input: PageInput,
   meter: Meter | undefined,
 ): object {
+  const page = readRanges(source, [traversal], selection, input, meter);
+  if (page === undefined) return {};
+  return {
+    Items: selection.isCount ? undefined : page.items,
+    Count: page.count,
+    ScannedCount: page.scanned,
+    LastEvaluatedKey: page.lastKey,
+    ...page.capacity.ofTable(),
+  };
+}
+
+/**
+ * The traversals share the limits of one page, but each is charged like a request of its own. Returns undefined if the
+ * meter will refuse the request, because reading the page would be wasted.
+ */
+export function readRanges(
+  source: Source,
+  traversals: readonly Traversal[],
+  selection: Selection,
+  input: PageInput,
+  meter: Meter | undefined,
+): Page | undefined {
   const { index } = source;
-  // The meter will refuse the request, so reading the page would be wasted.
-  if (meter?.hasRoom(budgetOf(input.TableName, "reads", index)) === false) return {};
+  if (meter?.hasRoom(budgetOf(input.TableName, "reads", index)) === false) return undefined;
+  const { filter, projection, isCount, isFetching, project: projected = project } = selection;
+  const filtersIndex = index?.isGlobal === true || selection.filtersIndex === true;
   const isConsistent = input.ConsistentRead === true;
   const work = ITEM_WORK + (filter === undefined ? 0 : workOf(filter)) + (projection?.length ?? 0);
   const limit = Math.min(input.Limit ?? Infinity, Math.ceil(WORK_MAX / work));
-  const items: TypedItem[] = [];
-  let [count, scanned, bytes, textLength, fetchedBytes, fetchUnits] = [0, 0, 0, 0, 0, 0];
-  let lastKey: TypedItem | undefined;
-  const rows = source.rowsIn(range, isReverse);
-  for (const [, text] of rows) {
-    const whole = JSON.parse(text!) as TypedItem;
-    const held = index === undefined ? whole : projectedInto(index, whole);
-    scanned++;
-    bytes += itemBytes(held);
-    textLength += text!.length;
-    if (isFetching) {
-      const size = itemBytes(whole);
-      fetchedBytes += size;
-      fetchUnits += readUnits(size, isConsistent);
+  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity, meter).add(input.TableName, 0);
+  const page: Page = { items: [], capacity, count: 0, scanned: 0, finished: 0 };
+  let [pageBytes, textLength] = [0, 0];
+  for (const { range, isReverse, looksAhead } of traversals) {
+    let [bytes, fetchUnits] = [0, 0];
+    const rows = source.rowsIn(range, isReverse);
+    for (const [, text] of rows) {
+      const whole = JSON.parse(text!) as TypedItem;
+      const held = index === undefined ? whole : projectedInto(index, whole);
+      const [heldBytes, fetchedBytes] = [itemBytes(held), isFetching ? itemBytes(whole) : 0];
+      page.scanned++;
+      bytes += heldBytes;
+      pageBytes += heldBytes + fetchedBytes;
+      textLength += text!.length;
+      if (isFetching) fetchUnits += readUnits(fetchedBytes, isConsistent);
+      if (filter === undefined || matches(filter, filtersIndex ? held : whole)) {
+        const item = isFetching ? whole : held;
+        page.count++;
+        if (!isCount) page.items.push(projection === undefined ? item : projected(projection, item));
+      }
+      if (page.scanned < limit && pageBytes < READ_BYTES_MAX && textLength < TEXT_LENGTH_MAX) continue;
+      page.endsInside = !looksAhead || rows.next().done !== true;
+      if (page.endsInside || page.finished < traversals.length - 1) page.lastKey = keyIn(source.cursorKeys, whole);
+      break;
     }
-    if (filter === undefined || matches(filter, index?.isGlobal === true ? held : whole)) {
-      const item = isFetching ? whole : held;
-      count++;
-      if (!isCount) items.push(projection === undefined ? item : project(projection, item));
-    }
-    if (scanned < limit && bytes + fetchedBytes < READ_BYTES_MAX && textLength < TEXT_LENGTH_MAX) continue;
-    if (!looksAhead || rows.next().done !== true) lastKey = keyIn(source.cursorKeys, whole);
-    break;
+    capacity.add(input.TableName, readUnits(bytes, isConsistent), index).add(input.TableName, fetchUnits);
+    if (page.endsInside !== true) page.finished++;
+    if (page.lastKey !== undefined) break;
   }
-  const capacity = new ConsumedCapacity(input.ReturnConsumedCapacity, meter)
-    .add(input.TableName, readUnits(bytes, isConsistent), index)
-    .add(input.TableName, fetchUnits);
-  return {
-    Items: isCount ? undefined : items,
-    Count: count,
-    ScannedCount: scanned,
-    LastEvaluatedKey: lastKey,
-    ...capacity.ofTable(),
-  };
+  return page;
 }
 
 function workOf(tree: Condition | Operand): number {

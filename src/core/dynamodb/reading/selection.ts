@@ -5,6 +5,7 @@ import { invalid, invalidParameter } from "../errors.ts";
 import type { Expressions } from "../expressions/parse-expressions.ts";
 import { type Condition, type Projection, pathsOf } from "../expressions/syntax-tree.ts";
 import { checkScalarKeys } from "../items/key-paths.ts";
+import type { TypedItem } from "../values/attribute-value.ts";
 import { excerpt } from "../values/json-casts.ts";
 import type { Source } from "./source.ts";
 
@@ -16,6 +17,10 @@ export interface Selection {
   readonly isCount: boolean;
   /** Whether a local index lacks attributes that are to be returned. DynamoDB then reads each item from the table. */
   readonly isFetching: boolean;
+  /** Whether the filter sees only what a local index holds. It always does so for a global index. */
+  readonly filtersIndex?: boolean;
+  /** Applies the projection, if not in the usual way. */
+  readonly project?: (projection: Projection, item: TypedItem) => TypedItem;
 }
 
 interface SelectInput {

@@ -7,7 +7,8 @@ import type { Entry, Row } from "../../tables/rows/entry.ts";
 import { viewOf } from "../../tables/rows/row-view.ts";
 import { Rows } from "../../tables/rows/rows.ts";
 import type { DynamoDbReply } from "../../tables/table-request.ts";
-import { engine } from "../engine.ts";
+import { engine, requestIn } from "../engine.ts";
+import { isPartiQl, outlineOf } from "../partiql/outline.ts";
 
 const READ_ACTION = /^(Get|BatchGet|TransactGet|Query|Scan|Describe|List)/;
 
@@ -40,7 +41,7 @@ export class LocalEngine {
     const { rows, wall } = this;
     const expired = [...rows.expiredAt(wall).map(([address]) => address), ...engine.expired(rows, wall)];
     this.#delete([...expired, ...surplusRecords(rows)], true);
-    if (READ_ACTION.test(action)) return engine.read({ action, body }, { rows, wall });
+    if (isRead(action, body)) return engine.read({ action, body }, { rows, wall });
     const result = engine.write({ action, body }, { view: viewOf(rows), index: ++this.#index, wall });
     this.lastEntry = { term: 1, wall, ...entryOf(result) };
     rows.apply(this.#index, this.lastEntry);
@@ -65,6 +66,14 @@ export class LocalEngine {
     const deletes = addresses.map((address): Row => [address, null, index, 0]);
     const rows = engine.withRecords(deletes, { view: viewOf(this.rows), index, wall }, { isExpiry });
     this.rows.apply(index, { term: 1, wall, rows });
+  }
+}
+
+function isRead(action: string, body: string): boolean {
+  try {
+    return isPartiQl(action) ? !outlineOf(action, requestIn(body)).isWrite : READ_ACTION.test(action);
+  } catch {
+    return true;
   }
 }
 

@@ -37,7 +37,7 @@ export function checkTableName(request: Request): void {
 export const attributeMap = deferred((value) => asMap(value, "AttributeValue"), parseItem);
 export const returnConsumedCapacity = oneOf("INDEXES", "TOTAL", "NONE");
 
-const attributeValue = deferred((value) => value, parseValue);
+export const attributeValue = deferred((value) => value, parseValue);
 const attributeValues = list(attributeValue);
 /** DynamoDB's message for a wrong JSON type differs between a structure's field and a list's element. */
 const valueField = deferred((value) => (Array.isArray(value) ? value : asMap(value, "AttributeValue")), parseValue);
