@@ -44,7 +44,7 @@ test("the attempts of a statement or batch apply it once, also through another g
   }
 });
 
-test("a copy that is cut off serves a SELECT once its index is built, but not one that must be consistent", async () => {
+test("a copy that is cut off serves a SELECT once its index is built, but not a consistent one", async () => {
   const { KeySchema } = COUNTERS;
   const GlobalSecondaryIndexes = [{ IndexName: "ids", KeySchema, Projection: { ProjectionType: "KEYS_ONLY" } }];
   const { cluster, at, follower } = await counters(3, { GlobalSecondaryIndexes }, { timeoutMs: 2_000 });

@@ -1,7 +1,7 @@
 /**
- * Reads one page of a Query, Scan or SELECT. As in DynamoDB, `Limit` and the 1 MB count the items that are read, before the
- * filter. A page is read in one step of the serving node, so two further limits bound its work. They end a page early,
- * which DynamoDB's contract allows: only a missing LastEvaluatedKey says that nothing is left.
+ * Reads one page of a Query, Scan or SELECT. As in DynamoDB, `Limit` and the 1 MB count the items that are read, before
+ * the filter. A page is read in one step of the serving node, so two further limits bound its work. They end a page
+ * early, which DynamoDB's contract allows: only a missing LastEvaluatedKey says that nothing is left.
  */
 
 import type { Meter } from "../../tables/capacity/meter.ts";
