@@ -52,16 +52,18 @@ export const NOT_ADDED = "No fault was added.";
 
 const READS = ["GetItem", "Query", "Scan", "BatchGetItem"];
 const WRITES = ["PutItem", "UpdateItem", "DeleteItem", "TransactWriteItems"];
+const STATEMENTS = ["ExecuteStatement", "BatchExecuteStatement"];
+const PARTIQL = [...STATEMENTS, "ExecuteTransaction"];
 
 /** The operations in which DynamoDB shows each kind of fault. */
 const OPERATIONS: Readonly<Record<DynamoDbFault["kind"], readonly string[]>> = {
-  lag: READS,
-  throttle: [...READS, ...WRITES, "BatchWriteItem", "TransactGetItems"],
-  unprocessed: ["BatchGetItem", "BatchWriteItem"],
-  conflict: [...WRITES, "TransactGetItems"],
-  "lost-reply": [...WRITES, "BatchWriteItem"],
+  lag: [...READS, ...STATEMENTS],
+  throttle: [...READS, ...WRITES, "BatchWriteItem", "TransactGetItems", ...PARTIQL],
+  unprocessed: ["BatchGetItem", "BatchWriteItem", "BatchExecuteStatement"],
+  conflict: [...WRITES, "TransactGetItems", ...PARTIQL],
+  "lost-reply": [...WRITES, "BatchWriteItem", ...PARTIQL],
 };
-const OF_INDEXES = ["Query", "Scan"];
+const OF_INDEXES = ["Query", "Scan", "ExecuteStatement"];
 
 const KIND = oneOf(...Object.keys(OPERATIONS));
 const NAME = kind(

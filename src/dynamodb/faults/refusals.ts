@@ -52,6 +52,8 @@ export function errorFor(request: ItemRequest, refused: ReadonlyMap<number, Refu
   if (first === undefined) return undefined;
   const { form, entries } = request;
   if (form === "transaction") return cancellation(entries.map((_, at) => refused.get(at)?.reason ?? { Code: "None" }));
+  // A batch of statements reports each failure in its response.
+  if (request.action === "BatchExecuteStatement") return undefined;
   return refused.size === entries.length ? first.error : undefined;
 }
 

@@ -3,6 +3,7 @@
 import { nameIn } from "../../core/dynamodb/catalog/arn.ts";
 import { requestIn } from "../../core/dynamodb/engine.ts";
 import type { Request } from "../../core/dynamodb/operation.ts";
+import { outlineOf } from "../../core/dynamodb/partiql/outline.ts";
 import type { DynamoDbCall } from "../../core/tables/table-request.ts";
 
 /** One key, item or statement of a batch or transaction, or the whole of any other request. */
@@ -25,6 +26,7 @@ interface Members {
   readonly ConsistentRead?: boolean | null;
   readonly Keys: readonly unknown[];
   readonly RequestItems: Readonly<Record<string, Members & readonly unknown[]>>;
+  readonly Statements: readonly Members[];
   readonly TransactItems: readonly Readonly<Record<string, Members | null>>[];
 }
 
@@ -37,7 +39,20 @@ const read = (table: string, { IndexName, ConsistentRead }: Partial<Members>): R
 const tablesOfActions = ({ TransactItems }: Members): string[] =>
   TransactItems.map((action) => Object.values(action).find((member) => member !== null)!.TableName);
 
-type Form = readonly [ItemRequest["form"], (input: Members) => RequestEntry[]];
+/** A malformed statement gets the empty name, which no table has. */
+function statementsOf(input: Members, action: string): RequestEntry[] {
+  const { statements, isConsistent } = outlineOf(action, { ...input });
+  return statements.map(({ access, table = "", index }, at) => {
+    if (access === "write") return write(table);
+    const ConsistentRead = action === "BatchExecuteStatement" ? input.Statements[at]!.ConsistentRead : isConsistent;
+    return read(access === undefined ? "" : table, {
+      IndexName: index ?? null,
+      ConsistentRead: ConsistentRead ?? null,
+    });
+  });
+}
+
+type Form = readonly [ItemRequest["form"], (input: Members, action: string) => RequestEntry[]];
 const READ: Form = ["single", (input) => [read(input.TableName, input)]];
 const WRITE: Form = ["single", (input) => [write(input.TableName)]];
 
@@ -62,6 +77,9 @@ const FORMS = new Map<string, Form>(
       (input) => tablesOfActions(input).map((table) => read(table, { ConsistentRead: true })),
     ],
     TransactWriteItems: ["transaction", (input) => tablesOfActions(input).map(write)],
+    ExecuteStatement: ["single", statementsOf],
+    BatchExecuteStatement: ["batch", statementsOf],
+    ExecuteTransaction: ["transaction", statementsOf],
   }),
 );
 
@@ -72,7 +90,7 @@ export function itemRequestOf(callOf: () => DynamoDbCall): ItemRequest | undefin
     const [form, entriesOf] = FORMS.get(call.action) ?? [];
     if (form === undefined) return undefined;
     const input = requestIn(call.body);
-    return { ...call, input, form, entries: entriesOf!(input as unknown as Members) };
+    return { ...call, input, form, entries: entriesOf!(input as unknown as Members, call.action) };
   } catch {
     return undefined;
   }

@@ -20,7 +20,11 @@ const withEntries = (part: OfTable, Keys: readonly unknown[]): OfTable => ("Keys
 export function partOf(request: ItemRequest, positions: readonly number[]): DynamoDbCall {
   const { action, body, input, entries } = request;
   if (positions.length === entries.length) return { action, body };
-  return { action, body: JSON.stringify({ ...input, RequestItems: requestItemsAt(request, positions) }) };
+  const kept =
+    action === "BatchExecuteStatement"
+      ? { Statements: positions.map((at) => (input["Statements"] as unknown[])[at]) }
+      : { RequestItems: requestItemsAt(request, positions) };
+  return { action, body: JSON.stringify({ ...input, ...kept }) };
 }
 
 /** The response to the whole batch. Each entry is either in one of the parts, or refused. */
@@ -32,6 +36,12 @@ export function joined(
   const all = <Member>(name: string): Member[] => parts.flatMap(({ response }) => (response[name] ?? []) as Member[]);
   const capacities = all<object>("ConsumedCapacity");
   const common = { ...parts[0]?.response, ConsumedCapacity: capacities.length > 0 ? capacities : undefined };
+  if (request.action === "BatchExecuteStatement") {
+    const [positions, responses] = [parts.flatMap((part) => part.positions), all<object>("Responses")];
+    const responseAt = (TableName: string, at: number) =>
+      refused.has(at) ? { Error: refused.get(at)!.reason, TableName } : responses[positions.indexOf(at)];
+    return { ...common, Responses: request.entries.map(({ table }, at) => responseAt(table, at)) };
+  }
   const left = requestItemsAt(request, [...refused.keys()]);
   if (request.action === "BatchWriteItem")
     return { ...common, UnprocessedItems: concatenated([...all<ByTable>("UnprocessedItems"), left]) };
