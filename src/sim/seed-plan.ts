@@ -38,8 +38,9 @@ export interface PlanOptions {
   /**
    * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "batches", "chained-puts", "core",
    * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions", "reaping", "dormancy",
-   * "visitors" and "link-limit"; with tables also "capacity", "large-items", "recoveries" and "scores"; with guests
-   * "rogue"; with splits "capacity", "drops", "large-items", "recoveries", "restored-disks" and "small-memory".
+   * "visitors" and "link-limit"; with tables also "capacity", "large-items", "recoveries", "scores" and "streams";
+   * with guests "rogue"; with splits "capacity", "drops", "large-items", "recoveries", "restored-disks" and
+   * "small-memory".
    */
   readonly without?: readonly string[];
   /** Indexes of the actions in the fault plan to leave out. */

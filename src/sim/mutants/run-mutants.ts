@@ -26,6 +26,7 @@ import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
+import { streamMutants } from "./stream-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import type { Mutant } from "./mutants.ts";
 import { quickFirst } from "./quick-first.ts";
@@ -180,7 +181,15 @@ function row({ name, scenario, caught, isUnsettled, seeds, seed, invariant, mess
 
 const ofTopics = [
   ...(line.has("tables")
-    ? [...tableMutants, ...itemMutants, ...indexMutants, ...capacityMutants, ...historyMutants, ...backupMutants]
+    ? [
+        ...tableMutants,
+        ...itemMutants,
+        ...indexMutants,
+        ...streamMutants,
+        ...capacityMutants,
+        ...historyMutants,
+        ...backupMutants,
+      ]
     : []),
   ...(line.has("guests") ? guestMutants : []),
   ...(line.has("splits") ? splitMutants : []),

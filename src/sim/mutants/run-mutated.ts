@@ -22,6 +22,7 @@ import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
+import { streamMutants } from "./stream-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import { lendingMutants } from "./lending-mutants.ts";
 import { limitMutants } from "./limit-mutants.ts";
@@ -57,6 +58,7 @@ export const mutants = [
   ...tableMutants,
   ...itemMutants,
   ...indexMutants,
+  ...streamMutants,
   ...capacityMutants,
   ...historyMutants,
   ...backupMutants,

@@ -21,7 +21,8 @@ import type { Reply, Request } from "../tables/table-requests.ts";
 import { formatItem, formatSeats, formatTableResult, outcomeOf } from "../tables/table-transcript.ts";
 import { replyOf } from "../tables/typed-replies.ts";
 import { askOf } from "../tables/typed-requests.ts";
-import { isTyped } from "../tables/typed-values.ts";
+import { StreamConsumer, errorIn } from "../tables/typed-stream-consumer.ts";
+import { isTyped, plainItem } from "../tables/typed-values.ts";
 import { WALL_START } from "../world/host.ts";
 import type { DiskPicture } from "../world/virtual-storage.ts";
 import { ScenarioBackups } from "./scenario-backups.ts";
@@ -48,6 +49,7 @@ export class ScenarioTables {
   readonly #versions: number[] = [];
   readonly #backups = new ScenarioBackups();
   readonly #feeds = new ScenarioFeeds();
+  readonly #consumers = new Map<string, StreamConsumer>();
   readonly #prng = Prng.fromNumber(2);
   #plan: RecoveryPlan | undefined;
   /** The last log index of group 0 that a reply has named. */
@@ -127,6 +129,8 @@ export class ScenarioTables {
         return this.#backups.exported(word);
       case "changes":
         return this.#feeds.read(word, (request) => this.#sendRequest(node, request));
+      case "stream":
+        return this.#readStream(node, word);
       case "served-by":
         return last !== undefined && "report" in last ? nameOf(last.report.by) : "nobody";
       case "tables": {
@@ -190,6 +194,24 @@ export class ScenarioTables {
     disk.damageTable(DISK_PREFIX + key);
   }
 
+  /** The records since the last such check, or the name of the error. */
+  #readStream(node: NodeId, table: string): string {
+    const consumer = this.#consumers.get(table) ?? new StreamConsumer(table);
+    this.#consumers.set(table, consumer);
+    for (;;) {
+      this.#cluster.transcript.quiet = true;
+      const result = this.#sendRequest(node, consumer.next(100));
+      this.#cluster.transcript.quiet = false;
+      const reply = consumer.onResult(result);
+      if (reply === undefined) return outcomeOf(result);
+      const events = reply.Records?.map(
+        ({ eventName, dynamodb }) => `${eventName} ${plainItem(dynamodb.Keys)["id"] as string}`,
+      );
+      const told = errorIn(reply) ?? events?.join(", ");
+      if (told !== undefined) return told || "nothing";
+    }
+  }
+
   #isItem(path: string): boolean {
     return this.#settings.has(path.split("/")[0]!);
   }
@@ -216,7 +238,8 @@ export class ScenarioTables {
     };
     this.#cluster.hasPartitions ||= partitions !== undefined;
     this.#settings.set(table, settings);
-    this.#sendRequest(node, { kind: "define", table, settings, operation: this.#prng.hex(16) }, words);
+    const stream = words.includes("stream") && { hasStream: true };
+    this.#sendRequest(node, { kind: "define", table, settings, ...stream, operation: this.#prng.hex(16) }, words);
   }
 
   #keyOf(path: string): { readonly table: string; readonly key: Item } {

@@ -37,6 +37,7 @@ import type { Reply } from "./table-requests.ts";
 import { formatAsk } from "./table-transcript.ts";
 import { replyOf } from "./typed-replies.ts";
 import { requestOf } from "./typed-requests.ts";
+import { StreamChecker } from "./typed-stream-checker.ts";
 import { isTyped } from "./typed-values.ts";
 
 /** A tolerance, because a leader knows its voters' clocks only from their last replies. */
@@ -55,6 +56,7 @@ interface Seen {
 export class GroupChecker {
   readonly #history = new HistoryChecker();
   readonly #others: OtherTables;
+  readonly #streams: StreamChecker;
   readonly tree: LogTree;
   readonly ballots: Ballots;
   /** The number of table messages and transactions so far. */
@@ -101,6 +103,7 @@ export class GroupChecker {
   constructor(simulator: Simulator, count: (what: string) => void, otherTables: readonly string[] = []) {
     this.#others = new OtherTables(otherTables);
     this.tree = new LogTree(this.#history, this.#others);
+    this.#streams = new StreamChecker(this.tree, count);
     this.#simulator = simulator;
     this.#count = count;
     this.ballots = new Ballots(simulator, this.tree);
@@ -313,6 +316,8 @@ export class GroupChecker {
       !isTyped(found.table) && expiryOf(state, found) <= clock;
     this.#history.end(wasFailing ? { ...call, mayBeHidden } : call, reply);
     if (result.outcome === "dynamodb") this.#checkTyped(call.name, call.sent, result);
+    if (result.outcome === "dynamodb" && call.sent.kind === "dynamodb-read")
+      this.#streams.check(call.name, call.sent, result);
     this.#countPoints(call, reply);
     if (result.outcome !== "read" || call.ask.kind !== "get" || result.report.proof === "copy") return;
     const { state } = momentAt(this.tree.committed.get(result.report.era), result.report.index)!;

@@ -29,6 +29,7 @@ const BULK_QUIZ = "x".repeat(950);
 
 export interface ScoresWorld {
   readonly prng: Prng;
+  readonly hasStream: boolean;
   wall(): Millis;
   /** A new operation id, with a log index that is committed. */
   operation(): { readonly operation: string; readonly since: number };
@@ -50,6 +51,7 @@ export class ScoresWorkload {
       kind: "define",
       table,
       settings: { ...SCORE_KEYS, indexes },
+      ...(isTyped(table) && this.#world.hasStream && { hasStream: true }),
       ...this.#world.operation(),
     };
   }

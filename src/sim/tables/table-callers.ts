@@ -1,7 +1,7 @@
 /**
  * The simulated callers of tables, on members and on light clients. Each sends a request, waits for the result, pauses
  * and sends the next. A write with an unknown outcome is often retried on another node with the same operation id.
- * Three more callers follow the changes of a table. The callers check only the kind of each failure;
+ * Further callers follow the changes or the stream of a table. The callers check only the kind of each failure;
  * `group-checker.ts` checks all results.
  */
 
@@ -19,6 +19,7 @@ import type { Reply, Request } from "./table-requests.ts";
 import { formatAsk, outcomeOf } from "./table-transcript.ts";
 import { replyOf } from "./typed-replies.ts";
 import { askOf } from "./typed-requests.ts";
+import { StreamConsumer } from "./typed-stream-consumer.ts";
 
 export const SETTINGS: Readonly<Record<string, TableSettings>> = {
   stock: { partition: "id" },
@@ -69,13 +70,14 @@ export class TableCallers {
     this.#count = count;
     const wall = (): Millis => WALL_START + simulator.now;
     const operation = () => ({ operation: this.operation(), since: this.#committed });
-    this.scores = new ScoresWorkload({ prng, wall, operation });
+    this.scores = new ScoresWorkload({ prng, wall, operation, hasStream: plan.hasStream });
   }
 
   start(): void {
     for (let i = 0; i < this.#plan.callers; i++) this.#think(undefined);
     for (const table of ["stock", "vouchers"]) this.#follow(table);
     if (this.#plan.scoresShare > 0) this.#follow("scores");
+    this.#startConsumers();
   }
 
   /** After `stop`, starts a few quick callers that use only the tables with indexes. */
@@ -83,6 +85,7 @@ export class TableCallers {
     this.#plan = { ...this.#plan, scoresShare: 1, thinkMsMax: 20, hasLargeItems: false };
     this.#isStopped = false;
     for (let i = 0; i < RESUMED_CALLERS; i++) this.#think(undefined);
+    this.#startConsumers();
   }
 
   stop(): void {
@@ -233,6 +236,20 @@ export class TableCallers {
     this.askForChanges(prng.pick(this.#nodes()), table, () =>
       this.#simulator.after(PAUSE_MS + prng.below(2_000), () => this.#follow(table)),
     );
+  }
+
+  #startConsumers(): void {
+    if (this.#plan.hasStream) for (const limit of [2, 100]) this.#consume(new StreamConsumer("+scores"), limit);
+  }
+
+  #consume(consumer: StreamConsumer, limit: number): void {
+    if (this.#isStopped) return;
+    const prng = this.#prng;
+    if (prng.chance(0.1)) consumer.restart();
+    this.ask(prng.pick(this.#nodes()), consumer.next(limit), 2_000, (result) => {
+      consumer.onResult(result);
+      this.#simulator.after(1 + prng.below(2 * this.#plan.thinkMsMax), () => this.#consume(consumer, limit));
+    });
   }
 
   /** Advances the stream's cursor, sometimes only to one of the changes, like a caller that stopped partway. */

@@ -57,6 +57,8 @@ export interface TablePlan {
   readonly hasLargeItems: boolean;
   /** Callers keep changing the capacity of the table "stock", to rates that they exceed. */
   readonly hasCapacity: boolean;
+  /** The typed table has a stream, which two callers consume. */
+  readonly hasStream: boolean;
   readonly hasLease: boolean;
   /** If undefined, the default for the kind of server applies. */
   readonly tableVotes: TableVotes | undefined;
@@ -92,6 +94,7 @@ export function sampleTablePlan(seed: number, isFast: boolean, without: readonly
     retryProbability: prng.between(20, 100) / 100,
     hasLargeItems: prng.chance(0.06) && !without.includes("large-items"),
     hasCapacity: seed % 4 === 3 && !isFast && !without.includes("capacity"),
+    hasStream: seed % 4 === 0 && !isFast && !without.includes("streams") && !without.includes("scores"),
     hasLease: prng.chance(0.8) || isFast,
     tableVotes: more.pick([undefined, "servers", "shared"] as const),
     operationsMax: more.chance(0.3) ? 16 : undefined,

@@ -20,7 +20,8 @@ interface Operation {
 
 /** For a typed table, "define" is CreateTable, which fails if the table exists. */
 export type WriteRequest =
-  | RequestOf<"define" | "write" | "batch" | "drop">
+  | (RequestOf<"define"> & { readonly hasStream?: boolean })
+  | RequestOf<"write" | "batch" | "drop">
   | ({ readonly kind: "add-index"; readonly index: string; readonly settings: IndexSettings } & Operation)
   | ({ readonly kind: "set-ttl"; readonly attribute: string; readonly isEnabled: boolean } & Operation);
 

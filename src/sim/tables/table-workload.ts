@@ -73,7 +73,9 @@ export class TableWorkload implements Workload {
     this.#prng = prng;
     this.#count = count;
     this.#checker = new GroupChecker(simulator, count, otherTables);
-    const callers = (this.#callers = new TableCallers(simulator, plan, prng.fork(), count));
+    // An older leader refuses to create a stream, and other workloads would export and restore it.
+    const hasStream = plan.hasStream && !testbed.plan.versions.isMixed && !this.#isShared;
+    const callers = (this.#callers = new TableCallers(simulator, { ...plan, hasStream }, prng.fork(), count));
     callers.usesVersions = () => !(testbed.plan.versions.isMixed && this.#checker.bumps.exist);
     this.#faults = new TableFaults({ simulator, injector, callers, plan, prng: prng.fork(), count });
     this.#loader = new EngineLoader(simulator, this.#faults.loading);

@@ -24,7 +24,7 @@ const found = (item: TypedJson | undefined): FoundItem => ({
 });
 
 export function replyOf(request: Request, result: TableResult): Reply {
-  if (result.outcome !== "dynamodb") return result;
+  if (result.outcome !== "dynamodb" || request.kind === "dynamodb-read") return result;
   const { isError, report } = result;
   if (result.body === undefined) return { outcome: "bare", isError, report };
   const body = JSON.parse(result.body) as Body;

@@ -82,6 +82,7 @@ function writeCall(request: WriteRequest): Call {
     BillingMode: "PAY_PER_REQUEST",
     KeySchema: schemaOf(settings),
     AttributeDefinitions: definitionsOf([settings, ...indexes.map(([, index]) => index)]),
+    ...(request.hasStream && { StreamSpecification: { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" } }),
     ...(local!.length > 0 && { LocalSecondaryIndexes: local }),
     ...(global!.length > 0 && { GlobalSecondaryIndexes: global }),
   };

@@ -9,6 +9,8 @@ export type TypedJson = Readonly<Record<string, TypedValue>>;
 /** The model knows a typed table by its stored name, such as "+scores". */
 export const isTyped = (table: string): boolean => table.startsWith(TYPED);
 
+export const storedName = (name: string): string => TYPED + name;
+
 export function typedValue(value: Json): TypedValue {
   if (typeof value === "string") return { S: value };
   if (typeof value === "number") return { N: String(value) };
