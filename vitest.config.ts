@@ -19,6 +19,7 @@ const optimizeDeps = {
     "svelte/reactivity",
     "zod",
     "@aws-sdk/client-dynamodb",
+    "@aws-sdk/client-dynamodb-streams",
     "@aws-sdk/lib-dynamodb",
     "@noble/ciphers/chacha.js",
     "@noble/ciphers/utils.js",

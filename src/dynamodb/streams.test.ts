@@ -98,7 +98,7 @@ test("a restore begins a new stream with a new table, and has records in an exis
   const read = await consumerOf(cluster, 1, "TRIM_HORIZON");
   expect((await read()).map(textOf).sort()).toEqual(["INSERT a", "INSERT b"]);
   await cluster.run(client.deleteItem(keyOf("b")));
-  expect((await restore({ deleted: "restore" })).tables).toMatchObject([{ settings: "same", written: 1 }]);
+  expect((await restore({ deleted: "restore" })).tables).toMatchObject([{ settings: "unchanged", written: 1 }]);
   expect((await read()).map(textOf)).toEqual(["REMOVE b", "INSERT b"]);
 });
 

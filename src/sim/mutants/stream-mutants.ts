@@ -1,4 +1,4 @@
-/** Deliberate bugs in DynamoDB's streams. Each names the scenario or seed that catches it. */
+/** Deliberate bugs in DynamoDB's streams. Each names the scenario that catches it. */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
@@ -11,8 +11,7 @@ export const streamMutants = mutantsIn<Mutant>({
     "records-of-one-entry-collide": {
       trap: MISSED,
       bug: "All records of a batch or transaction are numbered from the head that was stored before it.",
-      caughtBy: ["changes"],
-      tableSeed: 4,
+      ...by("across-a-failover"),
       find: "changed.get(name) ?? (settings && openStreamOf(view, settings))",
       replace: "settings && openStreamOf(view, settings)",
     },

@@ -16,6 +16,7 @@ import { AUDIT } from "../../core/tables/partitions/receipts.ts";
 import { isBookkeeping } from "../../core/tables/partitions/transaction-rows.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import type { Rows } from "../../core/tables/rows/rows.ts";
+import { isOfStream } from "../../core/tables/rows/stream-rows.ts";
 import type { LeftItem } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { momentAt } from "./history-judge.ts";
@@ -95,6 +96,8 @@ export class BranchChecker {
         if (text === null || isDropMarker(row) || link.entry.operation === undefined) continue;
         // The catalog, and the records of two-phase commits and their audits, are not application data.
         if (address === CATALOG.address || address === AUDIT.address || isBookkeeping(row)) continue;
+        // A record only repeats the change of its item, which is listed.
+        if (isOfStream(row)) continue;
         if (!dropped.has(parseAddress(address).table) && !isLeft(row))
           throw new InvariantViolation(
             "nothing-overwritten",
