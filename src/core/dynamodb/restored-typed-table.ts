@@ -2,7 +2,7 @@
 
 import { type Shape, fitting, integer, list, object, oneOf, only, or, text, where } from "../protocol/shapes.ts";
 import { tablePrefix } from "../tables/rows/address.ts";
-import { isSameJson } from "../tables/serving/operations.ts";
+import { isSameJson } from "../tables/plain/operations.ts";
 import { assertNotRestoring } from "../tables/point-in-time/restore-marker.ts";
 import { Refused, quoted } from "../tables/rows/refused.ts";
 import { type RestoredTable, tableRefusal } from "../tables/serving/restored-table.ts";

@@ -23,6 +23,7 @@ import { Requests } from "./serving/requests.ts";
 import { Resignation } from "./serving/resignation.ts";
 import { viewOf } from "./rows/row-view.ts";
 import { Service } from "./serving/serving.ts";
+import { isEventual } from "./request-kinds.ts";
 import type { TableRequest, TableResult, TablesView, VoteCount } from "./table-request.ts";
 import { ruleIn } from "./raft/vote-rule.ts";
 
@@ -162,7 +163,7 @@ export class Group {
     if (request === undefined) this.#host.answer(id, { outcome: "failed", failure });
     else if (request.kind === "resign") this.resign(timeoutMs, (result) => this.#host.answer(id, result));
     else this.#requests.start({ kind: "client", request: id, limitMs }, request, timeoutMs);
-    if (request !== undefined && "isEventual" in request && request.isEventual) this.#checkStillReplicated();
+    if (request !== undefined && isEventual(request)) this.#checkStillReplicated();
   }
 
   resign(timeoutMs: Millis, reply: (result: TableResult) => void): void {
@@ -173,7 +174,7 @@ export class Group {
   /** A request from this node's router or from another of its groups. */
   onCall(request: TableRequest, timeoutMs: Millis, reply: (result: TableResult) => void): void {
     this.#requests.start({ kind: "call", reply }, request, timeoutMs);
-    if ("isEventual" in request && request.isEventual) this.#checkStillReplicated();
+    if (isEventual(request)) this.#checkStillReplicated();
   }
 
   found(seed: GroupSeed): void {

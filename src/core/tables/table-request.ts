@@ -224,6 +224,9 @@ export interface ArchivedTable {
 
 export type TableRequest = UnroutedRequest & { readonly route?: Route<TableFailure> | undefined };
 
+export type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
+
+/** `request-kinds.ts` describes each kind. */
 type UnroutedRequest =
   /** Answered by "written". Settings that differ from those of an existing table are "invalid". */
   | {
@@ -367,7 +370,7 @@ type UnroutedRequest =
   | { readonly kind: "hand-in"; readonly items: readonly LeftItem[] }
   /** Answered by "rows": the catalog of partitions, and the settings of its tables. */
   | { readonly kind: "catalog"; readonly isEventual: boolean }
-  /** `stamp` is the `since` of the transaction that the step aborts. */
+  /** For an abort, `stamp` is the log index from before the transaction's first attempt. */
   | {
       readonly kind: "partition";
       readonly step: PartitionStep;

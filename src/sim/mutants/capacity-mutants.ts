@@ -13,15 +13,19 @@ export const capacityMutants = mutantsIn<Mutant>({
       trap: UNTRUE,
       bug: "The leader checks the capacity before it looks for the operation id.",
       ...by("throttling-is-no-outcome"),
-      find: "if (known !== undefined) return known;",
-      replace: "if (known !== undefined) return this.#admission.meterFor(request)?.refusal() ?? known;",
+      find: "this.#deduplicate(turn) ??",
+      replace: "this.#meter(turn) ?? this.#deduplicate(turn) ??",
     },
     "throttling-is-logged": {
       trap: "A throttled write can never be retried.",
       bug: "The leader logs throttling like any other rejection.",
       ...by("throttling-is-no-outcome"),
-      find: "if (early !== undefined) return early;",
-      replace: "if (early !== undefined) return this.#pending.append({ rows: [], operation, failure: early.failure });",
+      find: "return early && this.#refuse(turn, early);",
+      replace:
+        "if (early === undefined) return undefined;\n" +
+        "const { operation } = turn.request;\n" +
+        "turn.served.index = this.#pending.append({ rows: [], operation, failure: early.failure });\n" +
+        'return "wait";',
     },
     "former-leader-throttles": {
       trap: UNTRUE,

@@ -458,8 +458,8 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "The guest's own guards are kept.",
       caughtBy: ["guest-rights", "no-leak"],
       guestSeed: 7,
-      find: "      return { ...request, guards:",
-      replace: "      return request.guards ? request : { ...request, guards:",
+      find: "return { ...request, guards:",
+      replace: "return request.guards ? request : { ...request, guards:",
     },
     "guest-queries-any-partition": {
       trap: "A guest reads another person's items.",
@@ -482,8 +482,8 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "Requests without items are not checked.",
       caughtBy: ["guest-rights", "members-only"],
       guestSeed: 5,
-      find: '    case "recover":\n      return { why: "members-only" };',
-      replace: '    case "recover":\n      return request;',
+      find: 'request.table);\n  return { why: "members-only" };',
+      replace: "request.table);\n  return request;",
     },
   },
   "core/access/quotas.ts": {

@@ -124,8 +124,7 @@ export const historyMutants = mutantsIn<Mutant>({
       trap: "A write is applied twice.",
       bug: "A retry of a forgotten operation is treated as a new write.",
       ...by("retry-after-its-outcome-is-forgotten"),
-      find: "this.#mayHaveForgotten(request))",
-      replace: "false)",
+      find: "this.#rejectForgotten(turn) ??",
     },
     "reused-id-gets-the-first-answer": {
       trap: "A write is acknowledged and stored nowhere.",

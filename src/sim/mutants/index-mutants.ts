@@ -195,8 +195,8 @@ export const indexMutants = mutantsIn<Mutant>({
       trap: "A write is applied twice.",
       bug: "The operation id of DynamoDB's write is not checked.",
       ...by("typed-retry-gets-its-reply"),
-      find: "if (known !== undefined) return",
-      replace: 'if (known !== undefined && !("action" in request)) return',
+      find: "if (known === undefined) return",
+      replace: "if (known === undefined || isDynamoDbCall(turn.request)) return",
     },
     "engine-awaited-for-ever": {
       trap: "The first request of DynamoDB times out.",
@@ -208,7 +208,7 @@ export const indexMutants = mutantsIn<Mutant>({
       trap: "A read returns an item that the same request has found expired.",
       bug: "A read does not wait until the deletes of expired items are committed.",
       ...by("typed-time-to-live"),
-      find: 'if (request.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;',
+      find: " || (isDynamoDbCall(request) && this.#sweeper.isExpiringTyped)",
     },
   },
   "core/tables/serving/requests.ts": {

@@ -169,7 +169,7 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: "A write is applied twice.",
       bug: "The leader does not check whether it already knows the operation id.",
       ...by("retry-counts-once"),
-      find: "if (known !== undefined) return known;",
+      find: "this.#deduplicate(turn) ??",
     },
   },
   "core/tables/serving/pending-entries.ts": {
@@ -290,7 +290,7 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: "Eventual reads at one node show the same stale items forever.",
       bug: "A replica that hears from no leader never checks that it still gets updates.",
       ...by("dismissal-lost"),
-      find: 'request !== undefined && "isEventual" in request && request.isEventual) this.#checkStillReplicated();',
+      find: "request !== undefined && isEventual(request)) this.#checkStillReplicated();",
       replace: "false) return;",
     },
     "leader-hidden-from-the-removed": {

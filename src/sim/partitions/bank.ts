@@ -2,6 +2,7 @@
 
 import type { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { writesItems } from "../../core/tables/request-kinds.ts";
 import type { Item, TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { formatAsk, formatTableResult, outcomeOf } from "../tables/table-transcript.ts";
@@ -110,7 +111,7 @@ export class Bank {
       if (result?.outcome !== "failed" || result.failure.code !== "throttled") return result;
       const { retryAfterMs } = result.failure;
       yield (resume) => this.simulator.after(retryAfterMs + this.prng.below(100), resume);
-      if ("writes" in request) return result;
+      if (writesItems(request)) return result;
     }
   }
 

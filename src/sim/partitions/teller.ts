@@ -2,6 +2,7 @@
 
 import { guestId, operationPrefix } from "../../core/access/person.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
+import { writesItems } from "../../core/tables/request-kinds.ts";
 import type { TableRequest } from "../../core/tables/table-request.ts";
 import { grantId } from "../guests/classroom.ts";
 import type { Testbed } from "../workload.ts";
@@ -59,6 +60,6 @@ export class Teller {
 
   /** Whether the request is a write with an id from `newOperation`. */
   owns(request: TableRequest): boolean {
-    return "writes" in request && request.operation.startsWith(operationPrefix(PERSON));
+    return writesItems(request) && request.operation.startsWith(operationPrefix(PERSON));
   }
 }

@@ -17,7 +17,7 @@ import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { OperationReusedError, OutcomeUnknownError, TimedOutError } from "../../base/errors.ts";
 import { md5Of } from "../../base/md5.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { digestOf } from "../../core/tables/serving/operations.ts";
+import { digestOf } from "../../core/tables/plain/operations.ts";
 import type { FoundItem, ItemWrite, TableResult } from "../../core/tables/table-request.ts";
 import { parseOperation } from "../../driver/request.ts";
 import { successorOf } from "./operation-ids.ts";

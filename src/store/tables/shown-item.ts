@@ -8,6 +8,7 @@ import {
   type Path,
   bracketed,
   childOf,
+  hasPath,
   isContainer,
   mayBePath,
   resolve,
@@ -16,7 +17,6 @@ import {
 import { holds } from "../../core/tables/plain/condition.ts";
 import { changed } from "../../core/tables/plain/item-change.ts";
 import { Refused } from "../../core/tables/rows/refused.ts";
-import { hasPath } from "../../core/tables/serving/request-protocol.ts";
 import type { FoundItem, Item, ItemChange, ItemWrite, Json, TableSettings } from "../../core/tables/table-request.ts";
 import { exactJson, isJson } from "../json.ts";
 import { NOTHING, itemOf } from "./table-arguments.ts";

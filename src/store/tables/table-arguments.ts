@@ -18,7 +18,7 @@ import {
   type PartitionSettings,
   SPLIT_DEFAULTS,
 } from "../../core/tables/partitions/partition-request.ts";
-import { hasPath } from "../../core/tables/serving/request-protocol.ts";
+import { hasPath } from "../../core/tables/plain/attribute-path.ts";
 import {
   ATTRIBUTES_MAX,
   type AttributeTest,

@@ -3,6 +3,7 @@
 import { AccessError } from "../../base/errors.ts";
 import { guardedItems } from "../../core/tables/guests/guarded-items.ts";
 import { authorize } from "../../core/tables/guests/guest-rights.ts";
+import { has } from "../../core/tables/request-kinds.ts";
 import type { TableAction, TableRequest, TableDenial } from "../../core/tables/table-request.ts";
 import type { GuestHost } from "../access/guest-host.ts";
 
@@ -52,8 +53,8 @@ export function refusedAfter({ mayTakeEffect }: { readonly mayTakeEffect: boolea
 
 /** The first table of a request; undefined for the requests that only members may make. */
 function subjectOf(request: TableRequest): { action: TableAction; target: string } | undefined {
-  if (request.kind === "query" || request.kind === "scan" || request.kind === "changes")
-    return { action: "read-table", target: request.table };
-  const [first] = request.kind === "get" || "writes" in request ? guardedItems(request) : [];
+  if (has(request, "guests", "never")) return undefined;
+  if (!has(request, "guests", "items")) return { action: "read-table", target: request.table };
+  const [first] = guardedItems(request);
   return first && { action: first.action, target: first.table };
 }

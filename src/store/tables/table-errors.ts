@@ -13,6 +13,7 @@ import {
   TablesFullError,
   ThrottledError,
 } from "../../base/errors.ts";
+import { operationIdOf, writesItems } from "../../core/tables/request-kinds.ts";
 import {
   GROUP_BYTES_MAX,
   type FailedDisk,
@@ -64,7 +65,7 @@ export function tableError(failure: TableFailure, request: TableRequest, guest?:
       return new OutcomeUnknownError(
         "This retry is too old: the tables no longer remember whether its first attempt was applied. " +
           "It was not applied again. Read the item, and repeat the write with a new `operation` only if it is missing.",
-        operationOf(request)!,
+        operationIdOf(request)!,
       );
     case "older-node":
       return new InvalidTableRequestError(
@@ -72,7 +73,7 @@ export function tableError(failure: TableFailure, request: TableRequest, guest?:
           `${lackOf(request, guest !== undefined)}. ${NOTHING} Reload that tab, or upgrade that server.`,
       );
     case "invalid":
-      if (failure.isReused === true) return new OperationReusedError(operationOf(request)!);
+      if (failure.isReused === true) return new OperationReusedError(operationIdOf(request)!);
       return new InvalidTableRequestError(`${failure.fault}. ${NOTHING} ${adviceFor(request)}`);
     case "no-table":
       if (failure.isTyped === true)
@@ -84,7 +85,7 @@ export function tableError(failure: TableFailure, request: TableRequest, guest?:
         `There is no table "${failure.table}". ${NOTHING} Check the name, or create it with \`setTable\` first.`,
       );
     case "throttled":
-      return throttled(failure, operationOf(request));
+      return throttled(failure, operationIdOf(request));
     case "full":
       return new TablesFullError(
         `The tables have reached their size limit of ${(failure.bytesMax ?? GROUP_BYTES_MAX) / 1_048_576} MiB. ` +
@@ -106,9 +107,6 @@ export function tableError(failure: TableFailure, request: TableRequest, guest?:
       return unreachable(failure);
   }
 }
-
-const operationOf = (request: TableRequest): string | undefined =>
-  "operation" in request ? request.operation : undefined;
 
 /** Why a node of protocol 3 cannot serve this request. */
 function lackOf(request: TableRequest, isGuest: boolean): string {
@@ -144,7 +142,7 @@ function adviceFor({ kind }: TableRequest): string {
 
 function noMajority(failure: TableFailure & { code: "no-majority" }, request: TableRequest): NoMajorityError {
   const { needed, reached, missing, mayTakeEffect, hasTables, countedBy } = failure;
-  const operation = "writes" in request || request.kind === "drop" ? request.operation : undefined;
+  const operation = writesItems(request) || request.kind === "drop" ? request.operation : undefined;
   const isEnough = reached.length > 0 && votesOf(reached) >= needed;
   const who = hasTables ? undefined : "No tables are known yet. Finding or creating them needs";
   const disk = failure.failedDisk && diskFault(failure.failedDisk);

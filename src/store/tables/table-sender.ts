@@ -8,6 +8,7 @@ import { NotReadyError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { writesItems } from "../../core/tables/request-kinds.ts";
 import type {
   TableRequest,
   TableFailure,
@@ -104,14 +105,15 @@ export class TableSender {
   /** Retries within the timeout while this page reopens closed tabs that hold missing votes. */
   async send(request: TableRequest, signal: AbortSignal | undefined, end: Deadline): Promise<TableResult> {
     const guest = this.#host.guest();
-    if (guest?.doubt?.isHolding === true && "writes" in request)
+    if (guest?.doubt?.isHolding === true && writesItems(request))
       await guest.doubt.hold({ signal, timeoutMs: wholeMs(end.leftMs) }, () => Promise.resolve());
     this.#host.assertOpen();
     const driver = this.#host.driver();
     const refusal = guest && knownRefusal(guest, request);
     if (refusal !== undefined) throw refusal;
     // Errors keep naming the caller's operation id, because a generated id contains the index that a retry needs.
-    const sent = guest && "writes" in request ? { ...request, operation: guest.operation(request.operation) } : request;
+    const sent =
+      guest && writesItems(request) ? { ...request, operation: guest.operation(request.operation) } : request;
     const send = () => driver.table(sent, Math.max(0, end.leftMs), signal, end.limitMs);
     let result = await send();
     while (result.outcome === "failed") {

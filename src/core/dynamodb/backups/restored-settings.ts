@@ -1,6 +1,6 @@
 /** The settings of a restored typed table: those of its source, with the overrides of the request. */
 
-import { isSameJson } from "../../tables/serving/operations.ts";
+import { isSameJson } from "../../tables/plain/operations.ts";
 import { uuidOf } from "../catalog/create-table.ts";
 import { GLOBAL_INDEX, LOCAL_INDEX, checkIndexes, indexOf, keyAttributesOf } from "../catalog/key-schema.ts";
 import { kmsKeyAfter } from "../catalog/recorded-settings.ts";

@@ -7,6 +7,7 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import { votersOf } from "../raft/quorum.ts";
 import type { Replica } from "../raft/replica.ts";
+import { isDynamoDbCall } from "../request-kinds.ts";
 import type { Budget, TableRequest, TableResult } from "../table-request.ts";
 import { type Limit, hasPlainLimits, limitOf, nameOf, partitionCount, rateOf } from "./limits.ts";
 import { LocalTokens, type TokenSource } from "./local-tokens.ts";
@@ -38,11 +39,11 @@ export class Admission {
   /** A meter for one evaluation of the request. Undefined if no limit applies to it. */
   meterFor(request: TableRequest): Meter | undefined {
     const { rows } = this.#replica.log;
-    if ("action" in request ? request.isMetered !== true : !hasPlainLimits(rows)) return undefined;
+    if (isDynamoDbCall(request) ? request.isMetered !== true : !hasPlainLimits(rows)) return undefined;
     const isAdmitted = (budget: Budget): boolean =>
       request.route?.admitted?.includes(budget.table) === true && limitOf(budget, rows)?.isPerPartition === false;
     const meter = new Meter((budget) => this.#tokensOf(budget), isAdmitted);
-    if ("action" in request) return meter;
+    if (isDynamoDbCall(request)) return meter;
     // A plain request names its tables, so it can be throttled without being evaluated.
     for (const budget of budgetsOf(request)) meter.add(budget, 0);
     return meter.isEmpty ? undefined : meter;

@@ -3,8 +3,9 @@
 import { utf8Length } from "../../../base/bytes.ts";
 import type { Row } from "../rows/entry.ts";
 import { definitionOf, indexesOf } from "../plain/indexes.ts";
-import { type WritesRequest, ownWrites } from "../partitions/transaction-rows.ts";
+import { ownItems, ownWrites } from "../partitions/transaction-rows.ts";
 import type { RowView } from "../rows/row-view.ts";
+import { type WritesRequest, has, isEventual, isRead } from "../request-kinds.ts";
 import type { Budget, FoundItem, Item, Json, TableRequest } from "../table-request.ts";
 import { TRANSACTION_FACTOR, readUnits, writeUnits } from "./units.ts";
 
@@ -15,23 +16,21 @@ type Charge = (budget: Budget, units: number) => void;
 
 /** Requests that manage tables, change feeds and backups are free. */
 export function budgetsOf(request: TableRequest): Budget[] {
-  if (request.route?.isFree === true) return [];
-  const kind = request.route?.transaction?.isRead === true ? "reads" : "writes";
-  if ("writes" in request) return ownWrites(request).map(({ table }) => ({ table, kind }));
-  if (request.kind === "get") return request.keys.map(({ table }) => ({ table, kind: "reads" }));
-  return request.kind === "query" || request.kind === "scan" ? [{ table: request.table, kind: "reads" }] : [];
+  if (request.route?.isFree === true || has(request, "access", "other")) return [];
+  const kind = isRead(request) || request.route?.transaction?.isRead === true ? "reads" : "writes";
+  return ownItems(request).map(({ table }) => ({ table, kind }));
 }
 
 export function chargeRead(request: TableRequest, items: readonly FoundItem[], charge: Charge): void {
-  const isConsistent = !("isEventual" in request && request.isEventual);
+  const isByKey = has(request, "access", "keys");
   const sizes = items.map(({ text }) => bytesIn(text));
   const budgets = budgetsOf(request);
   // Only a get that is part of a read across groups says who has admitted it.
-  const isShare = request.kind === "get" && request.route?.admitted !== undefined;
+  const isShare = isByKey && request.route?.admitted !== undefined;
   const factor = budgets.length > 1 || isShare ? TRANSACTION_FACTOR : 1;
   // A page is rounded up as a whole, and items that are read by key one by one.
   for (const [i, budget] of budgets.entries())
-    charge(budget, factor * readUnits(request.kind === "get" ? sizes[i]! : sum(sizes), isConsistent));
+    charge(budget, factor * readUnits(isByKey ? sizes[i]! : sum(sizes), !isEventual(request)));
 }
 
 /** `rows` has the resulting row of each write, or none if the request was rejected. `view` does not have them yet. */

@@ -9,7 +9,8 @@
 import type { Budget } from "../../access/guest-rates.ts";
 import type { Person } from "../../access/person.ts";
 import type { Millis } from "../../protocol/identifiers.ts";
-import { costOf, worstCaseBytes } from "../serving/costs.ts";
+import { costOf, worstCaseBytes } from "./costs.ts";
+import { isPoll, isWrite } from "../request-kinds.ts";
 import { PAGE_BYTES_MAX, type TableRequest, type TableResult } from "../table-request.ts";
 
 const RUNNING_BYTES_MAX = { reads: 4 * PAGE_BYTES_MAX, writes: 2 * PAGE_BYTES_MAX, polls: Infinity };
@@ -40,7 +41,7 @@ export class GuestQueue {
   }
 
   add(person: Person, queued: Queued): void {
-    const kind = "writes" in queued.request ? "writes" : queued.request.kind === "changes" ? "polls" : "reads";
+    const kind = isWrite(queued.request) ? "writes" : isPoll(queued.request) ? "polls" : "reads";
     const name = `${kind} ${person}`;
     const queue = this.#queues.get(name) ?? { waiting: [], room: RUNNING_BYTES_MAX[kind], running: 0 };
     queue.waiting.push(queued);
@@ -64,7 +65,7 @@ export class GuestQueue {
     if (queued === undefined) return false;
     const { request, budget, deadline } = queued;
     const bytes = worstCaseBytes(request);
-    const readyAt = budget.readyAt("writes" in request);
+    const readyAt = budget.readyAt(isWrite(request));
     const isReady = readyAt <= now && bytes <= queue.room;
     if (!isReady && readyAt <= deadline && now < deadline) {
       this.wakeAt = Math.min(this.wakeAt, readyAt > now ? readyAt : deadline);

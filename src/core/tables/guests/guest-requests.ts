@@ -16,6 +16,7 @@ import { type GroupMessage, type MessageOf, parseMessage } from "../group-messag
 import type { Group } from "../group.ts";
 import { GuestQueue } from "./guest-queue.ts";
 import { authorize, isStillAuthorized } from "./guest-rights.ts";
+import { isPoll, writesItems } from "../request-kinds.ts";
 import type { TableRequest, TableDenial, TableFailure, TableResult } from "../table-request.ts";
 
 const TIMEOUT_MS_MAX: Millis = 15_000;
@@ -98,7 +99,7 @@ export class GuestRequests {
       const hasTables = this.#parts.expectsTables();
       return this.#refuse(from, number, { code: "no-majority", mayTakeEffect: false, hasTables, ...votes });
     }
-    const all = request.kind === "changes" ? "polls" : "requests";
+    const all = isPoll(request) ? "polls" : "requests";
     const own = `${all} ${rights.terms.person}`;
     const allMax = Math.max(IN_FLIGHT_MAX, all === "polls" ? Math.min(CROWD_POLLS_MAX, this.#parts.guestsMax) : 0);
     if ((this.#inFlight.get(all) ?? 0) >= allMax || (this.#inFlight.get(own) ?? 0) >= IN_FLIGHT_PER_PERSON_MAX)
@@ -162,7 +163,7 @@ export class GuestRequests {
 const denied = (denial: TableDenial): TableFailure => ({ code: "denied", mayTakeEffect: false, denial });
 
 function writeDenial(request: TableRequest, bytes: number, { limits, terms }: Rights): TableDenial | undefined {
-  if (!("writes" in request)) return undefined;
+  if (!writesItems(request)) return undefined;
   if (bytes > limits.valueBytes) return { why: "value-bytes", bytes };
   // With another caller's operation id, a guest could read that write's result, or use up the id before the write.
   return request.operation.startsWith(operationPrefix(terms.person)) ? undefined : { why: "claim" };

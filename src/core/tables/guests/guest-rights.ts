@@ -7,59 +7,31 @@
  * replica that evaluates the request checks that the real attribute is among them (`partition-guard.ts`).
  */
 
-import { unreachable } from "../../../base/assert.ts";
 import type { Rights } from "../../access/rights.ts";
 import { guardedItems } from "./guarded-items.ts";
+import { has } from "../request-kinds.ts";
 import type { Item, PartitionGuard, TableAction, TableRequest, TableDenial } from "../table-request.ts";
 
 /** Returns the denial, or the request to serve. Any guards that the guest supplied are replaced. */
 export function authorize(request: TableRequest, rights: Rights): TableRequest | TableDenial {
   if (request.route !== undefined) return { why: "members-only" };
-  switch (request.kind) {
-    case "get":
-    case "batch":
-    case "write": {
-      const guards: PartitionGuard[] = [];
-      for (const { action, table, item } of guardedItems(request))
-        if (rights.can(action, table)) guards.push(null);
-        else if (coversPartOf(rights, action, table)) guards.push(guardOf(rights, action, table, item));
-        else return { why: "rights", action, target: table };
-      if (guards.length === 0) return { why: "members-only" };
-      return { ...request, guards: guards.every((guard) => guard === null) ? undefined : guards };
-    }
-    case "query": {
-      // An index may group the items by another attribute. Only the serving replica knows whether this one does.
-      const query =
-        request.index === undefined ? request : { ...request, isConfined: !rights.can("read-table", request.table) };
-      return ifReadable(query, rights, `${request.table}/${request.partition}`);
-    }
-    case "scan":
-    case "changes":
-      // Rules are not filters, and these requests return the items of every partition key.
-      return ifReadable(request, rights, request.table);
-    case "define":
-    case "draw":
-    case "drop":
-    case "tables":
-    case "dynamodb-read":
-    case "dynamodb-write":
-    case "export":
-    case "restore-tables":
-    case "restore-items":
-    case "stage":
-    case "archive":
-    case "left-behind":
-    case "hand-in":
-    case "catalog":
-    case "partition":
-    case "set-votes":
-    case "resign":
-    case "plan-recovery":
-    case "recover":
-      return { why: "members-only" };
-    default:
-      return unreachable(request);
+  if (has(request, "guests", "items")) {
+    const guards: PartitionGuard[] = [];
+    for (const { action, table, item } of guardedItems(request))
+      if (rights.can(action, table)) guards.push(null);
+      else if (coversPartOf(rights, action, table)) guards.push(guardOf(rights, action, table, item));
+      else return { why: "rights", action, target: table };
+    if (guards.length === 0) return { why: "members-only" };
+    return { ...request, guards: guards.every((guard) => guard === null) ? undefined : guards };
   }
+  if (has(request, "guests", "partition-key")) {
+    // An index may group the items by another attribute. Only the serving replica knows whether this one does.
+    const query =
+      request.index === undefined ? request : { ...request, isConfined: !rights.can("read-table", request.table) };
+    return ifReadable(query, rights, `${request.table}/${request.partition}`);
+  }
+  if (has(request, "guests", "table")) return ifReadable(request, rights, request.table);
+  return { why: "members-only" };
 }
 
 /** Whether `rights` allow everything that was allowed when `authorize` returned this request. */
@@ -72,9 +44,10 @@ export function isStillAuthorized(request: TableRequest, rights: Rights): boolea
   });
 }
 
-const isConfined = (request: TableRequest): boolean => request.kind === "query" && request.isConfined === true;
+const isConfined = (request: TableRequest): boolean =>
+  has(request, "guests", "partition-key") && request.isConfined === true;
 const guardsOf = (request: TableRequest): readonly PartitionGuard[] =>
-  "guards" in request ? (request.guards ?? []) : [];
+  has(request, "guests", "items") ? (request.guards ?? []) : [];
 
 function ifReadable(request: TableRequest, rights: Rights, target: string): TableRequest | TableDenial {
   return rights.can("read-table", target) ? request : { why: "rights", action: "read-table", target };

@@ -11,6 +11,16 @@ import { settingsAddress } from "../plain/item.ts";
 import type { Decision, PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import type { Rows } from "../rows/rows.ts";
+import {
+  type WritesRequest,
+  has,
+  isPoll,
+  isRead,
+  isWrite,
+  operationIdOf,
+  sinceOf,
+  writesItems,
+} from "../request-kinds.ts";
 import type { TableRequest, TableResult } from "../table-request.ts";
 import { CATALOG, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
 import { needsRouter } from "./needs-router.ts";
@@ -25,15 +35,7 @@ import { StalledLocks } from "./stalled-locks.ts";
 import { STAMPS, localSince, withStamp } from "./stamps.ts";
 import { manageTables } from "./table-lifecycle.ts";
 import { ELSEWHERE, Tasks, failed } from "./tasks.ts";
-import {
-  RECEIPTS,
-  type WritesRequest,
-  finishRows,
-  isPrepare,
-  operationOf,
-  ownWrites,
-  resolution,
-} from "./transaction-rows.ts";
+import { RECEIPTS, finishRows, isPrepare, operationOf, ownItems, ownWrites, resolution } from "./transaction-rows.ts";
 
 /** How long an export may hold back writes, and how long an ended hold is remembered so that it cannot begin again. */
 const HOLD_MS = 3_000;
@@ -102,8 +104,8 @@ export class Gate {
   admit(request: TableRequest): TableResult | "wait" | undefined {
     const pending = this.#pending;
     const { route } = request;
-    if (route !== undefined && "operation" in request && pending.indexOf(request.operation) !== undefined)
-      return undefined;
+    const operation = operationIdOf(request);
+    if (route !== undefined && operation !== undefined && pending.indexOf(operation) !== undefined) return undefined;
     // The transaction was aborted while this request was on its way.
     const abort = route?.transaction && operationOf(route.transaction.id, isPrepare(request) ? "finish" : "resolve");
     if (abort !== undefined && pending.indexOf(abort) !== undefined) return ELSEWHERE;
@@ -139,8 +141,8 @@ export class Gate {
   /** Must precede the evaluation of a write, because it may append an entry. */
   recordStamp(request: TableRequest): void {
     const { log, host } = this.#replica;
-    const stamp = request.kind === "partition" ? request.stamp : "since" in request ? request.since : undefined;
-    if (typeof stamp !== "number" || this.sinceOf(stamp) < Infinity) return;
+    const stamp = request.kind === "partition" ? request.stamp : sinceOf(request);
+    if (stamp === undefined || this.sinceOf(stamp) < Infinity) return;
     const stamps = withStamp(this.#stamps, stamp, log.last.index, host.operationsMax);
     this.#pending.append({ rows: [STAMPS.row(stamps, log.last.index + 1)] });
   }
@@ -190,7 +192,7 @@ export class Gate {
     const latest = catalogIn(this.#pending.view);
     const catalogs = [latest, CATALOG.in(this.#replica.log.rows) ?? latest];
     if (catalogs.some((catalog) => needsRouter(request, catalog))) return ELSEWHERE;
-    if ("writes" in request && (this.#mayPrecedeDrop(request, latest.droppedAt) || this.#mayPrecedeRecovery(request)))
+    if (writesItems(request) && (this.#mayPrecedeDrop(request, latest.droppedAt) || this.#mayPrecedeRecovery(request)))
       return failed({ code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex });
     const isDropping =
       (request.kind === "define" || request.kind === "drop") && listed(latest, request.table)?.isDropped === true;
@@ -225,7 +227,7 @@ export class Gate {
     if (request.kind === "get" && request.keys.length === 0)
       return descriptor.isSealed && this.#open.intents + this.#open.decisions > 0 ? "wait" : undefined;
     if (descriptor.isSealed) return ELSEWHERE;
-    if (request.kind === "partition" || request.kind === "changes") return undefined;
+    if (request.kind === "partition" || isPoll(request)) return undefined;
     return this.#mustWait(request, splitter) ? "wait" : undefined;
   }
 
@@ -242,7 +244,7 @@ export class Gate {
     const { scope } = waiting;
     const isTouched = (address: string): boolean =>
       typeof scope === "string" ? address.startsWith(scope) : scope.includes(address);
-    if (this.#replica.disk.isFailing && "isEventual" in request)
+    if (this.#replica.disk.isFailing && isRead(request))
       return [...locks].some(isTouched) && !this.#stalled.mayPass(request);
     if (typeof scope === "string") {
       const isLocked = [...locks].some(isTouched);
@@ -250,7 +252,7 @@ export class Gate {
       return isLocked;
     }
     if (scope.some((address) => locks.has(address))) return true;
-    if (request.kind === "get") return false;
+    if (isRead(request)) return false;
     if ([...this.#holds.values()].some((until) => now < until)) return true;
     const { frozenFrom } = splitter;
     if (isPrepare(request)) return frozenFrom !== undefined || now < this.#priorityUntil;
@@ -259,7 +261,7 @@ export class Gate {
 
   #arrive(request: TableRequest, { sampler }: Splitter): Waiting {
     const waiting = { scope: this.#scopeOf(request), hasWaited: false };
-    const weight = "operation" in request ? 1 : READ_WEIGHT;
+    const weight = isWrite(request) ? 1 : READ_WEIGHT;
     for (const address of [waiting.scope].flat()) if (address !== "") sampler.record(address, weight);
     this.#waiting.set(request, waiting);
     return waiting;
@@ -267,8 +269,8 @@ export class Gate {
 
   #scopeOf(request: TableRequest): Waiting["scope"] {
     const { view } = this.#pending;
-    if ("writes" in request) return ownWrites(request).flatMap(({ table, item }) => addressIn(view, table, item) ?? []);
-    if (request.kind === "get") return request.keys.flatMap(({ table, key }) => addressIn(view, table, key) ?? []);
+    if (has(request, "access", "keys"))
+      return ownItems(request).flatMap(({ table, item = {} }) => addressIn(view, table, item) ?? []);
     if (request.kind === "restore-items")
       return request.items.flatMap((text) => addressIn(view, request.target.name, parsed(deepItem, text) ?? {}) ?? []);
     return request.kind === "query" && request.index === undefined ? addressOf(request.table, [request.partition]) : "";

@@ -7,7 +7,7 @@ import type { Millis } from "../../protocol/identifiers.ts";
 import { addressOf, hashIn } from "../rows/address.ts";
 import { capacityAddress } from "../capacity/capacity-setting.ts";
 import { withUnitsOf } from "../capacity/units.ts";
-import { bytesIn, withCost } from "../serving/costs.ts";
+import { bytesIn, withCost } from "../guests/costs.ts";
 import { continuing } from "../serving/cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { anyText, parsed } from "../group-message.ts";

@@ -5,15 +5,13 @@ import type { Replica } from "../raft/replica.ts";
 import type { TableRequest } from "../table-request.ts";
 import { CATALOG, type Catalog, listed } from "./catalog.ts";
 import { isRoutedTo, itemsFrom, partitionIn } from "./descriptor.ts";
-import { tablesOf } from "./routes.ts";
-import { ownWrites } from "./transaction-rows.ts";
+import { ownItems } from "./transaction-rows.ts";
 
 /** Whether group 0 must not serve this request by itself. */
 export function needsRouter(request: TableRequest, catalog: Catalog): boolean {
   const isListed = (table: string): boolean => listed(catalog, table) !== undefined;
   const isAny = catalog.tables.length > 0;
-  if (isAny && tablesOf("writes" in request ? { ...request, writes: ownWrites(request) } : request).some(isListed))
-    return true;
+  if (isAny && ownItems(request).some(({ table }) => isListed(table))) return true;
   if (request.route !== undefined) return false;
   if (request.kind === "define") return request.settings.partitions !== undefined || isListed(request.table);
   if (request.kind === "drop") return isListed(request.table);

@@ -6,6 +6,7 @@ import type { GroupHost } from "../group-host.ts";
 import { indexesOf } from "../plain/indexes.ts";
 import { settingsOf } from "../plain/item.ts";
 import { type HasItem, spelledItem, spelledQuery, spelledWrite } from "../plain/key-spellings.ts";
+import { isEventual, writesItems } from "../request-kinds.ts";
 import type { TableRequest } from "../table-request.ts";
 import { ownerOf } from "./catalog.ts";
 import { type Routes, routed } from "./routes.ts";
@@ -18,7 +19,7 @@ export function* withStoredKeys(
   routes: Routes,
   deadline: Millis,
 ): Task<TableRequest | Failed> {
-  const isEventual = "isEventual" in request && request.isEventual;
+  const paging = { limit: 1, isReverse: false, isEventual: isEventual(request) };
   const found = new Map<string, boolean>();
   for (;;) {
     const lookups = new Map<string, Request>();
@@ -27,7 +28,7 @@ export function* withStoredKeys(
       const name = JSON.stringify([table, partition, from, to]);
       if (found.has(name)) return found.get(name)!;
       const owner = ownerOf(routes.of(table), hashIn(addressOf(table, [partition])))!;
-      const query = { kind: "query", table, partition, from, to, limit: 1, isReverse: false, isEventual } as const;
+      const query = { kind: "query", table, partition, from, to, ...paging } as const;
       lookups.set(name, routed(owner, query, { isFree: true }));
       return false;
     });
@@ -51,7 +52,7 @@ function spelledRequest(request: TableRequest, routes: Routes, hasIn: (table: st
     }));
     return { ...request, keys };
   }
-  if ("writes" in request) {
+  if (writesItems(request)) {
     const writes = request.writes.map((write) =>
       routes.has(write.table) ? spelledWrite(write, settings(write.table), hasIn(write.table)) : write,
     );

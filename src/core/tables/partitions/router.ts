@@ -8,12 +8,21 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
-import type { TableRequest, TableResult } from "../table-request.ts";
+import {
+  type WritesRequest,
+  isPage,
+  mayBeInDoubt,
+  operationIdOf,
+  sinceOf,
+  touchedBy,
+  writesItems,
+} from "../request-kinds.ts";
+import type { RequestOf, TableRequest, TableResult } from "../table-request.ts";
 import { listed } from "./catalog.ts";
 import { MergedChanges } from "./merged-changes.ts";
 import { readPage } from "./merged-pages.ts";
 import { withStoredKeys } from "./routed-spellings.ts";
-import { MAIN, Routes, probeOf, routed, tablesOf } from "./routes.ts";
+import { MAIN, Routes, probeOf, routed } from "./routes.ts";
 import { checksOf, readSnapshot } from "./snapshot-read.ts";
 import {
   ELSEWHERE,
@@ -29,7 +38,6 @@ import {
   randomId,
   waitFor,
 } from "./tasks.ts";
-import type { WritesRequest } from "./transaction-rows.ts";
 import { mayTakeEffect, transact, withEffect } from "./two-phase-commit.ts";
 import { directTo, planRecovery, recover, restoreItems, takeSnapshots } from "./whole-tables.ts";
 
@@ -37,8 +45,6 @@ const REQUESTS_MAX = 10_000;
 const RETRY_MS = 20;
 const RETRY_MS_MAX = 250;
 const REREAD_MS = 1_000;
-
-type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
 
 export interface RouterParts {
   /** Called after each read of the catalog. */
@@ -121,25 +127,26 @@ export class Router {
 
   *#serve(request: TableRequest, deadline: Millis, isForwarded: boolean): Task<TableResult> {
     const host = this.#host;
-    if (!this.#hasRoutes && tablesOf(request).length > 0) {
+    if (!this.#hasRoutes && touchedBy(request).length > 0) {
       const number = this.refresh();
       yield* waitFor(host, () => this.#hasRoutes || this.#reads.ended >= number, deadline);
     }
     // A guest's stamp from the future would make a partition take all later writes for forgotten ones.
-    const isAhead = (): boolean => isForwarded && "writes" in request && (request.since ?? 0) > this.#committed;
+    const isAhead = (): boolean => isForwarded && writesItems(request) && (request.since ?? 0) > this.#committed;
     const unverified = isAhead() ? yield* this.#refreshed(deadline) : undefined;
     if (isAhead()) return unverified ?? failed({ code: "forgotten", mayTakeEffect: false, index: this.#committed });
     let isInDoubt = false;
     for (let attempt = 0; ; attempt++) {
       const result = yield* this.#attempt(request, deadline, attempt > 0);
       if (!isFailed(result)) return result;
-      isInDoubt ||= mayTakeEffect(result) && ("operation" in request || request.kind === "recover");
+      isInDoubt ||= mayTakeEffect(result) && mayBeInDoubt(request);
       const { code } = result.failure;
       let failure: Failed | undefined = result;
       if (code === "forgotten") {
-        const isBehind = "since" in request && Number(request.since) < this.#committed;
+        const isBehind = (sinceOf(request) ?? Infinity) < this.#committed;
         failure = isBehind ? undefined : yield* this.#tick(deadline);
-        if ("operation" in request) failure ??= failed({ code, mayTakeEffect: false, index: this.#committed });
+        if (operationIdOf(request) !== undefined)
+          failure ??= failed({ code, mayTakeEffect: false, index: this.#committed });
       } else if (code === "elsewhere") {
         yield { at: Math.min(extended(host, deadline), host.now + Math.min(RETRY_MS_MAX, attempt * RETRY_MS)) };
         failure = yield* this.#refreshed(deadline);
@@ -170,17 +177,17 @@ export class Router {
     // An empty read makes every group elect a leader; see `store/tables/spare-seats.ts`.
     if (request.kind === "get" && request.keys.length === 0)
       return (yield* callAll(host, [MAIN, ...routes.all].map(probeOf), deadline))[0]!;
-    const tables = tablesOf(request).flatMap((table) => listed(routes.catalog, table) ?? []);
+    const tables = touchedBy(request).flatMap(({ table }) => listed(routes.catalog, table) ?? []);
     if (tables.some(({ partitions, isDropped }) => isDropped || partitions.length === 0)) return ELSEWHERE;
     if (tables.length > 0) {
       const spelled = yield* withStoredKeys(host, request, routes, deadline);
       if ("outcome" in spelled) return spelled;
       request = spelled;
-      if ("writes" in request) return yield* this.#write(request, deadline);
+      if (writesItems(request)) return yield* this.#write(request, deadline);
       if (request.kind === "get") return yield* this.#get(request, deadline);
       if (request.kind === "changes")
         return yield* this.#changes.read(request, routes.of(request.table), deadline, isFresh);
-      if (request.kind === "query" || request.kind === "scan") return yield* readPage(host, request, routes, deadline);
+      if (isPage(request)) return yield* readPage(host, request, routes, deadline);
       if (request.kind === "restore-items" && request.items.length > 0)
         return yield* restoreItems(host, request, routes, deadline);
     }

@@ -55,14 +55,6 @@ export const routed = ({ group, route }: Target, request: TableRequest, metering
 /** Succeeds once the group agrees with the route, which it otherwise compares with the catalog. */
 export const probeOf = (target: Target): Request => routed(target, { kind: "get", keys: [], isEventual: false });
 
-/** The plain tables whose items a request reads or writes. */
-export function tablesOf(request: TableRequest): string[] {
-  if ("writes" in request) return request.writes.map(({ table }) => table);
-  if (request.kind === "get") return request.keys.map(({ table }) => table);
-  if (request.kind === "restore-items") return request.target.typed ? [] : [request.target.name];
-  return request.kind === "query" || request.kind === "scan" || request.kind === "changes" ? [request.table] : [];
-}
-
 /** Undefined if the table or the key is invalid. Evaluating the request then reports the mistake. */
 export function addressIn(view: RowView, table: string, item: Item): string | undefined {
   try {

@@ -9,7 +9,7 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import { withUnitsOf } from "../capacity/units.ts";
-import { bytesIn, withCost } from "../serving/costs.ts";
+import { bytesIn, withCost } from "../guests/costs.ts";
 import type { GroupHost } from "../group-host.ts";
 import type { FoundItem, TableRequest } from "../table-request.ts";
 import { type Target, routed } from "./routes.ts";

@@ -11,10 +11,10 @@ import * as shapes from "../group-message.ts";
 import { decide } from "../plain/item.ts";
 import { Refused } from "../rows/refused.ts";
 import type { RowView } from "../rows/row-view.ts";
+import { type Touched, type WritesRequest, touchedBy, writesItems } from "../request-kinds.ts";
 import { BATCH_ITEMS_MAX, type ItemWrite, type TableRequest, type TableFailure } from "../table-request.ts";
 import { GROUPS_MAX, type PartitionStep, type Vote } from "./partition-request.ts";
 
-export type WritesRequest = Extract<TableRequest, { kind: "write" | "batch" }>;
 export type Verdict = Vote<TableFailure>;
 type Decision = Pick<Entry, "rows" | "failed">;
 
@@ -77,6 +77,10 @@ export function ownWrites({ writes, route }: WritesRequest): readonly ItemWrite[
   const home = route?.vote && route.transaction?.shares.at(-1);
   return home?.positions.flatMap((position) => writes[position] ?? []) ?? writes;
 }
+
+/** The tables and items that the request touches in the receiving group. */
+export const ownItems = (request: TableRequest): readonly Touched[] =>
+  writesItems(request) ? ownWrites(request) : touchedBy(request);
 
 /** A failed condition stops a transaction. A batch stops only for a stale `readVersion`, which refuses no write. */
 export const commits = ({ failed, refused = [], failure }: Verdict): boolean =>

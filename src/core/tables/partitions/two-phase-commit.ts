@@ -11,6 +11,7 @@ import { withUnitsOf } from "../capacity/units.ts";
 import type { GroupHost } from "../group-host.ts";
 import type { RowView } from "../rows/row-view.ts";
 import { linksOf } from "../raft/slow-links.ts";
+import type { WritesRequest } from "../request-kinds.ts";
 import type { FoundItem, TableResult } from "../table-request.ts";
 import { checkShares } from "./invariants.ts";
 import type { LoggedStep, Share, Transaction } from "./partition-request.ts";
@@ -27,7 +28,7 @@ import {
   isFailed,
   randomId,
 } from "./tasks.ts";
-import { type Verdict, type WritesRequest, combined, commits, finishRequest, operationOf } from "./transaction-rows.ts";
+import { type Verdict, combined, commits, finishRequest, operationOf } from "./transaction-rows.ts";
 
 /** The failures that evaluating a write can have. The home group logs all of them but "throttled". */
 const REJECTIONS = ["invalid", "full", "no-table", "throttled"];

@@ -4,7 +4,7 @@ import { hash52 } from "../../../base/hash52.ts";
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
 import { deepItem, parsed } from "../group-message.ts";
-import type { RecoveryPlan, TableRequest, TableReport, TableResult } from "../table-request.ts";
+import type { RecoveryPlan, RequestOf, TableReport, TableRequest, TableResult } from "../table-request.ts";
 import { MAIN, Routes, routed } from "./routes.ts";
 import {
   BACKGROUND_MS,
@@ -20,8 +20,6 @@ import {
   randomId,
 } from "./tasks.ts";
 import { withEffect } from "./two-phase-commit.ts";
-
-type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
 
 /** A request for this very group, whatever its range. In group 0, the route keeps it from being routed again. */
 export const directTo = (group: number, request: TableRequest): Request =>

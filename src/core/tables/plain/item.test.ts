@@ -5,11 +5,11 @@ import { define } from "./define.ts";
 import type { Row } from "../rows/entry.ts";
 import { decide, keyOf, settingsAddress } from "./item.ts";
 import type { Log } from "../raft/log.ts";
-import { type ReadRequest, read } from "../serving/reading.ts";
+import { type PlainRead, read } from "../serving/reading.ts";
 import { Refused } from "../rows/refused.ts";
-import { protocolOf } from "../serving/request-protocol.ts";
 import { viewOf } from "../rows/row-view.ts";
 import { Rows } from "../rows/rows.ts";
+import { protocolOf } from "../request-kinds.ts";
 import type { Item, ItemChange, ItemWrite, Json, TableReport, TableSettings } from "../table-request.ts";
 
 const NOW = 1_800_000_000_000;
@@ -66,7 +66,7 @@ class TestTable {
     });
   }
 
-  #read(request: ReadRequest): unknown {
+  #read(request: PlainRead): unknown {
     const result = read(request, { rows: this.rows } as Log, {} as TableReport, 0);
     if (result.outcome === "read") return result.items.flatMap(({ text = "[]" }) => JSON.parse(text) as Json);
     return result.outcome === "failed" && result.failure.code === "invalid" ? result.failure.fault : result;

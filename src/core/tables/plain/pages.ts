@@ -15,12 +15,10 @@ import { Refused } from "../rows/refused.ts";
 import type { IndexEntry } from "../rows/row-index.ts";
 import { viewOf } from "../rows/row-view.ts";
 import type { Rows } from "../rows/rows.ts";
-import { type FoundItem, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, type TableRequest } from "../table-request.ts";
+import { type FoundItem, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, type RequestOf } from "../table-request.ts";
 
 /** A scan's page ends after this many rows, even if they have all expired and wait for the leader to delete them. */
 const SCANNED_MAX = 10 * PAGE_ITEMS_MAX;
-
-type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
 
 /** The rows that a request pages through. Positions begin with `prefix`; the inclusive bounds follow it. */
 interface Range {

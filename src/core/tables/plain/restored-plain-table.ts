@@ -6,7 +6,7 @@ import { define } from "./define.ts";
 import * as shapes from "../group-message.ts";
 import { keyItem, keyOf, settingsAddress, markAfter, textOf } from "./item.ts";
 import { KeyChecker, keyNames } from "./key-checker.ts";
-import { isSameJson } from "../serving/operations.ts";
+import { isSameJson } from "./operations.ts";
 import { assertNotRestoring } from "../point-in-time/restore-marker.ts";
 import { Refused, quoted } from "../rows/refused.ts";
 import { type RestoredTable, tableRefusal } from "../serving/restored-table.ts";

@@ -1,7 +1,7 @@
 /**
  * A server that is restored from a backup reuses log indexes within its era, so a position alone does not say which
  * changes its holder has seen. A **tagged** cursor also has the time at which the term of its last entry began, which
- * differs between the two histories (`history.ts`). Kafka's consumers send a leader epoch for the same reason.
+ * differs between the two histories (`raft/term-history.ts`). Kafka's consumers send a leader epoch for the same reason.
  *
  * Tagged cursors travel in fields of their own, which older builds drop, and a feed gets them only if it has asked with
  * one. An application can still pass one to an older tab. So a tag looks like the end of the era's name: an older
@@ -9,6 +9,7 @@
  */
 
 import type { Log } from "../raft/log.ts";
+import { isPage } from "../request-kinds.ts";
 import { CURSOR_TAG, type TableRequest, type TableResult, cursorAt, tagsIn } from "../table-request.ts";
 
 export const untagged = (cursor: string): string => cursor.replace(CURSOR_TAG, "");
@@ -16,17 +17,14 @@ export const untagged = (cursor: string): string => cursor.replace(CURSOR_TAG, "
 /** The fields with which a request for changes continues from this cursor, or starts now. */
 export const continuing = (cursor: string | undefined) => ({ since: cursor && untagged(cursor), tagged: cursor ?? "" });
 
-/** Serves a read with `serve`, and tags the cursors of its result. */
-export function readWithTags(request: TableRequest, log: Log, serve: () => TableResult): TableResult {
+/** Tags the cursors in the result of a read. */
+export function withTags(request: TableRequest, log: Log, result: TableResult): TableResult {
   if (request.kind !== "changes") {
-    const result = serve();
     // A router gets the position of a partition that a page has not read with an empty "get".
-    const isPage =
-      request.kind === "query" || request.kind === "scan" || (request.kind === "get" && request.keys.length === 0);
-    if (!isPage || result.outcome !== "read") return result;
+    const isProbe = request.kind === "get" && request.keys.length === 0;
+    if (!(isPage(request) || isProbe) || result.outcome !== "read") return result;
     return { ...result, tagged: taggerOf(log)(cursorAt(result.report.era, result.report.index + 1)) };
   }
-  const result = serve();
   if (result.outcome !== "changes") return result;
   const withTag = taggerOf(log);
   const [given, own] = [tagsIn(request.tagged ?? request.since ?? ""), tagsIn(withTag(untagged(request.since ?? "")))];

@@ -16,6 +16,7 @@ import type { Row } from "../rows/entry.ts";
 import type { GroupHost } from "../group-host.ts";
 import type { Log } from "../raft/log.ts";
 import type { Rows } from "../rows/rows.ts";
+import { writesItems } from "../request-kinds.ts";
 import type { FoundItem, TableRequest, TableResult } from "../table-request.ts";
 
 const PER_MS = 1_000;
@@ -59,7 +60,7 @@ export function bumpRows({ log, host }: Replica): Row[] {
 
 /** Replaces the versions in a request's conditions by indexes. One that this history has not issued matches no row. */
 export function withIndexes<Request extends TableRequest>(request: Request, { log: { rows }, host }: Replica): Request {
-  if (!("writes" in request) || request.writes.every(({ version, readVersion }) => !version && !readVersion))
+  if (!writesItems(request) || request.writes.every(({ version, readVersion }) => !version && !readVersion))
     return request;
   const indexOf = (version: number | undefined): number | undefined => {
     if (!version) return version;

@@ -18,67 +18,85 @@ import { Refused } from "../rows/refused.ts";
 import { viewOf } from "../rows/row-view.ts";
 import type { Rows } from "../rows/rows.ts";
 import { listTables } from "../plain/table-list.ts";
+import type { ReadRequest } from "../request-kinds.ts";
 import {
   type ItemChanged,
   PAGE_BYTES_MAX,
   PAGE_ITEMS_MAX,
-  type TableRequest,
+  type RequestOf,
   type TableReport,
   type TableResult,
   cursorAt,
 } from "../table-request.ts";
 
-type RequestOf<Kind extends TableRequest["kind"]> = Extract<TableRequest, { kind: Kind }>;
-export type ReadRequest = RequestOf<"get" | "query" | "scan" | "tables" | "left-behind" | "changes" | "catalog">;
+/** The reads that need nothing but rows. The DynamoDB engine and `export-snapshots.ts` evaluate the others. */
+export type PlainRead = Exclude<ReadRequest, RequestOf<"dynamodb-read" | "export">>;
+
+interface Context {
+  readonly log: Log;
+  readonly rows: Rows;
+  readonly rowAt: RowAt;
+  readonly report: TableReport;
+  /** False for an absent row, and for an expired one that is hidden. */
+  readonly isShown: (row: Row | undefined) => boolean;
+}
+
+/** May throw `Refused`. */
+type Reader<Request> = (request: Request, context: Context) => TableResult;
+
+const page: Reader<Parameters<typeof pageOf>[0]> = (request, { rows, isShown, report }) => ({
+  outcome: "read",
+  ...pageOf(request, rows, isShown),
+  report,
+});
+
+const READERS: { readonly [Kind in PlainRead["kind"]]: Reader<RequestOf<Kind>> } = {
+  get: itemsOf,
+  query: page,
+  scan: page,
+  "left-behind": page,
+  changes: changesOf,
+  tables: (_, { rows, report }) => ({ outcome: "tables", tables: listTables(viewOf(rows)), report }),
+  catalog: (_, { rows, report }) => ({ outcome: "rows", rows: catalogRows(viewOf(rows)), report }),
+};
 
 /** Items that have expired by `clock` are hidden, unless their addresses are in `kept`. */
 export function read(
-  request: ReadRequest,
+  request: PlainRead,
   log: Log,
   report: TableReport,
   clock: Millis,
   rows = log.rows,
   kept?: ReadonlySet<string>,
 ): TableResult {
+  const rowAt: RowAt = (address) => rows.get(address);
   const isShown = (row: Row | undefined): boolean =>
     row !== undefined && (row[3] === 0 || row[3] > clock || kept?.has(row[0]) === true);
-  return withVersions(evaluate(request, log, rows, report, isShown), rows);
-}
-
-function evaluate(
-  request: ReadRequest,
-  log: Log,
-  rows: Rows,
-  report: TableReport,
-  isShown: (row: Row | undefined) => boolean,
-): TableResult {
-  const rowAt: RowAt = (address) => rows.get(address);
-  const checker = new KeyChecker(viewOf(rows));
+  const reader = READERS[request.kind] as Reader<PlainRead>;
   try {
-    if (request.kind === "changes") return changesOf(request, log, report.era, rowAt);
-    if (request.kind === "tables") return { outcome: "tables", tables: listTables(viewOf(rows)), report };
-    if (request.kind === "catalog") return { outcome: "rows", rows: catalogRows(viewOf(rows)), report };
-    if (request.kind === "get") {
-      const denial = guardFailure(request, rowAt);
-      if (denial !== undefined) throw new Refused(denial);
-      const found = request.keys.map(({ table, key: item }) => {
-        const settings = settingsOf(table, rowAt);
-        const key = keyOf(settings, spelledItem(item, settings, hasItemIn(viewOf(rows), table, settings)));
-        const row = rowAt(addressOf(table, key));
-        if (row === undefined) checker.assertKnownTypes(table, settings, key);
-        return row;
-      });
-      assertPage(found);
-      return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
-    }
-    return { outcome: "read", ...pageOf(request, rows, isShown), report };
+    return withVersions(reader(request, { log, rows, rowAt, report, isShown }), rows);
   } catch (error) {
     if (error instanceof Refused) return { outcome: "failed", failure: error.failure };
     throw error;
   }
 }
 
-function changesOf({ table, since }: RequestOf<"changes">, log: Log, era: string, rowAt: RowAt): TableResult {
+function itemsOf(request: RequestOf<"get">, { rows, rowAt, report, isShown }: Context): TableResult {
+  const denial = guardFailure(request, rowAt);
+  if (denial !== undefined) throw new Refused(denial);
+  const checker = new KeyChecker(viewOf(rows));
+  const found = request.keys.map(({ table, key: item }) => {
+    const settings = settingsOf(table, rowAt);
+    const key = keyOf(settings, spelledItem(item, settings, hasItemIn(viewOf(rows), table, settings)));
+    const row = rowAt(addressOf(table, key));
+    if (row === undefined) checker.assertKnownTypes(table, settings, key);
+    return row;
+  });
+  assertPage(found);
+  return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
+}
+
+function changesOf({ table, since }: RequestOf<"changes">, { log, rowAt, report: { era } }: Context): TableResult {
   if (since === undefined) {
     settingsOf(table, rowAt);
     return { outcome: "changes", changes: [], cursor: cursorAt(era, log.commitIndex + 1) };

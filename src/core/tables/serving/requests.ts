@@ -15,7 +15,7 @@ import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
 import type { Bootstrap } from "../recovery/bootstrap.ts";
 import { Admission, DRAW_POLL_MS } from "../capacity/admission.ts";
 import type { Meter } from "../capacity/meter.ts";
-import { readWithTags } from "./cursor-tags.ts";
+import { withTags } from "./cursor-tags.ts";
 import type { Election } from "../raft/election.ts";
 import { isBegunBy } from "../raft/era.ts";
 import type { MessageOf } from "../group-message.ts";
@@ -26,11 +26,21 @@ import { isEnough, votersOf, weakestCount } from "../raft/quorum.ts";
 import { read } from "./reading.ts";
 import type { Recovery } from "../recovery/recovery.ts";
 import type { Replica } from "../raft/replica.ts";
-import { protocolOf } from "./request-protocol.ts";
 import { SLICE_PAUSE_MS } from "../rows/rows.ts";
 import { type Service, mayNeedNoEntry } from "./serving.ts";
 import { QUEUED_MS, REQUEST_LANES, SILENCE_MS, linksOf } from "../raft/slow-links.ts";
-import type { TableRequest, TableFailure, TableResult, VoteCount } from "../table-request.ts";
+import {
+  has,
+  isDynamoDbCall,
+  isEventual,
+  isPage,
+  isPoll,
+  isWrite,
+  mayBeInDoubt,
+  protocolOf,
+  writesItems,
+} from "../request-kinds.ts";
+import type { RequestOf, TableFailure, TableRequest, TableResult, VoteCount } from "../table-request.ts";
 
 const REQUESTS_MAX = 10_000;
 /** The longest route: from a light client to a member, then to a voter, then to the leader. */
@@ -92,9 +102,6 @@ export interface RequestParts {
   ended(request: TableRequest, result: TableResult): void;
 }
 
-const isWrite = (request: TableRequest): boolean => "operation" in request || request.kind === "recover";
-const needsEntry = (request: TableRequest): boolean =>
-  isWrite(request) || ["define", "hand-in", "set-votes", "partition"].includes(request.kind);
 const failed = (failure: TableFailure): TableResult => ({ outcome: "failed", failure });
 
 export class Requests {
@@ -203,7 +210,7 @@ export class Requests {
       pending.failedDisk = failure.failedDisk ?? pending.failedDisk;
       // No other node can take a write that the only voter has no room for.
       const isOnlyVoter = failure.missing.length === 0 && failure.reached.length === 1;
-      if (failure.failedDisk?.isFull === true && isOnlyVoter && needsEntry(pending.request)) return this.#fail(pending);
+      if (failure.failedDisk?.isFull === true && isOnlyVoter && isWrite(pending.request)) return this.#fail(pending);
     }
     this.#wake(pending, this.#replica.host.now);
   }
@@ -220,7 +227,7 @@ export class Requests {
     for (const pending of [...this.#requests, ...this.#routed]) {
       const { caller, open, limit, deadline } = pending;
       // A long poll waits for changes, and not for the followers.
-      const isReplicating = [...open.values()].includes(host.self) && pending.request.kind !== "changes";
+      const isReplicating = [...open.values()].includes(host.self) && !isPoll(pending.request);
       const ownAt = this.#routed.has(pending) ? links.movedAt : isReplicating ? replicatedAt : -Infinity;
       if (Math.max(ownAt, this.#movedAt(pending)) < host.now) continue;
       pending.deadline = Math.min(limit, Math.max(deadline, host.now + SILENCE_MS));
@@ -275,7 +282,7 @@ export class Requests {
     const { now } = this.#replica.host;
     for (const pending of this.#overrun(now))
       if (now >= pending.limit && this.#routed.delete(pending))
-        this.#end(pending, this.#noMajority(needsEntry(pending.request)));
+        this.#end(pending, this.#noMajority(isWrite(pending.request)));
     if (this.#requests.size === 0) this.#dueAt = Infinity;
     if (now < this.#dueAt) return;
     this.#dueAt = Infinity;
@@ -298,14 +305,13 @@ export class Requests {
     if (request.kind === "archive") return this.#routeToArchive(pending, request);
     // `Group` handles "resign" for its own node. Peers may not request it.
     if (request.kind === "resign") return this.#end(pending, failed({ code: "not-ready" }));
-    const isEventual = "isEventual" in request && request.isEventual;
     const readsAllTables = request.kind === "export" || request.kind === "catalog";
     // A backup or a look at the list of tables must not leave a group behind in a cluster that uses none.
     if (readsAllTables && replica.group === 0 && bootstrap.knowsOfNoGroup)
       return this.#end(pending, failed({ code: "no-table", table: "-" }));
-    if (request.kind === "tables" && isEventual && bootstrap.knowsOfNoGroup)
+    if (request.kind === "tables" && request.isEventual && bootstrap.knowsOfNoGroup)
       return this.#end(pending, { outcome: "tables", tables: [], report: this.#copyReport() });
-    if (isEventual && log.hasRows && !replica.isDoubtful && !pending.tried.has(host.self)) {
+    if (isEventual(request) && log.hasRows && !replica.isDoubtful && !pending.tried.has(host.self)) {
       const result = this.admission.read(request, (meter) => this.#readCopy(request, meter));
       if (result === "waiting") return this.#wake(pending, host.now + DRAW_POLL_MS);
       if (result === "building") return this.#wake(pending, host.now + SLICE_PAUSE_MS);
@@ -319,15 +325,15 @@ export class Requests {
         ? this.#end(pending, { outcome: "granted", ...service.buckets.grant(request) })
         : this.#wake(pending, host.now + RETRY_MS);
     // A write that the leader has not taken is certain not to take effect.
-    if (service !== undefined && replica.disk.isFailing && needsEntry(request) && !mayNeedNoEntry(request))
+    if (service !== undefined && replica.disk.isFailing && isWrite(request) && !mayNeedNoEntry(request))
       return this.#wake(pending, host.now + RETRY_MS);
-    if (service !== undefined && request.kind !== "plan-recovery" && request.kind !== "draw")
+    if (service !== undefined && !has(request, "effect", "control"))
       return service.take(this.#attempt(pending, host.self), request, pending.deadline - host.now);
     // A long poll is already waiting at the leader, so the lack of a reply is no reason to retry.
-    if (request.kind === "changes" && [...open.values()].includes(replica.leader ?? this.#lastResponder!))
+    if (isPoll(request) && [...open.values()].includes(replica.leader ?? this.#lastResponder!))
       return this.#wake(pending, Infinity);
     // Repeating a long poll would use up a guest's limits, and its member retries on its behalf anyway.
-    if (request.kind === "changes" && open.size > 0 && isGuestId(host.self)) return this.#wake(pending, Infinity);
+    if (isPoll(request) && open.size > 0 && isGuestId(host.self)) return this.#wake(pending, Infinity);
     const queuedUntil = this.#movedAt(pending) + QUEUED_MS;
     if (host.now < queuedUntil) return this.#wake(pending, queuedUntil);
     const isReadable = (node: NodeId): boolean =>
@@ -340,7 +346,7 @@ export class Requests {
     if (older !== undefined && host.now >= this.#linkedAt) return this.#refuseAsOlder(pending, older);
     const waitedMs = host.now - pending.startedAt;
     if (replica.era === "" && !host.isLight) bootstrap.begin();
-    else election.schedule(waitedMs >= INSIST_MS && request.kind !== "changes");
+    else election.schedule(waitedMs >= INSIST_MS && !isPoll(request));
     // If this node is about to bootstrap the group or to campaign, do not ask other nodes at first.
     const canServe = replica.era === "" ? bootstrap.wakeAt < Infinity : replica.mayLead && !replica.reachesLeader;
     const isAlone = hops > 0 || (waitedMs < RETRY_MS && election.via === undefined) || replica.era === "";
@@ -370,7 +376,7 @@ export class Requests {
   #handOver(pending: Pending): void {
     const { caller, request, deadline } = pending;
     // Older builds send no `since`, which still shows after a member without the catalog has forwarded the write.
-    const isFromOlder = pending.hops > 1 && "writes" in request && request.since === undefined;
+    const isFromOlder = pending.hops > 1 && writesItems(request) && request.since === undefined;
     // An older build would mistake a partition's log index for one of group 0.
     if (isFromOlder || this.#isOlder(caller))
       return this.#end(pending, failed({ code: "invalid", fault: THROUGH_OLDER }));
@@ -389,13 +395,12 @@ export class Requests {
     if (!mayReadCopy(request, this.#replica)) return undefined;
     const [report, wall] = [this.#copyReport(), host.wall + clockOffsetMs];
     // Every page would have to skip the expired items, and the leader deletes them only when it serves a request.
-    const isPage = request.kind === "query" || request.kind === "scan";
-    if (isPage && this.#replica.reachesLeader && log.rows.expiredAt(wall, EXPIRED_MAX).length === EXPIRED_MAX)
+    if (isPage(request) && this.#replica.reachesLeader && log.rows.expiredAt(wall, EXPIRED_MAX).length === EXPIRED_MAX)
       return undefined;
     // An error may only mean that this replica does not have the table or the index yet.
-    if (request.kind !== "dynamodb-read") {
-      const result = readWithTags(request, log, () => read(request, log, report, wall));
-      const usesIndex = "index" in request && request.index !== undefined;
+    if (!isDynamoDbCall(request)) {
+      const result = withTags(request, log, read(request, log, report, wall));
+      const usesIndex = isPage(request) && request.index !== undefined;
       return result.outcome === "failed" && (usesIndex || result.failure.code === "no-table") ? undefined : result;
     }
     const engine = host.dynamoDb?.();
@@ -427,7 +432,7 @@ export class Requests {
     return all.filter(isOthers);
   }
 
-  #recover(pending: Pending, request: Extract<TableRequest, { kind: "recover" }>): void {
+  #recover(pending: Pending, request: RequestOf<"recover">): void {
     const replica = this.#replica;
     const { host, log } = replica;
     const { plan } = request;
@@ -456,7 +461,7 @@ export class Requests {
   }
 
   /** An archive belongs to one server, which need not be the leader. */
-  #routeToArchive(pending: Pending, { server, id, job }: Extract<TableRequest, { kind: "archive" }>): void {
+  #routeToArchive(pending: Pending, { server, id, job }: RequestOf<"archive">): void {
     const { host } = this.#replica;
     if (server === undefined)
       return this.#end(pending, { outcome: "archive", body: JSON.stringify(archiveServers(host)) });
@@ -511,12 +516,12 @@ export class Requests {
     const { disk, leads, host } = this.#replica;
     if (!disk.isFailing || !leads) return deadline;
     const earliest = Math.min(deadline, startedAt + EARLIEST_MS);
-    if (needsEntry(request) && host.isDiskFull?.() === true) return earliest;
-    return caller.kind === "peer" && request.kind !== "changes" ? Math.max(earliest, deadline - RETRY_MS) : deadline;
+    if (isWrite(request) && host.isDiskFull?.() === true) return earliest;
+    return caller.kind === "peer" && !isPoll(request) ? Math.max(earliest, deadline - RETRY_MS) : deadline;
   }
 
   #mayTakeEffect({ request, mayTakeEffect, open }: Pending): boolean {
-    return isWrite(request) && (mayTakeEffect || open.size > 0);
+    return mayBeInDoubt(request) && (mayTakeEffect || open.size > 0);
   }
 
   #noMajority(mayTakeEffect: boolean, reported?: NoMajority["failedDisk"]): TableResult {

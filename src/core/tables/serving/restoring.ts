@@ -10,13 +10,13 @@ import type { Millis } from "../../protocol/identifiers.ts";
 import { REPLY_ADDRESS } from "../rows/address.ts";
 import type { DynamoDbEngine } from "./dynamodb-engine.ts";
 import type { Row } from "../rows/entry.ts";
-import { isSameJson } from "./operations.ts";
+import { isSameJson } from "../plain/operations.ts";
 import { restoredPlainTable } from "../plain/restored-plain-table.ts";
 import { type RestoredTable, type TableState, tableRefusal } from "./restored-table.ts";
 import type { RowView } from "../rows/row-view.ts";
 import type { ArchivedTable, TableRequest } from "../table-request.ts";
 
-export type RestoreRequest = Extract<TableRequest, { kind: "restore-tables" | "restore-items" }>;
+type RestoreRequest = Extract<TableRequest, { kind: "restore-tables" | "restore-items" }>;
 
 export interface TableOutcome {
   readonly state: TableState;
@@ -25,14 +25,6 @@ export interface TableOutcome {
 
 /** "changed" and "deleted" mean that the table keeps its different item, or stays without the item. */
 export type ItemOutcome = "written" | "unchanged" | "changed" | "deleted" | "expired";
-
-export const isRestore = (request: TableRequest): request is RestoreRequest =>
-  request.kind === "restore-tables" || request.kind === "restore-items";
-
-export const restoresTyped = (request: TableRequest): boolean =>
-  "target" in request
-    ? request.target.typed
-    : request.kind === "restore-tables" && request.tables.some(({ typed }) => typed);
 
 interface Context {
   readonly view: RowView;

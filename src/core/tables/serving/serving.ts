@@ -1,5 +1,6 @@
 /**
- * Serves requests on the leader. Requests wait until the leader's role is "leading".
+ * Serves requests on the leader. Requests wait until the leader's role is "leading". Each then passes the stages that
+ * `#serveWrite` or `#serveRead` lists. A request that has to wait begins with the first stage again at the next step.
  *
  * A write is evaluated against the latest state, including uncommitted entries. Its result is appended to the log, and
  * the reply is sent once that entry is committed. A retry with a known operation id gets the original reply (Raft
@@ -13,28 +14,38 @@
 
 import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
 import { type Admission, DRAW_POLL_MS } from "../capacity/admission.ts";
-import type { Refusal } from "../capacity/meter.ts";
+import type { Meter, Refusal } from "../capacity/meter.ts";
 import { TokenBuckets } from "../capacity/token-buckets.ts";
-import { readWithTags } from "./cursor-tags.ts";
+import { withTags } from "./cursor-tags.ts";
 import { type Entry, foundIn } from "../rows/entry.ts";
 import { ExportSnapshots } from "./export-snapshots.ts";
 import { withIndexes, withVersions } from "./item-versions.ts";
 import type { Leader } from "../raft/leader.ts";
-import { digestOfRequest } from "./operations.ts";
 import { guardFailure } from "../guests/partition-guard.ts";
 import { CATALOG } from "../partitions/catalog.ts";
 import { Gate } from "../partitions/gate.ts";
 import { decisionIn, isForRead, resolution } from "../partitions/transaction-rows.ts";
 import { type Decision, PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "../raft/quorum.ts";
-import { type ReadRequest, read } from "./reading.ts";
+import { type PlainRead, read } from "./reading.ts";
 import type { Replica } from "../raft/replica.ts";
-import { restoresTyped } from "./restoring.ts";
 import { viewOf } from "../rows/row-view.ts";
 import { SLICE_PAUSE_MS } from "../rows/rows.ts";
 import { Sweeper } from "./sweeper.ts";
+import {
+  type ReadRequest,
+  type WriteRequest,
+  digestOfRequest,
+  has,
+  isDynamoDbCall,
+  isPoll,
+  isRead,
+  needsEngine,
+  operationIdOf,
+  sinceOf,
+} from "../request-kinds.ts";
 import type { TableRequest, TableReport, TableResult } from "../table-request.ts";
-import { type WriteRequest, decisionOf, resultOfEntry, resultOfOutcome } from "./writing.ts";
+import { decisionOf, resultOfEntry, resultOfOutcome } from "./writing.ts";
 
 const PENDING_WEIGHT_MAX = 1_048_576;
 /** A read renews the lease if less than this share of it is left. */
@@ -44,15 +55,14 @@ const WATCH_SHARE = 0.75;
 /** How often a request checks whether the host has loaded the code for DynamoDB's requests. */
 const ENGINE_POLL_MS = 20;
 
-export type ServedRequest = Exclude<TableRequest, { kind: "archive" | "draw" | "plan-recovery" | "resign" }>;
-type AnyReadRequest = ReadRequest | Extract<TableRequest, { kind: "dynamodb-read" | "export" }>;
+type ServedRequest = ReadRequest | WriteRequest;
 
 interface Served {
   readonly request: ServedRequest;
   /** The first round that can prove that this node was still the leader after the request arrived. */
   readonly round: number;
   readonly watchUntil: Millis;
-  /** The digest of a write; see `operations.ts`. */
+  /** The digest of a write; see `request-kinds.ts`. */
   readonly digest: number | undefined;
   /** The time by which items count as expired for this request. */
   clock?: Millis;
@@ -62,13 +72,31 @@ interface Served {
   units?: number | undefined;
 }
 
+/** What the requests of one call of `advance` share. */
+interface Pass {
+  readonly isTransferring: boolean;
+  readonly lease: readonly NodeId[] | undefined;
+  /** Writes keep their order, so none may overtake one whose admission is undecided. */
+  isUndecided: boolean;
+}
+
+/** One request's way through the stages. */
+interface Turn<Request extends ServedRequest = ServedRequest> {
+  readonly request: Request;
+  readonly served: Served;
+  readonly pass: Pass;
+  /** The voters that have confirmed the leadership. Empty if the request needs no proof. */
+  votes: readonly NodeId[];
+  meter: Meter | undefined;
+}
+
+/** A stage ends the request with a result, makes it wait, or passes it to the next stage by returning undefined. */
+type Verdict = TableResult | "wait" | undefined;
+
 const REUSED: TableResult = {
   outcome: "failed",
   failure: { code: "invalid", fault: "The operation id was already used for a different write", isReused: true },
 };
-
-const isRead = (request: ServedRequest): request is AnyReadRequest =>
-  "isEventual" in request || request.kind === "changes" || request.kind === "left-behind" || request.kind === "export";
 
 /** Whether a leader whose disk fails may be able to answer this request; see `Service.#withoutEntry`. */
 export const mayNeedNoEntry = (request: TableRequest): boolean =>
@@ -121,7 +149,7 @@ export class Service {
     const { now } = this.#replica.host;
     let at = Math.min(this.#enginePollAt, this.#nextSliceAt, this.#exports.wakeAt(now));
     for (const { request, index, watchUntil } of this.#served.values())
-      if (request.kind === "changes" && index !== undefined && watchUntil > now) at = Math.min(at, watchUntil);
+      if (isPoll(request) && index !== undefined && watchUntil > now) at = Math.min(at, watchUntil);
     return Math.min(at, this.#gate?.wakeAt ?? Infinity);
   }
 
@@ -158,68 +186,223 @@ export class Service {
     this.#openGate();
     this.#gate?.advance(isTransferring);
     if (this.#served.size === 0) return;
-    const leader = this.#leader;
-    const lease = leader.votesOfLease();
-    // Writes keep their order, so none may overtake one whose admission is undecided.
-    let isUndecided = false;
+    const pass: Pass = { isTransferring, lease: this.#leader.votesOfLease(), isUndecided: false };
     for (const [id, served] of this.#served) {
       const { request } = served;
-      if (this.#replica.disk.isFailing && !isRead(request)) {
-        const decision = this.#withoutEntry(request, served.index);
-        const report = this.#report("lease", [host.self]);
-        const items = request.kind === "partition" ? (decision?.rows.map(foundIn) ?? []) : [];
-        if (decision !== undefined) this.#end(id, { outcome: "written", failed: decision.failed, items, report });
-        continue;
-      }
-      if (!isRead(request) && (served.index !== undefined || isTransferring || this.#isBusy())) continue;
-      const verdict = this.#gate?.admit(request);
-      if (verdict !== undefined) {
-        if (verdict !== "wait") this.#end(id, verdict);
-        continue;
-      }
-      if (("action" in request || restoresTyped(request)) && host.dynamoDb?.() === undefined) {
-        this.#enginePollAt = host.now + ENGINE_POLL_MS;
-        continue;
-      }
-      if (isUndecided && !isRead(request)) continue;
-      // A write needs a round only to read the voters' clocks for expiry.
-      const needsRound = isRead(request) || this.#sweeper.hasExpiring;
-      const isWatching = request.kind === "changes" && served.index !== undefined;
-      const votes = needsRound && !isWatching ? (lease ?? leader.votesOfRound(served.round)) : [];
-      if (votes === undefined) {
-        leader.requestRound(served.round);
-        continue;
-      }
-      served.clock ??= needsRound ? leader.clockOf(votes) : 0;
-      // The expiry of typed items needs the clocks of a quorum, but a write does not wait for them.
-      const clocks = needsRound ? votes : lease;
-      if (
-        "action" in request &&
-        !isTransferring &&
-        clocks &&
-        !this.#sweeper.expireTyped(() => leader.clockOf(clocks))
-      ) {
-        this.#nextSliceAt = host.now + SLICE_PAUSE_MS;
-        continue;
-      }
-      // A denial is not logged: followers of protocol 3 could not parse it, and a later attempt may be allowed.
-      const denial =
-        "writes" in request ? guardFailure(request, (address) => this.#pending.view.at(address)) : undefined;
-      if (isRead(request))
-        this.#read(id, served, request, this.#report(lease === undefined ? "round" : "lease", votes));
-      else if (denial !== undefined) this.#end(id, { outcome: "failed", failure: denial });
-      else if (this.#mayHaveForgotten(request)) {
-        const failure = { code: "forgotten", mayTakeEffect: false, index: this.#replica.log.commitIndex } as const;
-        this.#end(id, { outcome: "failed", failure });
-      } else {
-        const written = this.#write(request, served);
-        if (typeof written === "number") served.index = written;
-        else isUndecided = !this.#throttle(id, served, written);
-      }
+      const verdict = isRead(request)
+        ? this.#serveRead({ request, served, pass, votes: [], meter: undefined })
+        : this.#serveWrite({ request, served, pass, votes: [], meter: undefined });
+      if (verdict !== "wait") this.#end(id, verdict);
     }
     // A retried operation may be committed already.
     this.#answerWrites();
     this.#gate?.advance(isTransferring);
+  }
+
+  /** A write that passes all stages waits for its entry, and `#answerWrites` replies. */
+  #serveWrite(turn: Turn<WriteRequest>): TableResult | "wait" {
+    return (
+      this.#bypassFailingDisk(turn) ??
+      this.#awaitLog(turn) ??
+      this.#route(turn) ??
+      this.#awaitEngine(turn) ??
+      this.#keepOrder(turn) ??
+      this.#proveLeadership(turn) ??
+      this.#expireTyped(turn) ??
+      this.#authorize(turn) ??
+      this.#rejectForgotten(turn) ??
+      this.#expireBeforeWrite(turn) ??
+      this.#deduplicate(turn) ??
+      this.#meter(turn) ??
+      this.#evaluateWrite(turn)
+    );
+  }
+
+  /** A read is authorized and metered during its evaluation, which followers share for eventual reads. */
+  #serveRead(turn: Turn<ReadRequest>): TableResult | "wait" {
+    return (
+      this.#route(turn) ??
+      this.#awaitEngine(turn) ??
+      this.#proveLeadership(turn) ??
+      this.#expireTyped(turn) ??
+      this.#expireBeforeRead(turn) ??
+      this.#evaluateRead(turn)
+    );
+  }
+
+  #bypassFailingDisk({ request, served }: Turn<WriteRequest>): Verdict {
+    const { disk, host } = this.#replica;
+    if (!disk.isFailing) return undefined;
+    const decision = this.#withoutEntry(request, served.index);
+    if (decision === undefined) return "wait";
+    const items = request.kind === "partition" ? decision.rows.map(foundIn) : [];
+    return { outcome: "written", failed: decision.failed, items, report: this.#report("lease", [host.self]) };
+  }
+
+  /** Waits for the write's own entry, or until the log takes new ones. */
+  #awaitLog({ served, pass }: Turn): Verdict {
+    // Writes also wait for a drop to finish, because the space that it frees counts only once it is committed.
+    const isBusy = this.#pending.weight > PENDING_WEIGHT_MAX || this.#sweeper.isDropping;
+    return served.index !== undefined || pass.isTransferring || isBusy ? "wait" : undefined;
+  }
+
+  /** Whether the request belongs to this group, and no lock, split or export holds it back. */
+  #route({ request }: Turn): Verdict {
+    return this.#gate?.admit(request);
+  }
+
+  #awaitEngine({ request }: Turn): Verdict {
+    const { host } = this.#replica;
+    if (!needsEngine(request) || host.dynamoDb?.() !== undefined) return undefined;
+    this.#enginePollAt = host.now + ENGINE_POLL_MS;
+    return "wait";
+  }
+
+  #keepOrder({ pass }: Turn): Verdict {
+    return pass.isUndecided ? "wait" : undefined;
+  }
+
+  /** A write's entry is its own proof, so a write needs a round only to read the voters' clocks for expiry. */
+  #proveLeadership(turn: Turn): Verdict {
+    const { request, served, pass } = turn;
+    const leader = this.#leader;
+    const needsRound = isRead(request) || this.#sweeper.hasExpiring;
+    const isWatching = isPoll(request) && served.index !== undefined;
+    const votes = needsRound && !isWatching ? (pass.lease ?? leader.votesOfRound(served.round)) : [];
+    if (votes === undefined) {
+      leader.requestRound(served.round);
+      return "wait";
+    }
+    served.clock ??= needsRound ? leader.clockOf(votes) : 0;
+    turn.votes = votes;
+    return undefined;
+  }
+
+  #expireTyped({ request, pass, votes }: Turn): Verdict {
+    // The expiry of typed items needs the clocks of a quorum, but a write does not wait for them.
+    const clocks = votes.length > 0 ? votes : pass.lease;
+    if (!isDynamoDbCall(request) || pass.isTransferring || clocks === undefined) return undefined;
+    return this.#sweeper.expireTyped(() => this.#leader.clockOf(clocks)) ? undefined : this.#pause(SLICE_PAUSE_MS);
+  }
+
+  /** A denial is not logged: followers of protocol 3 could not parse it, and a later attempt may be allowed. */
+  #authorize({ request }: Turn): Verdict {
+    if (!has(request, "guests", "items")) return undefined;
+    const failure = guardFailure(request, (address) => this.#pending.view.at(address));
+    return failure && { outcome: "failed", failure };
+  }
+
+  /** Rejects a write if an earlier attempt may have been applied so long ago that its outcome is forgotten. */
+  #rejectForgotten({ request }: Turn): Verdict {
+    const { log } = this.#replica;
+    const since = sinceOf(request);
+    if (since === undefined || this.#knownIndexOf(request) !== undefined) return undefined;
+    const mayBeForgotten = (this.#gate?.sinceOf(since) ?? since) < log.rows.forgottenUpTo;
+    if (!mayBeForgotten) return undefined;
+    return { outcome: "failed", failure: { code: "forgotten", mayTakeEffect: false, index: log.commitIndex } };
+  }
+
+  #expireBeforeWrite(turn: Turn): Verdict {
+    // An internal step reads no items, and may have to release the locks that keep them from expiring.
+    if (turn.request.kind === "partition" || this.#sweeper.expire(turn.served.clock!, this.#gate)) return undefined;
+    return this.#refuse(turn, "waiting");
+  }
+
+  /** A retry waits for the entry of its first attempt. */
+  #deduplicate(turn: Turn): Verdict {
+    const known = this.#knownIndexOf(turn.request);
+    if (known === undefined) return undefined;
+    turn.served.index = known;
+    return "wait";
+  }
+
+  #meter(turn: Turn): Verdict {
+    // A participant has throttled this transaction, and its coordinator only had to learn that it is no retry.
+    const failure = turn.request.route?.vote?.failure;
+    if (failure?.code === "throttled")
+      return this.#refuse(turn, { outcome: "failed", failure: { ...failure, mayTakeEffect: false } });
+    turn.meter = this.#admission.meterFor(turn.request);
+    const early = turn.meter?.refusal();
+    return early && this.#refuse(turn, early);
+  }
+
+  /** Appends the result of the write to the log. */
+  #evaluateWrite(turn: Turn<WriteRequest>): TableResult | "wait" {
+    const { request, served, meter } = turn;
+    if (request.kind === "partition" || request.route !== undefined) this.#openGate(true);
+    const [replica, pending, gate] = [this.#replica, this.#pending, this.#gate];
+    gate?.recordStamp(request);
+    const decision = decisionOf(withIndexes(request, replica), { replica, pending, gate, clock: served.clock!, meter });
+    // The budgets of a typed request are known only now.
+    const refusal = meter?.refusal();
+    if (refusal !== undefined) return this.#refuse(turn, refusal);
+    served.units = meter?.spend();
+    served.index = pending.append({ ...decision, operation: operationIdOf(request), digest: served.digest });
+    gate?.onAppended(decision);
+    this.#sweeper.finishDrops(decision);
+    return "wait";
+  }
+
+  /** Waits until the deletes of expired items are committed. A failing disk cannot commit them, so the read goes on. */
+  #expireBeforeRead({ request, served }: Turn): Verdict {
+    const hasExpired = this.#sweeper.hasExpired(served.clock!, this.#gate);
+    if (hasExpired) this.#sweeper.expire(served.clock!, this.#gate);
+    const isExpiring = hasExpired || (isDynamoDbCall(request) && this.#sweeper.isExpiringTyped);
+    return isExpiring && !this.#replica.disk.isFailing ? "wait" : undefined;
+  }
+
+  #evaluateRead({ request, served, pass, votes }: Turn<ReadRequest>): TableResult | "wait" {
+    const { log, host, disk } = this.#replica;
+    const report = this.#report(pass.lease === undefined ? "round" : "lease", votes);
+    if (request.kind === "export") return this.#exports.read(request, log.rows, report, host.now);
+    // On a failing disk expired items are hidden. Typed items outlast their time to live, as they may in DynamoDB, and
+    // an archive has the expiry times instead.
+    const hiddenBy = disk.isFailing ? served.clock! : 0;
+    const mayWatch = isPoll(request) && request.since !== undefined && host.now < served.watchUntil;
+    if (mayWatch && served.index === log.commitIndex) return "wait";
+    if (!isDynamoDbCall(request) && disk.isFailing && this.#dependsOnRenewal(request, report, hiddenBy)) return "wait";
+    const result = this.#admission.read(request, (meter): TableResult =>
+      isDynamoDbCall(request)
+        ? {
+            outcome: "dynamodb",
+            ...host.dynamoDb!()!.read(request, { rows: log.rows, wall: host.wall, meter }),
+            report,
+          }
+        : withTags(request, log, read(request, log, report, hiddenBy, this.#gate?.rows)),
+    );
+    if (result === "waiting") return this.#pause(DRAW_POLL_MS);
+    if (result === "building") return this.#pause(SLICE_PAUSE_MS);
+    if (mayWatch && result.outcome === "changes" && result.changes.length === 0) {
+      served.index = log.commitIndex;
+      return "wait";
+    }
+    if (report.proof === "lease" && !isPoll(request) && this.#leader.votesOfLease(RENEW_SHARE) === undefined)
+      this.#leader.requestRound();
+    return result;
+  }
+
+  /**
+   * Throttles a write, or holds it and all later ones back. Like a read, throttling needs proof that this node still
+   * leads: otherwise the write could be the retry of one that a later leader has applied.
+   */
+  #refuse({ served: { round }, pass }: Turn, refusal: Refusal): TableResult | "wait" {
+    const leader = this.#leader;
+    if (refusal === "waiting") this.#pause(DRAW_POLL_MS);
+    else if ((leader.votesOfLease() ?? leader.votesOfRound(round)) === undefined) leader.requestRound(round);
+    else return refusal;
+    pass.isUndecided = true;
+    return "wait";
+  }
+
+  #pause(ms: Millis): "wait" {
+    this.#nextSliceAt = this.#replica.host.now + ms;
+    return "wait";
+  }
+
+  /** The index of the entry that an earlier attempt of this write has appended. */
+  #knownIndexOf(request: TableRequest): number | undefined {
+    const operation = operationIdOf(request);
+    return operation === undefined ? undefined : this.#pending.indexOf(operation);
   }
 
   /**
@@ -239,7 +422,7 @@ export class Service {
     if (request.kind === "partition" && request.step.type === "release")
       return index === undefined ? this.#gate?.decisionOf(request.step) : log.entry(index);
     if (request.kind !== "define" || this.#sweeper.isDropping) return undefined;
-    const decision = decisionOf(request, this.#replica, this.#pending, 0);
+    const decision = decisionOf(request, { replica: this.#replica, pending: this.#pending, clock: 0 });
     const isSame = decision.failure === undefined && decision.rows.every((row) => row === log.rows.get(row[0]));
     return isSame ? decision : undefined;
   }
@@ -248,7 +431,7 @@ export class Service {
    * Whether the read would see an expired item that an unfinished write may renew once the disk works. Such an item can
    * be neither shown nor reported as gone.
    */
-  #dependsOnRenewal(request: ReadRequest, report: TableReport, clock: Millis): boolean {
+  #dependsOnRenewal(request: PlainRead, report: TableReport, clock: Millis): boolean {
     const { log } = this.#replica;
     const rows = this.#gate?.rows ?? log.rows;
     const written = [...this.#pending.rows.values()].flatMap(([address, text]) => (text === null ? [] : address));
@@ -264,92 +447,6 @@ export class Service {
       this.#gate = new Gate(this.#replica, this.#pending, (index) => this.#leader.isCopied(index));
   }
 
-  #read(id: RequestId, served: Served, request: AnyReadRequest, report: TableReport): void {
-    const { log, host, disk } = this.#replica;
-    if (this.#sweeper.hasExpired(served.clock!, this.#gate)) {
-      this.#sweeper.expire(served.clock!, this.#gate);
-      if (!disk.isFailing) return;
-    }
-    // A failing disk cannot commit those deletes, so the items are hidden. An archive has their expiry times instead.
-    const hiddenBy = disk.isFailing ? served.clock! : 0;
-    if (request.kind === "export") return this.#end(id, this.#exports.read(request, log.rows, report, host.now));
-    const mayWatch = request.kind === "changes" && request.since !== undefined && host.now < served.watchUntil;
-    if (mayWatch && served.index === log.commitIndex) return;
-    // On a failing disk typed items outlast their time to live, as they may in DynamoDB.
-    if (request.kind === "dynamodb-read" && this.#sweeper.isExpiringTyped && !disk.isFailing) return;
-    if (request.kind !== "dynamodb-read" && disk.isFailing && this.#dependsOnRenewal(request, report, hiddenBy)) return;
-    const result = this.#admission.read(request, (meter): TableResult =>
-      request.kind === "dynamodb-read"
-        ? {
-            outcome: "dynamodb",
-            ...host.dynamoDb!()!.read(request, { rows: log.rows, wall: host.wall, meter }),
-            report,
-          }
-        : readWithTags(request, log, () => read(request, log, report, hiddenBy, this.#gate?.rows)),
-    );
-    if (result === "waiting") return void (this.#nextSliceAt = host.now + DRAW_POLL_MS);
-    if (result === "building") return void (this.#nextSliceAt = host.now + SLICE_PAUSE_MS);
-    if (mayWatch && result.outcome === "changes" && result.changes.length === 0)
-      return void (served.index = log.commitIndex);
-    if (report.proof === "lease" && request.kind !== "changes" && this.#leader.votesOfLease(RENEW_SHARE) === undefined)
-      this.#leader.requestRound();
-    this.#end(id, result);
-  }
-
-  /**
-   * Returns false if the write has to wait. Like a read, throttling needs proof that this node still leads: otherwise
-   * the write could be the retry of one that a later leader has applied.
-   */
-  #throttle(id: RequestId, { round }: Served, refusal: Refusal): boolean {
-    const leader = this.#leader;
-    if (refusal === "waiting") this.#nextSliceAt = this.#replica.host.now + DRAW_POLL_MS;
-    else if ((leader.votesOfLease() ?? leader.votesOfRound(round)) === undefined) leader.requestRound(round);
-    else this.#end(id, refusal);
-    return !this.#served.has(id);
-  }
-
-  /** Writes also wait for a drop to finish, because the space that it frees counts only once it is committed. */
-  #isBusy(): boolean {
-    return this.#pending.weight > PENDING_WEIGHT_MAX || this.#sweeper.isDropping;
-  }
-
-  /** Whether an earlier attempt of this write may have been applied so long ago that its outcome is forgotten. */
-  #mayHaveForgotten(request: WriteRequest): boolean {
-    if (!("since" in request) || this.#pending.indexOf(request.operation) !== undefined) return false;
-    const since = request.since ?? Infinity;
-    return (this.#gate?.sinceOf(since) ?? since) < this.#replica.log.rows.forgottenUpTo;
-  }
-
-  /** Appends the write unless its operation is known already. Returns the index of its entry, if it is admitted. */
-  #write(request: WriteRequest, served: Served): number | Refusal {
-    const { clock = 0, digest } = served;
-    const operation = "operation" in request ? request.operation : undefined;
-    // An internal step reads no items, and may have to release the locks that keep them from expiring.
-    if (request.kind !== "partition" && !this.#sweeper.expire(clock, this.#gate)) return "waiting";
-    const known = operation === undefined ? undefined : this.#pending.indexOf(operation);
-    if (known !== undefined) return known;
-    // A participant has throttled this transaction, and its coordinator only had to learn that it is no retry.
-    const failure = request.route?.vote?.failure;
-    if (failure?.code === "throttled") return { outcome: "failed", failure: { ...failure, mayTakeEffect: false } };
-    const meter = this.#admission.meterFor(request);
-    const early = meter?.refusal();
-    if (early !== undefined) return early;
-    if (request.kind === "partition" || request.route !== undefined) this.#openGate(true);
-    this.#gate?.recordStamp(request);
-    const decision =
-      request.kind === "partition"
-        ? this.#gate!.decisionOf(request.step)
-        : decisionOf(withIndexes(request, this.#replica), this.#replica, this.#pending, clock, meter);
-    // The budgets of a typed request are known only now.
-    const refusal = meter?.refusal();
-    if (refusal !== undefined) return refusal;
-    served.units = meter?.spend();
-    const index = this.#pending.append({ ...decision, operation, digest });
-    this.#gate?.onAppended(decision);
-    this.#sweeper.finishDrops(decision);
-    return index;
-  }
-
   #answerWrites(): void {
     const { log } = this.#replica;
     const done = this.#pending.takeCommitted();
@@ -357,7 +454,8 @@ export class Service {
       if (index <= log.commitIndex && !isRead(request)) {
         if (isStepOfTransaction(request) && !this.#leader.isCopied(index)) continue;
         const entry = done.get(index) ?? log.entry(index);
-        const first = entry?.digest ?? ("operation" in request ? log.rows.digestOf(request.operation) : 0);
+        const operation = operationIdOf(request);
+        const first = entry?.digest ?? (operation === undefined ? 0 : log.rows.digestOf(operation));
         this.#end(id, first !== 0 && first !== digest ? REUSED : this.#resultOf(request, index, entry, units));
       }
   }
@@ -366,8 +464,7 @@ export class Service {
     const { log } = this.#replica;
     const votes = votersOf(log.config).filter((node) => this.#leader.has(node, index));
     const report = { ...this.#report("log", votes), index, ...(units !== undefined && { units }) };
-    if (entry === undefined)
-      return resultOfOutcome(request, log.rows.outcomeOf("operation" in request ? request.operation : ""), report);
+    if (entry === undefined) return resultOfOutcome(request, log.rows.outcomeOf(operationIdOf(request) ?? ""), report);
     return withVersions(resultOfEntry(request, entry, report), log.rows);
   }
 

@@ -2,6 +2,7 @@
 
 import type { Cost } from "../../access/guest-rates.ts";
 import { entryWeight } from "../rows/entry.ts";
+import { has, touchedBy, writesItems } from "../request-kinds.ts";
 import { ITEM_BYTES_MAX, PAGE_BYTES_MAX, type TableRequest, type TableResult } from "../table-request.ts";
 
 /** The most that a rejected write is taken to have read. */
@@ -22,7 +23,7 @@ export function bytesIn(result: TableResult): number {
 }
 
 export function costOf(request: TableRequest, result: TableResult): Cost {
-  if (!("writes" in request)) return hiddenCosts.get(result) ?? { read: bytesIn(result), written: 0 };
+  if (!writesItems(request)) return hiddenCosts.get(result) ?? { read: bytesIn(result), written: 0 };
   // The log has every resulting item in full, even one that was only checked.
   const written = entryWeight({ rows: request.writes.map(() => ["", null, 0, 0]) }) + bytesIn(result);
   if (result.outcome !== "failed") return { read: 0, written };
@@ -34,6 +35,6 @@ export function costOf(request: TableRequest, result: TableResult): Cost {
 
 /** The most bytes of items that the request can read or log in one group. */
 export function worstCaseBytes(request: TableRequest): number {
-  const items = "writes" in request ? request.writes.length : request.kind === "get" ? request.keys.length : Infinity;
+  const items = has(request, "access", "keys") ? touchedBy(request).length : Infinity;
   return Math.min(items * ITEM_BYTES_MAX, PAGE_BYTES_MAX);
 }

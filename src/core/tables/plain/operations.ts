@@ -1,7 +1,7 @@
 /** Distinguishes a retry of a write from a different write that reuses its operation id. */
 
 import { hash52 } from "../../../base/hash52.ts";
-import type { ItemWrite, Json, TableRequest } from "../table-request.ts";
+import type { ItemWrite, Json } from "../table-request.ts";
 
 /** Normalizes a value, because a retry may list an object's attributes or a condition's tests in another order. */
 function canonical(value: Json | undefined): unknown {
@@ -24,12 +24,4 @@ export function digestOf(writes: readonly ItemWrite[]): number {
     typeof condition === "object" ? condition.map(textOf).sort() : condition,
   ]);
   return hash52(JSON.stringify(texts)) || 1;
-}
-
-/** Undefined for a request whose operation id is never chosen by the application. */
-export function digestOfRequest(request: TableRequest): number | undefined {
-  if (request.kind === "dynamodb-write") return hash52(`${request.action} ${request.body}`) || 1;
-  if (request.kind === "drop") return hash52(JSON.stringify([request.kind, request.table, request.index])) || 1;
-  if (request.kind === "batch") return hash52(`${request.kind} ${digestOf(request.writes)}`) || 1;
-  return request.kind === "write" ? digestOf(request.writes) : undefined;
 }
