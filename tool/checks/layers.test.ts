@@ -29,6 +29,39 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ["bench/", 6],
 ];
 
+const TABLES = "src/core/tables/";
+
+/**
+ * The order within the tables, lowest first. A file may import code from its own entry and from earlier lines, and
+ * types from anywhere. The longest matching prefix gives a file's entry.
+ */
+const TABLE_ORDER: readonly (readonly string[])[] = [
+  // The vocabulary of requests and messages.
+  ["raft/group-types.ts", "raft/era.ts", "partitions/partition-request.ts"],
+  ["table-request.ts"],
+  ["rows/"],
+  ["group-host.ts", "group-message.ts"],
+  ["raft/", "partitions/json-row.ts"],
+  // The rows in which later features keep their settings. Defining and dropping a table writes them.
+  [
+    "capacity/capacity-setting.ts",
+    "partitions/catalog.ts",
+    "partitions/descriptor.ts",
+    "point-in-time/history-setting.ts",
+    "point-in-time/restore-marker.ts",
+  ],
+  ["plain/"],
+  ["request-kinds.ts"],
+  ["partitions/transaction-rows.ts"],
+  ["capacity/", "guests/", "point-in-time/", "recovery/"],
+  ["partitions/"],
+  ["serving/"],
+  ["application.ts"],
+  ["group.ts"],
+  ["partitions/groups.ts"],
+  ["tables.ts"],
+];
+
 interface ForbiddenImports {
   readonly from: string;
   readonly to: readonly string[];
@@ -195,6 +228,22 @@ function upwardImports(files: Files): string[] {
   });
 }
 
+function tableEntryOf(path: string): { prefix: string; line: number } | undefined {
+  const entries = TABLE_ORDER.flatMap((prefixes, line) => prefixes.map((prefix) => ({ prefix, line })));
+  const matching = entries.filter(({ prefix }) => path.startsWith(TABLES + prefix));
+  return matching.sort((a, b) => b.prefix.length - a.prefix.length)[0];
+}
+
+function importsAgainstTableOrder(files: Files): string[] {
+  return eachImport(files, (from, to, typeOnly) => {
+    if (!from.startsWith(TABLES) || !to.startsWith(TABLES) || TEST_CODE.test(from)) return undefined;
+    const [own, other] = [tableEntryOf(from), tableEntryOf(to)];
+    if (own === undefined || other === undefined) return "both files need an entry in TABLE_ORDER";
+    const isAllowed = typeOnly || own.prefix === other.prefix || other.line < own.line;
+    return isAllowed ? undefined : `${other.prefix} does not precede ${own.prefix} in TABLE_ORDER`;
+  });
+}
+
 function forbiddenImports(files: Files): string[] {
   return eachImport(files, (from, to) => {
     const rule = FORBIDDEN_IMPORTS.find(
@@ -304,6 +353,17 @@ test("the demo and the server use only their allowed imports", () => {
   for (const path of ["signaling/a.ts", "cli/a.ts", "playwright/a.ts"])
     expect(unlistedImports(files({ [path]: `import "../src/browser/b.ts";` })), path).toHaveLength(1);
   expect(unlistedImports(tree)).toEqual([]);
+});
+
+test("the folders of the tables import code only from the folders before them", () => {
+  const violations = (path: string, text: string): string[] =>
+    importsAgainstTableOrder(files({ [TABLES + path]: text }));
+  expect(violations("plain/a.ts", `import "../serving/b.ts";`)).toHaveLength(1);
+  expect(violations("guests/a.ts", `import "../capacity/b.ts";`)).toHaveLength(1);
+  expect(violations("unlisted/a.ts", `import "../rows/b.ts";`)).toHaveLength(1);
+  expect(violations("plain/a.ts", `import type { B } from "../serving/b.ts";`)).toEqual([]);
+  expect(violations("serving/a.ts", `import "../plain/b.ts"; import "./c.ts";`)).toEqual([]);
+  expect(importsAgainstTableOrder(tree)).toEqual([]);
 });
 
 test("Raft imports nothing that knows of items or requests", () => {

@@ -5,7 +5,7 @@ import { tablePrefix } from "../tables/rows/address.ts";
 import { isSameJson } from "../tables/plain/operations.ts";
 import { assertNotRestoring } from "../tables/point-in-time/restore-marker.ts";
 import { Refused, quoted } from "../tables/rows/refused.ts";
-import { type RestoredTable, tableRefusal } from "../tables/serving/restored-table.ts";
+import { type RestoredTable, tableRefusal } from "../tables/plain/restored-table.ts";
 import type { ArchivedTable, Item } from "../tables/table-request.ts";
 import { TYPED_TABLES_MAX, uuidOf } from "./catalog/create-table.ts";
 import { checkIndexes, keyAttributesOf, repeatedIn } from "./catalog/key-schema.ts";

@@ -5,7 +5,7 @@ import { preferredFor } from "./partitions/placement.ts";
 import type { Application } from "./raft/application.ts";
 import { changedAfter, leftPages } from "./recovery/left-behind.ts";
 import { ChangeFeeds } from "./serving/change-feeds.ts";
-import { bumpRows } from "./serving/item-versions.ts";
+import { bumpRows } from "./recovery/item-versions.ts";
 
 export const TABLES: Application = {
   observerFrom: (base, weightMax) => new ChangeFeeds(base, weightMax),

@@ -137,7 +137,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       ],
     },
   },
-  "core/tables/serving/cursor-tags.ts": {
+  "core/tables/recovery/cursor-tags.ts": {
     "cursor-outlives-its-history": {
       trap: "A page that slept through a restore shows a seat that belongs to somebody else.",
       bug: "A change cursor names only an index, which the restored server uses again.",

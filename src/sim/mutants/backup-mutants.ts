@@ -23,7 +23,7 @@ export const backupMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "core/tables/serving/restoring.ts": {
+  "core/tables/plain/restoring.ts": {
     "restore-overwrites-newer-items": {
       trap: "A restore undoes an acknowledged write without being told to.",
       bug: "A restore always replaces items that differ.",

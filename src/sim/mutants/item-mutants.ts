@@ -16,7 +16,7 @@ export const itemMutants = mutantsIn<Mutant>({
       replace: "[test.attribute]",
     },
   },
-  "core/tables/serving/item-versions.ts": {
+  "core/tables/recovery/item-versions.ts": {
     "restored-server-reuses-versions": {
       trap: "A version from before a restore lets its holder overwrite another customer's seat.",
       bug: "A bump continues the count instead of taking its version from the clock.",

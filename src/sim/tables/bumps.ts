@@ -1,7 +1,7 @@
 /** The model's versions are log indexes. This reads the bumps in all logs, and translates what callers send and get. */
 
 import type { Log } from "../../core/tables/raft/log.ts";
-import { isBump } from "../../core/tables/serving/item-versions.ts";
+import { isBump } from "../../core/tables/recovery/item-versions.ts";
 import type { FoundItem, TableRequest, TableResult } from "../../core/tables/table-request.ts";
 
 export class Bumps {

@@ -1,5 +1,5 @@
 /**
- * Validates and restores the tables of an archive. `core/tables/serving/restoring.ts` decides what happens to each
+ * Validates and restores the tables of an archive. `core/tables/plain/restoring.ts` decides what happens to each
  * table and item.
  *
  * Limits: all items are in memory at once. One request is in flight, so that other writers get their turn, and so that
@@ -12,8 +12,8 @@ import { typeIn } from "../../core/tables/rows/address.ts";
 import type { DynamoDbEngine } from "../../core/tables/serving/dynamodb-engine.ts";
 import { batchesOf, rowWeight } from "../../core/tables/rows/entry.ts";
 import { Refused, quoted } from "../../core/tables/rows/refused.ts";
-import type { RestoredTable } from "../../core/tables/serving/restored-table.ts";
-import { type ItemOutcome, type TableOutcome, restore, restoredTable } from "../../core/tables/serving/restoring.ts";
+import type { RestoredTable } from "../../core/tables/plain/restored-table.ts";
+import { type ItemOutcome, type TableOutcome, restore, restoredTable } from "../../core/tables/plain/restoring.ts";
 import { viewOf } from "../../core/tables/rows/row-view.ts";
 import { Rows } from "../../core/tables/rows/rows.ts";
 import {

@@ -10,7 +10,7 @@ import { toHex } from "../../base/bytes.ts";
 import { NoMajorityError, NotReadyError, OutcomeUnknownError, OverloadedError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { continuing } from "../../core/tables/serving/cursor-tags.ts";
+import { continuing } from "../../core/tables/recovery/cursor-tags.ts";
 import { batchesOf } from "../../core/tables/rows/entry.ts";
 import {
   type FoundItem,

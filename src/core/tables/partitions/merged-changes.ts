@@ -6,7 +6,7 @@
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
-import { continuing } from "../serving/cursor-tags.ts";
+import { continuing } from "../recovery/cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { type ItemChanged, type TableRequest, cursorAt } from "../table-request.ts";
 import { type Target, routed } from "./routes.ts";

@@ -8,7 +8,7 @@ import { addressOf, hashIn } from "../rows/address.ts";
 import { capacityAddress } from "../capacity/capacity-setting.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import { bytesIn, withCost } from "../guests/costs.ts";
-import { continuing } from "../serving/cursor-tags.ts";
+import { continuing } from "../recovery/cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { anyText, parsed } from "../group-message.ts";
 import { indexesOf } from "../plain/indexes.ts";

@@ -4,7 +4,7 @@ import { END } from "../rows/address.ts";
 import { removalRows } from "../plain/drop.ts";
 import { NO_HISTORY } from "../raft/term-history.ts";
 import { settingsAddress } from "../plain/item.ts";
-import { bumpAt } from "../serving/item-versions.ts";
+import { bumpAt } from "../recovery/item-versions.ts";
 import type { PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import { CATALOG, type Catalog, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";

@@ -9,7 +9,7 @@ import { KeyChecker, keyNames } from "./key-checker.ts";
 import { isSameJson } from "./operations.ts";
 import { assertNotRestoring } from "../point-in-time/restore-marker.ts";
 import { Refused, quoted } from "../rows/refused.ts";
-import { type RestoredTable, tableRefusal } from "../serving/restored-table.ts";
+import { type RestoredTable, tableRefusal } from "./restored-table.ts";
 import type { RowView } from "../rows/row-view.ts";
 import { completeSettings } from "./table-list.ts";
 import { type ArchivedTable, ITEM_DEPTH_MAX, type KeyType, TABLE_NAME, type TableSettings } from "../table-request.ts";

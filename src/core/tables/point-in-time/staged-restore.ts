@@ -8,7 +8,7 @@ import { dropMarker } from "../plain/drop.ts";
 import type { DynamoDbEngine } from "../serving/dynamodb-engine.ts";
 import type { Row } from "../rows/entry.ts";
 import { settingsAddress } from "../plain/item.ts";
-import { restoredTable } from "../serving/restoring.ts";
+import { restoredTable } from "../plain/restoring.ts";
 import type { RowView } from "../rows/row-view.ts";
 import type { TableRequest } from "../table-request.ts";
 import { isRestoreMarker, jobIn, restoreMarker } from "./restore-marker.ts";

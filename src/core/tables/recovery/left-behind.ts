@@ -21,7 +21,7 @@ import { type Row, batchesOf } from "../rows/entry.ts";
 import * as shapes from "../group-message.ts";
 import { indexesAddress } from "../plain/indexes.ts";
 import { settingsAddress } from "../plain/item.ts";
-import { versionAt } from "../serving/item-versions.ts";
+import { versionAt } from "./item-versions.ts";
 import { typesAddress } from "../plain/key-checker.ts";
 import type { Log } from "../raft/log.ts";
 import { DESCRIPTOR, covers } from "../partitions/descriptor.ts";

@@ -7,7 +7,7 @@ import type { Millis } from "../../protocol/identifiers.ts";
 import { REPLY_ADDRESS } from "../rows/address.ts";
 import type { Meter } from "../capacity/meter.ts";
 import type { Entry, Row } from "../rows/entry.ts";
-import type { RestoredTable } from "./restored-table.ts";
+import type { RestoredTable } from "../plain/restored-table.ts";
 import type { RowView } from "../rows/row-view.ts";
 import type { Rows } from "../rows/rows.ts";
 import type { ArchivedTable, DynamoDbCall, DynamoDbReply } from "../table-request.ts";

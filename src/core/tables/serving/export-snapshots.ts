@@ -9,7 +9,7 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import { LEFT_BEHIND, tablePrefix } from "../rows/address.ts";
 import { type Row, rowWeight } from "../rows/entry.ts";
-import { isBump, versionAt } from "./item-versions.ts";
+import { isBump, versionAt } from "../recovery/item-versions.ts";
 import { RECEIPTS } from "../partitions/transaction-rows.ts";
 import type { Rows } from "../rows/rows.ts";
 import { isOfStream } from "../rows/stream-rows.ts";

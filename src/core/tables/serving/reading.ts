@@ -3,10 +3,10 @@
 import { feedsOf } from "./change-feeds.ts";
 import type { Millis } from "../../protocol/identifiers.ts";
 import { addressOf, parseAddress } from "../rows/address.ts";
-import { untagged } from "./cursor-tags.ts";
+import { untagged } from "../recovery/cursor-tags.ts";
 import { type Row, foundIn, rowWeight } from "../rows/entry.ts";
 import { type RowAt, assertPage, keyItem, keyOf, settingsOf } from "../plain/item.ts";
-import { withVersions } from "./item-versions.ts";
+import { withVersions } from "../recovery/item-versions.ts";
 import { KeyChecker } from "../plain/key-checker.ts";
 import { hasItemIn, spelledItem } from "../plain/key-spellings.ts";
 import type { Log } from "../raft/log.ts";

@@ -15,7 +15,7 @@ import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
 import type { Bootstrap } from "../recovery/bootstrap.ts";
 import { Admission, DRAW_POLL_MS } from "../capacity/admission.ts";
 import type { Meter } from "../capacity/meter.ts";
-import { withTags } from "./cursor-tags.ts";
+import { withTags } from "../recovery/cursor-tags.ts";
 import type { Election } from "../raft/election.ts";
 import { isBegunBy } from "../raft/era.ts";
 import type { MessageOf } from "../group-message.ts";

@@ -15,7 +15,7 @@ import type { Decision, PendingEntries } from "./pending-entries.ts";
 import { assertRecordable } from "../point-in-time/history-setting.ts";
 import { stage } from "../point-in-time/staged-restore.ts";
 import type { Replica } from "../raft/replica.ts";
-import { restore } from "./restoring.ts";
+import { restore } from "../plain/restoring.ts";
 import type { Gate } from "../partitions/gate.ts";
 import { type WriteRequest, type WritesRequest, needsEngine, writesItems } from "../request-kinds.ts";
 import { isOfStream } from "../rows/stream-rows.ts";

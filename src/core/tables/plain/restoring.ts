@@ -8,10 +8,10 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import { REPLY_ADDRESS } from "../rows/address.ts";
-import type { DynamoDbEngine } from "./dynamodb-engine.ts";
+import type { DynamoDbEngine } from "../serving/dynamodb-engine.ts";
 import type { Row } from "../rows/entry.ts";
-import { isSameJson } from "../plain/operations.ts";
-import { restoredPlainTable } from "../plain/restored-plain-table.ts";
+import { isSameJson } from "./operations.ts";
+import { restoredPlainTable } from "./restored-plain-table.ts";
 import { type RestoredTable, type TableState, tableRefusal } from "./restored-table.ts";
 import type { RowView } from "../rows/row-view.ts";
 import type { ArchivedTable, TableRequest } from "../table-request.ts";
