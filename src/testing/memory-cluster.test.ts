@@ -16,7 +16,7 @@ async function open(...given: Parameters<typeof MemoryCluster.of>) {
 
 test("both entry points export the released names", async () => {
   expect(Object.keys(published).sort()).toEqual(["MemoryCluster", "nodeId"]);
-  expect(Object.keys(testing)).toEqual(["testCluster"]);
+  expect(new Set(Object.keys(testing))).toEqual(new Set(["dynamodbFaults", "testCluster"]));
   await using cluster = await testing.testCluster(1);
   const released = ["add", "close", "cut", "heal", "pass", "restart", "stores"];
   expect(Object.keys(cluster).sort()).toEqual([...released, "throttle"]);
