@@ -157,6 +157,7 @@ export const tablePoints = [
   "served at rest",
   "served in the healthy core",
   "stepped-down",
+  "stream record of another term",
   "transaction",
   "typed drop checked",
   "typed index page checked",

@@ -4,7 +4,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 
 const MISSED = "A consumer silently misses a change.";
 
-const by = (name: string) => ({ caughtBy: ["changes"], scenario: `table-stream-${name}` }) as const;
+const by = (name: string) => ({ caughtBy: ["scenario"], scenario: `table-stream-${name}` }) as const;
 
 export const streamMutants = mutantsIn<Mutant>({
   "core/dynamodb/streams/recording.ts": {

@@ -84,6 +84,14 @@ describe("records", () => {
     expect(eventsIn(read())).toEqual(["INSERT a", "INSERT b", "REMOVE a", "INSERT c"]);
   });
 
+  test("PartiQL's statements have records", () => {
+    const { db, read } = users();
+    db.call("ExecuteStatement", { Statement: "INSERT INTO users VALUE {'id': 'a'}" });
+    db.call("BatchExecuteStatement", { Statements: [{ Statement: "UPDATE users SET n = 1 WHERE id = 'a'" }] });
+    db.call("ExecuteTransaction", { TransactStatements: [{ Statement: "DELETE FROM users WHERE id = 'a'" }] });
+    expect(eventsIn(read())).toEqual(["INSERT a", "MODIFY a", "REMOVE a"]);
+  });
+
   test("two images that exceed a row are stored in several, and a page ends at 1 MB", () => {
     const { db, read, put } = users();
     const texts = ["\u0001", "\u0002"].map((character) => character.repeat(300_000));
