@@ -9,20 +9,23 @@ import { type AttributeValue, type TypedItem, membersOf, setAttribute, typeOf } 
 import { excerpt } from "../values/json-casts.ts";
 import { normalizeNumber } from "../values/number.ts";
 import { parseItem, parseValue } from "../values/parse-value.ts";
+import type { Cursor } from "./cursor.ts";
 import type { Expression } from "./parse-expression.ts";
 
 type Call = Extract<Expression, { kind: "call" }>;
 
 const TESTS = ["attribute_exists", "attribute_not_exists", "attribute_type", "begins_with", "contains"];
 const COMPARISONS = ["=", "<>", "<", "<=", ">", ">=", "BETWEEN"];
-const FUNCTIONS = new Map(Object.entries({ ...ARITIES, set_add: 2, set_delete: 2 }));
+const FUNCTIONS = new Map(Object.entries(ARITIES));
 
 export class Compiler extends Faults {
+  readonly #cursor: Cursor;
   readonly #parameters: readonly AttributeValue[];
 
   /** There must be a parameter for each question mark. */
-  constructor(parameters: readonly AttributeValue[]) {
+  constructor(cursor: Cursor, parameters: readonly AttributeValue[]) {
     super();
+    this.#cursor = cursor;
     this.#parameters = parameters;
   }
 
@@ -35,7 +38,7 @@ export class Compiler extends Faults {
     if (node.kind === "AND" || node.kind === "OR" || node.kind === "NOT")
       return { kind: node.kind, conditions: node.operands.map((each) => this.condition(each)) };
     if (node.kind === "call") {
-      if (!isTest(node)) throw misused(node);
+      if (!isTest(node)) throw this.#misused(node);
       return this.#test(node.name as Test, operandsOf(node));
     }
     if (node.kind === "IN") {
@@ -57,17 +60,30 @@ export class Compiler extends Faults {
   assignment(path: Path, node: Expression): UpdateAction {
     if (node.kind !== "call" || (node.name !== "set_add" && node.name !== "set_delete"))
       return { kind: "SET", path, term: this.#term(node) };
-    const [target, members] = operandsOf(node) as [Expression, Expression];
+    const name = node.name.toUpperCase();
+    if (node.operands.length !== 2) throw this.#errorAt(node, `${name} must have exactly two arguments`);
+    const [target, members] = node.operands as [Expression, Expression];
     if (target.kind !== "path" || JSON.stringify(target.path) !== JSON.stringify(path))
-      throw invalid(`The first argument to ${node.name.toUpperCase()} must equal the assignment value`);
+      throw this.#errorAt(node, `The first argument to ${name} must equal the assignment value`);
     const value = this.#value(members);
-    if (membersOf(value) === undefined) this.noteOperandType(node.name.toUpperCase(), typeOf(value));
+    if (membersOf(value) === undefined)
+      throw this.#errorAt(node, `The second argument to ${name} must be a value with type SET`);
     return { kind: node.name === "set_add" ? "ADD" : "DELETE", path, value };
   }
 
   item(node: Expression): TypedItem {
     if (node.kind !== "map") throw invalid("INSERT needs an item in braces, such as VALUE {'id': ?}");
     return parseItem(this.#map(node.operands, () => "root"));
+  }
+
+  #errorAt({ token }: Call, message: string): DynamoDbError {
+    return invalid(`${message} ${this.#cursor.placeOf(token)}`);
+  }
+
+  #misused(call: Call): DynamoDbError {
+    return FUNCTIONS.has(call.name)
+      ? invalid(`The function is not allowed to be used this way in an expression; function: ${call.name}`)
+      : this.#errorAt(call, `Unrecognized function: ${excerpt(call.name)}`);
   }
 
   #test(kind: Test, nodes: readonly Expression[]): Condition {
@@ -107,7 +123,7 @@ export class Compiler extends Faults {
     if (node.kind === "parameter") return this.#parameters[node.position]!;
     if (node.kind === "value") return node.value.N === undefined ? node.value : { N: numberAt(node.value.N, place) };
     if (node.kind === "map") return { M: this.#map(node.operands, (name) => `${place}.${name}`) };
-    if (node.kind === "call") throw misused(node);
+    if (node.kind === "call") throw this.#misused(node);
     if (node.kind === "path")
       throw invalid(
         `Expected a value, but found the attribute name ${excerpt(node.path[0])}. Strings are in single quotes`,
@@ -132,13 +148,6 @@ export class Compiler extends Faults {
 }
 
 const isTest = (node: Expression): boolean => node.kind === "call" && TESTS.includes(node.name);
-
-const misused = ({ name }: Call): DynamoDbError =>
-  invalid(
-    FUNCTIONS.has(name)
-      ? `The function is not allowed to be used this way in an expression; function: ${name}`
-      : `Unrecognized function: ${excerpt(name)}`,
-  );
 
 function operandsOf({ name, operands }: Call): readonly Expression[] {
   if (operands.length === FUNCTIONS.get(name)) return operands;

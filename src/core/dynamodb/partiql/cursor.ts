@@ -24,12 +24,14 @@ export const malformed = (detail: string): DynamoDbError =>
 export class Cursor {
   /** The number of question marks that have been passed. */
   parameters = 0;
+  readonly #statement: string;
   readonly #tokens: readonly Token[];
   #at = 0;
   #nesting = 0;
   #operators = 0;
 
   constructor(statement: string) {
+    this.#statement = statement;
     this.#tokens = [...tokensOf(statement)];
     const { kind, text } = this.#tokens.at(-1)!;
     if (kind === "invalid") throw text === "`" ? unsupported("Ion literals in PartiQL") : malformed("");
@@ -46,6 +48,12 @@ export class Cursor {
   get isAtName(): boolean {
     const { kind, upper } = this.token;
     return kind === "name" || (kind === "word" && !KEYWORDS.has(upper));
+  }
+
+  /** Where a token is, as DynamoDB's messages end: "at line:column:length". */
+  placeOf({ start, text }: Token): string {
+    const lines = this.#statement.slice(0, start).split("\n");
+    return `at ${lines.length}:${lines.at(-1)!.length + 1}:${text.length}`;
   }
 
   /** Returns the current token and moves to the next. */
@@ -103,6 +111,7 @@ export class Cursor {
   unexpected(detail: string): DynamoDbError {
     const { kind, upper } = this.token;
     if (!LACKING.has(upper)) return malformed(detail);
-    return invalid(`Unsupported ${kind === "symbol" || upper === "LIKE" ? "operator" : "clause"}: ${upper}`);
+    const what = kind === "symbol" || upper === "LIKE" ? "operator" : "clause";
+    return invalid(`Unsupported ${what}: ${upper} ${this.placeOf(this.token)}`);
   }
 }

@@ -15,7 +15,7 @@ import { valueBytes } from "../values/size.ts";
 import { STATEMENT, isMixed, parseSelect, parseWrite } from "./requests.ts";
 import { placeSelect, selectItem } from "./select.ts";
 import type { StatementInput, WriteStatement } from "./statement.ts";
-import { conjunctsOf, keyIn } from "./where-keys.ts";
+import { hasFurtherCondition, keyIn } from "./where-keys.ts";
 import { placeStatement } from "./write.ts";
 
 const ACTION = "ExecuteTransaction";
@@ -72,7 +72,7 @@ const bytesOf = ({ Statement, Parameters = [] }: StatementInput): number =>
 function checkExists(statement: WriteStatement, table: TypedTable): void {
   if (statement.kind !== "ConditionCheck") return;
   const { where } = statement;
-  if (keyIn(where, table) === undefined || conjunctsOf(where!).length === table.keys.length)
+  if (keyIn(where, table) === undefined || !hasFurtherCondition(where!, table))
     throw invalid("EXISTS() must contain a single item read with additional condition");
 }
 

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { engine } from "../engine.ts";
+import { attributeDefinitions, keySchema } from "../testing/local-engine.ts";
 import { type Members, shop, typed } from "../testing/shop.ts";
 
 const statements = (...texts: string[]) => texts.map((Statement) => ({ Statement }));
@@ -82,6 +83,14 @@ describe("SELECT", () => {
     ["other", "ResourceNotFoundException"],
   ])("FROM %s is refused", (tail, message) => {
     expect(() => stocked().run(`SELECT * FROM ${tail}`)).toThrow(message);
+  });
+
+  test("an index with several sort attributes is refused, as in DynamoDB", () => {
+    const { db, run } = stocked();
+    const wide = { IndexName: "wide", KeySchema: keySchema("a", "b", "c"), Projection: { ProjectionType: "ALL" } };
+    const AttributeDefinitions = attributeDefinitions({ a: "S", b: "S", c: "S" });
+    db.createTable("things", { a: "S" }, { AttributeDefinitions, GlobalSecondaryIndexes: [wide] });
+    expect(() => run("SELECT * FROM things.wide")).toThrow("multi-attribute RANGE keys");
   });
 
   test("a NextToken is refused for another statement, for other parameters, and if it is damaged", () => {
@@ -186,14 +195,20 @@ describe("BatchExecuteStatement", () => {
     expect([stock(), stock("y")]).toEqual([Item, typed({ id: "y" })]);
   });
 
-  test("each read names one item, which must match its whole WHERE clause", () => {
+  test("each read names one item by its key, and has no other condition", () => {
     const Statements = statements(
       "SELECT n FROM stock WHERE id = 'x'",
+      "SELECT n FROM stock WHERE id = 'y'",
       "SELECT n FROM stock WHERE id = 'x' AND n = 2",
       "SELECT n FROM orders WHERE customer = 'a'",
     );
     expect(stocked().db.call("BatchExecuteStatement", { Statements, ReturnConsumedCapacity: "TOTAL" })).toEqual({
-      Responses: [{ TableName: "stock", Item: typed({ n: 1 }) }, { TableName: "stock" }, failed("ValidationError")],
+      Responses: [
+        { TableName: "stock", Item: typed({ n: 1 }) },
+        { TableName: "stock" },
+        failed("ValidationError"),
+        failed("ValidationError"),
+      ],
       ConsumedCapacity: [{ TableName: "stock", CapacityUnits: 1 }],
     });
   });

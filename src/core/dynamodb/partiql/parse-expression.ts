@@ -15,6 +15,7 @@ import type { Comparator, Leaf, Path, Step } from "../expressions/syntax-tree.ts
 import { excerpt } from "../values/json-casts.ts";
 import { checkName } from "../values/parse-value.ts";
 import { type Cursor, malformed } from "./cursor.ts";
+import type { Token } from "./tokens.ts";
 
 type Operator = "AND" | "OR" | "NOT" | Comparator | "BETWEEN" | "IN" | "+" | "-";
 
@@ -23,7 +24,7 @@ export type Expression =
   | Leaf
   | { readonly kind: "parameter"; readonly position: number }
   /** The name is in lower case. */
-  | { readonly kind: "call"; readonly name: string; readonly operands: readonly Expression[] }
+  | { readonly kind: "call"; readonly name: string; readonly token: Token; readonly operands: readonly Expression[] }
   /** The operands of a map are its keys and values in turn. A "row" is a list in parentheses. */
   | { readonly kind: Operator | "list" | "row" | "bag" | "map"; readonly operands: readonly Expression[] };
 
@@ -82,10 +83,11 @@ function membership(cursor: Cursor, first: Expression): Expression {
 }
 
 function typeTest(cursor: Cursor, operand: Expression): Expression {
-  if (cursor.accept("MISSING")) return { kind: "call", name: "attribute_not_exists", operands: [operand] };
-  const type = TYPES.get(cursor.take().upper);
+  const token = cursor.take();
+  if (token.upper === "MISSING") return { kind: "call", name: "attribute_not_exists", token, operands: [operand] };
+  const type = TYPES.get(token.upper);
   if (type === undefined) throw malformed("Expected type name");
-  return { kind: "call", name: "attribute_type", operands: [operand, { kind: "value", value: { S: type } }] };
+  return { kind: "call", name: "attribute_type", token, operands: [operand, { kind: "value", value: { S: type } }] };
 }
 
 function sum(cursor: Cursor): Expression {
@@ -103,13 +105,14 @@ const elements = (cursor: Cursor, closing: string): Expression[] =>
 const row = (cursor: Cursor) => ({ kind: "row" as const, operands: elements(cursor, ")") });
 
 function primary(cursor: Cursor): Expression {
-  const { kind, text, upper } = cursor.token;
+  const { token } = cursor;
+  const { kind, text, upper } = token;
   if (cursor.isAtName) {
     if (kind === "name" || cursor.following.upper !== "(") return { kind: "path", path: parsePath(cursor) };
-    if (upper === "EXISTS") throw unsupported("EXISTS inside a PartiQL statement");
     cursor.acceptOperator(upper);
     cursor.take();
-    return { kind: "call", name: text.toLowerCase(), operands: elements(cursor, ")") };
+    if (cursor.token.upper === "*") throw unsupported(`${excerpt(upper)}(*) in PartiQL`);
+    return { kind: "call", name: text.toLowerCase(), token, operands: elements(cursor, ")") };
   }
   if (kind === "string") return { kind: "value", value: { S: cursor.take().text } };
   if (kind === "number") return { kind: "value", value: { N: cursor.take().text } };
@@ -137,8 +140,8 @@ function entry(cursor: Cursor): Expression[] {
   return [key, parseExpression(cursor)];
 }
 
-export function parseName(cursor: Cursor): string {
-  if (!cursor.isAtName) throw malformed("Expected identifier for simple path");
+export function parseName(cursor: Cursor, otherwise = "Expected identifier for simple path"): string {
+  if (!cursor.isAtName) throw malformed(otherwise);
   const { text } = cursor.take();
   if (text === "") throw invalid("Path component cannot be an empty string");
   return checkName(text);
@@ -147,8 +150,7 @@ export function parseName(cursor: Cursor): string {
 export function parsePath(cursor: Cursor): Path {
   const path: [string, ...Step[]] = [parseName(cursor)];
   for (;;) {
-    // After a dot, a keyword is unambiguous.
-    if (cursor.accept(".")) path.push(cursor.token.kind === "word" ? cursor.take().text : parseName(cursor));
+    if (cursor.accept(".")) path.push(parseName(cursor, "Invalid path dot component"));
     else if (cursor.accept("[")) path.push(subscript(cursor));
     else break;
   }

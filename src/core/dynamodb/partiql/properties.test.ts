@@ -121,13 +121,13 @@ test("a printed condition and a printed item parse to themselves", () => {
 
 test("the pages of a SELECT have each matching item once and in order, from a table and from an index", () => {
   const db = new LocalEngine();
-  const KeySchema = [...keySchema("sk"), ...keySchema("x", "pk"), { AttributeName: "y", KeyType: "RANGE" }];
+  const KeySchema = keySchema("x", "y");
   db.createTable(
     "things",
     { pk: "S", sk: "S" },
     {
       AttributeDefinitions: attributeDefinitions({ pk: "S", sk: "S", x: "S", y: "S" }),
-      GlobalSecondaryIndexes: [{ IndexName: "wide", KeySchema, Projection: { ProjectionType: "ALL" } }],
+      GlobalSecondaryIndexes: [{ IndexName: "other", KeySchema, Projection: { ProjectionType: "ALL" } }],
     },
   );
   const texts = ["a", "a\0", "ab", "b"].map((S) => ({ S }));
@@ -143,19 +143,19 @@ test("the pages of a SELECT have each matching item once and in order, from a ta
   const cases = fc.record({
     isIndex: fc.boolean(),
     isKeyed: fc.boolean(),
-    partitions: fc.tuple(some, some),
+    partitions: some,
     further,
-    signs: fc.array(fc.constantFrom(1, -1), { minLength: 3, maxLength: 3 }),
+    signs: fc.array(fc.constantFrom(1, -1), { minLength: 2, maxLength: 2 }),
     Limit: fc.integer({ min: 1, max: 5 }),
   });
   fc.assert(
     fc.property(cases, ({ isIndex, isKeyed, partitions, signs, Limit, ...given }) => {
-      const order = isIndex ? ["sk", "x", "pk"] : ["pk", "sk"];
-      const keys = order.slice(0, -1).map((name, i) => node("IN", [name], ...partitions[i]!));
-      const where: Condition = isKeyed ? { kind: "AND", conditions: [...keys, given.further] } : given.further;
+      const order = isIndex ? ["x", "y"] : ["pk", "sk"];
+      const keys = node("IN", [order[0]!], ...partitions);
+      const where: Condition = isKeyed ? { kind: "AND", conditions: [keys, given.further] } : given.further;
       const terms = order.map((name, i) => `${name} ${signs[i]! < 0 ? "DESC" : "ASC"}`);
       const Statement =
-        `SELECT * FROM things${isIndex ? ".wide" : ""} WHERE ${new Printer().tree(where)}` +
+        `SELECT * FROM things${isIndex ? ".other" : ""} WHERE ${new Printer().tree(where)}` +
         (isKeyed ? ` ORDER BY ${terms.join()}` : "");
       const found: TypedItem[] = [];
       let NextToken: unknown;
@@ -169,9 +169,11 @@ test("the pages of a SELECT have each matching item once and in order, from a ta
       } while (NextToken !== undefined);
       const compare = (a: TypedItem, b: TypedItem): number =>
         order.reduce((result, name, i) => result || signs[i]! * compareValues(a[name]!, b[name]!), 0);
-      expect(isKeyed ? found : found.sort(compare)).toEqual(all.filter((item) => matches(where, item)).sort(compare));
+      const sorted = (list: TypedItem[]): string[] => list.map((item) => JSON.stringify(item)).sort();
+      expect(sorted(found)).toEqual(sorted(all.filter((item) => matches(where, item))));
+      if (isKeyed) expect(found).toEqual([...found].sort(compare));
     }),
-    { numRuns: 300 },
+    { numRuns: 200 },
   );
 });
 

@@ -21,17 +21,17 @@ export interface ReadPlan {
 }
 
 interface Read extends Range {
-  /** The values of the first key attributes, as far as they are compared for equality. */
-  readonly fixed: readonly AttributeValue[];
+  readonly partition: AttributeValue;
   readonly hasSortCondition: boolean;
   readonly hasFilter: boolean;
 }
 
 const ORDER_BY = "when using ORDER BY clause.";
 
+/** The source must have one partition attribute, and at most one sort attribute. */
 export function planOf(source: Source, { where, order }: Select): ReadPlan {
-  const { partition, keys } = source.schema;
-  if (where === undefined || !partition.every((key) => fixes(where, key))) {
+  const { keys } = source.schema;
+  if (where === undefined || !fixes(where, keys[0]!)) {
     if (order.length > 0 && where === undefined) throw invalid(`Must have WHERE clause in the statement ${ORDER_BY}`);
     if (order.length > 0)
       throw invalid(`Must have at least one non-optional hash key condition in WHERE clause ${ORDER_BY}`);
@@ -40,12 +40,12 @@ export function planOf(source: Source, { where, order }: Select): ReadPlan {
   }
   const branches = branchesOf(where, keys);
   const all = branches.map((branch) => readOf(source, branch));
-  const { isReverse, compare } = orderOf(source, order, all);
+  const { isReverse, sign } = orderOf(source, order, all);
   const reads = disjoint(all, !branches.every((branch) => isPlainQuery(source, branch)));
   if (isReverse) reads.reverse();
   const isSingleItem = source.index === undefined && source.table.sort.length === 0;
   const traversals = reads
-    .sort(compare)
+    .sort((a, b) => sign * compareValues(a.partition, b.partition))
     .map((range) => ({ range, isReverse, looksAhead: isSingleItem || range.hasSortCondition }));
   return { isScan: false, traversals };
 }
@@ -70,8 +70,7 @@ function readOf(source: Source, { comparisons, filters }: Branch): Read {
     if (range.last < last) last = range.last;
     hasSortCondition = true;
   }
-  const fixed = equalities.map(({ values }) => values[0]!);
-  return { first, last, fixed, hasSortCondition, hasFilter: filters.length > 0 };
+  return { first, last, partition: equalities[0]!.values[0]!, hasSortCondition, hasFilter: filters.length > 0 };
 }
 
 /** Whether one Query can express the branch. DynamoDB looks for overlaps only among such branches. */
@@ -105,31 +104,18 @@ const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 
 
 /** Nothing is sorted after it is read, so ORDER BY can only choose the order of partitions and the direction. */
 function orderOf({ schema }: Source, order: readonly OrderTerm[], reads: readonly Read[]) {
-  const names = schema.keys.map(({ name }) => name);
   for (const { name } of order)
-    if (!names.includes(name))
+    if (!schema.keys.some((key) => key.name === name))
       throw invalid(`Variable reference ${excerpt(name)} in ORDER BY clause must be part of the primary key`);
-  const isPartition = (name: string): boolean => names.indexOf(name) < schema.partition.length;
-  const termOf = (name: string): OrderTerm | undefined => order.find((term) => term.name === name);
-  // An attribute that has the same value in all items has no effect on the order.
-  const varying = names.filter((_, place) =>
-    reads.some(({ fixed }) => place >= fixed.length || !equalValues(fixed[place]!, reads[0]!.fixed[place]!)),
-  );
-  if (order.length > 0 && varying.some(isPartition) && !order.some(({ name }) => isPartition(name)))
-    throw invalid(
-      "Must have hash key in ORDER BY clause when more than one hash key condition specified in WHERE clause.",
-    );
-  const terms = order.filter(({ name }) => varying.includes(name));
-  const directions = new Set(terms.flatMap(({ name, isDescending }) => (isPartition(name) ? [] : isDescending)));
-  if (directions.size > 1 || terms.some(({ name }, place) => name !== varying[place]))
-    throw unsupported("an ORDER BY that does not follow the order of the key schema, or reads sort keys both ways");
-  const signs = schema.partition.map(({ name }) => (termOf(name)?.isDescending === true ? -1 : 1));
+  const [byPartition, bySort] = schema.keys.map((key) => order.find(({ name }) => name === key.name));
+  if (order[0] !== byPartition && reads.some(({ partition }) => !equalValues(partition, reads[0]!.partition)))
+    throw byPartition === undefined
+      ? invalid(
+          "Must have hash key in ORDER BY clause when more than one hash key condition specified in WHERE clause.",
+        )
+      : unsupported("an ORDER BY with the sort key before the partition key, for several partition keys");
   return {
-    isReverse: [...directions][0] ?? order.at(-1)?.isDescending ?? false,
-    compare: (a: Read, b: Read): number =>
-      signs.reduce<number>(
-        (result, sign, place) => result || sign * compareValues(a.fixed[place]!, b.fixed[place]!),
-        0,
-      ),
+    isReverse: (bySort ?? byPartition)?.isDescending === true,
+    sign: byPartition?.isDescending === true ? -1 : 1,
   };
 }

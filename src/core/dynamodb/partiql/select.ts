@@ -3,10 +3,8 @@
 import type { Rows } from "../../tables/rows/rows.ts";
 import type { ReadContext } from "../../tables/serving/dynamodb-engine.ts";
 import { addressOfKey } from "../catalog/keys.ts";
-import { type TypedTable, tableIn } from "../catalog/table.ts";
+import { type TypedIndex, type TypedTable, tableIn } from "../catalog/table.ts";
 import { invalid, invalidParameter } from "../errors.ts";
-import { matches } from "../expressions/matches.ts";
-import { pathsOf } from "../expressions/syntax-tree.ts";
 import { type ItemRead, readItem } from "../items/item-read.ts";
 import { checkScalarKeys } from "../items/key-paths.ts";
 import { type PageInput, readRanges } from "../reading/page.ts";
@@ -16,7 +14,7 @@ import { selectColumns } from "./columns.ts";
 import { nextTokenOf, resumed } from "./next-token.ts";
 import { planOf } from "./read-plan.ts";
 import type { Select } from "./statement.ts";
-import { keyIn } from "./where-keys.ts";
+import { hasFurtherCondition, keyIn } from "./where-keys.ts";
 
 type Options = Omit<PageInput, "TableName"> & { readonly NextToken: string | undefined };
 
@@ -46,24 +44,34 @@ export function selectPage(select: Select, options: Options, { rows, meter }: Re
 }
 
 /** These messages differ from those of Query. */
-function sourceOf({ table, index: name }: Select, rows: Rows, isConsistent: boolean): Source {
-  const index = tableIn(rows, table).indexes.find((each) => each.name === name);
-  if (name !== undefined && index === undefined) throw invalid("The table does not have the specified index");
+function sourceOf(select: Select, rows: Rows, isConsistent: boolean): Source {
+  const index = indexOf(select, tableIn(rows, select.table));
+  if (select.index !== undefined && index === undefined) throw invalid("The table does not have the specified index");
   if (isConsistent && index?.isGlobal === true)
     throw invalid("Strongly consistent read is not supported on Global Secondary Indexes");
-  return new Source(rows, table, name, isConsistent);
+  return new Source(rows, select.table, select.index, isConsistent);
 }
 
-/** The address of the one item that a SELECT of a batch or transaction must name. */
-export function placeSelect({ index, where, columns }: Select, table: TypedTable, action: string): string {
-  checkScalarKeys(table, [...(columns ?? []), ...(where === undefined ? [] : pathsOf(where))]);
-  const key = index === undefined ? keyIn(where, table) : undefined;
-  if (key !== undefined) return addressOfKey(table, key);
+function indexOf(select: Select, { indexes }: TypedTable): TypedIndex | undefined {
+  const index = indexes.find(({ name }) => name === select.index);
+  if (index === undefined || (index.partition.length === 1 && index.sort.length <= 1)) return index;
+  // DynamoDB's message speaks of tables, but it refuses only such an index.
+  throw invalid(
+    "PartiQL statements cannot be executed on tables with multi-attribute HASH keys or multi-attribute RANGE keys.",
+  );
+}
+
+/** The address of the item. A SELECT of a batch or transaction must name a table's key, and have no other condition. */
+export function placeSelect(select: Select, table: TypedTable, action: string): string {
+  const { where, columns } = select;
+  indexOf(select, table);
+  checkScalarKeys(table, columns);
+  const key = select.index === undefined ? keyIn(where, table) : undefined;
+  if (key !== undefined && !hasFurtherCondition(where!, table)) return addressOfKey(table, key);
   throw invalid(`Select statements within ${action} must specify the primary key in the where clause.`);
 }
 
-export function selectItem({ where, columns }: Select, rows: Rows, address: string): ItemRead {
+export function selectItem({ columns }: Select, rows: Rows, address: string): ItemRead {
   const read = readItem(rows, address, undefined);
-  const { item } = read;
-  return { ...read, item: item !== undefined && matches(where!, item) ? selectColumns(columns, item) : undefined };
+  return { ...read, item: read.item && selectColumns(columns, read.item) };
 }

@@ -35,7 +35,7 @@ test.each([
   ["a IS NOT MISSING", "NOT ATTRIBUTE_NOT_EXISTS(a)"],
   ["a IS NULL", "attribute_type(a, 'NULL')"],
   ["contains(a, 'x') = false", "NOT contains(a, 'x')"],
-  [`a['b'][0].order = 1`, `"a"."b"[0]."order" = 1`],
+  [`a['b'][0].c = 1`, `"a"."b"[0]."c" = 1`],
 ])("%s means %s", (one, other) => {
   expect(parse(where(one))).toEqual(parse(where(other)));
 });
@@ -43,12 +43,14 @@ test.each([
 test.each([
   ["SELEKT * FROM stock", "can't be processed: Expected data manipulation"],
   ["SELECT * FROM stock; DELETE FROM stock", "Unexpected token after expression"],
-  ["SELECT * FROM stock LIMIT 1", "Unsupported clause: LIMIT"],
+  ["SELECT * FROM stock LIMIT 1", "Unsupported clause: LIMIT at 1:21:5"],
   ["SELECT * FROM stock GROUP BY a", "Unsupported clause: GROUP"],
   ["SELECT DISTINCT a FROM stock", "Unsupported clause: DISTINCT"],
   ["SELECT * FROM stock s", "Aliasing is not supported"],
   ["SELECT a AS b FROM stock", "Aliasing is not supported"],
-  ["SELECT size(a) FROM stock", "does not support functions"],
+  ["SELECT a,\n  size(a) FROM stock", "Unexpected path component at 2:3:4"],
+  ["SELECT count(*) FROM stock", "does not support COUNT(*)"],
+  ["SELECT a.order FROM stock", "Invalid path dot component"],
   ["SELECT a.x, b.x FROM stock", "Duplicate identifiers in select clause: x"],
   ["SELECT a.x, a FROM stock", "Two document paths overlap"],
   ["SELECT * FROM a.b.c", "at most 2 components"],
@@ -79,7 +81,7 @@ test.each([
   ["UPDATE stock SET a = a * 2", "Unsupported operator: *"],
   ["UPDATE stock SET a = a + 'x'", "operand type: S"],
   ["UPDATE stock SET a = set_add(b, <<1>>)", "must equal the assignment"],
-  ["UPDATE stock SET a = set_add(a, 1)", "SET_ADD, operand type: N"],
+  ["UPDATE stock SET a = set_add(a, 1)", "must be a value with type SET"],
   ["UPDATE stock SET a = 1 REMOVE a.b", "Two document paths overlap"],
   ["DELETE FROM stock RETURNING ALL NEW *", "Only RETURNING ALL OLD * is allowed"],
 ])("%s is refused", (statement, message) => {

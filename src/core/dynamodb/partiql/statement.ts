@@ -73,7 +73,7 @@ export function parseStatement({ Statement: text, Parameters: given = [] }: Stat
   if (cursor.token.kind !== "end") throw cursor.unexpected(LEFT_OVER);
   if (cursor.parameters !== parameters.length)
     throw invalid("Number of parameters in request and statement don't match.");
-  const compiled = compile(new Compiler(parameters));
+  const compiled = compile(new Compiler(cursor, parameters));
   if (TABLE_NAME.test(compiled.table)) return compiled;
   throw invalid("Table name should be within the length [3, 255] and only contain 'a-z', 'A-Z', '0-9', '-', '_', '.'.");
 }
@@ -105,8 +105,9 @@ function select(cursor: Cursor): Parsed<Select> {
 
 function column(cursor: Cursor): Path {
   if (cursor.token.upper === "VALUE") throw unsupported("SELECT VALUE in PartiQL");
+  const { token } = cursor;
   const node = parseExpression(cursor);
-  if (node.kind !== "path") throw unsupported("functions, operators and values in the columns of a SELECT");
+  if (node.kind !== "path") throw invalid(`Unexpected path component ${cursor.placeOf(token)}`);
   refuseAlias(cursor);
   return node.path;
 }

@@ -10,6 +10,8 @@ export interface Token {
   readonly text: string;
   /** A word in upper case, or a symbol. It is empty for other kinds, so quoted text is never taken for a keyword. */
   readonly upper: string;
+  /** Its offset in the statement. */
+  readonly start: number;
 }
 
 const PATTERNS = {
@@ -30,14 +32,15 @@ export function* tokensOf(statement: string): Generator<Token, void> {
       return PATTERNS[each].test(statement);
     });
     if (kind === undefined) {
-      yield { kind: "invalid", text: statement[at]!, upper: "" };
+      yield { kind: "invalid", text: statement[at]!, upper: "", start: at };
       return;
     }
     const text = statement.slice(at, PATTERNS[kind].lastIndex);
+    const start = at;
     at += text.length;
     if (kind === "name" || kind === "string")
-      yield { kind, text: text.slice(1, -1).replaceAll(text[0]!.repeat(2), text[0]!), upper: "" };
-    else if (kind !== "space") yield { kind, text, upper: kind === "number" ? "" : text.toUpperCase() };
+      yield { kind, text: text.slice(1, -1).replaceAll(text[0]!.repeat(2), text[0]!), upper: "", start };
+    else if (kind !== "space") yield { kind, text, upper: kind === "number" ? "" : text.toUpperCase(), start };
   }
-  yield { kind: "end", text: "", upper: "" };
+  yield { kind: "end", text: "", upper: "", start: statement.length };
 }

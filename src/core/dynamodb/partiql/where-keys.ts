@@ -17,7 +17,7 @@ export interface Branch {
   readonly filters: readonly Condition[];
 }
 
-export const conjunctsOf = (condition: Condition): readonly Condition[] =>
+const conjunctsOf = (condition: Condition): readonly Condition[] =>
   condition.kind === "AND" ? condition.conditions.flatMap(conjunctsOf) : [condition];
 
 /** The key of the only item that the clause can match; undefined unless it has an equality for each key attribute. */
@@ -39,6 +39,10 @@ export function keyIn(where: Condition | undefined, { keys }: TypedTable): Typed
     }),
   );
 }
+
+/** For a clause that has a key. */
+export const hasFurtherCondition = (where: Condition, { keys }: TypedTable): boolean =>
+  conjunctsOf(where).some((each) => each.kind !== "=" || alternativesOf(each, keys).length === 0);
 
 export function checkKeyType({ name, type }: KeyAttribute, value: AttributeValue): AttributeValue {
   if (type in value) return value;
