@@ -36,6 +36,8 @@ describe("SELECT", () => {
     ["customer IN ['c', 'a'] AND at > 1 ORDER BY customer, at DESC", 2, ["a3 a2", "c3 c2"]],
     ["customer = 'b' AND at IN [3, 1, 9] ORDER BY at", 1, ["b1", "b3", ""]],
     ["customer = 'b' AND (at < 2 OR at = 2 OR at > 2) ORDER BY at DESC", 9, ["b3 b2 b1"]],
+    ["customer = 'b' AND (at > 0 AND at < 3 OR at > 1)", 9, ["b1 b2 b3"]],
+    ["customer = 'b' AND (at > 0 AND at < 9 OR at = 2)", 9, ["b1 b2 b3"]],
     ["customer = 'b' AND 1 < at AND at < 3", 1, ["b2"]],
     ["customer = 'b' AND at > 2 AND at < 2", 1, [""]],
     ["customer = 'b' AND total = -3", 2, ["", "b3"]],
