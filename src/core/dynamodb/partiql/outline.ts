@@ -6,7 +6,7 @@
 import type { Request } from "../operation.ts";
 import { STATEMENT_LENGTH_MAX, type Token, tokensOf } from "./tokens.ts";
 
-export interface StatementOutline {
+interface StatementOutline {
   /** Undefined for a statement that the engine will refuse. EXISTS counts as a write, in a transaction. */
   readonly access: "read" | "write" | undefined;
   readonly table: string | undefined;

@@ -15,7 +15,7 @@ import { excerpt } from "../values/json-casts.ts";
 import type { OrderTerm, Select } from "./statement.ts";
 import { type Branch, branchesOf, checkKeyType, fixes } from "./where-keys.ts";
 
-export interface ReadPlan {
+interface ReadPlan {
   readonly isScan: boolean;
   readonly traversals: readonly Traversal[];
 }
