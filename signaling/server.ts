@@ -598,7 +598,7 @@ class Signaling {
     if (socket.bufferedAmount > this.#limits.bufferedBytesMax) socket.terminate();
     else
       socket.send(data, (error) => {
-        if (!(error instanceof Error)) sent();
+        if (!error) sent();
       });
   }
 

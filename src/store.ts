@@ -85,6 +85,7 @@ import { reworded } from "./driver/guest-errors.ts";
 import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum, parseKey, parseOperation, parseValue } from "./driver/request.ts";
 import { type Deadline, loadedWithin } from "./driver/time-limit.ts";
+import { isError } from "./driver/request-errors.ts";
 import { expiryOf, readableAt, withDeadline } from "./store/expiry.ts";
 import { EXTENSION_HOST } from "./store/extension-host.ts";
 import { Founding } from "./store/membership/founding.ts";
@@ -770,5 +771,5 @@ function isRecovery(change: { readonly kind: string } | undefined): boolean {
 
 /** Returns the signal's abort reason if it is an Error, or else a NotReadyError with this message. */
 function abortError({ reason }: AbortSignal, text: string): Error {
-  return reason instanceof Error ? reason : new NotReadyError(text);
+  return isError(reason) ? reason : new NotReadyError(text);
 }

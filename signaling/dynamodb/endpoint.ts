@@ -146,7 +146,7 @@ function decoded(body: Buffer, encoding = "identity"): Buffer {
   try {
     return gunzipSync(body, { maxOutputLength: DYNAMODB_BYTES_MAX });
   } catch (error) {
-    if (error instanceof RangeError) throw tooLarge();
+    if ((error as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE") throw tooLarge();
     throw new DynamoDbError("SerializationException", "The body of the request is not valid gzip");
   }
 }

@@ -131,7 +131,7 @@ export class ClusterRooms implements SeedRoom {
     if (visit === undefined) return false;
     this.#routes.set(to, visit);
     visit.socket?.send(encodeRelay(to, payload), (error) => {
-      if (error instanceof Error) return;
+      if (error) return;
       // All nodes of that room share the socket's buffer.
       for (const node of visit.nodes ?? []) this.#listeners?.drained(node);
     });

@@ -162,7 +162,8 @@ function orNothing<Value>(parse: () => Value): Value | undefined {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof RangeError || error instanceof SyntaxError) return undefined;
+    // The name also identifies a Buffer's error under Jest, where that comes from another realm.
+    if (["RangeError", "SyntaxError"].includes((error as Error).name)) return undefined;
     throw error;
   }
 }

@@ -2,6 +2,7 @@
 
 import { chmod, open, readFile, readdir, rename, rm, stat, writeFile, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { types } from "node:util";
 
 export const PRIVATE_MODE = 0o600;
 /** A key in the `meta` store, which marks the database of `tabring dynamodb-dev`. */
@@ -97,8 +98,11 @@ export async function syncFolder(folder: string): Promise<void> {
   }
 }
 
+/** Under Jest, Node's own errors come from another realm, and `instanceof` does not recognize them. */
+const isError = (error: unknown): error is Error => error instanceof Error || types.isNativeError(error);
+
 export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof Error && codes.includes((error as NodeJS.ErrnoException).code ?? "");
+  return isError(error) && codes.includes((error as NodeJS.ErrnoException).code ?? "");
 }
 
 export const isDiskFull = (error: unknown): boolean => hasCode(error, "ENOSPC", "EDQUOT");
@@ -112,5 +116,5 @@ export function causeOf(error: unknown): string {
 }
 
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }

@@ -165,8 +165,11 @@ export function notOpenError(): NotReadyError {
   return new NotReadyError("This node is closed or not open yet. Nothing was sent. Open the store first.");
 }
 
+/** Under Jest, the `DOMException` of an aborted signal comes from another realm, and is no instance of `Error`. */
+export const isError = (error: unknown): error is Error => error instanceof Error || error instanceof DOMException;
+
 export function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
+  return isError(error) ? error : new Error(String(error));
 }
 
 /** Calls a user callback without letting it interrupt the current work. Its error is rethrown as an uncaught error. */

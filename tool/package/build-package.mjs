@@ -8,6 +8,7 @@
  *                      the `tabring` command; see `command-bundle.ts`
  *   tabring.min.js     the whole library in one file, for a script tag
  *   browser/           bundles for an import map, which load rarely used code on demand
+ *   commonjs/          the library for loaders that cannot `require` an ES module; see `commonjs.ts`
  *   deep/              the targets of deep imports such as `tabring/src/index.ts`
  *   sources/           the original files, which all source maps point to
  */
@@ -40,16 +41,19 @@ function digestOfSources() {
 }
 
 /** Node can `require` ES modules, so thin wrappers suffice, and CommonJS and ESM share one copy of each class. */
-function writeCommonJs() {
+function writeCommonJs(entries) {
   for (const { require: target } of [...Object.values(manifest.exports), manifest.exports["."].node]) {
     if (target === undefined) continue;
     const from = `"./${posix.basename(target, ".cjs")}.js"`;
+    const entry = target.slice("./dist/".length, -".cjs".length);
+    // The `imports` of package.json resolve this name to the ES module, or else to its copy in `commonjs/`.
+    const required = entries.includes(entry) ? `require("#required/${entry}")` : `require(${from})`;
     const hasDefault = /^export default /m.test(read(target.replace(/cjs$/, "d.ts")));
     // The default export is spelled out for tools that analyse the file without running it.
-    const withDefault = `exports.__esModule = true;\nexports.default = require(${from}).default;\n`;
+    const withDefault = `exports.__esModule = true;\nexports.default = ${required}.default;\n`;
     write(
       target,
-      hasDefault ? `${withDefault}Object.assign(exports, require(${from}));\n` : `module.exports = require(${from});\n`,
+      hasDefault ? `${withDefault}Object.assign(exports, ${required});\n` : `module.exports = ${required};\n`,
     );
     write(
       target.replace(/cjs$/, "d.cts"),
@@ -104,7 +108,8 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const { compile } = await import("./compile.ts");
   const { bundleCommand } = await import("./command-bundle.ts");
   const { filesOf, generated, traced } = await import("./source-maps.ts");
-  const { DEEP } = await import("./entries.ts");
+  const { buildCommonJs } = await import("./commonjs.ts");
+  const { DEEP, REQUIRED } = await import("./entries.ts");
   const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
   await unregister();
   const modules = await compile();
@@ -117,7 +122,9 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   // Editors then show the same documentation of `openStore`, whichever condition TypeScript resolves.
   write("dist/src/node/index.d.ts", 'export * from "../index.js";\n');
-  writeCommonJs();
+  writeCommonJs(REQUIRED);
+  const commonJs = await buildCommonJs(REQUIRED);
+  for (const [path, text] of commonJs.files) write(`dist/commonjs/${path}`, text);
   writeDeepImports(DEEP);
   const whole = await bundle(["index"], { entryFileNames: "tabring.min.js", codeSplitting: false }, [
     supportedBrowsers(),
@@ -133,6 +140,6 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
     map ? traced(code, map, inputOf) : generated(code),
   ]);
   for (const [path, text] of filesOf(new Map(bundles))) write(`dist/${path}`, text);
-  write(`dist/${LICENCES}`, licencesOf(chunks.flatMap((chunk) => chunk.moduleIds)));
+  write(`dist/${LICENCES}`, licencesOf([...chunks, commonJs].flatMap((chunk) => chunk.moduleIds)));
   write(STAMP, digest);
 }

@@ -42,6 +42,11 @@ export const DEEP: Readonly<Record<string, readonly string[]>> = {
   ...Object.fromEntries(RECONCILERS.map((each) => [each, [each]])),
 };
 
+/** The entry points that have a CommonJS copy, without their extension. */
+export const REQUIRED: readonly string[] = [
+  ...new Set([...Object.values(ENTRY_POINTS), ...Object.values(NODE_ENTRY_POINTS)]),
+].map((path) => path.replace(/\.ts$/, ""));
+
 export const ENTRIES: readonly string[] = [
   ...Object.values(ENTRY_POINTS),
   ...Object.values(NODE_ENTRY_POINTS),
