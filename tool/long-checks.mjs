@@ -130,6 +130,7 @@ const STEPS = [
   ["full", "server tests at full size", () => vitest(["e2e/node/servers", "e2e/node/kills"], FULL_SIZE)],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],
   ["webkit", "WebKit in a cluster with Chromium", () => otherBrowser("webkit", requireWebKit)],
+  ["terraform", "the manual's recipe for Terraform", () => program(["e2e/package/run-terraform.ts"])],
 ];
 
 /** The limit that ends a timed step if it hangs. */

@@ -34,6 +34,7 @@ jobs:
           - { part: full, minutes: 160 }
           - { part: firefox, minutes: 55 }
           - { part: webkit, minutes: 55 }
+          - { part: terraform, minutes: 55 }
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -43,6 +44,10 @@ jobs:
       # The runner already has Chrome and Firefox. The job does not run as root, so the script cannot install WebKit.
       - if: matrix.part == 'webkit'
         run: sudo apt-get update && sudo apt-get install -y webkit2gtk-driver xvfb
+      - if: matrix.part == 'terraform'
+        uses: hashicorp/setup-terraform@v3
+        with:
+          terraform_wrapper: false
       - run: npm run test:long -- ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v4

@@ -12,6 +12,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync
 import { basename, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { publint } from "publint";
+import { checkContainerRecipe } from "./container-recipe.ts";
 import { makeFolder, outside, removeFolder, ROOT, USER_ENV } from "./folders.ts";
 import { BUNDLED_PROJECTS, PLAIN_PROJECT } from "./project-files.ts";
 import { assertFrames, TRACES } from "./stack-traces.ts";
@@ -77,6 +78,7 @@ await step("npm pack", () => run(ROOT, "npm", "pack", "--pack-destination", outs
 await step("installs from the tarball", () => {
   copySources(join(ROOT, "e2e/package/projects"), fromTarball);
   copySources(join(ROOT, "examples"), join(fromTarball, "examples"));
+  copySources(join(ROOT, "e2e/package/recipes"), join(fromTarball, "recipes"));
   writeFiles(fromTarball, BUNDLED_PROJECTS);
   install(fromTarball, readJson(join(fromTarball, "package.json")), tarball());
 });
@@ -141,6 +143,14 @@ await step("arethetypeswrong reports nothing", () =>
 );
 await step("runs in Node without the optional peers", () => node(fromGit, "in-node.js"));
 await step("import and require load every entry point", () => node(fromTarball, "in-node.js"));
+await step("Jest 29 and 30 load the package with their default configuration", () => {
+  for (const jest of ["jest-29", "jest"])
+    node(join(fromTarball, "recipes/jest"), tool(`${jest}/bin/jest.js`), "--runInBand", "--testTimeout=60000");
+});
+await step("the manual's recipes for Vitest pass", () =>
+  node(join(fromTarball, "recipes/vitest"), tool("vitest/vitest.mjs"), "run", "--testTimeout=60000"),
+);
+await step("the command of the manual's container serves its service name", () => checkContainerRecipe(fromTarball));
 await step("the types pass TypeScript 7 in strict mode, with nothing else installed", () =>
   node(fromGit, join(ROOT, "node_modules/@typescript/native/bin/tsc")),
 );

@@ -25,7 +25,16 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
       "access",
       "sealed",
     ),
-    ...docs("dynamodb", "partiql", "dynamodb-faults", "streams", "frameworks", "inspector", "playwright"),
+    ...docs(
+      "dynamodb",
+      "dynamodb-local",
+      "partiql",
+      "dynamodb-faults",
+      "streams",
+      "frameworks",
+      "inspector",
+      "playwright",
+    ),
   ],
   Operate: [
     ...docs("operations", "deployment", "forgetting", "node", "cli", "upgrades", "large-rings", "performance"),
