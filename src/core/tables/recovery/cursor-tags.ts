@@ -1,7 +1,8 @@
 /**
  * A server that is restored from a backup reuses log indexes within its era, so a position alone does not say which
  * changes its holder has seen. A **tagged** cursor also has the time at which the term of its last entry began, which
- * differs between the two histories (`raft/term-history.ts`). Kafka's consumers send a leader epoch for the same reason.
+ * differs between the two histories (`raft/term-history.ts`). Kafka's consumers send a leader epoch for the same
+ * reason.
  *
  * Tagged cursors travel in fields of their own, which older builds drop, and a feed gets them only if it has asked with
  * one. An application can still pass one to an older tab. So a tag looks like the end of the era's name: an older
