@@ -11,6 +11,10 @@
  * A script would add an actor in each of its runs. It therefore borrows the dot of its write, and continues the actor
  * that is named after that dot's actor. No other writer has that dot, and the value includes the earlier ones.
  *
+ * A device cannot keep its actor across page loads, because a restored or copied profile would continue it from an
+ * earlier step, and a merge keeps only one of the two continuations. Nor can a value drop old actors: an outbox may
+ * deliver a value that still has them at any time, and a merge could not tell them from new ones.
+ *
  * Limit: ACTORS_MAX actors, with least-recently-used eviction. A new actor replaces an evicted one when needed.
  */
 

@@ -3,7 +3,8 @@
  * its writers, just like a clock (`reconcile/own-actors.ts`). Only the holder of an actor's next dot can write under
  * that actor (`core/replica/lent-actors.ts`), so the holder can continue the actor's entry in the value too.
  *
- * A write with an outbox entry has its dot from the moment of its call, so it borrows nothing. Nor does a guest.
+ * A write with an outbox entry borrows nothing. Its draft has an actor of its own from the moment of the call, and
+ * another tab may send that draft. A second result under a lent actor would then count beside it.
  *
  * Limits: the number of loans of KEYS_MAX keys.
  */
@@ -37,7 +38,7 @@ export async function borrowDot(
   options: WriteOptions,
 ): Promise<Dot | undefined> {
   const { view } = host.device.contact;
-  if (writers < WRITERS_MIN || host.guest() !== undefined || host.device.serves(key, options)) return undefined;
+  if (writers < WRITERS_MIN || host.device.serves(key, options)) return undefined;
   if (view === undefined || sharedVersion(view, PROTOCOL_VERSION) < LENDS_SINCE) return undefined;
   const loans = loansOf.get(host) ?? new LatestMap(KEYS_MAX);
   const count = loans.get(key) ?? 0;

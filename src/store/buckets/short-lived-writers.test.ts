@@ -116,6 +116,21 @@ test.each<[string, (store: Store, crdt: Crdt, run: number) => Promise<unknown>]>
   expect(await sizeOf(member)).toBeLessThanOrEqual(before + 4);
 });
 
+test("a guest's scripts add no writers to a counter that has many, and all their additions count", async () => {
+  const { cluster, member } = await room();
+  await member.setRole("job", { write: ["jobs/"] });
+  const grant = await member.grant({ role: "job", user: "cron", expiresMs: 3_600_000 });
+  const sizes: number[] = [];
+  for (let run = 0; run < WARM_UP + 4; run++) {
+    const store = await cluster.add({ grant, cache: false });
+    await addOne(store, await ownCrdt());
+    await store.close();
+    sizes.push(await sizeOf(member));
+  }
+  expect(sizes.at(-1)).toBeLessThanOrEqual(sizes[WARM_UP - 1]! + 4);
+  expect((await member.bucket("jobs", (await ownCrdt()).counter()).get("last")).value?.total).toBe(WARM_UP + 4);
+});
+
 test("additions under lent actors all count, across a partition and after a delete", async () => {
   const { cluster, member, open, runs } = await room(2);
   const hits = member.bucket("jobs", (await ownCrdt()).counter());
