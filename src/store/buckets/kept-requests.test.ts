@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { OverloadedError, QuorumError } from "../../base/errors.ts";
+import { OverloadedError, QuorumError, TimedOutError } from "../../base/errors.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { keptGet } from "./kept-requests.ts";
 import type { Got } from "./request-host.ts";
@@ -30,4 +30,8 @@ test("a request retries on an overloaded node until its timeout", async () => {
 test("a request whose first attempt has started does not fail with an OverloadedError", async () => {
   const missed = Object.create(QuorumError.prototype) as QuorumError;
   await expect(getAfter([missed, ...overloads(20)])).rejects.toBe(missed);
+});
+
+test("an attempt that times out before it is sent is repeated while the call has time", async () => {
+  expect(await getAfter([new TimedOutError("an earlier write of the key")])).toEqual({ reached: true });
 });

@@ -6,7 +6,7 @@
  * joined its cluster. They also wait and retry while the node is overloaded, which adds no disk load.
  */
 
-import { NotReadyError, OverloadedError, QuorumError, TooManySiblingsError } from "../../base/errors.ts";
+import { NotReadyError, OverloadedError, QuorumError, TimedOutError, TooManySiblingsError } from "../../base/errors.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { PROGRESS_EVERY_MS } from "../../core/protocol/link-progress.ts";
 import type { ClientWrite } from "../../core/protocol/message.ts";
@@ -111,6 +111,9 @@ async function kept<Result>(
     } catch (error) {
       // A slow link has used up the caller's time. Another attempt would only queue a second copy behind the first.
       if (error instanceof QuorumError && deadline.limitMs < 1 && attemptMs > PROGRESS_EVERY_MS) throw error;
+      // The attempt has waited for another write of the key, and was not sent. It had only a part of the call's time.
+      if (error instanceof TimedOutError && deadline.leftMs >= 1 && !host.closed.aborted) continue;
+      if (error instanceof TimedOutError) throw missed ?? error;
       if (error instanceof QuorumError && missed === undefined) missed = error;
       else if (error instanceof NotReadyError && !host.closed.aborted && NOT_READY_PAUSE_MS < readyBy.leftMs)
         await pause(host, NOT_READY_PAUSE_MS);

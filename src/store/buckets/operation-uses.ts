@@ -178,7 +178,9 @@ export class OperationUses {
     const endsAt = this.#endOf(put);
     const timeoutMs = Math.ceil(endsAt.leftMs);
     const readBy = endsAt.part((ms) => Math.ceil(ms / 4)).orSilence(READ_MS);
-    const got = await this.#host.read(key, readBy, signal).catch(() => undefined);
+    // The node lets a read outlast its time limit while a slow link makes progress, or its own timers are late.
+    const reading = within(this.#host, readBy, this.#host.read(key, readBy, signal), "a read of the key");
+    const got = await reading.catch(() => undefined);
     if (got === undefined) return put;
     refuseOtherCalls(this.#host.ids(), "put", write.operation, got.set.siblings);
     const first = got.set.siblings.find(({ operation }) => operation === write.operation);

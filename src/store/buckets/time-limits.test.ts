@@ -1,11 +1,12 @@
 /** A call ends within its `timeoutMs`, however many requests and waits it consists of. */
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Bucket } from "../../api.ts";
 import { TimedOutError } from "../../base/errors.ts";
 import { MemoryDevice } from "../../driver/device-disk.ts";
 import { LeapingClock } from "../../driver/leaping-clock.ts";
 import { loadedWithin } from "../../driver/time-limit.ts";
+import { Driver } from "../../driver/driver.ts";
 import { json } from "../json.ts";
 import { OfflineCluster } from "../../offline/testing/offline-cluster.ts";
 
@@ -73,6 +74,16 @@ test("a call that times out while queued never runs, and later calls keep their 
   );
   expect(second).toEqual({ status: "rejected", reason: expect.any(TimedOutError) as unknown });
   expect((await cluster.during(notes.get("a"))).values).toEqual(["13"]);
+});
+
+test("a put with an id is sent although the read that checks the id stalls", async () => {
+  const cluster = await OfflineCluster.of(3);
+  const notes = cluster.tabs[0]!.store.bucket<number>("notes");
+  await cluster.during(notes.put("a", 0));
+  const get = vi.spyOn(Driver.prototype, "get").mockReturnValue(new Promise(() => undefined));
+  onTestFinished(() => get.mockRestore());
+  expect(await cluster.during(notes.put("a", 1, { operation, timeoutMs: 60_000 }))).toMatchObject({ reached: true });
+  expect(get).toHaveBeenCalled();
 });
 
 test("loading a lazy chunk counts against the call's timeout", async () => {
