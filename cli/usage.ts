@@ -47,12 +47,17 @@ export const reclaim: Command = {
   summary: "delete the values and files that one guest has stored",
   operands: ["[BUCKET/PREFIX]"],
   details: `Deletes what the person has written last, in all buckets or below the prefix, and leaves the siblings of
-other writers. Yjs documents are spared unless the prefix starts with $yjs/. It works on a full server, and is safe to
-run again. Try it with --preview first. Deleted keys keep a little space until "tabring purge".
+other writers. Counters, sets, records and sealed values that others have changed too are spared without --shared,
+and Yjs documents unless the prefix starts with $yjs/. It works on a full server, and is safe to run again. Try it
+with --preview first. Deleted keys keep a little space until "tabring purge".
 
   tabring reclaim --user u17 --preview
   tabring reclaim photos/files/2026/ --person 3f9c0a51d2e47b86a1c0`,
-  flags: { ...WHOM, preview: ["", "only count what would be deleted"] },
+  flags: {
+    ...WHOM,
+    shared: ["", "also delete values that hold the changes of others"],
+    preview: ["", "only count what would be deleted"],
+  },
   timeoutMs: ARCHIVE_TIMEOUT_MS,
   async run(call) {
     const { operands, flags, terminal, signal } = call;
@@ -61,11 +66,16 @@ run again. Try it with --preview first. Deleted keys keep a little space until "
     // An unset shell variable must not select everything, nor the bucket "notes" also "notes-old".
     if (path === "") throw usageFailure("The prefix is empty", "Omit it to delete in all buckets");
     const prefix = path === undefined || path.includes("/") ? (path ?? "") : `${path}/`;
-    const report = await (await connected(call)).reclaim({ ...whom, prefix, dryRun, signal });
+    const report = await (
+      await connected(call)
+    ).reclaim({ ...whom, prefix, shared: "shared" in flags, dryRun, signal });
     if (call.isJson) await terminal.json({ preview: dryRun, ...report });
     else if (!terminal.isQuiet || dryRun)
       await terminal.lines([
         `${dryRun ? "Would delete" : "Deleted"} ${shownSize(report.bytes)} in ${counted(report.keys, "key")}.`,
+        ...(report.spared > 0
+          ? [`Spared ${counted(report.spared, "key")} that others have changed too; see --shared.`]
+          : []),
       ]);
     if (!report.complete)
       throw new CommandFailure(

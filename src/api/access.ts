@@ -133,6 +133,11 @@ export interface ReclaimOptions extends Pick<UsageOptions, "person" | "user"> {
    * spared unless the prefix starts with `$yjs/`, because one writer's keys also hold the edits of others.
    */
   readonly prefix?: string;
+  /**
+   * Also deletes the counters, sets, records and sealed values that others have changed too. They are spared by
+   * default, because the person's version holds the changes of everybody.
+   */
+  readonly shared?: boolean | undefined;
   /** Only reports what would be deleted. */
   readonly dryRun?: boolean | undefined;
   /** Stops the work. What has been deleted stays deleted. */
@@ -145,6 +150,8 @@ export interface ReclaimReport {
   readonly keys: number;
   /** The size of those values. Their keys count as the person's until their tombstones are reaped. */
   readonly bytes: number;
+  /** The number of keys that only the option `shared` would delete. */
+  readonly spared: number;
   /** False if members that may hold further values were not reachable. */
   readonly complete: boolean;
 }

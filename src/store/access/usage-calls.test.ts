@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Store } from "../../api.ts";
+import { add, counter, including, record, setOf } from "../../crdt.ts";
 import { keysOf } from "../../files/testing/file-world.ts";
 import { files } from "../../files.ts";
 import { newSealKey } from "../../open/secret.ts";
@@ -97,4 +98,28 @@ test("a light client lists the largest persons, and reclaims only one person's v
   expect((await member.get("notes/shared")).values).toEqual([Uint8Array.of(0)]);
   expect((await member.usage({ user: "bob" })).bytes).toBeLessThan(5_000);
   await expect(operator.reclaim({ user: "bob", prefix: undefined as never })).rejects.toThrow(/prefix/);
+});
+
+test("reclaim spares the counters, sets and records that hold the changes of others, by default", async () => {
+  const { member, ada } = await guestRoom(limited(1e6));
+  const sealed = { ...counter(), seal: newSealKey() };
+  const change = async (store: Store, key: string) => {
+    await store.bucket("notes", counter()).update(`${key}/likes`, add(1));
+    await store.bucket("notes", sealed).update(`${key}/sealed`, add(1));
+    await store.bucket("notes", setOf<number>()).update(`${key}/tags`, including(1));
+    await store.bucket("notes", record<{ n: number }>()).update(`${key}/card`, (card) => ({ n: (card?.n ?? 0) + 1 }));
+    await notes(store).update(`${key}/plain`, () => "text");
+  };
+  await change(member, "shared");
+  for (const key of ["shared", "own"]) await change(ada, key);
+  const person = ada.status.person!;
+  expect(await member.reclaim({ person })).toMatchObject({ keys: 6, spared: 4 });
+  expect((await member.bucket("notes", counter()).get("shared/likes")).value?.total).toBe(2);
+  expect(await member.reclaim({ person, shared: true })).toMatchObject({ keys: 4, spared: 0 });
+});
+
+test("reclaim finds an ordinary key below its prefix that is named like the record of an upload", async () => {
+  const { member, ada } = await guestRoom(limited(1e6));
+  await notes(ada).put(`uploads/ada/${"0".repeat(32)}`, "text");
+  expect(await member.reclaim({ person: ada.status.person!, prefix: "notes/uploads/" })).toMatchObject({ keys: 1 });
 });

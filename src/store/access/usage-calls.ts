@@ -26,6 +26,7 @@ import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently, mergedByKey } 
 import { partway } from "../backup/rewritten-versions.ts";
 import type { StoreHost } from "../parts.ts";
 import { PERSON, USER, personsOf } from "./member-calls.ts";
+import { holdsOthersChanges } from "./shared-values.ts";
 
 const NOTHING = "Nothing was changed.";
 const DOCUMENTS = "$yjs/";
@@ -35,7 +36,14 @@ const LIMIT = kind(
   (given) => Number.isInteger(given) && Number(given) >= 1 && Number(given) <= 10_000,
 );
 const USAGE: Kinds<UsageOptions> = { person: PERSON, user: USER, limit: LIMIT };
-const RECLAIM: Kinds<ReclaimOptions> = { person: PERSON, user: USER, prefix: TEXT, dryRun: FLAG, signal: SIGNAL };
+const RECLAIM: Kinds<ReclaimOptions> = {
+  person: PERSON,
+  user: USER,
+  prefix: TEXT,
+  shared: FLAG,
+  dryRun: FLAG,
+  signal: SIGNAL,
+};
 
 /** The versions of one key that are to be deleted. */
 interface Removal {
@@ -44,6 +52,8 @@ interface Removal {
   readonly bytes: number;
   /** The time of the oldest version that stays, if any does. */
   readonly keptAt: Millis;
+  /** Whether the versions may hold the changes of other writers. */
+  readonly isShared: boolean;
 }
 
 export async function usage(host: StoreHost, given: unknown): Promise<UsageReport> {
@@ -66,10 +76,17 @@ export async function usage(host: StoreHost, given: unknown): Promise<UsageRepor
 }
 
 export async function reclaim(host: StoreHost, given: unknown): Promise<ReclaimReport> {
-  const { prefix = "", dryRun = false, signal, ...whom } = parseOptions("reclaim", given, RECLAIM, NOTHING, "refused");
+  const {
+    prefix = "",
+    shared = false,
+    dryRun = false,
+    signal,
+    ...whom
+  } = parseOptions("reclaim", given, RECLAIM, NOTHING, "refused");
   const persons = personsIn(host, "reclaim", whom, given);
   if (persons === undefined) throw new InvalidArgumentError(`reclaim needs \`person\` or \`user\`. ${NOTHING}`);
-  const { removals, complete } = await findRemovals(host, persons, prefix, signal);
+  const { found, complete } = await findRemovals(host, persons, prefix, signal);
+  const removals = found.filter(({ isShared }) => shared || !isShared);
   const remove = async ({ key, context, keptAt }: Removal, own: AbortSignal): Promise<void> => {
     const operation = toHex(host.parts().random(16)) as OperationId;
     // Where the last write wins, a tombstone that was newer than the siblings that stay would hide them.
@@ -90,7 +107,8 @@ export async function reclaim(host: StoreHost, given: unknown): Promise<ReclaimR
   } catch (error) {
     throw partway(error, "Some of the person's values may have been deleted. It is safe to repeat the call.");
   }
-  return { keys: removals.length, bytes: removals.reduce((sum, { bytes }) => sum + bytes, 0), complete };
+  const bytes = removals.reduce((sum, each) => sum + each.bytes, 0);
+  return { keys: removals.length, bytes, spared: found.length - removals.length, complete };
 }
 
 /** An option that is present but undefined is rejected, because ignoring it would widen the call. */
@@ -116,11 +134,11 @@ async function findRemovals(host: StoreHost, persons: readonly Person[], prefix:
   if (view === undefined) throw notReady();
   const isOwn = (person: Person | undefined): boolean => person !== undefined && persons.includes(person);
   const isWanted = ({ key, set }: GatheredRecord): boolean => {
-    const [name = key] = [...filesOfChunk(key), ...filesOfUpload(key)];
+    // An application's own keys may look like the records of uploads.
+    const names = [key, ...filesOfChunk(key), ...filesOfUpload(key)];
+    const isBelow = names.some((name) => composed(name).startsWith(composed(prefix)));
     const isSpared = key.startsWith(DOCUMENTS) && !prefix.startsWith(DOCUMENTS);
-    return (
-      !isSpared && composed(name).startsWith(composed(prefix)) && set.clock.some(({ actor }) => isOwn(personIn(actor)))
-    );
+    return !isSpared && isBelow && set.clock.some(({ actor }) => isOwn(personIn(actor)));
   };
   // The parts of a file are elsewhere in its bucket, and members compare only one Unicode spelling.
   const bucket = /^[ -.0-~]*\//.exec(prefix)?.[0] ?? "";
@@ -146,9 +164,10 @@ async function findRemovals(host: StoreHost, persons: readonly Person[], prefix:
       // A context of only the person's actors covers no version of any other writer.
       const context = set.clock.filter(({ actor }) => isOwn(personIn(actor)));
       const bytes = deleted.reduce((sum, { value }) => sum + value!.length, 0);
-      removals.push({ key, context, bytes, keptAt: Math.min(...kept.map(({ at }) => at)) });
+      const isShared = deleted.some(({ value }) => holdsOthersChanges(key, value!, set.clock, persons));
+      removals.push({ key, context, bytes, keptAt: Math.min(...kept.map(({ at }) => at)), isShared });
     }
   };
   await forEachConcurrently(PARTITION_CONCURRENCY, [...view.claims.keys()], read, signal);
-  return { removals, complete };
+  return { found: removals, complete };
 }
