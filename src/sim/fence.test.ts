@@ -318,7 +318,7 @@ describe("other members", () => {
     expect(floorOf(world.simulator.viewOf(k))).toBe(floor);
   });
 
-  test("of an older build have what they bring back set aside, and drop it once they are upgraded", () => {
+  test("of an older build have what they bring back set aside, and drop it", () => {
     const world = new ForgettingCluster(["k"]);
     world.add("a", { protocolMax: 4 }, "k");
     world.wait(5_000);

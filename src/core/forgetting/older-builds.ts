@@ -5,7 +5,7 @@
  *
  *   reading        this node's record is read
  *   setting aside  only on a keeper, as other members refuse the put: the values that it lacks are set aside
- *   passed         the rest of the record is merged and acknowledged as usual
+ *   passed         the rest of the record is merged and acknowledged as usual, with a tombstone in their place
  *
  * Limits: PUTS_MAX puts; further ones are refused.
  */
@@ -18,8 +18,8 @@ import { type DvvSet, type Sibling, covers } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Generation } from "./horizon.ts";
 import { recordsOf, without } from "./message-records.ts";
-import { setAsideRecords } from "./set-aside.ts";
-import { verdictOn } from "./verdict.ts";
+import { setAsideRecords, withTombstoneFor } from "./set-aside.ts";
+import { replacesAny, verdictOn } from "./verdict.ts";
 
 const PUTS_MAX = 256;
 
@@ -75,7 +75,9 @@ export class OlderBuilds {
     const { kept, setAside } = verdictOn(set, completion.set, (one) => (this.#isOld(one) ? "unknown" : "unsent"));
     if (setAside.length === 0) return this.#end(ticket, true);
     if (!isKeeper(this.#env.config) || !this.#env.mayAnswer(key)) return this.#end(ticket, false);
-    held.put = { ...held.put, set: kept };
+    // An older build drops a version only for a clock that covers it. Otherwise it would show the value for ever, and
+    // never finish joining, because members refuse its record. That clock must not remove a value that is live here.
+    held.put = { ...held.put, set: replacesAny(set, completion.set) ? kept : withTombstoneFor(set, setAside) };
     const records = setAside.flatMap((sibling) => setAsideRecords(key, sibling));
     held.stores = records.length;
     const origin = { kind: "older-build", ticket } as const;

@@ -8,7 +8,7 @@ import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { crc32 } from "../../base/crc32.ts";
 import { md5Of } from "../../base/md5.ts";
 import type { Actor, Key, OperationId } from "../protocol/identifiers.ts";
-import type { DvvSet, Sibling } from "../replica/dvvset.ts";
+import { type DvvSet, type Sibling, update } from "../replica/dvvset.ts";
 
 const BUCKET = "$tabring-set-aside/";
 /** Followed by an id. The value is the version's original key, and the timestamp is that of the version. */
@@ -21,11 +21,24 @@ export const isSetAside = (key: Key): boolean => key.startsWith(BUCKET);
 /** The value comes first, then the key. Every member that sets this version aside produces the same records. */
 export function setAsideRecords(key: Key, { operation, at, value }: Sibling): { key: Key; set: DvvSet }[] {
   const id = toHex(md5Of(utf8Encode(operation + key)));
-  // The leading zeros keep the actor from looking like a marker or a guest.
-  const dots = [{ actor: ("0".repeat(16) + id) as Actor, counter: 1 }];
+  const dots = [{ actor: actorOf(id), counter: 1 }];
   const record = (prefix: string, bytes: Uint8Array) => ({
     key: (prefix + id) as Key,
     set: { clock: dots, siblings: [{ dots, operation: id as OperationId, at, value: bytes, checksum: crc32(bytes) }] },
   });
   return [record(SET_ASIDE_VALUES, value!), record(SET_ASIDE_KEYS, utf8Encode(key))];
 }
+
+/**
+ * The record with a tombstone in place of these versions, which have been set aside. Every keeper produces the same
+ * tombstone. Its timestamp is the earliest, so that it never hides a value.
+ */
+export function withTombstoneFor(set: DvvSet, versions: readonly Sibling[]): DvvSet {
+  const id = toHex(md5Of(utf8Encode(versions.map(({ operation }) => operation).join())));
+  const others = { clock: set.clock, siblings: set.siblings.filter((sibling) => !versions.includes(sibling)) };
+  const tombstone = { operation: id as OperationId, at: 0, value: null, checksum: 0 };
+  return update(others, [], actorOf(id), tombstone).set;
+}
+
+/** The leading zeros keep the actor from looking like a marker or a guest. */
+const actorOf = (id: string): Actor => ("0".repeat(16) + id) as Actor;

@@ -21,7 +21,7 @@ export function verdictOn(own: DvvSet, theirs: DvvSet, pastOf: (sibling: Sibling
   const strangers = own.siblings.filter((one) => !isLive(one) && !one.dots.some((dot) => covers(theirs.clock, dot)));
   // Had the keeper ever seen the version that replaced one of its own, its own would be gone. So one of the strangers
   // is new. A tombstone may be kept on suspicion, because it removes only what its writer had read.
-  const isAhead = theirs.siblings.some((one) => !has(own, one) && one.dots.every((dot) => covers(own.clock, dot)));
+  const isAhead = replacesAny(own, theirs);
   const isNew = (one: Sibling) => pastOf(one) === "unsent" || (isAhead && (strangers.length < 2 || one.value === null));
   const removed = strangers.filter((one) => !isNew(one));
   const values = removed.filter(({ value }) => value !== null);
@@ -36,6 +36,11 @@ export function verdictOn(own: DvvSet, theirs: DvvSet, pastOf: (sibling: Sibling
   const unwanted = actorsOf(removed);
   const clock = own.clock.filter(({ actor }) => needed.has(actor) || !unwanted.has(actor));
   return { kept: { clock, siblings }, deleted, setAside };
+}
+
+/** Whether `own` has replaced a version that `theirs` still has. */
+export function replacesAny(own: DvvSet, theirs: DvvSet): boolean {
+  return theirs.siblings.some((one) => !has(own, one) && one.dots.every((dot) => covers(own.clock, dot)));
 }
 
 const has = (set: DvvSet, { operation }: Sibling): boolean => set.siblings.some((one) => one.operation === operation);
