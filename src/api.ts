@@ -567,6 +567,7 @@ export interface Store extends AsyncDisposable {
    * if they had been away for that long: nothing is lost, but what cannot be judged is set aside.
    *
    * Rejects with a `NotReadyError` if the cluster does not forget, or after `timeoutMs`, ten minutes by default.
+   * Rejects with a `StorageError` that counts the remaining keys if a server's disk is too full to go on.
    *
    * ```ts
    * await store.purge();

@@ -13,7 +13,7 @@ import { decodeRecord } from "../../src/wire/record.ts";
 import type { Readable } from "./database.ts";
 
 const DATA_BYTES_MAX = 10 * 1_073_741_824;
-/** Space allowed beyond the limit for tombstones to grow, which they do before they are forgotten. */
+/** Space allowed beyond the limit for tombstones to grow, and again for the markers by which they are forgotten. */
 const TOMBSTONE_RESERVE_BYTES = 64 * 1_048_576;
 
 export const BUCKET_STORES: readonly StoreName[] = ["records", "hints", "history"];
@@ -22,17 +22,21 @@ export const BUCKET_STORES: readonly StoreName[] = ["records", "hints", "history
 export interface Change {
   readonly growth: number;
   /** The most demanding of the writes that grow. Only a `delete` can lead to less data. */
-  readonly adds: "nothing" | "delete" | "clock" | "data";
+  readonly adds: "nothing" | "delete" | "marker" | "clock" | "data";
 }
 
 export class DataLimit {
   readonly #bytesMax: number;
+  readonly #reserveBytes: number;
   /** The size of the data when a commit was last refused. Reset when a later commit adds data or frees space. */
   #refusedAtBytes = Infinity;
   /** The reserve begins here, so that it also exists under a limit that was set below the size of the data. */
   #reserveFrom: number | undefined;
+  /** Markers have a reserve of their own, because nothing could be forgotten once deletes had used it up. */
+  #markerBytes = 0;
 
-  constructor(bytesMax = DATA_BYTES_MAX) {
+  constructor(bytesMax = DATA_BYTES_MAX, reserveBytes = TOMBSTONE_RESERVE_BYTES) {
+    this.#reserveBytes = reserveBytes;
     this.#bytesMax = bytesMax;
   }
 
@@ -61,11 +65,14 @@ export class DataLimit {
   refusal(bytes: number, { growth, adds }: Change): StorageError | undefined {
     const excess = bytes + growth - this.#bytesMax;
     this.#reserveFrom ??= Math.max(bytes, this.#bytesMax);
-    const isReserveSpent = bytes + growth > this.#reserveFrom + TOMBSTONE_RESERVE_BYTES;
-    if (growth > 0 && ((adds === "data" && excess > 0) || (adds === "clock" && isReserveSpent))) {
+    const isReserveSpent = bytes + growth > this.#reserveFrom + this.#reserveBytes;
+    const markerBytes = Math.min(excess, this.#markerBytes + (adds === "marker" || growth < 0 ? growth : 0));
+    const lacksRoom = { data: excess > 0, clock: isReserveSpent, marker: markerBytes > this.#reserveBytes };
+    if (growth > 0 && adds !== "nothing" && adds !== "delete" && lacksRoom[adds]) {
       this.#refusedAtBytes = bytes;
       return new NoRoomError("data-limit", `This write was not stored. ${this.advice}`);
     }
+    this.#markerBytes = Math.max(0, markerBytes);
     if (growth < 0 || (adds !== "nothing" && excess <= 0)) this.#refusedAtBytes = Infinity;
     return undefined;
   }
@@ -100,7 +107,7 @@ export async function judgeCommits<Refusal>(
       own.set(name, after);
       if (more > 0 && write.store !== "history") kinds.add(kindOf(before, after!));
     }
-    const adds = (["data", "clock", "delete"] as const).find((kind) => kinds.has(kind)) ?? "nothing";
+    const adds = (["data", "clock", "marker", "delete"] as const).find((kind) => kinds.has(kind)) ?? "nothing";
     const refusal = judge({ growth, adds }, writes);
     if (refusal === undefined) for (const [name, value] of own) values.set(name, value);
     return refusal;
@@ -111,11 +118,17 @@ export async function judgeCommits<Refusal>(
 function kindOf(before: Uint8Array | undefined, after: Uint8Array): Change["adds"] {
   // A tombstone for a key that this server never had frees nothing, and anybody who may write can make any number.
   if (before === undefined) return "data";
-  const [siblings, weight] = [siblingsOf(after), weightOf(siblingsOf(before) ?? [])];
+  const [siblings, former] = [siblingsOf(after), siblingsOf(before) ?? []];
   if (siblings === undefined) return "data";
+  const weight = weightOf(former);
+  if (versionsOf(siblings) === versionsOf(former) && weightOf(siblings) === weight) return "marker";
   const hasOnlyValues = siblings.length > 0 && siblings.every(({ value }) => value !== null);
   if (hasOnlyValues || weightOf(siblings) > weight) return "data";
   return weight > 0 ? "delete" : "clock";
+}
+
+function versionsOf(siblings: readonly Sibling[]): string {
+  return JSON.stringify(siblings.map(({ dots }) => dots));
 }
 
 function weightOf(siblings: readonly Sibling[]): number {

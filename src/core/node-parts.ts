@@ -363,7 +363,11 @@ export class NodeParts {
     assert(keeper !== undefined || !isKeeper(options.config), "the host must load the parts of a keeping server");
     const marking =
       keeper &&
-      new keeper.Marking(env, this.replica, { wall: () => host.wall(), generation: () => this.generations!.marking });
+      new keeper.Marking(env, this.replica, {
+        wall: () => host.wall(),
+        generation: () => this.generations!.marking,
+        marks: () => this.generations!.onMarking(),
+      });
     this.sweep = new Sweep(env, this.replica, this.scrub, {
       mark: (records) => marking?.onScrubbed(records) ?? 0,
       swept: () => this.generations?.onSwept(),
@@ -418,6 +422,7 @@ export class NodeParts {
         host.ringChanged();
       },
       advanced: () => this.generations?.onRing(),
+      isPurging: () => this.generations?.isPurging === true,
       watch: () => this.#watchWork(),
       hintedKeys: () => this.hints.keys(),
       isHinted: (key) => this.hints.targetsOf(key).size > 0 || this.handoff.concerns(key),

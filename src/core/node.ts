@@ -514,6 +514,7 @@ export class MemberNode {
     sync: (origin, completion) => this.#parts.fence.standings.onCompletion(origin, completion),
     judge: (_, completion) => this.#parts.fence.judge?.onCompletion(completion),
     "older-build": ({ ticket }, completion) => this.#parts.fence.olderBuilds.onCompletion(ticket, completion),
+    purge: ({ asked }, completion) => this.#parts.generations?.onMarked(asked, completion),
     nobody: () => undefined,
   };
 
@@ -554,10 +555,11 @@ export class MemberNode {
   }
 
   #onScrubbed(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+    const inRound = this.#parts.scrub.isInRound(ticket);
     const scrubbed = this.#parts.scrub.onScanned(ticket, entries, done);
     if (!scrubbed) return false;
     this.#parts.reaping?.onSeen(entries);
-    this.#parts.sweep.onScrubbed(entries);
+    this.#parts.sweep.onScrubbed(entries, inRound);
     return true;
   }
 

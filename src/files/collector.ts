@@ -14,14 +14,14 @@
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { Chunks, Upload } from "./chunks.ts";
+import { removeNotice } from "./deletion-notices.ts";
 import { download } from "./download.ts";
 import type { CollectOptions, CollectReport } from "./file-api.ts";
 import { type Current, type FileBucket, codeOf } from "./file-bucket.ts";
-import { type UploadRecord, chunkCount, contentOf } from "./formats.ts";
+import { RETAIN_MS, type UploadRecord, chunkCount, contentOf } from "./formats.ts";
 import { deviceFileOf } from "./local-chunks.ts";
 import { type UploadRecords, isCommitted, isPublished } from "./upload-records.ts";
 
-const RETAIN_MS: Millis = 600_000;
 const ABANDONED_MS: Millis = 86_400_000;
 const FIRST_PASS_MS: Millis = 30_000;
 const PASS_MS: Millis = 3_600_000;
@@ -156,6 +156,7 @@ export class Collector {
     const { reachable, members } = store.status;
     if (reachable < members) return "waiting";
     const bytes = await this.#chunks.remove(upload, signal);
+    await removeNotice(this.#bucket, upload);
     await this.#records.remove(upload, got);
     return { bytes };
   }

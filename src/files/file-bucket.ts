@@ -69,6 +69,10 @@ export class FileBucket {
     return this.#seal?.cipher ?? PLAIN;
   }
 
+  get isSealed(): boolean {
+    return this.#seal !== undefined;
+  }
+
   keyOf(name: string): Key {
     return `${this.name}/files/${name}` as Key;
   }

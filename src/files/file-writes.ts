@@ -14,6 +14,7 @@ import { fastForward } from "../store/fast-forward.ts";
 import { decodeContext, encodeContext } from "../wire/context.ts";
 import { ChunkSource } from "./chunk-source.ts";
 import type { Bytes, Upload } from "./chunks.ts";
+import { writeNotice } from "./deletion-notices.ts";
 import type { FilePutResult, TransferOptions } from "./file-api.ts";
 import { type Cipher, type FileBucket, type Version, codeOf } from "./file-bucket.ts";
 import { infoOf } from "./file-lists.ts";
@@ -99,7 +100,7 @@ export class FileWrites {
         const before = await this.#readForWrite(name, signal);
         decide();
         const { reached, local } = await this.#writeManifest(name, null, before.context);
-        await this.#retire(name, before.versions, undefined, local);
+        await this.#retireDeleted(name, before.versions, reached, local);
         return { reached: reached && before.reached, ...(local && { local }) };
       }
       const { cipher, known, reading } = await this.#start(name);
@@ -109,7 +110,8 @@ export class FileWrites {
       count(false);
       pass();
       const [{ reached, local }, found] = await Promise.all([deleting, reading]);
-      await this.#retire(name, this.#versionsOf(name, sync(known, found?.set ?? EMPTY), cipher), undefined, local);
+      const versions = this.#versionsOf(name, sync(known, found?.set ?? EMPTY), cipher);
+      await this.#retireDeleted(name, versions, reached, local);
       return { reached: reached && found?.reached === true, ...(local && { local }) };
     });
   }
@@ -445,6 +447,11 @@ export class FileWrites {
       const manifest = value && MANIFEST.decode(cipher.open(this.#bucket.keyOf(name), withoutDeadline(value)));
       return manifest === null ? [] : [{ manifest, sibling }];
     });
+  }
+
+  async #retireDeleted(name: string, versions: readonly Version[], reached: boolean, isLocal?: true): Promise<void> {
+    const notices = reached ? versions.map(({ manifest }) => writeNotice(this.#bucket, { ...manifest, name })) : [];
+    await Promise.all([this.#retire(name, versions, undefined, isLocal), ...notices]);
   }
 
   /** Noting the dots again covers a file from a restored backup, whose record has the dots of the original. */

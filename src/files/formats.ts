@@ -4,6 +4,7 @@
  *     BUCKET/files/NAME             the manifest, which is written last and makes the file visible
  *     BUCKET/uploads/NAME/ID        the upload's record, which is written first and lets a collector find the chunks
  *     BUCKET/$chunks/NAME/ID/INDEX  SHA-256 of the data | data
+ *     BUCKET/$chunks/NAME/ID/9999   the number of chunks of a deleted sealed file; see `deletion-notices.ts`
  *
  * Each upload has a random id, so two files never share a chunk, even if their content is equal. Guests can write any
  * bytes to these keys, so every field is validated and bounded.
@@ -17,6 +18,8 @@ export const FILE_BYTES_MAX = 100 * 2 ** 20;
 export const CHUNKS_MAX = 8_192;
 export const TYPE_LENGTH_MAX = 255;
 export const EARLIER_MAX = 16;
+/** How long unused chunks are kept for downloads, exports and restores that are in progress. */
+export const RETAIN_MS = 600_000;
 
 /** Locates and identifies the chunks of an upload. */
 export interface Content {

@@ -6,6 +6,7 @@ import { withDeadline } from "../core/replica/deadline.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { files } from "../files.ts";
 import { CHUNK, blobOf, internalsOf, keysOf, printOf } from "../files/testing/file-world.ts";
+import { newSealKey } from "../open/secret.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import type { Store } from "../api.ts";
 import { removeLeftovers } from "./leftovers.ts";
@@ -85,6 +86,33 @@ test.each([false, true])("the chunks of replaced and deleted files go (clocks fo
     ["$chunks", "files", "uploads"].map((part) => `photos/${part}/kept`),
   );
   expect(await printOf(await clock.during(photos(server).get("kept")))).toBe(await printOf(blobOf(100, 1)));
+});
+
+test.each([false, true])("the chunks of a deleted sealed file go (clocks forgotten first: %s)", async (isLate) => {
+  const { clock, server, switches, visit, onDisk } = await world();
+  switches.isRemoving = !isLate;
+  const seal = newSealKey();
+  const sealed = (store: Store) => files(store, "photos", { seal, autoCollect: false });
+  const visitor = await visit();
+  const blob = blobOf(2 * CHUNK + 1);
+  for (const name of ["gone", "restored"]) await clock.during(sealed(visitor).put(name, blob));
+  const { values } = await clock.during(server.get("photos/files/restored"));
+  for (const name of ["gone", "restored"]) await clock.during(sealed(visitor).delete(name));
+  await clock.during(visitor.close());
+  await clock.during(server.put("photos/files/restored", values[0]!));
+  if (isLate) await clock.during(server.purge());
+  switches.isRemoving = true;
+  const keysOfGone = () => onDisk().filter((key) => key.includes("/gone"));
+  // With whole chunks, a round of the scrub takes minutes. A purge reads all records at once.
+  const sweep = () => clock.during(server.purge()).then(() => clock.pass(3_000));
+  await sweep();
+  // Downloads that are in progress get ten minutes.
+  expect(keysOfGone().filter((key) => /\/[012]$/.test(key))).toHaveLength(3);
+  server.faults.skewClock(HOUR_MS);
+  await sweep();
+  await sweep();
+  expect(keysOfGone()).toEqual([]);
+  expect(await printOf(await clock.during(sealed(server).get("restored")))).toBe(await printOf(blob));
 });
 
 test("an abandoned upload goes, and its device sends the whole file when it returns after all", async () => {

@@ -6,11 +6,12 @@
  */
 
 import type { Store } from "../api.ts";
-import { filesOfUpload } from "../core/access/file-parts.ts";
+import { filesOfNotice, filesOfUpload } from "../core/access/file-parts.ts";
 import { isKeeper } from "../core/membership/membership.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import { Chunks } from "../files/chunks.ts";
 import { Collector } from "../files/collector.ts";
+import { collectNoticed } from "../files/deletion-notices.ts";
 import { FileBucket } from "../files/file-bucket.ts";
 import { UploadRecords } from "../files/upload-records.ts";
 import { extensionHost } from "./extension-host.ts";
@@ -41,14 +42,16 @@ async function reviewAll(store: Store, host: StoreHost, queue: Set<Key>): Promis
 async function review(store: Store, host: StoreHost, key: Key): Promise<void> {
   // Reserved keys, such as values that were set aside, have their own lifetimes.
   if (key.startsWith("$") || !isResponsible(store, host, key)) return;
-  const [file] = filesOfUpload(key);
+  const [noticed] = filesOfNotice(key);
+  const [file = noticed] = filesOfUpload(key);
   // A read deletes an expired value; see `buckets/expired-keys.ts`.
   if (file === undefined) return void (await store.get(key));
-  const [name, id] = [key.slice(0, key.indexOf("/")), key.slice(key.lastIndexOf("/") + 1)];
-  // Without the seal, the record of a sealed upload cannot be decoded, and the upload stays.
-  const bucket = new FileBucket(store, extensionHost(store, "files"), name, {});
-  const collector = new Collector(bucket, new Chunks(bucket), new UploadRecords(bucket), false);
-  await collector.collectOne(file.slice(bucket.keyOf("").length), id);
+  const parts = key.split("/");
+  const bucket = new FileBucket(store, extensionHost(store, "files"), parts[0]!, {});
+  const [chunks, name] = [new Chunks(bucket), file.slice(bucket.keyOf("").length)];
+  if (noticed !== undefined) return collectNoticed(bucket, chunks, { name, id: parts.at(-2)! });
+  // Without the seal, the record of a sealed upload cannot be decoded, and the upload stays until it has a notice.
+  await new Collector(bucket, chunks, new UploadRecords(bucket), false).collectOne(name, parts.at(-1)!);
 }
 
 /** Whether this is the first reachable server that keeps the key. */

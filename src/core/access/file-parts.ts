@@ -21,3 +21,9 @@ export const filesOfUpload = (key: string): string[] => fileKeys(UPLOAD, key);
 
 /** The keys of the files whose names end within this prefix of chunks. */
 export const filesOfPrefix = (prefix: string): string[] => CHUNK_PREFIXES.flatMap((each) => fileKeys(each, prefix));
+
+/** No file has a chunk with this index. Its key says that the upload was deleted (`files/deletion-notices.ts`). */
+export const NOTICE_INDEX = 9_999;
+
+/** The key of the file that has this notice; empty for any other key. */
+export const filesOfNotice = (key: string): string[] => (key.endsWith(`/${NOTICE_INDEX}`) ? filesOfChunk(key) : []);

@@ -68,6 +68,8 @@ export interface FenceActions extends WorkInFlight {
   changed(): void;
   /** The `synced` of this node or of a peer may have changed. */
   advanced(): void;
+  /** Whether this keeper is still marking its records for a purge. */
+  isPurging(): boolean;
 }
 
 export class Fence {
@@ -415,6 +417,7 @@ export class Fence {
     this.#arrivals = arrivals;
     this.pass = new this.#mechanisms.Pass(this.#env, this.#parts, arrivals, this.#node, {
       synced: () => this.#synced,
+      isPurging: () => this.#node.isPurging(),
       standingOf: (node) => this.standings.of(node),
       raise: (synced) => {
         if (synced > this.#synced) this.#setSynced(synced);

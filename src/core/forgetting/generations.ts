@@ -10,7 +10,8 @@
  * server that is switched off age nothing.
  *
  * A purge takes the same steps without the ageing: it begins a generation, waits for a full sweep to mark in it, begins
- * another, and raises the floor to that one. Limits: AGES_MAX ageing generations.
+ * another, and raises the floor to that one. No server closes a generation before it has marked (`pass.ts`), and one
+ * whose disk has refused markers says so in the view first. Limits: AGES_MAX ageing generations.
  */
 
 import type { LocalMembership } from "../membership/local-membership.ts";
@@ -24,7 +25,7 @@ import {
   presentMembers,
 } from "../membership/membership.ts";
 import type { ForgettingObstacle, GenerationAge } from "../protocol/effect.ts";
-import type { Environment } from "../protocol/environment.ts";
+import type { Completion, Environment, Origin } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { type Generation, type Horizon, floorOf, horizonEntries, horizonOf } from "./horizon.ts";
 import {
@@ -33,6 +34,8 @@ import {
   forgetAfterEntry,
   forgetAfterMsOf,
   purgeOf,
+  unpurgedEntry,
+  unpurgedOf,
   userBucketsIn,
 } from "./settings.ts";
 
@@ -57,6 +60,18 @@ export interface GenerationsActions {
 
 export type Blockers = readonly { readonly node: NodeId; readonly why: ForgettingObstacle }[];
 
+interface Purge {
+  readonly asked: Generation;
+  /** Whether the sweep has seen every record. */
+  isMarked: boolean;
+  /** The sweep's markers that are on their way to the disk, and those that it has no room for. */
+  pending: number;
+  refused: number;
+  /** The generation that began after this server had marked everything; once closed, after all servers had. */
+  floor: Generation | undefined;
+  isClosed: boolean;
+}
+
 type Membership = Pick<LocalMembership, "durableView" | "setReserved" | "onAged">;
 
 export class Generations {
@@ -74,8 +89,7 @@ export class Generations {
   #recheckMs: Millis = RECHECK_MS;
   #unsavedMs: Millis = 0;
   #blockedBy: Blockers = [];
-  /** `floor` is the generation that began after the purge had marked everything. */
-  #purge: { readonly asked: Generation; isMarked: boolean; floor: Generation | undefined } | undefined;
+  #purge: Purge | undefined;
 
   constructor(env: Environment, membership: Membership, ages: readonly GenerationAge[], actions: GenerationsActions) {
     this.#env = env;
@@ -111,6 +125,26 @@ export class Generations {
     return isDue ? horizonOf(view)?.begun : undefined;
   }
 
+  /** Whether this server is still marking its records for a purge. */
+  get isPurging(): boolean {
+    return this.#purge !== undefined && this.#purge.floor === undefined;
+  }
+
+  /** A record is about to be marked. Returns the origin of that work, or undefined if it is to be left out. */
+  onMarking(): Origin | undefined {
+    if (this.#purge?.isMarked !== false) return { kind: "nobody" };
+    // Further attempts would fail too, and with them the writes that share their commits.
+    if (this.#purge.refused > 0) return void this.#purge.refused++;
+    this.#purge.pending++;
+    return { kind: "purge", asked: this.#purge.asked };
+  }
+
+  onMarked(asked: Generation, completion: Completion): void {
+    if (this.#purge?.asked !== asked) return;
+    this.#purge.pending--;
+    if (completion.kind === "refused" && completion.refusal === "storage") this.#purge.refused++;
+  }
+
   /** This node has just created the cluster. */
   onFounded(): void {
     const { forgetAfterMs, writesProtocol } = this.#env.config;
@@ -128,14 +162,14 @@ export class Generations {
     this.#ages = this.#ages.map(({ generation, ageMs }) => ({ generation, ageMs: ageMs + elapsedMs }));
     this.#unsavedMs += elapsedMs;
     if (this.#unsavedMs >= this.#tickMs) this.#save();
-    if (this.#purge?.isMarked === true) this.#purge.floor ??= this.#begin();
+    if (this.isPurging) this.#endMarking(this.#purge!);
     this.#advance();
   }
 
   /** A sweep that `sweepAll` started has seen every record. */
   onSwept(): void {
     if (this.#purge === undefined) return;
-    // The timer takes the next step, so that the markers of the last page have time to be written.
+    // The timer takes the next step, once the markers of the last page are written.
     this.#purge.isMarked = true;
     this.#recheckMs = RECHECK_MS;
     this.#arm(true);
@@ -210,8 +244,8 @@ export class Generations {
     const { ring } = this.#env;
     const oldest = this.#ages.filter(({ ageMs }) => ageMs >= afterMs).at(-1);
     if (oldest !== undefined) this.#ages = this.#ages.slice(this.#ages.indexOf(oldest));
-    const purged = this.#purge?.floor ?? 0;
-    const floor = Math.max(oldest?.generation ?? 0, purged <= this.#horizon.generation ? purged : 0);
+    const purged = this.#purgeFloor();
+    const floor = Math.max(oldest?.generation ?? 0, purged);
     if (floor > this.#horizon.floor) {
       // A tab that cannot be reached need not be waited for, because it is fenced when it returns.
       const awaited = present.filter((member) => isKeeper(member) || this.#reaches(member));
@@ -225,6 +259,14 @@ export class Generations {
       this.#node.sweepAll();
     }
     return this.#purge?.isMarked !== true;
+  }
+
+  /** The floor that the purge needs; 0 until all servers have marked. Slower ones have marked in later generations. */
+  #purgeFloor(): Generation {
+    const [purge, { generation }] = [this.#purge, this.#horizon];
+    if (purge?.floor === undefined || purge.floor > generation) return 0;
+    if (!purge.isClosed) [purge.floor, purge.isClosed] = [generation, true];
+    return purge.floor;
   }
 
   #reaches({ node, protocolMax }: Member): boolean {
@@ -249,7 +291,7 @@ export class Generations {
     // The others cannot finish their passes without a server that is out of reach.
     const absent = late.filter(({ node }) => !this.#env.reachable(node));
     // Members need a moment to catch up with every step, which is no reason to name them.
-    if (this.#recheckMs >= Math.min(this.#tickMs, 16 * RECHECK_MS))
+    if (this.#recheckMs >= Math.min(this.#tickMs, 16 * RECHECK_MS) && (absent.length > 0 || !this.isPurging))
       for (const { node, protocolMax } of absent.length > 0 ? absent : late) {
         if (this.#blockedBy.some((blocker) => blocker.node === node)) continue;
         const why = absent.length > 0 ? "unreachable" : protocolMax < FORGETTING_SINCE ? "older" : "not-quiet";
@@ -261,10 +303,20 @@ export class Generations {
   #startPurge(): void {
     const asked = purgeOf(this.#env.ring?.view);
     if (asked === 0 || asked < this.#horizon.floor || asked === this.#purge?.asked) return;
-    this.#purge = { asked, isMarked: false, floor: undefined };
+    // A report on the current purge is no new request.
+    if (this.#purge !== undefined && unpurgedOf(this.#env.ring?.view) !== undefined) return;
+    this.#purge = { asked, isMarked: false, pending: 0, refused: 0, floor: undefined, isClosed: false };
     // A record is marked at most once in a generation, and it may have changed since.
     this.#begin();
     this.#node.sweepAll();
+  }
+
+  #endMarking(purge: Purge): void {
+    if (!purge.isMarked || purge.pending > 0) return;
+    const { ring, self } = this.#env;
+    if (purge.refused > 0 && unpurgedOf(ring?.view) === undefined)
+      this.#membership.setReserved([unpurgedEntry(purge.asked, purge.refused, self)]);
+    purge.floor = this.#begin();
   }
 
   #raise(raised: Partial<Horizon>): void {

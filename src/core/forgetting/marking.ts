@@ -3,9 +3,9 @@
  * read, and reports the values that may be garbage.
  */
 
-import { filesOfUpload } from "../access/file-parts.ts";
+import { filesOfNotice, filesOfUpload } from "../access/file-parts.ts";
 import { keepMsOf } from "../backup/history-ledger.ts";
-import type { Environment } from "../protocol/environment.ts";
+import type { Environment, Origin } from "../protocol/environment.ts";
 import type { Millis } from "../protocol/identifiers.ts";
 import { recordDigest } from "../repair/merkle-forest.ts";
 import { deadlineOf } from "../replica/deadline.ts";
@@ -22,6 +22,8 @@ export interface MarkingActions {
   wall(): Millis;
   /** The number for new markers; undefined if this node must not mark. */
   generation(): Generation | undefined;
+  /** A record is about to be marked. Returns who is to be told the outcome; undefined if there is no room. */
+  marks(): Origin | undefined;
 }
 
 export class Marking {
@@ -49,7 +51,8 @@ export class Marking {
     const keys = records.flatMap(({ key, set }) => {
       const values = set.siblings.filter(({ value }) => value !== null);
       const hasExpired = values.every(({ value }) => (deadlineOf(value) ?? Infinity) <= expiredBy);
-      return values.length > 0 && (hasExpired || filesOfUpload(key).length > 0) ? [key] : [];
+      const leadsToChunks = filesOfUpload(key).length + filesOfNotice(key).length > 0;
+      return values.length > 0 && (hasExpired || leadsToChunks) ? [key] : [];
     });
     if (keys.length > 0) this.#env.note({ what: "leftovers", keys });
   }
@@ -66,7 +69,9 @@ export class Marking {
       if (!Number.isSafeInteger(stamp) || hasMarkerFrom(set.clock, stamp)) continue;
       const withMarkers = marked(set, stamp, config.spareClockEntriesMax);
       if (withMarkers === set || !this.#env.mayAnswer(key)) continue;
-      this.#replica.mark(key, recordDigest(key, set), withMarkers);
+      const origin = this.#node.marks();
+      if (origin === undefined) continue;
+      this.#replica.mark(key, recordDigest(key, set), withMarkers, origin);
       count++;
     }
     return count;

@@ -46,6 +46,7 @@ export interface WorkInFlight {
 
 export interface PassActions {
   synced(): Generation;
+  isPurging(): boolean;
   standingOf(node: NodeId): Standing | undefined;
   raise(synced: Generation): void;
   confirmed(): void;
@@ -196,6 +197,8 @@ export class Pass {
     const { ring, self, config } = this.#env;
     const horizon = horizonOf(ring?.view);
     if (ring === undefined || horizon === undefined) return undefined;
+    // A faster server would otherwise raise the floor, and end the purge before this one has marked its records.
+    if (this.#node.isPurging()) return undefined;
     const target = isKeeper(config) ? horizon.begun : horizon.generation;
     if (target === 0 || (this.#passed !== undefined && this.#node.synced() >= target)) return undefined;
     const partitions = new Set(this.#held());

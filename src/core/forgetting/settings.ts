@@ -43,6 +43,21 @@ export function purgeEntries(view: View | undefined, since: Generation, setBy: N
   return isNew ? [reservedEntry(PURGE, begun, setBy)] : [];
 }
 
+/**
+ * The entry with which a server reports that it could not mark `count` records for the purge that was asked for in
+ * `asked`. Its version is below the floor of that purge, so it asks for no further one.
+ */
+export function unpurgedEntry(asked: Generation, count: number, server: NodeId): BucketEntry {
+  return reservedEntry(PURGE, asked + 1, server, `${POLICY_PREFIX}${count}`);
+}
+
+/** What one of the servers has left in the last purge; undefined if none has left anything. */
+export function unpurgedOf(view: Pick<View, "buckets"> | undefined): { server: NodeId; count: number } | undefined {
+  const entry = bucketNamed(view?.buckets ?? [], PURGE);
+  const count = Number(entry?.properties.policy.slice(POLICY_PREFIX.length));
+  return entry !== undefined && count > 0 ? { server: entry.setBy, count } : undefined;
+}
+
 export function userBucketsIn(buckets: readonly BucketEntry[]): number {
   return buckets.filter(({ name }) => !isReservedEntry(name)).length;
 }

@@ -16,7 +16,7 @@ test("busy pages are hurried for one pass in each generation, even if their chan
     do {
       isAsked = false;
       if (++pages % 3 === 0) scrub.rounds++;
-      sweep.onScrubbed([]);
+      sweep.onScrubbed([], true);
     } while ((isAsked as boolean) && pages < 100);
     return pages;
   };

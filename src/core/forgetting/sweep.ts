@@ -69,9 +69,10 @@ export class Sweep {
     return stale.length;
   }
 
-  /** A page of the scrub. */
-  onScrubbed(entries: readonly ScannedRecord[]): void {
-    const changes = this.onScanned(entries) + this.#node.mark(recordsOf(entries));
+  /** A page of the scrub's round, or a suspect leaf. */
+  onScrubbed(entries: readonly ScannedRecord[], inRound: boolean): void {
+    // A marker that the disk refuses makes its leaf suspect, so marking such a leaf could go on for ever.
+    const changes = this.onScanned(entries) + (inRound ? this.#node.mark(recordsOf(entries)) : 0);
     if (this.#until !== undefined && this.#scrub.rounds >= this.#until) {
       this.#until = undefined;
       this.#node.swept();

@@ -156,6 +156,11 @@ export class Scrub {
     if (!timers.has("scrub-doubt")) timers.set("scrub-doubt", now + SUSPECT_DELAY_MS);
   }
 
+  /** Whether the ticket is that of a page of the round, and not of a suspect leaf. */
+  isInRound(ticket: Ticket): boolean {
+    return this.#page?.ticket === ticket && this.#page.inRound;
+  }
+
   /** Returns false if the ticket belongs to another component. */
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
     const page = this.#page;

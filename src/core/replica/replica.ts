@@ -60,7 +60,7 @@ type Work =
     }
   | { readonly kind: "drop"; readonly place: Place; readonly set: DvvSet }
   | { readonly kind: "reap"; readonly digest: Digest }
-  | { readonly kind: "mark"; readonly digest: Digest; readonly set: DvvSet }
+  | { readonly kind: "mark"; readonly digest: Digest; readonly set: DvvSet; readonly origin: Origin }
   | { readonly kind: "prune" }
   | { readonly kind: "revise"; readonly place: Place; readonly record: StoredRecord | null; readonly origin: Origin }
   | { readonly kind: "drop-damaged" };
@@ -275,9 +275,12 @@ export class Replica {
     this.#enter(key, { kind: "reap", digest });
   }
 
-  /** Replaces the record by `set`, which only adds markers, if it still has this digest. Has no completion. */
-  mark(key: Key, digest: Digest, set: DvvSet): void {
-    this.#enter(key, { kind: "mark", digest, set });
+  /**
+   * Replaces the record by `set`, which only adds markers, if it still has this digest. Completes with "stored" or
+   * "refused".
+   */
+  mark(key: Key, digest: Digest, set: DvvSet, origin: Origin): void {
+    this.#enter(key, { kind: "mark", digest, set, origin });
   }
 
   /** Drops what the floor has passed, as any other work on the key does first. Has no completion. */
@@ -521,7 +524,8 @@ export class Replica {
       case "mark": {
         const { record, key } = state;
         if (record !== undefined && recordDigest(key, record.set) === work.digest && this.#env.mayStore(key))
-          this.#write(state, "record", { set: work.set, minted: record.minted }, undefined, "strict");
+          this.#write(state, "record", { set: work.set, minted: record.minted }, work.origin, "strict");
+        else this.#refuse(key, work.origin, "moved");
         break;
       }
       case "prune":
