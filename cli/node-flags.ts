@@ -16,6 +16,7 @@ export const NODE_FLAGS = {
   label: ["NAME", "the server's name in the list of members"],
   quorum: ["LIST", "parameters of a new cluster, or those expected of an existing one, such as n=3,r=2,w=2"],
   "table-votes": ["RULE", "who votes for tables: servers or shared (default for new tables with --keep: servers)"],
+  "table-log-only": ["", "vote for tables with only their recent log, so that two other servers survive a crash"],
   "writes-protocol": ["N", "disable the features of later protocol versions, so that you can still downgrade"],
   metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
   dynamodb: ["", "serve DynamoDB's API at /dynamodb for the AWS SDKs and CLI, and print the endpoint and its keys"],
@@ -41,6 +42,7 @@ export type NodeOptions = Pick<
   | "label"
   | "quorum"
   | "tableVotes"
+  | "tableLogOnly"
   | "writesProtocol"
   | "metrics"
   | "dynamodb"
@@ -98,6 +100,7 @@ export function nodeOptionsOf(
     throw refusal(`--table-votes has the invalid value ${JSON.stringify(tableVotes)}`, "Use servers or shared");
   return {
     tableVotes,
+    tableLogOnly: given["table-log-only"] === undefined ? undefined : true,
     dataBytesMax: single("data-limit", SIZE),
     connectionsMax: single("connection-limit", COUNT),
     salvage: given.salvage === undefined ? undefined : true,

@@ -55,6 +55,7 @@ export const status: Command = {
         ["Deletes:", forgetAfterMs === null ? "not forgotten" : `forgotten after ${shownDuration(forgetAfterMs)}`],
         ["Tables:", shownTables(tables)],
       ];
+      if (tables.voters !== undefined) facts.push(["Voters:", tables.voters.map(shownVoter).join(", ")]);
       if (clockJumpMs !== undefined)
         facts.push(["Clock:", `${distanceOf(clockJumpMs)} the server's own time. ${serverAdvice(Date.now())}`]);
       const rows = nodes.map(({ node, kind, state, partitionsHeld, lastContact, label = "" }) => [
@@ -81,11 +82,19 @@ async function clockJumpOf(cluster: string, { flags }: Call): Promise<number | u
   return typeof identity === "object" && identity.cluster === cluster ? jumpMs : undefined;
 }
 
+interface Voter {
+  readonly node: string;
+  readonly votes: number;
+  /** "missing" if it is unreachable, or if its vote does not count at present. */
+  readonly holds: "copy" | "log" | "missing";
+}
+
 interface TablesSummary {
   /** "unknown" if the cluster could not be asked whether it has tables. */
   readonly state: "none" | "available" | "unavailable" | "unknown";
   readonly reason?: string;
   readonly list?: readonly TableInfo[] | undefined;
+  readonly voters?: readonly Voter[] | undefined;
 }
 
 async function tablesOf(store: Store, { timeoutMs, signal }: Call): Promise<TablesSummary> {
@@ -96,12 +105,32 @@ async function tablesOf(store: Store, { timeoutMs, signal }: Call): Promise<Tabl
     // Only an eventual read leaves a cluster that has never had tables without their Raft group.
     list = await store.tables({ ...limits, reads: "eventual" });
     if (list.length > 0) list = await store.tables(limits);
-    return { state: list.length === 0 ? "none" : "available", list };
+    if (list.length === 0) return { state: "none", list };
+    return { state: "available", list, voters: await votersOf(store) };
   } catch (error) {
     if (!(error instanceof TabringError) || signal.aborted) throw error;
     const isDown = list !== undefined && error instanceof NoMajorityError;
     return { state: isDown ? "unavailable" : "unknown", reason: error.message, list };
   }
+}
+
+/** A client learns the voters only from a recovery plan. Making one changes nothing. */
+async function votersOf(store: Store): Promise<Voter[] | undefined> {
+  try {
+    const { reached, missing, logReplicas = [] } = await store.plan({ kind: "recover" });
+    return [
+      ...reached.map((seat): Voter => ({ ...seat, holds: logReplicas.includes(seat.node) ? "log" : "copy" })),
+      ...missing.map((seat): Voter => ({ ...seat, holds: "missing" })),
+    ];
+  } catch (error) {
+    if (error instanceof TabringError) return undefined;
+    throw error;
+  }
+}
+
+function shownVoter({ node, votes, holds }: Voter): string {
+  const notes = [votes > 1 && `${votes} votes`, holds === "log" && "log only", holds === "missing" && holds];
+  return node.slice(0, 6) + (notes.some(Boolean) ? ` (${notes.filter(Boolean).join(", ")})` : "");
 }
 
 function shownTables({ state, reason = "", list = [] }: TablesSummary): string {

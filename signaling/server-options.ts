@@ -81,6 +81,11 @@ export interface ServerOptions {
    * - "shared": tabs vote too. Tables survive the loss of the server, but need a recovery if many tabs vanish at once.
    */
   readonly tableVotes?: TableVotes | undefined;
+  /**
+   * Makes this server a log replica: it votes for the tables and stores their recent log, but no copy of their items.
+   * With it, the tables of two other servers survive the crash of any one of the three.
+   */
+  readonly tableLogOnly?: boolean | undefined;
   /** As for `openStore`: the parameters of the cluster that this server creates, or expects if it joins a cluster. */
   readonly quorum?: OpenStoreOptions["quorum"];
   /** As for `openStore`. `rewind` needs the same value on every member, including the server. */
@@ -170,6 +175,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
     (given) => typeof given === "string" && /^\d{4}-\d\d-\d\d$/.test(given) && Date.parse(given) > 0,
   ),
   tableVotes: oneOf("servers", "shared"),
+  tableLogOnly: FLAG,
   ...memberOptions(NOTHING_STARTED),
   forgetAfterMs: SPAN,
   invite: INVITE,

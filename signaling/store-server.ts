@@ -194,6 +194,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       writesProtocol: own.writesProtocol,
       merges: own.merges,
       tableVotes: own.tableVotes,
+      tableLogOnly: own.tableLogOnly,
       tableArchive,
       // The operating system caches the database, so a larger cache saves little, and would dominate the memory use.
       cachedRecordsMax: 16_384,

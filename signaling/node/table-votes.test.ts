@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { parseInvite } from "../../src/open/invite.ts";
 import { ChildServer } from "../testing/child-server.ts";
+import { CommandRun } from "../../cli/testing/command-run.ts";
 import { settingsFrom } from "../../cli/settings.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../store-server.ts";
 
@@ -88,6 +89,29 @@ test.each(["servers", "shared"])(
     expect(votersAt(second)).toEqual([node]);
   },
 );
+
+test("two servers and a log-only one survive the kill of a server, and the status shows who holds what", async () => {
+  const launch = async (name: string, ...flags: string[]) => {
+    const server = await ChildServer.launch(["--port", "0", "--data", join(root, name), ...flags]);
+    onTestFinished(async () => void (await server.ended("SIGKILL")));
+    return { server, link: await server.printed(/(http\S+secret=\S+)\s/) };
+  };
+  const first = await launch("first", "--keep");
+  const client = await start("second", { invite: parseInvite(first.link)! });
+  await launch("third", "--table-log-only", "--invite", first.link);
+  const { store } = client;
+  await store.setTable("seats", { partition: "seat" }, PATIENT);
+  await expect.poll(() => store.status.tables?.logReplicas, SOON).toHaveLength(1);
+  await expect.poll(() => votersAt(client), SOON).toHaveLength(3);
+  await sell(client, "ada");
+  const { output } = await new CommandRun(["status", "--data", join(root, "second")]).ended;
+  expect(output).toMatch(new RegExp(`Voters: .*${store.status.tables!.logReplicas![0]!.slice(0, 6)} \\(log only\\)`));
+  await first.server.ended("SIGKILL");
+  // The link between the other two may have gone through the killed server, and requests fail until it is back.
+  await expect.poll(() => buyerAt(client), SOON).toBe("ada");
+  expect(await sell(client, "bob")).toMatchObject({ written: false, item: { by: "ada" } });
+  expect(store.status.tables?.leader).toBe(store.status.node);
+});
 
 test("the voting rule of new tables depends on the server, and changes only through the option", async () => {
   const ruleOf = async (name: string, options: ServerOptions) => {

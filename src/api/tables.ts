@@ -322,6 +322,8 @@ export interface TablesStatus extends VoteCount {
   readonly era: string;
   /** The cluster's rule for which nodes vote, set by a server option. Undefined until this node has learned it. */
   readonly tableVotes?: TableVotes | undefined;
+  /** The voters of the shared group that have only its recent log, and no copy of the items. Absent if none. */
+  readonly logReplicas?: readonly NodeId[];
   /** Sorted by table and range. Absent if no table is partitioned. */
   readonly partitions?: readonly PartitionStatus[];
 }

@@ -76,13 +76,14 @@ export class TablesWatch {
     const { tables, view: cluster } = this.#node;
     const view = tables?.group?.view;
     if (view === undefined || cluster === undefined) return undefined;
-    const { era, leader, isDoubtful: doubtful, tableVotes } = view;
+    const { era, leader, isDoubtful: doubtful, tableVotes, logReplicas } = view;
     const partitions = partitionStatuses(tables!.hosted!);
     const lacking = [view, ...partitions].find((count) => !isEnough(count));
     const { needed, reached, missing } = lacking ?? view;
     const zones = new Set([...reached, ...missing].map(({ node }) => memberOf(cluster, node)?.zone));
     const votes = { needed, reached, missing, available: lacking === undefined, oneZone: zones.size === 1 };
-    return { era, leader, ...votes, doubtful, tableVotes, ...(partitions.length > 0 && { partitions }) };
+    const lists = { ...(logReplicas.length > 0 && { logReplicas }), ...(partitions.length > 0 && { partitions }) };
+    return { era, leader, ...votes, doubtful, tableVotes, ...lists };
   }
 
   /**

@@ -700,12 +700,17 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   },
   E10: {
     from: "DynamoDB 5.1",
-    title: "a node that was away for a short time catches up from the recent log instead of a complete copy",
-    source: ["src/core/repair/recent-writes.ts", "src/core/repair/anti-entropy.ts"],
+    title: "healing from the recent log instead of a complete copy, and log replicas that vote without one",
+    source: [
+      "src/core/repair/recent-writes.ts",
+      "src/core/repair/anti-entropy.ts",
+      "src/core/tables/raft/log-replica-feed.ts",
+    ],
+    scenarios: ["table-log-replica-replaces-a-lost-voter", "table-log-replica-passes-on-its-entries"],
     points: ["caught up from the log", "log told what was missing", "log did not cover"],
     faults: ["closed-tabs", "long-absences"],
-    invariants: ["catch-up"],
-    limits: "No replica keeps only a log. A new voter of the tables gets a full snapshot, which is small.",
+    invariants: ["catch-up", "log-replica"],
+    limits: "Only the tables have log replicas, and a group has at most one.",
   },
   E11: {
     from: "DynamoDB 5.2",

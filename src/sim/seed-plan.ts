@@ -17,7 +17,7 @@ import { type FaultPlan, sampleFaultPlan } from "./faults/fault-plan.ts";
 import { type Ambush, type Distance, type Focus, sampleFocus } from "./faults/focused-faults.ts";
 import { ONE_VERSION, type VersionPlan, sampleVersions } from "./faults/mixed-versions.ts";
 import { type VisitorPlan, sampleVisitors } from "./faults/visitors.ts";
-import { BUCKET_CALLERS_MAX, type TablePlan, smallCluster } from "./tables/table-plan.ts";
+import { BUCKET_CALLERS_MAX, type TablePlan, smallCluster, withLogOnlyNode } from "./tables/table-plan.ts";
 
 /** The minimum share of deletes when reaping is enabled, so that there are tombstones to reap. */
 const DELETES_WITH_REAPING = 0.4;
@@ -88,7 +88,9 @@ export function sampleBucketSeed(
   const drawn = sampleCluster(prng.fork());
   const usual = tables === undefined ? drawn : smallCluster(seed, drawn);
   const focus = sampleFocus(seed, usual);
-  const plan = focus?.plan ?? (without.includes("keepers") ? usual : withKeepers(seed, usual));
+  const chosen = focus?.plan ?? (without.includes("keepers") ? usual : withKeepers(seed, usual));
+  const hasLogOnlyNode = tables?.logReplicas === "permanent";
+  const plan = hasLogOnlyNode ? withLogOnlyNode(chosen) : chosen;
   const { workloadFrom, faultsUntil } = plan;
   const faults = sampleFaultPlan(
     prng.fork(),
@@ -145,12 +147,13 @@ export function sampleBucketSeed(
 /** Applies the settings of the tables' workload that concern all nodes. */
 export function withTables(plan: SeedPlan, tables: TablePlan | undefined): SeedPlan {
   if (tables === undefined) return plan;
-  const { hasLease, tableVotes, operationsMax, clockRates, classes } = tables;
+  const { hasLease, tableVotes, operationsMax, clockRates, classes, logReplicas } = tables;
   const config = {
     ...plan.cluster.config,
     ...(!hasLease && { tableLeaseMs: 0 }),
     ...(tableVotes !== undefined && { tableVotes }),
     ...(operationsMax !== undefined && { tableOperationsMax: operationsMax }),
+    ...(logReplicas !== undefined && { logReplicaAboveBytes: 0, logReplicaBytesMax: 4_096 }),
   };
   const restoresTables = plan.restoresTables === true || classes.has("restored-table-disks");
   return { ...plan, cluster: { ...plan.cluster, config }, clockRates, restoresTables };

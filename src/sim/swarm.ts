@@ -309,10 +309,10 @@ export class SeedRun {
     const { joins, config } = cluster;
     const { founder } = simulator;
     let joined = 0;
-    joins.forEach(({ at, capacity, zone }, i) => {
+    joins.forEach(({ at, capacity, zone, tableLogOnly = false }, i) => {
       const join = (): void => {
         count("fault join");
-        const own = this.#versions.configOf(i + 1, { ...config, capacity, zone });
+        const own = this.#versions.configOf(i + 1, { ...config, capacity, zone, tableLogOnly });
         const found = foundsAgain?.[joined++] === true ? cluster.parameters : undefined;
         if (found !== undefined) count("fault founded again");
         simulator.add({ name: `n${i + 1}`, config: own, found, seeds: [founder] });

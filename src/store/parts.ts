@@ -55,6 +55,7 @@ const CONFIGURABLE = [
   "cachedBytesMax",
   "isSpare",
   "tableVotes",
+  "tableLogOnly",
   "tableOperationsMax",
   "ttlDelayMs",
 ] as const;

@@ -37,7 +37,7 @@ const TABLES = "src/core/tables/";
  */
 const TABLE_ORDER: readonly (readonly string[])[] = [
   // The vocabulary of requests and messages.
-  ["raft/group-types.ts", "raft/era.ts", "partitions/partition-request.ts"],
+  ["raft/public-terms.ts", "raft/era.ts", "partitions/partition-request.ts"],
   ["table-request.ts"],
   ["rows/"],
   ["group-host.ts", "group-message.ts"],

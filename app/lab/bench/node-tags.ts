@@ -38,6 +38,7 @@ function seatWords({ id }: LabNode, world: LabWorld): string | undefined {
   // A partitioned node does not learn that it has been replaced as a voter.
   const views = world.nodes.map((each) => world.viewOf(each.id)?.tables);
   const votes = votesIn(views.find((view) => view?.role === "leading" && view.term >= tables.term));
+  if (votes > 0 && tables.logReplicas.includes(id)) return "log replica";
   return votes === 0 ? "lost vote" : `${votes} vote${votes > 1 ? "s" : ""}`;
 }
 

@@ -246,6 +246,11 @@ export interface Config {
   readonly tableVotes?: "servers" | "shared";
   /** How long this node keeps expired items of DynamoDB's tables while it leads. Only tests set it. */
   readonly ttlDelayMs?: Millis;
+  /** True if this node keeps only the recent log of the tables, and never a copy of their items. */
+  readonly tableLogOnly: boolean;
+  /** The bound of a log replica's log, and the size of the tables above which a new voter begins as a log replica. */
+  readonly logReplicaBytesMax: number;
+  readonly logReplicaAboveBytes: number;
   /** True if a page runs this node only for its vote for the tables, and closes it once that vote has moved. */
   readonly isSpare: boolean;
   /** The maximum number of live values and lists for local callers. The limits for peers are multiples of this. */
@@ -376,6 +381,9 @@ export const defaultConfig: Config = {
   viewsBurst: 100,
   tableLeaseMs: 2_000,
   tableOperationsMax: 16_384,
+  tableLogOnly: false,
+  logReplicaBytesMax: 16 * 1_048_576,
+  logReplicaAboveBytes: 1_048_576,
   isSpare: false,
   followedMax: 16_384,
   cachedRecordsMax: 65_536,

@@ -79,6 +79,12 @@ export interface GroupHost {
   readonly isLight: boolean;
   /** Whether this node asks not to be made a voter. While it is one, it votes normally. */
   readonly isSpare?: boolean;
+  /** Whether its operator wants this node to be a log replica for good. */
+  readonly isLogOnly?: boolean;
+  /** The weight of committed entries at which this node, as a log replica, takes no more. */
+  readonly logReplicaBytesMax: number;
+  /** Smaller tables are copied at once, without a log replica. Infinity while some member's build knows of none. */
+  readonly logReplicaAboveBytes: number;
   /** Whether this node is a server whose last failed write found the disk full. */
   isDiskFull?(): boolean;
   /** The incarnation number of this start, according to the node's own disk. */
@@ -97,6 +103,8 @@ export interface GroupHost {
   allKnowBumps?(): boolean;
   /** Whether the peer speaks protocol 5; see `elided-entries.ts`. */
   readsElided?(node: NodeId): boolean;
+  /** Whether the peer speaks protocol 4 or earlier, and so takes a log replica for a full voter. */
+  predatesLogReplicas?(node: NodeId): boolean;
   /** Undefined until the node's host has loaded that code. Calling this asks it to. */
   dynamoDb?(): DynamoDbEngine | undefined;
   readonly archive?: ArchiveJobs | undefined;

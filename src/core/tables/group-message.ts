@@ -55,6 +55,22 @@ export interface Branch {
   readonly isDoubtful: boolean;
 }
 
+/** What a leader adds to its `append` for a log replica; see `raft/log-replica-feed.ts`. */
+export interface LogOrders {
+  /** Every full voter has flushed the entries up to this index, so the log replica may drop them. */
+  readonly floor: number;
+  /** The entries must be taken even beyond the bound, because a change of voters or of the leader waits for them. */
+  readonly isUrgent?: boolean | undefined;
+  /** Tells a node whose log lacks the committed position `before` to begin a log there, with this configuration. */
+  readonly seats?: IndexedConfiguration | undefined;
+}
+
+/** A log replica has the entries after the index `base`. `isFull` means that it has reached its bound. */
+export interface LogReport {
+  readonly base: number;
+  readonly isFull: boolean;
+}
+
 /** Optional fields were added in protocol 4 unless a comment says otherwise. Older builds drop them. */
 export type Body =
   /**
@@ -83,6 +99,8 @@ export type Body =
       readonly clock: Millis;
       /** The leader's term history. It is sent until the follower has accepted it on this link. */
       readonly history?: History | undefined;
+      /** Protocol 5. */
+      readonly orders?: LogOrders | undefined;
     }
   /**
    * InstallSnapshot: one page of the state after the entry `at`. Together, the pages also carry the log entries after
@@ -98,6 +116,8 @@ export type Body =
       readonly number: number;
       readonly count: number;
       readonly history?: History | undefined;
+      /** Protocol 5: the receiver is a log replica, which gets entries meanwhile. The reply is "copying". */
+      readonly isBackfill?: boolean | undefined;
     }
   | {
       readonly type: "append-reply";
@@ -108,8 +128,11 @@ export type Body =
        * - `empty`: the follower needs a snapshot, starting at page `upTo`.
        * - `doubtful`: the follower does not trust its disk, so it cannot vote or acknowledge.
        * - `diverged`: the follower has items from another `branch`.
+       * - `copying`: a log replica has `upTo` pages of its snapshot.
        */
-      readonly state: "has" | "differs" | "empty" | "doubtful" | "diverged";
+      readonly state: "has" | "differs" | "empty" | "doubtful" | "diverged" | "copying";
+      /** Protocol 5: present if the follower is a log replica. */
+      readonly logOnly?: LogReport | undefined;
       readonly branch?: Branch | undefined;
       readonly upTo: number;
       readonly mayLead: boolean;
@@ -143,6 +166,8 @@ export type Body =
       readonly rule?: TableVotes | undefined;
       /** Sent only by the leader of group 0: the version of the catalog of partitions. */
       readonly catalog?: number | undefined;
+      /** Protocol 5, sent only by a leader: the voters that are log replicas, if there are any. */
+      readonly logReplicas?: readonly NodeId[] | undefined;
     }
   | {
       readonly type: "request";
@@ -167,6 +192,8 @@ export type Body =
       readonly hasServed: boolean;
       /** The sender's last log position; absent if it has no rows. `wall` is from the last committed entry. */
       readonly last?: (LogPosition & { readonly wall: Millis }) | undefined;
+      /** Protocol 5: the position after which a log replica has entries. */
+      readonly logBase?: LogPosition | undefined;
       readonly seats: IndexedConfiguration;
       readonly promised?: NodeId | undefined;
     };
@@ -183,6 +210,8 @@ export interface Envelope {
   readonly incarnation: number;
   /** The sender asks not to be made a voter. */
   readonly isSpare?: boolean | undefined;
+  /** Protocol 5: the sender is a spare that has no rows and wants none, but offers to vote as a log replica. */
+  readonly isLogOnly?: boolean | undefined;
   /** The sender does not trust its disk, so its vote does not count at present. */
   readonly isSuspended?: boolean | undefined;
 }
@@ -367,6 +396,7 @@ const write = object({
 const planFields = {
   ...voteCount,
   isNeeded: flag,
+  logReplicas: maybe(list(MEMBERS_MAX, node)),
   era,
   source: node,
   lastIndex: count,
@@ -532,7 +562,15 @@ const result = union<TableResult>("outcome", {
 const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
   vote: { last: logPosition, isTrial: flag, insists: flag },
   "vote-reply": { isTrial: flag, isGranted: flag, hasLeader: flag, quietMs: finite },
-  append: { round: count, before: logPosition, entries, committed: count, clock: finite, history: maybe(history) },
+  append: {
+    round: count,
+    before: logPosition,
+    entries,
+    committed: count,
+    clock: finite,
+    history: maybe(history),
+    orders: maybe(object({ floor: count, isUrgent: maybe(flag), seats: maybe(knownSeats) })),
+  },
   copy: {
     round: count,
     at: logPosition,
@@ -542,10 +580,12 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     number: count,
     count: integer(1, LIST_MAX),
     history: maybe(history),
+    isBackfill: maybe(flag),
   },
   "append-reply": {
     round: count,
-    state: oneOf("has", "differs", "empty", "doubtful", "diverged"),
+    state: oneOf("has", "differs", "empty", "doubtful", "diverged", "copying"),
+    logOnly: maybe(object({ base: count, isFull: flag })),
     branch: maybe(object({ agreed: count, items: count, wall: finite, isDoubtful: flag })),
     upTo: count,
     mayLead: flag,
@@ -564,6 +604,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     seatsIndex: maybe(count),
     rule: maybe(rule),
     catalog: maybe(count),
+    logReplicas: maybe(list(MEMBERS_MAX, node)),
   },
   request: { request: count, ask: tableRequest, ttlMs: finite, hops: count },
   reply: { request: count, result },
@@ -576,6 +617,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     isDoubtful: flag,
     hasServed: flag,
     last: maybe(object({ index: count, term: count, wall: finite })),
+    logBase: maybe(logPosition),
     seats: knownSeats,
     promised: maybe(node),
   },
@@ -586,6 +628,7 @@ const envelope = {
   term: count,
   incarnation: count,
   isSpare: maybe(flag),
+  isLogOnly: maybe(flag),
   isSuspended: maybe(flag),
 };
 const message = union<GroupMessage>(

@@ -129,7 +129,8 @@ export class Group {
       ...this.#requests.count,
       era,
       term,
-      role: log.hasRows ? role : "away",
+      role: log.takesEntries ? role : "away",
+      logReplicas: this.#logReplicas,
       leader,
       oldSeats: knownSeats.old,
       committed: log.commitIndex,
@@ -142,6 +143,13 @@ export class Group {
       items: log.rows.size - Number(ruleIn(log.rows) !== undefined),
       bytes: log.rows.bytes,
     };
+  }
+
+  get #logReplicas(): NodeId[] {
+    const { logReplicas, log, knownSeats } = this.replica;
+    return votersOf(knownSeats).filter((node) =>
+      node === this.#host.self ? log.isLogOnly : logReplicas.includes(node),
+    );
   }
 
   /**
@@ -253,6 +261,7 @@ export class Group {
   /** The peer has become reachable or unreachable. */
   onPeer(node: NodeId): void {
     this.#statusSentTo.delete(node);
+    this.replica.stranded.delete(node);
     this.#bootstrap.onLinkChanged(node);
     this.#leadership?.leader.onLinkChanged(node);
     this.#leadership?.reconfiguration.onChange(node);
@@ -289,12 +298,17 @@ export class Group {
       if (!replica.spares.delete(from)) replica.spares.add(from);
       this.#leadership?.reconfiguration.onChange();
     }
+    if (replica.logOnlyNodes.has(from) !== (message.isLogOnly === true)) {
+      if (!replica.logOnlyNodes.delete(from)) replica.logOnlyNodes.add(from);
+      this.#leadership?.reconfiguration.onChange();
+    }
     if (message.isSuspended === true) replica.suspended.add(from);
     else replica.suspended.delete(from);
     if (message.era > replica.era) {
       // Only a status message says which branch the new era continues. Sending our status from the earlier era makes
       // the peer reply with its own.
-      const needsOrigin = replica.log.hasRows && sharedUpTo(replica.era, message.era) > 0 && !this.#host.isOlder(from);
+      const needsOrigin =
+        replica.log.takesEntries && sharedUpTo(replica.era, message.era) > 0 && !this.#host.isOlder(from);
       if (needsOrigin && message.type !== "news") return replica.sendStatus(from);
       replica.enterEra(message.era, message.type === "news" ? message.origin : undefined);
     }
@@ -387,7 +401,7 @@ export class Group {
       this.#dropLeadershipIfLost();
       this.#reactToChanges();
       // A restored leader must see this node's history before it serves any of this node's requests.
-      if (this.#isStatusDue && replica.log.hasRows && !replica.leads) this.#broadcastStatus();
+      if (this.#isStatusDue && replica.log.takesEntries && !replica.leads) this.#broadcastStatus();
       this.#requests.advance();
       this.#serve();
       this.#dropLeadershipIfLost();
@@ -445,8 +459,20 @@ export class Group {
       this.#announced = state;
       this.#scheduleStatus();
     }
-    if (leads && log.commitIndex !== this.#catalogIndex) this.#announceCatalog();
+    if (leads && log.hasRows && log.commitIndex !== this.#catalogIndex) this.#announceCatalog();
+    if (this.#leadership !== undefined) this.#announceLogReplicas(this.#leadership.leader);
     this.#internal.advance();
+  }
+
+  #announceLogReplicas(leader: Leader): void {
+    const { replica } = this;
+    // A new leader knows nothing of a voter until that has replied.
+    const isLogReplica = (node: NodeId): boolean =>
+      leader.isLogReplica(node) || (!leader.has(node, 0) && replica.logReplicas.includes(node));
+    const logReplicas = votersOf(replica.log.config).filter(isLogReplica);
+    if (logReplicas.join() === replica.logReplicas.join()) return;
+    replica.logReplicas = logReplicas;
+    this.#scheduleStatus();
   }
 
   #announceCatalog(): void {

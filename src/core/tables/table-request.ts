@@ -2,9 +2,9 @@
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { PartitionSettings, PartitionStep, Route, Transaction } from "./partitions/partition-request.ts";
-import type { Seat, TableVotes, VoteCount } from "./raft/group-types.ts";
+import type { Seat, TableVotes, VoteCount } from "./raft/public-terms.ts";
 
-export { GROUP_BYTES_MAX, type GroupChange } from "./raft/group-types.ts";
+export { GROUP_BYTES_MAX, type GroupChange } from "./raft/public-terms.ts";
 export type { Seat, TableVotes, VoteCount };
 
 export type Json = null | boolean | number | string | readonly Json[] | Item;
@@ -444,6 +444,8 @@ export interface TableReport {
 export interface RecoveryPlan extends VoteCount {
   /** False if a leader or a quorum is reachable. Such a plan cannot be committed. */
   readonly isNeeded: boolean;
+  /** The reachable voters that have only the recent log, if there are any. A recovery cannot start from them. */
+  readonly logReplicas?: readonly NodeId[] | undefined;
   /** The era that the recovery ends. Empty if no reachable node knows of any tables. */
   readonly era: string;
   /** The reachable node with the newest log. The new era begins with everything in that log. */
@@ -577,6 +579,8 @@ export interface TablesView extends VoteCount {
   readonly leader: NodeId | undefined;
   /** The old voters during a configuration change (joint consensus). A majority of them must agree too. */
   readonly oldSeats: readonly Seat[] | undefined;
+  /** The voters that have only the recent log, and no copy of the items. */
+  readonly logReplicas: readonly NodeId[];
   readonly committed: number;
   readonly lastIndex: number;
   /** The terms of the last entries up to `lastIndex`, at most 32. */

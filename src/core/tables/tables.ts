@@ -248,6 +248,12 @@ export class Tables {
       tableVotes: env.config.tableVotes,
       isLight: node.isLight,
       isSpare: env.config.isSpare,
+      isLogOnly: env.config.tableLogOnly,
+      logReplicaBytesMax: env.config.logReplicaBytesMax,
+      get logReplicaAboveBytes() {
+        return env.protocol >= 5 ? env.config.logReplicaAboveBytes : Infinity;
+      },
+      predatesLogReplicas: (id) => node.versionWith(id) < 5,
       isDiskFull: () => this.#isDiskFull,
       incarnation: node.incarnation,
       incarnationOf: (id) => (isOver(id) ? 0 : (entryOf(id)?.incarnation ?? 0)),

@@ -98,6 +98,7 @@ export type Invariant =
   | "one-leader"
   | "nothing-overwritten"
   | "seats-meet"
+  | "log-replica"
   | "expiry"
   | "recovery"
   // A guest is sent nothing outside its rights (delivery-checker.ts).

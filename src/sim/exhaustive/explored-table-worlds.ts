@@ -37,6 +37,7 @@ function oddTime(ms: number): ScriptStep {
 
 const three = { tabs: 3 };
 const leased = { ...three, leaseMs: 2_000, before: [add(a), read(a)] };
+const witnessed = { ...three, areServers: true, logOnly: c };
 const greetings = ["news"] as const;
 const links = ["news", "lost", "back"] as const;
 
@@ -163,6 +164,38 @@ const worlds: Readonly<Record<string, World>> = {
     strays: 1,
     prompt: links,
     promptNodes: [c],
+  },
+  "table-log-replica-and-crash": {
+    ...witnessed,
+    about: "the leader crashes when only the log replica c may have a write: c passes it on, and hands over",
+    scripts: [[add(a), crash(a), read(b)]],
+    strays: 1,
+    prompt: links,
+  },
+  "table-log-replica-restarts": {
+    ...witnessed,
+    about: "the log replica c restarts during a write, with or without that entry",
+    scripts: [[add(a)], [crash(c), start(c)]],
+    slowDisks: [c],
+    prompt: links,
+    promptNodes: [b],
+  },
+  "table-log-replica-at-its-bound": {
+    ...witnessed,
+    logReplicas: { logReplicaBytesMax: 1 },
+    about: "the log replica c has room for one entry, and b may lag: the writes go on, and outlast the leader",
+    scripts: [[add(a), add(a), crash(a), read(b)]],
+    prompt: links,
+  },
+  "table-log-replica-gets-its-copy": {
+    ...three,
+    logReplicas: { logReplicaAboveBytes: 0 },
+    about: "a third tab votes as a log replica while its snapshot arrives, and keeps the writes after that snapshot",
+    hasNewcomer: true,
+    scripts: [[start(c)], [add(a)]],
+    strays: 1,
+    prompt: links,
+    promptNodes: [b],
   },
   "table-old-majority-returns": {
     ...three,

@@ -6,6 +6,7 @@
  *   one-leader          each term has one leader, and only a recovery begins a second era
  *   committed-stays     all nodes commit the same entries, and every later leader has them
  *   durable-before-ack  an entry is committed and acknowledged only after a majority of the votes has flushed it
+ *   log-replica         a node without rows never serves as the leader
  *   linearizable        rows and replies match the counter; a read sees everything committed before it began; an
  *                       operation is applied once, and never after its caller was told that it failed
  */
@@ -45,8 +46,8 @@ const print = new Fingerprint();
 const same = (a: Counter, b: Counter): boolean => a.version === b.version && a.sold === b.sold;
 const formatCounter = ({ sold, version }: Counter): string => `${sold} (version ${version})`;
 
-function holds({ base, hasRows, entries }: LogView, { index, name }: Commit): boolean {
-  return hasRows && (index <= base || entries[index - base - 1]?.name === name);
+function holds({ base, hasRows, isLogOnly, entries }: LogView, { index, name }: Commit): boolean {
+  return (hasRows || isLogOnly) && (index <= base || entries[index - base - 1]?.name === name);
 }
 
 function isMajority({ now, old = now }: Configuration, agrees: (node: NodeId) => boolean): boolean {
@@ -105,7 +106,8 @@ export class ExploredGroupChecker {
       if (lacked)
         throw new InvariantViolation("committed-stays", `the leader of term ${term} lacks entry ${lacked.index}`);
     }
-    if (!hasRows) return this.#with(facts);
+    if (running.serves && !hasRows) throw new InvariantViolation("log-replica", "it serves as the leader");
+    if (!hasRows && !running.isLogOnly) return this.#with(facts);
     const start = { index: base, term, name: undefined, operation: undefined, isRefused: false, counter };
     let commits = facts.commits[era] ?? [start];
     for (let index = base + 1; index <= committed; index++) {
@@ -127,7 +129,7 @@ export class ExploredGroupChecker {
     const expected = commits[committed - commits[0]!.index]?.counter;
     if (expected === undefined)
       throw new InvariantViolation("committed-stays", `a snapshot ends at entry ${committed}, which is not committed`);
-    if (!same(counter, expected))
+    if (hasRows && !same(counter, expected))
       throw new InvariantViolation(
         "linearizable",
         `the counter after entry ${committed} is ${formatCounter(counter)}, but should be ${formatCounter(expected)}`,

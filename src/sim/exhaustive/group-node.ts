@@ -28,6 +28,8 @@ export interface GroupNodeOptions {
   readonly members: readonly GroupMember[];
   readonly disk?: GroupDisk | undefined;
   readonly tableVotes?: TableVotes | undefined;
+  readonly isLogOnly?: boolean | undefined;
+  readonly logReplicas?: Partial<Pick<GroupHost, "logReplicaBytesMax" | "logReplicaAboveBytes">> | undefined;
   readonly random: (below: number) => number;
 }
 
@@ -74,6 +76,9 @@ export class GroupNode implements GroupHost {
   readonly tableVotes: TableVotes | undefined;
   readonly isLight = false;
   readonly isSpare = false;
+  readonly isLogOnly: boolean;
+  readonly logReplicaBytesMax: number;
+  readonly logReplicaAboveBytes: number;
   readonly incarnation = 1;
   now: Millis = 0;
   wall: Millis = WALL_AT_START;
@@ -88,7 +93,10 @@ export class GroupNode implements GroupHost {
   #requests = 0;
   #effects: GroupEffect[] = [];
 
-  constructor({ id, leaseMs, members, disk, tableVotes, random }: GroupNodeOptions) {
+  constructor({ id, leaseMs, members, disk, tableVotes, isLogOnly, logReplicas, random }: GroupNodeOptions) {
+    this.isLogOnly = isLogOnly === true;
+    this.logReplicaBytesMax = logReplicas?.logReplicaBytesMax ?? defaultConfig.logReplicaBytesMax;
+    this.logReplicaAboveBytes = logReplicas?.logReplicaAboveBytes ?? defaultConfig.logReplicaAboveBytes;
     this.tableVotes = tableVotes;
     this.self = id;
     this.leaseMs = leaseMs;

@@ -51,6 +51,7 @@ export interface LogView {
   /** The index before the first entry. */
   readonly base: number;
   readonly hasRows: boolean;
+  readonly isLogOnly: boolean;
   /** `name` is the entry's fingerprint, so equal entries have equal names. */
   readonly entries: readonly { readonly name: string; readonly operation: string | undefined }[];
 }
@@ -68,6 +69,7 @@ export interface GroupView {
     | (LogView & {
         readonly term: number;
         readonly leads: boolean;
+        readonly serves: boolean;
         readonly committed: number;
         readonly seats: Configuration;
         readonly counter: Counter;
@@ -88,6 +90,7 @@ function logViewOf({ era, log }: { readonly era: string; readonly log: Log }): L
     era,
     base: log.base.index,
     hasRows: log.hasRows,
+    isLogOnly: log.isLogOnly,
     entries: entries.map((entry) => ({ name: fingerprintOf(entry), operation: entry.operation })),
   };
 }
@@ -129,9 +132,17 @@ export class Inspector {
 
   #runningOf({ group }: GroupNode): GroupView["running"] {
     if (group === undefined) return undefined;
-    const { term, leads, log } = group.replica;
+    const { term, leads, role, log } = group.replica;
     const counter = counterOf(foundIn(log.rows.get(ADDRESS)));
-    const view = { ...logViewOf(group.replica), term, leads, committed: log.commitIndex, seats: log.config, counter };
+    const view = {
+      ...logViewOf(group.replica),
+      term,
+      leads,
+      serves: role === "leading",
+      committed: log.commitIndex,
+      seats: log.config,
+      counter,
+    };
     const name = fingerprintOf(view);
     if (!this.#running.has(name)) this.#running.set(name, view);
     return this.#running.get(name);

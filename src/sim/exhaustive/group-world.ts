@@ -22,7 +22,7 @@ import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Explorable } from "./explorer.ts";
 import { type Fingerprint, Numbering } from "./fingerprint.ts";
 import { type Floor, ExploredGroupChecker } from "./group-judge.ts";
-import { type GroupDisk, type GroupEvent, plainMember } from "./group-node.ts";
+import { type GroupDisk, type GroupEvent, type GroupNodeOptions, plainMember } from "./group-node.ts";
 import {
   type GroupNodes,
   type GroupView,
@@ -58,6 +58,10 @@ export interface GroupWorldOptions {
   readonly tabs: number;
   /** The last tab is not a member until a script starts it. */
   readonly hasNewcomer?: boolean;
+  /** The nodes are servers, under the rule "servers". */
+  readonly areServers?: boolean;
+  readonly logOnly?: Place;
+  readonly logReplicas?: GroupNodeOptions["logReplicas"];
   /** Starts without a group. Otherwise the table exists and a is the leader. */
   readonly isUnfounded?: boolean;
   /** Defaults to 0. With a lease, use `time` steps instead of `timers`, which let clocks run at any speed. */
@@ -137,7 +141,7 @@ export class GroupWorld implements Explorable<State, Action> {
     const inspector = new Inspector();
     this.#options = options;
     this.#places = [...Array(options.tabs).keys()];
-    const tab = plainMember("");
+    const tab = { ...plainMember("", options.areServers), isKeeper: options.areServers === true };
     this.#members = this.#places.map((place) => ({ ...tab, node: idOf(place) }));
     this.#locals = new NodeStates<GroupNodes>((node) => inspector.nodeOf(node), NODE_STATES_MAX, verifies);
   }
@@ -227,6 +231,9 @@ export class GroupWorld implements Explorable<State, Action> {
         "served",
         `a read in a settled group had an unexpected result: ${JSON.stringify(result)}`,
       );
+    for (const { running } of this.#places.map((place) => this.#viewOf(state, place)))
+      if (running?.isLogOnly === true && running.leads)
+        throw new InvariantViolation("log-replica", "it stays the leader");
     const [era] = checker.counters.at(-1)!;
     if (this.#running(state).some((place) => this.#viewOf(state, place).running!.era !== era))
       throw new InvariantViolation("recovery", "a node stays in an earlier era");
@@ -370,11 +377,12 @@ export class GroupWorld implements Explorable<State, Action> {
   // Nodes and links
 
   #started(checker: ExploredGroupChecker, disks: readonly GroupDisk[]): State {
-    const { leaseMs = 0, hasNewcomer = false } = this.#options;
+    const { leaseMs = 0, hasNewcomer = false, logOnly, logReplicas } = this.#options;
     const founders = hasNewcomer ? this.#members.slice(0, -1) : this.#members;
     const nodes = this.#places.map((place) => {
       const members = place < founders.length ? founders : this.#members;
-      return this.#locals.start({ id: idOf(place), leaseMs, members, disk: disks[place], random: () => 0 });
+      const own = { id: idOf(place), disk: disks[place], isLogOnly: place === logOnly };
+      return this.#locals.start({ ...own, leaseMs, members, logReplicas, random: () => 0 });
     });
     const state = {
       nodes,

@@ -22,6 +22,7 @@ export interface Joining {
   readonly at: Millis;
   readonly capacity: number;
   readonly zone: string;
+  readonly tableLogOnly?: boolean;
 }
 
 export interface ClusterPlan {

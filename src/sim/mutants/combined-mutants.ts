@@ -19,8 +19,8 @@ export const combinedMutants = mutantsIn<Mutant>({
       bug: "Any copy counts as a possible leader, even one without a vote.",
       caughtBy: ["scenario"],
       scenario: "split-group-lost-with-a-restored-disk",
-      find: "sound.some(({ node }) => votersOf(seats).includes(node));",
-      replace: "sound.length > 0;",
+      find: "hasCandidate = candidates.length > 0;",
+      replace: "hasCandidate = sound.length > 0;",
     },
   },
   "core/tables/partitions/two-phase-commit.ts": {

@@ -24,6 +24,7 @@ import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
+import { logReplicaMutants } from "./log-replica-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
 import { streamMutants } from "./stream-mutants.ts";
@@ -191,6 +192,7 @@ const ofTopics = [
         ...backupMutants,
       ]
     : []),
+  ...(line.has("tables") ? logReplicaMutants : []),
   ...(line.has("guests") ? guestMutants : []),
   ...(line.has("splits") ? splitMutants : []),
   ...(line.has("archive") ? archiveMutants : []),

@@ -20,6 +20,7 @@ import { fenceMutants } from "./fence-mutants.ts";
 import { idleMutants } from "./idle-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
+import { logReplicaMutants } from "./log-replica-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
 import { streamMutants } from "./stream-mutants.ts";
@@ -61,6 +62,7 @@ export const mutants = [
   ...streamMutants,
   ...capacityMutants,
   ...historyMutants,
+  ...logReplicaMutants,
   ...backupMutants,
   ...linkMutants,
   ...slowRequestMutants,

@@ -63,7 +63,8 @@ function* leftovers(simulator: Simulator, catalog: Catalog, leaders: ReadonlyMap
       if (replica.left.length > 0) yield `${name} has not handed in the left-behind items of group ${group}`;
       const { log } = leaders.get(group) ?? replica;
       const isVoter = log.config.now.some((seat) => seat.node === node);
-      if (isVoter && String(replica.log.rows.all()) !== String(log.rows.all()))
+      if (replica.log.isLogOnly && replica.host.isLogOnly !== true) yield `${name} is still a log replica of ${group}`;
+      if (isVoter && !replica.log.isLogOnly && String(replica.log.rows.all()) !== String(log.rows.all()))
         yield `the rows of group ${group} at ${name} differ from the leader's`;
     }
     if ((tables?.hosted?.wakeAt ?? Infinity) < Infinity) yield `the router of ${name} is not idle`;

@@ -112,6 +112,7 @@ export class ScenarioCluster {
       cachedRecordsMax: numbers.get("cache") ?? defaultConfig.cachedRecordsMax,
       tableLeaseMs: numbers.get("lease") ?? defaultConfig.tableLeaseMs,
       tableOperationsMax: numbers.get("operations") ?? defaultConfig.tableOperationsMax,
+      logReplicaBytesMax: numbers.get("logbound") ?? defaultConfig.logReplicaBytesMax,
       history: numbers.has("history") ? { carts: { keepMs: numbers.get("history")! * 1_000 } } : {},
     };
     const simulator = new Simulator(numbers.get("seed") ?? 1, {

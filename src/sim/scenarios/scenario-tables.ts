@@ -107,6 +107,12 @@ export class ScenarioTables {
         const { now = [], old } = simulator.tablesOf(node)?.group?.replica.knownSeats ?? {};
         return (old === undefined ? "" : `${formatSeats(old, nameOf)} to `) + formatSeats(now, nameOf);
       }
+      case "log-replicas":
+        return view?.logReplicas.map(nameOf).join(" ") || "nobody";
+      case "entries": {
+        const log = simulator.tablesOf(node)?.group?.replica.log;
+        return log === undefined ? 0 : log.last.index - log.base.index;
+      }
       case "leader":
         return view?.leader === undefined ? "nobody" : nameOf(view.leader);
       case "role":
@@ -179,6 +185,14 @@ export class ScenarioTables {
       throw new ScenarioError('tableVotes must be "servers" or "shared"');
     simulator.close(node);
     simulator.reconfigure(node, { ...simulator.configOf(node), tableVotes });
+    simulator.restart(node);
+  }
+
+  /** Restarts the node with this value of the option `tableLogOnly`. */
+  setLogOnly(node: NodeId, tableLogOnly: boolean): void {
+    const { simulator } = this.#cluster;
+    simulator.close(node);
+    simulator.reconfigure(node, { ...simulator.configOf(node), tableLogOnly });
     simulator.restart(node);
   }
 

@@ -123,6 +123,7 @@ class Scenario {
       backup: () => tables.keepPicture(cluster.node(rest[0])),
       restore: () => tables.restore(cluster.node(rest[0])),
       votes: () => tables.setVotes(cluster.node(rest[0]), rest[1]),
+      "log-only": () => tables.setLogOnly(cluster.node(rest[0]), rest[1] !== "off"),
       resign: () => tables.resign(cluster.node(rest[0])),
       damage: () => tables.damage(cluster.node(rest[0]), rest[1]),
       loading: () => cluster.loadingMs.set(cluster.node(rest[0]), duration(rest[1])),

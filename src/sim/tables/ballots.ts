@@ -14,6 +14,7 @@ export interface Ballot {
   readonly vote: NodeId | undefined;
   readonly last: LogPosition;
   readonly hasRows: boolean;
+  readonly isLogOnly?: boolean | undefined;
   /** The node cannot vote, because its disk is lost, corrupt or untrusted. */
   readonly isVoid: boolean;
 }
@@ -47,10 +48,11 @@ export class Ballots {
     const text = disk.flushedTable(`${DISK_PREFIX}state`);
     if (text === undefined || this.#simulator.stateOf(node) === "wiped") return VOID;
     if (text === null) return BLANK;
-    const { era, term, vote, isDoubtful, log } = this.#parsed<SavedState>(`${node} state`, text);
+    const { era, term, vote, isDoubtful, isSoundLog, log } = this.#parsed<SavedState>(`${node} state`, text);
     const entry = log.lastIndex === log.base.index ? null : disk.flushedTable(`${DISK_PREFIX}log/${log.lastIndex}`);
     const last = { index: log.lastIndex, term: entry ? this.#parsed<LogPosition>(node, entry).term : log.base.term };
-    return { era, term, vote, last, hasRows: log.hasRows, isVoid: isDoubtful || entry === undefined };
+    const isVoid = (isDoubtful && isSoundLog !== true) || entry === undefined;
+    return { era, term, vote, last, hasRows: log.hasRows, isLogOnly: log.isLogOnly, isVoid };
   }
 
   #parsed<T>(name: string, text: string): T {
@@ -78,7 +80,8 @@ export class Ballots {
   /** The nodes that could win in this era if only the nodes in `ballots` voted, each with its last log entry. */
   electable(era: string, ballots: ReadonlyMap<NodeId, Ballot>): (readonly [NodeId, Logged])[] {
     return [...ballots].flatMap(([node, own]) => {
-      const last = own.era === era && own.hasRows && !own.isVoid ? this.#tree.at(era, own.last) : undefined;
+      const mayStand = (own.hasRows || own.isLogOnly === true) && !own.isVoid;
+      const last = own.era === era && mayStand ? this.#tree.at(era, own.last) : undefined;
       const wins = last !== undefined && isMajority(last.seats, (voter) => grants(ballots.get(voter), own));
       return wins ? [[node, last] as const] : [];
     });

@@ -28,6 +28,7 @@ import { Ballots, isMajority } from "./ballots.ts";
 import { BranchChecker } from "./branch-checker.ts";
 import { Bumps } from "./bumps.ts";
 import { type Call, HistoryChecker, momentAt, placeOf } from "./history-judge.ts";
+import { LogReplicaChecker } from "./log-replica-checker.ts";
 import { LogTree, type Logged, contains, placeText } from "./log-tree.ts";
 import { OtherTables } from "./other-tables.ts";
 import { pointsOf } from "./reply-points.ts";
@@ -49,6 +50,7 @@ const BEGINNINGS = ["founded", "recovered"];
 interface Seen {
   readonly era: string;
   readonly rows: Rows;
+  readonly hasRows: boolean;
   readonly last: Logged;
   readonly committed: number;
 }
@@ -85,6 +87,7 @@ export class GroupChecker {
   readonly #failingAt = new Map<NodeId, Millis>();
   /** The terms that a sole voter has won on a failing disk, since its last start. */
   #unstored: { readonly node: NodeId; readonly era: string; readonly term: number }[] = [];
+  readonly #logReplicas: LogReplicaChecker;
   readonly #branches = new BranchChecker();
   /** The eras in which a disk was rolled back and lost rows. */
   readonly #restored = new Set<string>();
@@ -98,6 +101,7 @@ export class GroupChecker {
   /** The number of events left in the current batch, and the effects of those already seen. */
   #batched = 0;
   #effects: Effect[] = [];
+  readonly #events: NodeEvent[] = [];
 
   /** `otherTables` are those of other workloads. */
   constructor(simulator: Simulator, count: (what: string) => void, otherTables: readonly string[] = []) {
@@ -107,6 +111,7 @@ export class GroupChecker {
     this.#simulator = simulator;
     this.#count = count;
     this.ballots = new Ballots(simulator, this.tree);
+    this.#logReplicas = new LogReplicaChecker(simulator, this.ballots, count);
   }
 
   /** Whether the era may have several histories. Without an argument, whether any era may. */
@@ -140,9 +145,11 @@ export class GroupChecker {
       if (ask.kind === "recover")
         this.#plans.push(...(ask.plan.groups?.filter(({ group }) => group === 0) ?? [ask.plan]));
     }
+    this.#events.push(event);
     // The node's memory already reflects the whole batch, so check only after the batch's last event.
     if (this.#batched-- > 0) return void this.#effects.push(...own);
     const effects = this.#effects.length === 0 ? own : [...this.#effects.splice(0), ...own];
+    this.#logReplicas.onStep(node, this.#events.splice(0), effects, this.mayBranch());
     if (event.kind === "started") this.#forgetUnstored(node);
     const replica = simulator.tablesOf(node)?.group?.replica;
     if (replica !== undefined) {
@@ -220,7 +227,7 @@ export class GroupChecker {
 
   #readLog(node: NodeId, replica: Replica): void {
     const { era, log } = replica;
-    if (!log.hasRows || replica.isDoubtful || this.mayBranch(era)) return void this.#seen.delete(node);
+    if (!log.takesEntries || replica.isDoubtful || this.mayBranch(era)) return void this.#seen.delete(node);
     const seen = this.#seen.get(node);
     const { rows, commitIndex: committed, last: place } = log;
     const isSame = seen?.rows === rows && seen.last.index === place.index && seen.last.term === place.term;
@@ -229,7 +236,7 @@ export class GroupChecker {
     for (const made of this.tree.read(replica, this.#name(node), now))
       if (made.operation === undefined) for (const change of made.changes) this.#checkExpiry(node, made, change);
     const last = this.tree.at(era, place)!;
-    this.#seen.set(node, { era, rows, last, committed });
+    this.#seen.set(node, { era, rows, hasRows: log.hasRows, last, committed });
     const fresh = this.tree.commit(era, momentAt(last, committed)!, this.#name(node));
     for (const entry of fresh) this.#committedAt.set(entry, now);
     if (fresh.length > 0) this.#checkCommit(node, era, fresh, last);
@@ -237,6 +244,7 @@ export class GroupChecker {
       if (!contains(last, seen.last)) this.#count("table entries replaced");
       return;
     }
+    if (!log.hasRows) return;
     this.checkRows(node, replica);
     if (log.base.term > 0) this.#count("table began from a snapshot");
   }
@@ -406,7 +414,7 @@ export class GroupChecker {
       this.tree.beginEra(replica, undefined, now);
     } else if (note.change === "recovered") {
       // The winner of two branches begins an era without a plan, and a plan promises nothing about a branch.
-      const seen = this.#seen.get(node);
+      const seen = this.#seen.get(node)?.hasRows === true ? this.#seen.get(node) : undefined;
       if (seen === undefined ? this.mayBranch() : this.mayBranch(seen.era))
         return this.tree.beginEra(replica, undefined, now);
       const plans = this.#plans.filter(({ source, era }) => source === node && era === (seen?.era ?? era));

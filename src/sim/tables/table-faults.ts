@@ -45,6 +45,7 @@ export class TableFaults {
   /** The directions in which messages are held back. */
   readonly #held: (readonly [from: NodeId, to: NodeId])[] = [];
   #hasEnded = false;
+  #logOnly: NodeId | undefined;
   #interruptsFrom: Millis = 0;
 
   constructor(world: TableFaultWorld) {
@@ -69,6 +70,10 @@ export class TableFaults {
         if (fault()) this.#world.count(`fault ${name}`);
         repeat(name, fault);
       });
+    if (plan.logReplicas === "permanent") {
+      repeat("starved-voters", () => this.#starveVoter());
+      repeat("log-only-switches", () => this.#switchLogOnly());
+    }
     // Take a backup early, so that there is time to restore it before the faults end.
     if (plan.classes.has("restored-table-disks")) this.#later(2_000, faults["restored-table-disks"]!);
     for (const name of plan.classes) if (faults[name] !== undefined) repeat(name, faults[name]);
@@ -158,6 +163,35 @@ export class TableFaults {
         if (callers.members.includes(node)) callers.ask(node, callers.get(), 1_000, () => undefined);
         callers.ask(other, callers.add(), 1_000, () => undefined);
       });
+  }
+
+  /** Lets only the log replica get the leader's entries for a while, and then stops the leader. */
+  #starveVoter(): boolean {
+    const { simulator, prng, callers } = this.#world;
+    const leader = leaderIn(simulator);
+    const replica = leader && simulator.tablesOf(leader)!.group!.replica;
+    if (replica === undefined || replica.logReplicas.length === 0) return false;
+    for (const voter of votersOf(replica.log.config)) {
+      if (voter === leader || replica.logReplicas.includes(voter)) continue;
+      this.#held.push([leader!, voter]);
+      simulator.network.hold(leader!, voter);
+    }
+    if (callers.members.includes(leader!)) callers.ask(leader, callers.add(), 1_000, () => undefined);
+    this.#later(prng.pick([300, 1_000])!, () => this.#hit(leader, (node) => this.#end(node)));
+    this.#later(2_000, () => this.#release());
+    return true;
+  }
+
+  /** Restarts the log-only node as an ordinary server, which gets a copy while it votes, or the reverse. */
+  #switchLogOnly(): boolean {
+    const { simulator } = this.#world;
+    this.#logOnly ??= simulator.running.find((node) => simulator.configOf(node).tableLogOnly);
+    return this.#hit(this.#logOnly, (node) => {
+      const config = simulator.configOf(node);
+      simulator.crash(node);
+      simulator.reconfigure(node, { ...config, tableLogOnly: !config.tableLogOnly });
+      simulator.restart(node);
+    });
   }
 
   #release(): void {

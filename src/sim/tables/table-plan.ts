@@ -14,6 +14,7 @@ const TABLES = 0x7a_b1e5;
 const MORE_TABLES = 0x4e_5704;
 const SCORES = 0x5c_03e5;
 const SMALL_CLUSTERS = 0x5a_a115;
+const LOG_REPLICAS = [undefined, undefined, "passing", "permanent", undefined] as const;
 /** 20% slower and 20% faster, as exact binary fractions. Their ratio is just below the 1.5 that the lease tolerates. */
 const TOLERATED_RATES = [103 / 128, 153 / 128];
 /** The other clocks then run three times as fast, which is twice the ratio that the lease tolerates. */
@@ -64,6 +65,11 @@ export interface TablePlan {
   readonly tableVotes: TableVotes | undefined;
   /** How many operations are remembered. With a small number, late retries find theirs forgotten. */
   readonly operationsMax: number | undefined;
+  /**
+   * "passing": however small the tables are, a new voter begins as a log replica, whose bound is a few entries.
+   * "permanent": the cluster also has two servers and a log-only node.
+   */
+  readonly logReplicas: "passing" | "permanent" | undefined;
   /** An operator recovers whenever a plan recommends it, even during a network partition. */
   readonly hasRashOperator: boolean;
   /** The random seed for the callers and the faults. */
@@ -80,6 +86,8 @@ export function sampleTablePlan(seed: number, isFast: boolean, without: readonly
   const ofScores = scoresFaultClasses.filter(() => scores.chance(0.4) && !isFast);
   const classes = new Set([...drawn, ...rare, ...ofScores].filter((name) => !without.includes(name)));
   const sparedShare = prng.pick([0, 0.5, 0.8])!;
+  const logReplicas = isFast || without.includes("log-replicas") ? undefined : LOG_REPLICAS[seed % LOG_REPLICAS.length];
+  const tableVotes = more.pick([undefined, "servers", "shared"] as const);
   return {
     classes,
     spared: faultClasses.filter(() => prng.chance(sparedShare)),
@@ -96,11 +104,22 @@ export function sampleTablePlan(seed: number, isFast: boolean, without: readonly
     hasCapacity: seed % 4 === 3 && !isFast && !without.includes("capacity"),
     hasStream: seed % 4 === 0 && !isFast && !without.includes("streams") && !without.includes("scores"),
     hasLease: prng.chance(0.8) || isFast,
-    tableVotes: more.pick([undefined, "servers", "shared"] as const),
+    // A log-only node votes only beside two servers, and voters change most often if they are tabs.
+    tableVotes: logReplicas === undefined ? tableVotes : logReplicas === "permanent" ? "servers" : "shared",
     operationsMax: more.chance(0.3) ? 16 : undefined,
+    logReplicas,
     hasRashOperator: prng.chance(0.25) && !without.includes("recoveries"),
     seed: prng.uint32(),
   };
+}
+
+/** Adds two servers, unless the founder is one already, and a log-only node. They join before the workload starts. */
+export function withLogOnlyNode(plan: ClusterPlan): ClusterPlan {
+  const server = { at: 0, capacity: 0, zone: "seed" };
+  const servers =
+    Number(plan.founderCapacity === 0) + plan.joins.filter(({ zone }) => zone.startsWith("keeper:")).length;
+  const added = [server, server].slice(servers);
+  return { ...plan, joins: [...plan.joins, ...added, { ...server, tableLogOnly: true }] };
 }
 
 export function smallCluster(seed: number, usual: ClusterPlan): ClusterPlan {

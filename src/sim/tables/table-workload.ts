@@ -346,6 +346,7 @@ export class TableWorkload implements Workload {
     const leader = leaderIn(simulator);
     if (leader === undefined) return "the tables have no leader";
     const { era, log } = simulator.tablesOf(leader)!.group!.replica;
+    if (!log.hasRows) return "the leader is a log replica";
     const { members } = this.#callers;
     const gone = votersOf(log.config).find((seat) => !members.includes(seat));
     if (gone !== undefined) return `${simulator.nameOf(gone)} is gone but is still a voter`;
@@ -361,6 +362,7 @@ export class TableWorkload implements Workload {
         replica.left.flatMap((page) => parsed(leftItems, page) ?? []).some(({ typed }) => typed !== true || !mustWait)
       )
         return `${name} has not submitted its left-behind items`;
+      if (replica.log.isLogOnly && replica.host.isLogOnly !== true) return `${name} is still a log replica`;
       if (view?.isAsleep !== true) return `the group is not idle at ${name}`;
       if ((replica.log.hasRows || votersOf(log.config).includes(node)) && replica.log.commitIndex !== log.last.index)
         return `${name} has committed ${replica.log.commitIndex} of ${log.last.index} entries`;

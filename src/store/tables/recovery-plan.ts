@@ -10,7 +10,7 @@ import { voteMessage } from "./table-errors.ts";
 const isVoter = (seat: Partial<Seat> | null | undefined): boolean =>
   typeof seat?.node === "string" && Number.isInteger(seat.votes);
 const VOTERS = kind("an array of voters", (given) => Array.isArray(given) && given.every(isVoter));
-const GROUP_FACTS: Kinds<Omit<RecoveryFacts, "groups">> = {
+const GROUP_FACTS: Kinds<Omit<RecoveryFacts, "groups" | "logReplicas">> = {
   needed: WHOLE,
   reached: VOTERS,
   missing: VOTERS,
@@ -24,7 +24,7 @@ const GROUP_FACTS: Kinds<Omit<RecoveryFacts, "groups">> = {
 };
 const isGroupPlan = (plan: Record<string, unknown> | null | undefined): boolean =>
   Object.entries({ ...GROUP_FACTS, group: WHOLE }).every(([name, fits]) => fits.own(plan?.[name], {}) !== undefined);
-const FACTS: Kinds<RecoveryFacts> = {
+const FACTS: Kinds<Omit<RecoveryFacts, "logReplicas">> = {
   ...GROUP_FACTS,
   groups: kind("an array of plans", (given) => Array.isArray(given) && given.every(isGroupPlan)),
 };

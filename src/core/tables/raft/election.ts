@@ -25,6 +25,8 @@ const LONG_AGO_MS = 3_600_000;
 const LEADER_SILENCE_MS = 1_500;
 const JITTER_MS = 150;
 const HEAD_START_MS = 200;
+/** A log replica could only pass leadership on, so it gives the full voters this long to win without it. */
+const RELAY_DELAY_MS = 1_000;
 const RETRY_MS = 400;
 const ATTEMPTS_MAX = 6;
 
@@ -74,6 +76,7 @@ export class Election {
     this.wakeAt = host.now + (isAlone || this.#isServer(host.self) ? 0 : 1 + host.random(JITTER_MS));
     // Partitions transfer leadership between equal nodes, and the others must not outrun the target.
     if (this.#replica.group !== 0 && !isAlone) this.wakeAt += HEAD_START_MS;
+    if (this.#replica.log.isLogOnly) this.wakeAt += RELAY_DELAY_MS;
   }
 
   /** Starts or repeats the pre-vote when it is due. Gives up when a leader appears or the attempts are used up. */
@@ -94,7 +97,7 @@ export class Election {
    */
   becomeCandidate(isTransfer = false): void {
     const replica = this.#replica;
-    assert(replica.log.hasRows && !replica.isDoubtful, "a candidate must have a trusted replica");
+    assert(replica.log.takesEntries && !replica.isDoubtful, "a candidate must have a trusted replica");
     replica.enterTerm(replica.term + 1);
     replica.vote = replica.host.self;
     this.#isTransfer = isTransfer;
@@ -136,6 +139,7 @@ export class Election {
     replica.send(from, { type: "vote-reply", isTrial: isPreVote, isGranted, hasLeader, quietMs });
     // The candidate's log is behind ours, so it may be unable to win. Campaign in its place.
     if (isBehind && !hasLeader) this.schedule(insists);
+    if (isBehind && !hasLeader && replica.mayRelay && replica.role === "following") this.wakeAt = host.now;
   }
 
   /** Counts a vote or pre-vote. Returns true if this node has now won the election. */
@@ -168,7 +172,8 @@ export class Election {
   }
 
   #shouldCampaign(): boolean {
-    return !this.#replica.leads && !this.#trustsLeader(this.#insists) && this.#replica.mayLead;
+    const replica = this.#replica;
+    return !replica.leads && !this.#trustsLeader(this.#insists) && (replica.mayLead || replica.mayRelay);
   }
 
   #trustsLeader(insists: boolean): boolean {
@@ -181,6 +186,7 @@ export class Election {
   /** Breaks the tie between two pre-candidates with equal logs: a server goes first, then the lower id. */
   #hasPriorityOver(rival: NodeId): boolean {
     const { self } = this.#replica.host;
+    if (this.#replica.log.isLogOnly) return false;
     return this.#isServer(self) === this.#isServer(rival) ? self < rival : this.#isServer(self);
   }
 

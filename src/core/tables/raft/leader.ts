@@ -10,6 +10,8 @@
  * A leader whose disk fails steps down, unless it is the only voter. Nobody could replace that one, so it goes on
  * serving reads from the entries that its disk has.
  *
+ * A log replica leads only to pass on its entries. It never serves, and hands over as soon as a full voter has them.
+ *
  * Limits: one follower for each voter and learner; BATCH_WEIGHT per message, or one heavier entry.
  */
 
@@ -17,9 +19,9 @@ import { assert } from "../../../base/assert.ts";
 import type { Millis, NodeId } from "../../protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../../protocol/link-progress.ts";
 import { eliderOf } from "./elided-entries.ts";
-import { type Entry, type Page, entryWeight } from "../rows/entry.ts";
+import { type Entry, entryWeight } from "../rows/entry.ts";
 import type { MessageOf } from "../group-message.ts";
-import type { Snapshot } from "./log.ts";
+import { LogReplicaFeed, type Transfer } from "./log-replica-feed.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
 import { QUEUED_MS, REQUEST_LANES, linksOf } from "./slow-links.ts";
@@ -62,8 +64,11 @@ interface Progress {
   ackedRound: Round | undefined;
   /** The commit index that the follower was last sent. -1 forces another message. */
   sentCommitIndex: number;
-  /** The snapshot that is being sent, and its next page. */
-  transfer: { readonly snapshot: Snapshot; page: number; elide?: (page: Page) => Page } | undefined;
+  transfer: Transfer | undefined;
+  /** Whether the follower has replied that it has no rows at all. */
+  isEmpty: boolean;
+  /** Defined if the follower is a log replica, or is to become one. */
+  feed: LogReplicaFeed | undefined;
   isUntrusted: boolean;
   /**
    * Whether the follower has accepted the leader's term history on this link. "disputed" means that the follower's
@@ -103,20 +108,24 @@ export class Leader {
     this.term = replica.term;
     this.#oldLeaseEndsAt = oldLeaseEndsAt;
     replica.lead();
+    replica.stranded.clear();
     for (const node of votersOf(replica.log.config)) this.add(node);
     // Append a no-op: entries of earlier terms can be committed only through an entry of this term (Raft thesis,
     // 3.6.2).
-    this.#noOpIndex = this.append({ rows: replica.application.firstRows(replica) });
+    this.#noOpIndex = this.append({ rows: replica.log.hasRows ? replica.application.firstRows(replica) : [] });
   }
 
   get memory(): unknown {
     const own = [this.#ownFlushIndex, this.#ownMatchIndex, this.#noticeAt, this.#waitingRoundAt];
-    return [this.#followers, this.#noOpIndex, this.#oldLeaseEndsAt, this.#round, this.#requestedRound, own];
+    const followers = [...this.#followers].map(([node, each]) => [node, { ...each, feed: each.feed?.memory }] as const);
+    return [new Map(followers), this.#noOpIndex, this.#oldLeaseEndsAt, this.#round, this.#requestedRound, own];
   }
 
   get wakeAt(): Millis {
     const { role, host } = this.#replica;
-    const retries = [...this.#followers.values()].map(({ inFlight }) => inFlight?.retryAt ?? Infinity);
+    const retries = [...this.#followers.values()].map(({ inFlight, feed }) =>
+      Math.min(inFlight?.retryAt ?? Infinity, feed?.pageInFlight?.retryAt ?? Infinity),
+    );
     const isWaiting = role === "waiting" && host.now < this.#oldLeaseEndsAt;
     return Math.min(this.#noticeAt, ...retries, ...(isWaiting ? [this.#oldLeaseEndsAt, this.#waitingRoundAt] : []));
   }
@@ -135,6 +144,7 @@ export class Leader {
   dispute(node: NodeId): void {
     this.add(node);
     Object.assign(this.#followers.get(node)!, { history: "disputed", isUntrusted: false, sentCommitIndex: -1 });
+    this.#askAgain(this.#followers.get(node)!);
   }
 
   /** Appends an entry in this term and returns its index. */
@@ -154,6 +164,8 @@ export class Leader {
       ackedRound: undefined,
       sentCommitIndex: 0,
       transfer: undefined,
+      isEmpty: false,
+      feed: undefined,
       isUntrusted: false,
       history: "unchecked",
       mayLead: false,
@@ -172,6 +184,16 @@ export class Leader {
     follower.inFlight = follower.transfer = undefined;
     if (follower.history === "accepted") follower.history = "unchecked";
     follower.sentCommitIndex = -1;
+    this.#askAgain(follower);
+  }
+
+  /** Forgets where a log replica's log ends, so that the next message finds that out. */
+  #askAgain(follower: Progress): void {
+    if (follower.feed === undefined) return;
+    follower.nextIndex = this.#replica.log.last.index + 1;
+    follower.feed.isBegun = true;
+    follower.feed.isFull = false;
+    follower.feed.dropBackfill();
   }
 
   /** The leader's own acknowledgement may have been dropped while it waited for the disk, so it is repeated. */
@@ -184,7 +206,44 @@ export class Leader {
   /** Whether the follower fails to acknowledge entries, although it may be reachable. */
   isUnresponsive(node: NodeId): boolean {
     const follower = this.#followers.get(node);
-    return follower !== undefined && (follower.isUntrusted || (follower.inFlight?.attempts ?? 0) > UNRESPONSIVE_AFTER);
+    const attempts = Math.max(follower?.inFlight?.attempts ?? 0, follower?.feed?.pageInFlight?.attempts ?? 0);
+    return follower !== undefined && (follower.isUntrusted || attempts > UNRESPONSIVE_AFTER);
+  }
+
+  isLogReplica(node: NodeId): boolean {
+    return node === this.#replica.host.self
+      ? this.#replica.log.isLogOnly
+      : this.#followers.get(node)?.feed !== undefined;
+  }
+
+  /** Sends a learner without rows the new entries at once, and its snapshot only alongside them. */
+  makeLogReplica(node: NodeId): void {
+    const follower = this.#followers.get(node);
+    if (follower?.isEmpty !== true || follower.feed !== undefined) return;
+    follower.feed = new LogReplicaFeed(follower.transfer);
+    follower.transfer = undefined;
+  }
+
+  /** Whether this log replica could bring the full replica up to date without a snapshot. */
+  canRelay(logReplica: NodeId, to: NodeId): boolean {
+    return this.has(to, this.#followers.get(logReplica)!.feed!.base);
+  }
+
+  /** The committed index up to which each of these nodes has flushed the log, not counting log replicas. */
+  #floorOf(nodes: readonly NodeId[]): number {
+    const { host, log } = this.#replica;
+    const full = nodes.filter((node) => node !== host.self && !this.isLogReplica(node));
+    return Math.min(log.commitIndex, ...full.map((node) => this.#followers.get(node)?.matchIndex ?? 0));
+  }
+
+  /** The voters, and the learners that may become voters at any moment. */
+  get #heirs(): NodeId[] {
+    const ready = this.followers.filter((node) => this.#answers(node) && this.hasCaughtUp(node));
+    return [...votersOf(this.#replica.log.config), ...ready];
+  }
+
+  #answers(node: NodeId): boolean {
+    return this.#replica.host.reachable(node) && !this.isUnresponsive(node);
   }
 
   has(node: NodeId, index: number): boolean {
@@ -201,7 +260,7 @@ export class Leader {
     const { host, log } = this.#replica;
     if (!isQuorum(log.config, (node) => node === host.self)) return true;
     const copies = host.members().filter(({ node }) => {
-      return this.#followers.get(node)?.matchIndex !== undefined && host.reachable(node) && !this.isUnresponsive(node);
+      return this.#followers.get(node)?.matchIndex !== undefined && this.#answers(node) && !this.isLogReplica(node);
     });
     const servers = copies.filter(({ isServer }) => isServer);
     const hasIt = ({ node }: { readonly node: NodeId }): boolean => this.has(node, index);
@@ -224,7 +283,7 @@ export class Leader {
   hasAnnounced(index: number): boolean {
     return [...this.#followers].every(([node, { matchIndex, sentCommitIndex }]) => {
       const isAbsent = matchIndex === undefined || !this.#replica.host.reachable(node) || this.isUnresponsive(node);
-      return isAbsent || sentCommitIndex >= index;
+      return isAbsent || this.isLogReplica(node) || sentCommitIndex >= index;
     });
   }
 
@@ -278,21 +337,32 @@ export class Leader {
     return walls.sort((a, b) => a - b)[(walls.length - 1) >> 1] ?? wall;
   }
 
-  onReply(from: NodeId, { round, state, upTo, mayLead, wall }: MessageOf<"append-reply">): void {
-    const { host, log } = this.#replica;
+  onReply(from: NodeId, { round, state, upTo, mayLead, wall, logOnly }: MessageOf<"append-reply">): void {
+    const { host, log, logOnlyNodes, stranded } = this.#replica;
     if (from === host.self) return void (this.#ownMatchIndex = upTo);
     const follower = this.#followers.get(from);
+    if (state === "copying") return follower && this.#onPageTaken(follower, round, upTo, logOnly === undefined);
     const inFlight = follower?.inFlight;
     if (follower === undefined || inFlight === undefined || round < inFlight.round.number) return;
     follower.inFlight = undefined;
     follower.isUntrusted = state === "doubtful";
     follower.history = state === "doubtful" ? "unchecked" : "accepted";
     follower.mayLead = mayLead;
+    if (state === "doubtful") follower.feed?.dropBackfill();
     if (state === "doubtful") return void (follower.matchIndex = follower.ackedRound = undefined);
     follower.ackedRound = inFlight.round;
     follower.wallOffsetMs = wall - host.now;
+    follower.isEmpty = state === "empty" && (follower.isEmpty || follower.transfer === undefined);
+    if (logOnly !== undefined) (follower.feed ??= new LogReplicaFeed()).onReport(logOnly);
+    else if (state !== "empty") follower.feed = undefined;
+    else if (logOnlyNodes.has(from)) follower.feed ??= new LogReplicaFeed();
+    if (follower.feed !== undefined) follower.feed.isBegun = state !== "empty";
+    // As a log replica, this leader has no snapshot for a follower that lacks the beginning of its log.
+    const lacksBase = state === "empty" || (state === "differs" && follower.nextIndex <= log.base.index + 1);
+    if (log.isLogOnly && lacksBase) return void stranded.add(from);
     if (state === "empty") {
       follower.matchIndex = undefined;
+      if (follower.feed !== undefined) return void (follower.transfer = undefined);
       follower.transfer ??= { snapshot: log.snapshot(), page: 0 };
       if (upTo > follower.transfer.page) this.pageTakenAt = host.now;
       follower.transfer.page = Math.min(upTo, follower.transfer.snapshot.pages.length - 1);
@@ -302,6 +372,17 @@ export class Leader {
     follower.nextIndex = Math.min(upTo, log.last.index) + 1;
     if (state === "has") follower.matchIndex = follower.nextIndex - 1;
     else follower.sentCommitIndex = -1;
+    // A follower reports its commit index, and may have more entries than that.
+    if (log.isLogOnly) follower.nextIndex = Math.max(follower.nextIndex, log.base.index + 1);
+  }
+
+  #onPageTaken(follower: Progress, round: number, received: number, mayHaveRows: boolean): void {
+    if (follower.feed?.onPageTaken(round, received) !== true) return;
+    this.pageTakenAt = this.#replica.host.now;
+    if (!mayHaveRows) return;
+    // The reply to one more message confirms that it is a full replica now, and tells whether it can lead.
+    follower.feed = undefined;
+    follower.sentCommitIndex = -1;
   }
 
   // Called in each step
@@ -314,7 +395,7 @@ export class Leader {
     this.#assertLeads();
     const replica = this.#replica;
     const { host, log } = replica;
-    const answers = (node: NodeId): boolean => host.reachable(node) && !this.isUnresponsive(node);
+    const answers = (node: NodeId): boolean => this.#answers(node);
     // Unlike Raft, require the leader's own disk in every quorum, so the last leader has every acknowledged write.
     const indexes = [this.#ownMatchIndex, ...[...this.#followers.values()].map(({ matchIndex = 0 }) => matchIndex)];
     const isCommitted = (index: number): boolean =>
@@ -331,6 +412,7 @@ export class Leader {
     }
     const { isFailing } = replica.disk;
     if ((isFailing && !isOnlyVoter(replica)) || !isQuorum(log.config, answers)) return replica.follow();
+    if (log.isLogOnly) return this.#handOver();
     // The entries before the no-op were flushed before the election, and may have been acknowledged.
     if (isFailing) log.commit(this.#noOpIndex - 1);
     else if (log.commitIndex < this.#noOpIndex) return;
@@ -340,6 +422,22 @@ export class Leader {
     replica.ackedAt = -Infinity;
     replica.disk.changed("lazy");
     replica.note("leading");
+  }
+
+  /** The target of `stand` does not wait for old leases, so this log replica waits them out first. */
+  #handOver(): void {
+    const replica = this.#replica;
+    const { host, log, stranded } = replica;
+    const others = votersOf(log.config).filter((node) => node !== host.self && this.#answers(node));
+    const hasAll = (node: NodeId): boolean => this.has(node, log.last.index);
+    if (others.every((node) => stranded.has(node))) return replica.follow();
+    if (host.now < this.#oldLeaseEndsAt) return;
+    const target = others.find((node) => hasAll(node) && this.canTakeOver(node));
+    if (target === undefined && others.some((node) => !hasAll(node) && !stranded.has(node))) return;
+    replica.follow();
+    if (target !== undefined) replica.sendNow(target, { type: "stand" });
+    // These have every entry now, and will campaign themselves once they can.
+    else for (const node of others) stranded.add(node);
   }
 
   /** Sends to each follower that is behind and has nothing in flight, or whose reply is overdue. */
@@ -365,21 +463,25 @@ export class Leader {
       return;
     }
     const round = { number: this.nextRound, at: now, wall };
-    const lastToSend = this.#lastToSend;
     for (const [node, follower] of this.#followers) {
-      const { inFlight, nextIndex, matchIndex, transfer, ackedRound, sentCommitIndex } = follower;
+      const { inFlight, nextIndex, matchIndex, transfer, ackedRound, sentCommitIndex, feed } = follower;
       if (!host.reachable(node)) follower.inFlight = undefined;
-      if (!host.reachable(node) || follower.isUntrusted) continue;
+      if (!host.reachable(node)) feed?.dropBackfill();
+      if (!host.reachable(node) || follower.isUntrusted || replica.stranded.has(node)) continue;
+      const lastToSend = this.#lastToSend(follower);
+      const committed = Math.min(log.commitIndex, lastToSend);
       // The message may still be queued. A retry would follow it, and count towards UNRESPONSIVE_AFTER.
       if (inFlight !== undefined && now >= inFlight.retryAt)
         inFlight.retryAt = Math.max(inFlight.retryAt, this.movedAt([node]) + QUEUED_MS);
       const lacks =
         nextIndex <= lastToSend || matchIndex === undefined || transfer !== undefined || sentCommitIndex < 0;
+      const hasRoom = feed?.awaits(this.#floorOf(this.#heirs)) === true;
       const isStale =
-        (ackedRound?.number ?? 0) < this.#requestedRound || (isNoticeDue && sentCommitIndex < log.commitIndex);
+        (ackedRound?.number ?? 0) < this.#requestedRound || (isNoticeDue && sentCommitIndex < committed) || hasRoom;
       if (inFlight === undefined ? lacks || isStale : now >= inFlight.retryAt) this.#sendTo(node, follower, round);
-      else if (inFlight === undefined && sentCommitIndex < log.commitIndex)
+      else if (inFlight === undefined && sentCommitIndex < committed)
         this.#noticeAt = Math.min(this.#noticeAt, now + COMMIT_NOTICE_MS);
+      if (feed?.isBegun === true) this.#backfill(node, feed, round);
     }
   }
 
@@ -387,9 +489,16 @@ export class Leader {
    * A leader that is a quorum by itself sends only committed entries. A follower then never holds an acknowledged write
    * as uncommitted, which it would let this leader overwrite after a restore from a backup (`divergence.ts`).
    */
-  get #lastToSend(): number {
+  #lastToSend({ feed, nextIndex }: Progress): number {
     const { host, log } = this.#replica;
+    if (feed?.isFull === true && !this.#isUrgent) return nextIndex - 1;
     return isQuorum(log.config, (node) => node === host.self) ? log.commitIndex : log.last.index;
+  }
+
+  /** Whether a change of voters or of the leader is unfinished. A log replica's bound must not hold up either. */
+  get #isUrgent(): boolean {
+    const { config, commitIndex } = this.#replica.log;
+    return commitIndex < Math.max(config.index, this.#noOpIndex);
   }
 
   #assertLeads(): void {
@@ -399,32 +508,82 @@ export class Leader {
   #sendTo(node: NodeId, follower: Progress, round: Round): void {
     const replica = this.#replica;
     const { log } = replica;
+    const { feed } = follower;
+    const begins = feed !== undefined && (!feed.isBegun || log.termAt(follower.nextIndex - 1) === undefined);
+    if (begins && !this.#choosesBeginning(follower, feed)) return void (follower.inFlight = undefined);
     this.#round = round.number;
     // The lease counts from the first attempt, because a reply may belong to that attempt.
     const inFlight = (follower.inFlight ??= { round, attempts: 0, retryAt: 0 });
     inFlight.retryAt = round.at + Math.min(RETRY_MS_MAX, RETRY_MS * ++inFlight.attempts);
-    const isSlow = linksOf(replica.host).progressAt(node, []) > -Infinity;
     const index = follower.nextIndex - 1;
     const term = log.termAt(index);
     if (term === undefined) follower.transfer ??= { snapshot: log.snapshot(), page: 0 };
     if (follower.transfer !== undefined) {
-      const { snapshot, page: number } = follower.transfer;
-      const { pages, ...whole } = snapshot;
-      const mayElide = isSlow && replica.host.readsElided?.(node) === true;
-      const elide = mayElide ? (follower.transfer.elide ??= eliderOf(pages)) : undefined;
-      const page = { page: elide?.(pages[number]!) ?? pages[number]!, number, count: pages.length };
       follower.sentCommitIndex = -1;
-      inFlight.retryAt += transferMs([page.page, ...page.page.entries], isSlow);
-      return replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, history: log.history });
+      return void (inFlight.retryAt += this.#sendPage(node, follower.transfer, round));
     }
-    const entries = log.entriesFrom(follower.nextIndex, BATCH_WEIGHT, this.#lastToSend);
-    inFlight.retryAt += transferMs(entries, isSlow);
+    const entries = log.entriesFrom(follower.nextIndex, BATCH_WEIGHT, this.#lastToSend(follower));
+    inFlight.retryAt += transferMs(entries, this.#isSlow(node));
     const committed = log.commitIndex;
     const clock = this.clockOf(this.votesOfLease() ?? []);
     follower.sentCommitIndex = Math.min(committed, index + entries.length);
     const before = { index, term: term! };
-    const unchecked = follower.history !== "accepted" && { history: log.history };
-    replica.sendNow(node, { type: "append", round: round.number, before, entries, committed, clock, ...unchecked });
+    const unchecked = (follower.history !== "accepted" || begins) && { history: log.history };
+    const orders = feed?.ordersFor(this.#floorOf(this.#heirs), this.#isUrgent);
+    const optional = {
+      ...unchecked,
+      ...(orders && { orders: begins ? { ...orders, seats: log.committedConfig } : orders }),
+    };
+    replica.sendNow(node, { type: "append", round: round.number, before, entries, committed, clock, ...optional });
+  }
+
+  /**
+   * Chooses where a log replica's log begins: at a position that every responsive full voter has, so that it can bring
+   * them up to date. Returns false while one of them is too far behind for that.
+   */
+  #choosesBeginning(follower: Progress, feed: LogReplicaFeed): boolean {
+    const { log } = this.#replica;
+    const earliest = Math.max(log.base.index, log.committedConfig.index);
+    const floor = this.#floorOf(this.#heirs.filter((node) => this.#answers(node)));
+    feed.isBegun = feed.isFull = false;
+    feed.pageInFlight = undefined;
+    if (floor < earliest) return false;
+    if (feed.limited(floor) < earliest) feed.dropBackfill();
+    follower.nextIndex = feed.limited(floor) + 1;
+    feed.base = Math.max(feed.base, follower.nextIndex - 1);
+    return true;
+  }
+
+  /** Sends a log replica the next page of its snapshot, unless it is to stay a log replica. */
+  #backfill(node: NodeId, feed: LogReplicaFeed, round: Round): void {
+    const { host, log, logOnlyNodes } = this.#replica;
+    if (logOnlyNodes.has(node) || !log.hasRows || log.commitIndex < feed.base) return feed.dropBackfill();
+    const sent = feed.pageInFlight;
+    if (sent !== undefined && round.at >= sent.retryAt)
+      sent.retryAt = Math.max(sent.retryAt, linksOf(host).progressAt(node, ["background"]) + QUEUED_MS);
+    if (sent !== undefined && round.at < sent.retryAt) return;
+    this.#round = round.number;
+    const inFlight = (feed.pageInFlight ??= { round: round.number, attempts: 0, retryAt: 0 });
+    inFlight.retryAt = round.at + Math.min(RETRY_MS_MAX, RETRY_MS * ++inFlight.attempts);
+    inFlight.retryAt += this.#sendPage(node, (feed.backfill ??= { snapshot: log.snapshot(), page: 0 }), round, true);
+  }
+
+  /** Returns how much longer than a small message the page may take. */
+  #sendPage(node: NodeId, transfer: Transfer, round: Round, isBackfill = false): Millis {
+    const replica = this.#replica;
+    const { snapshot, page: number } = transfer;
+    const { pages, ...whole } = snapshot;
+    const isSlow = this.#isSlow(node);
+    const mayElide = isSlow && replica.host.readsElided?.(node) === true;
+    const elide = mayElide ? (transfer.elide ??= eliderOf(pages)) : undefined;
+    const page = { page: elide?.(pages[number]!) ?? pages[number]!, number, count: pages.length };
+    const optional = { history: replica.log.history, ...(isBackfill && { isBackfill }) };
+    replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, ...optional });
+    return transferMs([page.page, ...page.page.entries], isSlow);
+  }
+
+  #isSlow(node: NodeId): boolean {
+    return linksOf(this.#replica.host).progressAt(node, []) > -Infinity;
   }
 }
 

@@ -5,6 +5,8 @@
  *
  *   base <= snapshot <= commitIndex <= last
  *
+ * A log replica has entries but no rows. It drops entries only when the leader allows that (`dropUpTo`).
+ *
  * Limits: committed entries beyond LOG_WEIGHT_MAX are compacted once their pages are written; see PACE. The leader
  * limits the uncommitted ones. One incoming snapshot at a time.
  */
@@ -38,6 +40,7 @@ export interface SavedLog {
   /** The committed configuration. It applies unless a later entry has another. */
   readonly seats: shapes.IndexedConfiguration;
   readonly hasRows: boolean;
+  readonly isLogOnly?: boolean | undefined;
   /** Every page has the effects of the entries up to this index. */
   readonly snapshot: number;
   readonly pages: number;
@@ -75,6 +78,8 @@ export const START: LogPosition = { index: 0, term: 0 };
 export class Log {
   base = START;
   hasRows = false;
+  /** Whether this is the log of a log replica, which takes entries although it has no rows. */
+  isLogOnly = false;
   commitIndex = 0;
   rows: Rows;
   observer: LogObserver;
@@ -94,7 +99,6 @@ export class Log {
   /** The terms that began up to `base`, and those that began within the remaining entries. */
   #compacted = NO_HISTORY;
   #starts: TermStart[] = [];
-  /** The total weight of the committed entries. */
   #weight = 0;
   #snapshot = 0;
   readonly #pages: StoredPages;
@@ -123,6 +127,7 @@ export class Log {
     for (const page of pages) if (page !== undefined) this.rows.load(page, saved.snapshot);
     this.#compacted = (saved.hasHistory && read(shapes.history, "history")) || unknownUpTo(saved.base.index);
     this.hasRows = saved.hasRows;
+    this.isLogOnly = saved.isLogOnly === true;
     this.#pages.load(pages);
     this.#pagesUpTo = saved.pagesUpTo;
     this.base = saved.base;
@@ -153,7 +158,22 @@ export class Log {
       this.#pagesUpTo,
     ];
     const hasHistory = this.#compacted.from < base.index;
-    return { base, seats, hasRows, snapshot, pages, pagesUpTo, committed, lastIndex: this.last.index, hasHistory };
+    const bounds = { snapshot, pages, pagesUpTo, committed, lastIndex: this.last.index };
+    return { base, seats, hasRows, ...(this.isLogOnly && { isLogOnly: true }), ...bounds, hasHistory };
+  }
+
+  get takesEntries(): boolean {
+    return this.hasRows || this.isLogOnly;
+  }
+
+  /** The total weight of the committed entries. */
+  get weight(): number {
+    return this.#weight;
+  }
+
+  /** Whether the log has this position, or has compacted it. */
+  contains({ index, term }: LogPosition): boolean {
+    return index <= this.commitIndex || this.termAt(index) === term;
   }
 
   get history(): History {
@@ -189,7 +209,7 @@ export class Log {
   }
 
   append(entry: Entry): void {
-    assert(this.hasRows, "a log without a snapshot must not take entries");
+    assert(this.takesEntries, "only a replica or a log replica may take entries");
     this.#push(entry);
     this.#disk.set(`log/${this.last.index}`, JSON.stringify(entry));
   }
@@ -208,11 +228,12 @@ export class Log {
   commit(index: number): void {
     if (index <= this.commitIndex) return;
     const [count, weightBefore] = [index - this.commitIndex, this.#weight];
-    // New pages would overwrite the staged ones, and a log that advances needs no snapshot.
-    this.#dropIncoming();
+    // New pages would overwrite the staged ones, and rows that advance need no snapshot.
+    if (!this.isLogOnly) this.#dropIncoming();
     this.#apply(index);
     // The commit index need not be flushed: after a restart the node learns it again from the leader.
     this.#disk.changed("lazy");
+    if (this.isLogOnly) return;
     this.#credit = Math.min(CREDIT_MAX, this.#credit) + PACE * (this.#weight - weightBefore);
     this.#compact(count + SHRINK_MAX);
   }
@@ -235,18 +256,40 @@ export class Log {
         if (this.#writePage()) continue;
         break;
       }
-      const oldest = this.#entries[count++]!;
-      this.#weight -= entryWeight(oldest);
-      this.base = { index, term: oldest.term };
-      this.#disk.set(`log/${this.base.index}`, null);
-      if (this.#starts[0]?.[0] === this.base.index || this.#compacted.from === this.base.index - 1) {
-        this.#storeHistory(this.history);
-        this.#starts = this.#starts.filter((start) => start[0] > this.base.index);
-      }
+      this.#passOver(this.#entries[count++]!);
     }
     if (count > 0) this.#entries.splice(0, count);
     if (count > 0) this.observer.onCompacted(this.base.index, this.#weight);
     this.#snapshot = Math.max(this.#snapshot, this.base.index);
+  }
+
+  /** Moves `base` to this entry, the oldest. The caller removes it from `#entries`. */
+  #passOver(oldest: Entry): void {
+    this.#weight -= entryWeight(oldest);
+    this.base = { index: this.base.index + 1, term: oldest.term };
+    this.#disk.set(`log/${this.base.index}`, null);
+    if (this.#starts[0]?.[0] === this.base.index || this.#compacted.from === this.base.index - 1) {
+      this.#storeHistory(this.history);
+      this.#starts = this.#starts.filter((start) => start[0] > this.base.index);
+    }
+  }
+
+  /** Makes this the empty log of a log replica. Pages of a snapshot that have already arrived are kept. */
+  beginWithoutRows(base: LogPosition, seats: shapes.IndexedConfiguration, history: History | undefined): void {
+    assert(!this.hasRows, "a replica must not drop its rows until it is dismissed");
+    const incoming = this.#incoming;
+    // A node that was dismissed at a later position must go on refusing its vote to logs that lack that position.
+    if (base.index >= this.commitIndex) this.#reset(base, seats, history);
+    this.#incoming = incoming;
+    this.isLogOnly = true;
+    this.#disk.changed("strict");
+  }
+
+  /** Drops a log replica's committed entries up to this index. */
+  dropUpTo(floor: number): void {
+    const count = Math.min(floor, this.commitIndex) - this.base.index;
+    for (const oldest of this.#entries.splice(0, Math.max(0, count))) this.#passOver(oldest);
+    this.#snapshot = this.base.index;
   }
 
   /**
@@ -295,9 +338,14 @@ export class Log {
     rows.load(page);
     if (isStaged && page.entries.length === 0) this.#pages.stage(page);
     if (pages.push(filledIn(page, rows)) < count) return pages.length;
+    // A log replica may have acknowledged later entries while the pages arrived.
+    const later = this.isLogOnly && this.contains(at) ? this.entriesFrom(at.index + 1, Infinity) : [];
+    const committed = this.commitIndex;
     this.#adopt({ ...copy, pages }, copy.history, rows);
     if (isStaged) this.#pages.adoptStaged();
     else this.#pages.replace(rows.pages());
+    for (const entry of later) this.append(entry);
+    this.commit(committed);
     return count;
   }
 
@@ -329,7 +377,7 @@ export class Log {
   #reset(base: LogPosition, seats: shapes.IndexedConfiguration, history: History | undefined): void {
     for (let index = this.last.index; index > this.base.index; index--) this.#disk.set(`log/${index}`, null);
     this.base = base;
-    this.hasRows = false;
+    this.hasRows = this.isLogOnly = false;
     this.commitIndex = base.index;
     this.rows = new Rows(this.#operationsMax);
     this.config = this.committedConfig = seats;
@@ -352,19 +400,21 @@ export class Log {
   #apply(last: number): void {
     while (this.commitIndex < last) {
       const entry = this.entry(++this.commitIndex)!;
-      this.rows.apply(this.commitIndex, entry);
-      this.onApplied?.(this.commitIndex, entry);
-      this.#pages.onApplied(this.commitIndex, entry);
+      if (!this.isLogOnly) {
+        this.rows.apply(this.commitIndex, entry);
+        this.onApplied?.(this.commitIndex, entry);
+        this.#pages.onApplied(this.commitIndex, entry);
+      }
       this.#count(this.commitIndex, entry);
       if (entry.seats !== undefined && this.commitIndex > this.committedConfig.index)
         this.committedConfig = { ...entry.seats, index: this.commitIndex };
-      this.onCommitted?.(entry);
+      if (!this.isLogOnly) this.onCommitted?.(entry);
     }
   }
 
   #count(index: number, committed: Entry): void {
     this.#weight += entryWeight(committed);
-    this.observer.onCommitted(index, committed);
+    if (!this.isLogOnly) this.observer.onCommitted(index, committed);
   }
 
   #storeHistory(history: History): void {

@@ -1,7 +1,7 @@
 /** Raft configurations and quorums. Votes are weighted: a voter (`Seat`) has one vote or two. */
 
 import type { NodeId } from "../../protocol/identifiers.ts";
-import type { Seat, VoteCount } from "./group-types.ts";
+import type { Seat, VoteCount } from "./public-terms.ts";
 
 /**
  * The voters, each set sorted by node id. `old` is present during joint consensus (Raft thesis, 4.3), when a decision

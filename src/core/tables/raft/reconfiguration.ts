@@ -2,6 +2,7 @@
  * Membership changes and leadership transfer, both run by the leader. `voter-selection.ts` chooses the voters.
  *
  *   a voter     selected -> catches up as a learner -> joint consensus -> votes -> removed -> dismissed
+ *               (without rows, it catches up as a log replica, and gets its snapshot while it votes)
  *   a transfer  target chosen -> it catches up while new writes wait -> the leader steps down and sends `stand`
  *
  * Changes use joint consensus (Raft thesis, 4.3). Adding voters one at a time would lead from one voter to three by way
@@ -16,9 +17,9 @@ import type { GroupMember } from "../group-host.ts";
 import type { Leader } from "./leader.ts";
 import { isQuorum, sameVoters, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
-import type { TableVotes } from "./group-types.ts";
+import type { TableVotes } from "./public-terms.ts";
 import { ruleIn } from "./vote-rule.ts";
-import { selectVoters } from "./voter-selection.ts";
+import { selectVoters, withLogOnly } from "./voter-selection.ts";
 
 const TRANSFER_TIMEOUT_MS = 1_000;
 /** After a transfer has timed out, the next one waits at least this long. */
@@ -128,13 +129,17 @@ export class Reconfiguration {
     // Writes wait until a split's new group has voters, so it begins with those that need no copy.
     if (firstVoters?.at === log.config.index) incumbents.unshift(...firstVoters.nodes);
     const rule = this.#isForServersOnly ? "servers" : this.#rule;
-    const { voters, learners } =
-      eligible.length > 0 ? selectVoters(eligible, incumbents, rule) : { voters: log.config.now, learners: [] };
+    const chosen = eligible.length > 0 ? selectVoters(eligible, incumbents, rule) : undefined;
+    const { voters, learners } = chosen
+      ? withLogOnly(chosen, eligible, this.#logOnlyNode())
+      : { voters: log.config.now, learners: [] };
     const wanted = [...voters.map(({ node }) => node), ...learners];
     for (const node of wanted) leader.add(node);
     if (!sameVoters(voters, log.config.now)) {
       assert(voters.length > 0, "a configuration must have a voter");
-      if (voters.every(({ node }) => leader.hasCaughtUp(node)))
+      const nodes = voters.map(({ node }) => node);
+      this.#hurry(nodes);
+      if (voters.every(({ node }) => leader.hasCaughtUp(node)) && this.#hasEnoughCopies(nodes))
         leader.append({ rows: [], seats: { now: voters, old: log.config.now } });
       return;
     }
@@ -154,6 +159,38 @@ export class Reconfiguration {
     else if (hasBetter) this.#beginTransfer(isBetter);
     // Whether a voter can take over is known only once it has the configuration entry that made it a voter.
     this.#isSettled = voters.every(({ node }) => leader.has(node, log.config.index));
+  }
+
+  /** The log-only node that should vote if one is needed. Older builds must not lead a group that has one. */
+  #logOnlyNode(): NodeId | undefined {
+    const { host, log, logOnlyNodes } = this.#replica;
+    if (logOnlyNodes.size === 0 || host.logReplicaAboveBytes === Infinity) return undefined;
+    const offered = host.members().flatMap(({ node, isLeaving }) => (logOnlyNodes.has(node) && !isLeaving ? node : []));
+    const able = offered.filter((node) => !this.#isLost(node));
+    return able.find((node) => votersOf(log.config).includes(node)) ?? able[0];
+  }
+
+  #isLost(node: NodeId): boolean {
+    return !this.#replica.host.reachable(node) || this.#unresponsive.has(node);
+  }
+
+  /** Makes a log replica of the one new voter whose snapshot holds up the change, unless it replaces a working copy. */
+  #hurry(voters: readonly NodeId[]): void {
+    const { host, log } = this.#replica;
+    const leader = this.#leader;
+    if (log.rows.bytes <= host.logReplicaAboveBytes || voters.length < 3) return;
+    if (votersOf(log.config).some((node) => !voters.includes(node) && !this.#isLost(node))) return;
+    const [late, ...others] = voters.filter((node) => !leader.hasCaughtUp(node) || leader.isLogReplica(node));
+    if (late !== undefined && others.length === 0) leader.makeLogReplica(late);
+  }
+
+  /** At most one voter may be a log replica, beside at least two full ones whose logs reach its own. */
+  #hasEnoughCopies(voters: readonly NodeId[]): boolean {
+    const leader = this.#leader;
+    const logReplica = voters.find((node) => leader.isLogReplica(node));
+    if (logReplica === undefined) return true;
+    const full = voters.filter((node) => node !== logReplica);
+    return full.length >= 2 && full.every((node) => !leader.isLogReplica(node) && leader.canRelay(logReplica, node));
   }
 
   #dismiss(node: NodeId): void {

@@ -1,6 +1,6 @@
 /**
  * A node's Raft state, and its behaviour as a follower. Every member has a `Replica`, but only voters and learners hold
- * rows. The role names are public, so they differ from Raft's:
+ * rows, and a log replica holds only entries. The role names are public, so they differ from Raft's:
  *
  *   following  follower. Accepts the leader's entries. Without a leader it waits, and sets no timer
  *   asking     pre-candidate. Runs a pre-vote, without incrementing the term or writing to disk (`election.ts`)
@@ -14,7 +14,7 @@ import type { Millis, NodeId } from "../../protocol/identifiers.ts";
 import type { Shape } from "../../protocol/shapes.ts";
 import { ERA_GAP, eraAfter, sharedUpTo } from "./era.ts";
 import type { GroupHost, GroupSeed } from "../group-host.ts";
-import type { Body, GroupMessage, IndexedConfiguration, MessageOf } from "../group-message.ts";
+import type { Body, GroupMessage, IndexedConfiguration, LogOrders, MessageOf } from "../group-message.ts";
 import * as shapes from "../group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, agreedUpTo, hasDiverged, lastTerms } from "./term-history.ts";
 import type { Application } from "./application.ts";
@@ -22,7 +22,7 @@ import { Log, NO_CONFIG, START } from "./log.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import { STATE_FORMAT, type SavedState, savedState } from "./saved-state.ts";
 import { TableDisk, diskPrefix } from "./table-disk.ts";
-import { GROUP_BYTES_MAX, type GroupChange, type TableVotes } from "./group-types.ts";
+import { GROUP_BYTES_MAX, type GroupChange, type TableVotes } from "./public-terms.ts";
 import { defaultRule, ruleIn, ruleRow } from "./vote-rule.ts";
 
 /** A status message carries two terms: the last committed one, and possibly an uncommitted one. */
@@ -45,6 +45,10 @@ export class Replica {
   readonly left: string[] = [];
   /** The nodes whose last message asked not to be made a voter. Bounded by the number of members. */
   readonly spares = new Set<NodeId>();
+  /** The spares whose last message offered to vote as a log replica. Bounded by the number of members. */
+  readonly logOnlyNodes = new Set<NodeId>();
+  /** The voters that this log replica, as the leader, could not hand over to. Bounded by the number of members. */
+  readonly stranded = new Set<NodeId>();
   /** The nodes whose last message said that they do not trust their disk. Bounded by the number of members. */
   readonly suspended = new Set<NodeId>();
   /** The node in favour of whose branch this node has given up its own in this era; see `divergence.ts`. */
@@ -65,6 +69,8 @@ export class Replica {
   heardAt: Millis | undefined;
   /** On the leader of group 0, the version of the catalog of partitions, which its status announces. */
   catalog: number | undefined;
+  /** The voters that are log replicas, according to the last leader. */
+  logReplicas: readonly NodeId[] = [];
   /** The leader's expiry clock minus this node's wall clock. */
   clockOffsetMs: Millis = 0;
   /** At a split's founder, the nodes that should follow it as voters while the configuration has the index `at`. */
@@ -83,7 +89,7 @@ export class Replica {
     this.disk = new TableDisk(host);
     this.log = new Log(this.disk, host.operationsMax, application.observerFrom);
     this.ackedAt = host.now;
-    if (host.isSpare === true) this.spares.add(host.self);
+    if (host.isSpare === true || host.isLogOnly === true) this.spares.add(host.self);
     if (saved.size > 0) this.#restore(saved);
   }
 
@@ -93,7 +99,8 @@ export class Replica {
     const state = read(savedState, "state");
     if (state === undefined) return this.distrustDisk();
     ({ era: this.era, term: this.term, vote: this.vote, served: this.served, promised: this.promised } = state);
-    ({ isDoubtful: this.isDoubtful, rumour: this.#reportedConfig } = state);
+    this.isDoubtful = state.isDoubtful && state.isSoundLog !== true;
+    this.#reportedConfig = state.rumour;
     for (let i = 0; i < state.left; i++) this.left.push(saved.get(`${diskPrefix(this.group)}left/${i}`) ?? "");
     const origin = read(shapes.origin, "origin");
     if (origin?.era === this.era) this.#origin = origin.history;
@@ -111,13 +118,17 @@ export class Replica {
   get saved(): SavedState {
     const { era, term, vote, served, promised, isDoubtful } = this;
     const [rumour, left, log] = [this.#reportedConfig, this.left.length, this.log.saved];
-    return { format: STATE_FORMAT, era, term, vote, served, promised, isDoubtful, rumour, left, log };
+    const ofLogReplica = this.log.isLogOnly && { isDoubtful: true, isSoundLog: !isDoubtful };
+    return { format: STATE_FORMAT, era, term, vote, served, promised, isDoubtful, ...ofLogReplica, rumour, left, log };
   }
 
   get memory(): unknown {
     const { role, leader, ackedAt, heardAt, clockOffsetMs, left } = this;
     const parts = [
       this.spares,
+      this.logOnlyNodes,
+      this.stranded,
+      this.logReplicas,
       this.suspended,
       this.concededTo,
       this.#announcement,
@@ -163,11 +174,22 @@ export class Replica {
    * that has that entry (Raft thesis, 4.2.2).
    */
   get isVoter(): boolean {
-    const { hasRows, config, commitIndex } = this.log;
-    return hasRows && (config.index > commitIndex || votersOf(config).includes(this.host.self));
+    const { takesEntries, config, commitIndex } = this.log;
+    return takesEntries && (config.index > commitIndex || votersOf(config).includes(this.host.self));
   }
 
   get mayLead(): boolean {
+    return this.log.hasRows && this.#couldWin;
+  }
+
+  /** Whether this log replica may campaign, to pass its entries to a full voter and then hand over to it. */
+  get mayRelay(): boolean {
+    const { host, log, stranded } = this;
+    const mayTakeOver = (node: NodeId): boolean => node !== host.self && this.canVote(node) && !stranded.has(node);
+    return log.isLogOnly && this.#couldWin && votersOf(log.config).some(mayTakeOver);
+  }
+
+  get #couldWin(): boolean {
     const isSound = !this.isDoubtful && !this.disk.isFailing;
     return isSound && this.isVoter && isQuorum(this.log.config, (node) => this.host.reachable(node));
   }
@@ -222,12 +244,13 @@ export class Replica {
       term: this.term,
       incarnation,
       ...(this.spares.has(this.host.self) && { isSpare: true }),
+      ...(this.host.isLogOnly === true && !this.log.hasRows && { isLogOnly: true }),
       ...(this.isDoubtful && { isSuspended: true }),
     };
   }
 
   sendStatus(to: NodeId): void {
-    const isHolding = this.log.hasRows || this.isDoubtful;
+    const isHolding = this.log.takesEntries || this.isDoubtful;
     // Report only a committed configuration. An uncommitted one may be replaced, but its higher index would still
     // outrank the true one at the peers.
     const { committedConfig } = this.log;
@@ -241,8 +264,9 @@ export class Replica {
       leads,
       isHolding,
       seats,
-      ...(log.hasRows && !leads && { history: lastTerms(log.history, STATUS_TERMS), committed: log.commitIndex }),
+      ...(log.takesEntries && !leads && { history: lastTerms(log.history, STATUS_TERMS), committed: log.commitIndex }),
       ...(leads && { seatsIndex: log.config.index, rule: this.rule, catalog: this.catalog }),
+      ...(leads && this.logReplicas.length > 0 && { logReplicas: this.logReplicas }),
       ...(this.#origin && { origin: this.#origin }),
       ...(this.concededTo === to && { concedes: true }),
     });
@@ -335,7 +359,7 @@ export class Replica {
    * first era begins with that state. A node that has been dismissed must not go back to it.
    */
   #installsOwnSeed(): boolean {
-    if (this.log.hasRows || this.log.commitIndex > 0) return false;
+    if (this.log.takesEntries || this.log.commitIndex > 0 || this.host.isLogOnly === true) return false;
     const seed = this.host.partitions?.seedOf(this.group);
     if (seed?.era !== this.era) return false;
     this.#install(seed);
@@ -347,6 +371,7 @@ export class Replica {
     this.era = era;
     this.served = 0;
     this.#reportedConfig = NO_CONFIG;
+    this.logReplicas = [];
     this.promised = this.concededTo = this.#announcement = this.#origin = undefined;
     this.#keepOrigin(origin);
   }
@@ -376,8 +401,10 @@ export class Replica {
     if (term !== this.term || this.leads) return;
     if (leads) this.follow(from);
     else if (this.leader === from) this.leader = undefined;
-    // Reply, because the leader may not know that this node has a replica to dismiss.
-    const isSpare = this.log.hasRows && !votersOf(seats).includes(this.host.self);
+    if (leads) this.logReplicas = news.logReplicas ?? [];
+    // Reply, because the leader may not know that this node has a replica to dismiss, or offers to be a log replica.
+    const isSpare =
+      (this.log.takesEntries || this.host.isLogOnly === true) && !votersOf(seats).includes(this.host.self);
     if (leads && (isSpare || this.isDoubtful)) this.sendStatus(from);
   }
 
@@ -409,17 +436,20 @@ export class Replica {
     if (log.config.now.length === 0) return true;
     // A node that is a quorum by itself compares histories with the other replicas instead.
     if (seats.index <= log.last.index || isQuorum(log.config, (node) => node === host.self)) return false;
-    return !log.hasRows || !isQuorum(seats, (node) => node !== host.self);
+    return !log.takesEntries || !isQuorum(seats, (node) => node !== host.self);
   }
 
   onAppend(from: NodeId, message: MessageOf<"append">): void {
     const { log } = this;
-    const { before, entries } = message;
+    const { before, orders } = message;
     if (!this.#accepts(from, message)) return;
     this.clockOffsetMs = message.clock - this.host.wall;
-    if (!log.hasRows && !this.#installsOwnSeed()) return this.#reply(from, message, "empty", 0);
+    if (!log.hasRows && !this.#installsOwnSeed() && !this.#keepsLogFor(from, message))
+      return this.#reply(from, message, "empty", 0);
     if (before.index > log.commitIndex && log.termAt(before.index) !== before.term)
       return this.#reply(from, message, "differs", log.commitIndex);
+    if (log.isLogOnly) this.#trimLog(Math.min(message.committed, before.index), orders);
+    const entries = this.#isLogFull && orders?.isUrgent !== true ? [] : message.entries;
     for (const [i, entry] of entries.entries()) {
       const index = before.index + 1 + i;
       if (index <= log.commitIndex || log.termAt(index) === entry.term) continue;
@@ -428,21 +458,48 @@ export class Replica {
     }
     const upTo = before.index + entries.length;
     log.commit(Math.min(message.committed, upTo));
+    if (log.isLogOnly) this.#trimLog(log.commitIndex, orders);
     this.#reply(from, message, "has", upTo);
+  }
+
+  /** Whether this node, which has no rows, takes the message as a log replica. It begins a log if it is told to. */
+  #keepsLogFor(leader: NodeId, { before, orders, history }: MessageOf<"append">): boolean {
+    const { log, host } = this;
+    if (orders?.seats !== undefined && !(log.isLogOnly && log.contains(before)))
+      log.beginWithoutRows(before, orders.seats, history);
+    // An older leader would never let the log shrink, and might dismiss every copy. It is asked for a snapshot instead.
+    return log.isLogOnly && host.predatesLogReplicas?.(leader) !== true;
+  }
+
+  #trimLog(committed: number, orders: LogOrders | undefined): void {
+    this.log.commit(committed);
+    this.log.dropUpTo(orders?.floor ?? 0);
+  }
+
+  get #isLogFull(): boolean {
+    return this.log.isLogOnly && this.log.weight >= this.host.logReplicaBytesMax;
   }
 
   onSnapshot(from: NodeId, message: MessageOf<"copy">): void {
     const { log } = this;
     const { at } = message;
     if (!this.#accepts(from, message)) return;
+    if (message.isBackfill === true) return this.#onBackfill(from, message);
     if (this.#installsOwnSeed()) return this.#reply(from, message, "has", log.commitIndex);
     // The log already has this position. Installing would drop later entries, which may have been acknowledged.
     if (log.hasRows && (at.index <= log.commitIndex || log.termAt(at.index) === at.term))
       return this.#reply(from, message, "has", at.index);
-    if (at.index < log.commitIndex) return this.#reply(from, message, "differs", 0);
+    if (at.index < (log.isLogOnly ? log.base.index : log.commitIndex)) return this.#reply(from, message, "differs", 0);
     const received = log.receive(message);
     if (received < message.count) return this.#reply(from, message, "empty", received);
     this.#reply(from, message, "has", log.commitIndex);
+  }
+
+  #onBackfill(from: NodeId, message: MessageOf<"copy">): void {
+    const { log } = this;
+    // The log must have every entry after the snapshot.
+    const isUseful = log.isLogOnly && message.at.index >= log.base.index;
+    this.#reply(from, message, "copying", isUseful ? log.receive(message) : message.count);
   }
 
   onDismiss(from: NodeId, { term, at, lastIndex, seats, history }: MessageOf<"dismiss">): void {
@@ -451,12 +508,14 @@ export class Replica {
     const isLate = commitIndex > at.index || (last.term === term && last.index > lastIndex);
     if (term < this.term || (isLate && !this.contradicts(history))) return;
     const { isDoubtful } = this;
+    // Only now can a log-only node offer to be a log replica.
+    const hadRows = this.log.hasRows && this.host.isLogOnly === true;
     this.follow(from);
     if (this.contradicts(history)) this.#reportedConfig = NO_CONFIG;
     this.log.clear(at, seats, history);
     this.concededTo = undefined;
     this.isDoubtful = false;
-    if (isDoubtful) this.sendStatus(from);
+    if (isDoubtful || hadRows) this.sendStatus(from);
   }
 
   /** Whether to process a leader's message. If not, this method has sent any reply that is due. */
@@ -468,12 +527,22 @@ export class Replica {
     }
     assert(message.term === this.term && !this.leads, "only a follower of this term may accept entries");
     this.follow(from);
+    this.stranded.clear();
     this.ackedAt = this.heardAt = this.host.now;
     if (this.isDoubtful) this.#reply(from, message, "doubtful", 0);
     return !this.isDoubtful && !this.disk.isFailing;
   }
 
   #reply(to: NodeId, { round }: { round: number }, state: MessageOf<"append-reply">["state"], upTo: number): void {
-    this.send(to, { type: "append-reply", round, state, upTo, mayLead: this.mayLead, wall: this.host.wall });
+    const logOnly = this.log.isLogOnly && { logOnly: { base: this.log.base.index, isFull: this.#isLogFull } };
+    this.send(to, {
+      type: "append-reply",
+      round,
+      state,
+      upTo,
+      mayLead: this.mayLead,
+      wall: this.host.wall,
+      ...logOnly,
+    });
   }
 }

@@ -19,6 +19,11 @@ export interface SavedState {
   readonly promised?: NodeId | undefined;
   /** The disk is untrusted, so the node must not vote or acknowledge. */
   readonly isDoubtful: boolean;
+  /**
+   * Overrides `isDoubtful`, which a log replica always sets. An older build would drop acknowledged entries of such a
+   * log when it installs a snapshot, so it must not trust the disk. It drops this field when it writes the state.
+   */
+  readonly isSoundLog?: boolean | undefined;
   /** The newest committed configuration that peers have reported. */
   readonly rumour: IndexedConfiguration;
   /** The number of pages of left-behind items that are waiting to be handed in. */
@@ -34,12 +39,14 @@ export const savedState: Shape<SavedState> = object({
   served: count,
   promised: or(undefined, node),
   isDoubtful: flag,
+  isSoundLog: or(undefined, flag),
   rumour: knownSeats,
   left: count,
   log: object({
     base: logPosition,
     seats: knownSeats,
     hasRows: flag,
+    isLogOnly: or(undefined, flag),
     snapshot: count,
     pages: count,
     pagesUpTo: or(undefined, count),

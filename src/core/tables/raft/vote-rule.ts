@@ -7,7 +7,7 @@ import { addressOf } from "../rows/address.ts";
 import type { Row } from "../rows/entry.ts";
 import type { GroupMember } from "../group-host.ts";
 import type { Rows } from "../rows/rows.ts";
-import type { TableVotes } from "./group-types.ts";
+import type { TableVotes } from "./public-terms.ts";
 
 /** "#" is not a valid name for an application's table, so this address cannot collide. */
 export const RULE_ADDRESS = addressOf("#", ["votes"]);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { NodeId } from "../../protocol/identifiers.ts";
-import type { TableVotes } from "./group-types.ts";
+import type { TableVotes } from "./public-terms.ts";
 import { selectVoters } from "./voter-selection.ts";
 
 /** Members are written `name@zone`. Those named s, t and u are servers, and a `!` marks an older build. */

@@ -16,12 +16,14 @@
  * measures the effect. Tables created before the setting existed behave as "shared", except that the tabs of one
  * browser still get votes.
  *
+ * Where one of two servers would have the only vote, a log-only node makes them three voters with one vote each.
+ *
  * Some other members are learners: they replicate the log without a vote, so that they can be promoted immediately.
  */
 
 import type { NodeId } from "../../protocol/identifiers.ts";
 import type { GroupMember } from "../group-host.ts";
-import type { Seat, TableVotes } from "./group-types.ts";
+import type { Seat, TableVotes } from "./public-terms.ts";
 
 /** The maximum number of voters and learners together. */
 const CHOSEN_MAX = 5;
@@ -44,6 +46,20 @@ export function selectVoters(
   // Exclude older builds: as the leader, one would choose the voters by the "shared" policy again.
   const servers = ranked.filter(({ isServer, isOlder }) => isServer && !isOlder);
   return rule === "servers" && servers.length > 0 ? amongServers(servers, ranked) : shared(ranked, rule !== undefined);
+}
+
+/** Adds a second server and a log-only node to a selection in which one server has the only vote. */
+export function withLogOnly(
+  chosen: Selection,
+  eligible: readonly GroupMember[],
+  logOnly: NodeId | undefined,
+): Selection {
+  const isServer = (node: NodeId): boolean => eligible.some((each) => each.node === node && each.isServer);
+  const [first, ...others] = chosen.voters.map(({ node }) => node);
+  const second = chosen.learners.find(isServer);
+  if (logOnly === undefined || second === undefined || others.length > 0 || !isServer(first!)) return chosen;
+  const voters = [first!, second, logOnly].sort().map((node) => ({ node, votes: 1 }));
+  return { voters, learners: chosen.learners.filter((node) => node !== second) };
 }
 
 function amongServers(servers: readonly GroupMember[], ranked: readonly GroupMember[]): Selection {

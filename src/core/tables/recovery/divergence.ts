@@ -100,7 +100,8 @@ export class Divergence {
       replica.distrustDisk();
       return false;
     }
-    const branch = { agreed, items, wall: branchedAt(log.history, agreed), isDoubtful };
+    // A log replica could not continue its branch, so it yields like an untrusted replica, and hands in its items.
+    const branch = { agreed, items, wall: branchedAt(log.history, agreed), isDoubtful: isDoubtful || log.isLogOnly };
     const nothing = { round: 0, upTo: 0, mayLead: false, wall: host.wall };
     replica.send(from, { type: "append-reply", state: "diverged", branch, ...nothing });
     return true;
@@ -140,7 +141,8 @@ export class Divergence {
     const isOlder = branchedAt(replica.log.history, branch.agreed) < branch.wall;
     this.#hasMetBranch = true;
     replica.note("diverged");
-    if (branch.isDoubtful || items > branch.items || (items === branch.items && isOlder)) return true;
+    const wins = branch.isDoubtful || items > branch.items || (items === branch.items && isOlder);
+    if (wins && replica.log.hasRows) return true;
     replica.concededTo = from;
     replica.distrustDisk();
     return false;

@@ -65,12 +65,15 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
     if ([SETTINGS, KEY_TYPES, INDEXES, HISTORY].includes(table)) redefined.add(String(key[0]));
     if (table === CAPACITY && key.length === 1) redefined.add(String(key[0]));
     if (table === SETTINGS || !isOfApplication(table)) return [];
+    const item = shapes.parsed(shapes.deepItem, text) ?? null;
+    // A log replica may lack the settings, so it leaves the decoding of keys to the leader.
+    if (log.isLogOnly && !rows.has(settingsAddress(table))) return { era, table, key, version, item };
     // Without the settings of a dropped table, its keys cannot be decoded. The drop itself is listed.
     if (table.startsWith(TYPED) && !exists(rowAt(settingsAddress(table)))) return [];
-    const item = shapes.parsed(shapes.deepItem, text) ?? null;
     return readable({ era, table, key, version: versionAt(log.rows, version), item }, rowAt);
   });
-  return [...[...redefined].map((table) => readable({ era, ...settingsItem(table, rowAt) }, rowAt)), ...items];
+  const known = [...redefined].filter((table) => !log.isLogOnly || rows.has(settingsAddress(table)));
+  return [...known.map((table) => readable({ era, ...settingsItem(table, rowAt) }, rowAt)), ...items];
 }
 
 const exists = (settings: Row | undefined): boolean => typeof settings?.[1] === "string" && !isDropMarker(settings);

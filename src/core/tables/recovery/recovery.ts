@@ -59,7 +59,8 @@ export class Recovery {
     // its successor's writes.
     const last = log.hasRows ? { ...log.last, wall: log.entry(log.commitIndex)?.wall ?? 0 } : undefined;
     const hasServed = served > 0 && served === term;
-    this.#replica.send(from, { type: "survey-reply", request, leads, isDoubtful, hasServed, last, seats, promised });
+    const facts = { leads, isDoubtful, hasServed, last, seats, promised, ...(log.isLogOnly && { logBase: log.base }) };
+    this.#replica.send(from, { type: "survey-reply", request, ...facts });
   }
 
   onReply(from: NodeId, reply: Reply): void {
@@ -94,10 +95,16 @@ export class Recovery {
     const source = first && others.reduce((best, reply) => (isBetter(reply, best) ? reply : best), first);
     // Use the source's configuration, because an older log may end with one that was never committed.
     const seats = source?.seats ?? knownSeats;
-    const canVote = (node: NodeId): boolean => replies.some((reply) => reply.node === node && !reply.isDoubtful);
+    // A log replica neither votes for a copy that ends before its own log begins, nor can it fill that gap.
+    const candidates = sound.filter(({ node }) => votersOf(seats).includes(node));
+    const hasGap = ({ logBase }: Reply): boolean =>
+      logBase !== undefined && candidates.length > 0 && candidates.every(({ last }) => isNewer(logBase, last!));
+    const logReplicas = replies.flatMap(({ node, logBase }) => (logBase && votersOf(seats).includes(node) ? node : []));
+    const canVote = (node: NodeId): boolean =>
+      replies.some((reply) => reply.node === node && !reply.isDoubtful && !hasGap(reply));
     const count = era === "" ? this.#bootstrap.count : weakestCount(seats, canVote);
     // A voter that was restored from before the group existed answers surveys, but has no log with which it could lead.
-    const hasCandidate = sound.some(({ node }) => votersOf(seats).includes(node));
+    const hasCandidate = candidates.length > 0;
     const isStuck =
       era === ""
         ? replies.some(
@@ -114,6 +121,7 @@ export class Recovery {
       isLastLeader:
         source?.hasServed === true && !source.isDoubtful && replies.every(({ term }) => term <= source.term),
       isDoubtful: source?.isDoubtful === true,
+      ...(logReplicas.length > 0 && { logReplicas }),
     };
   }
 }
