@@ -15,11 +15,12 @@ import { Scope } from "./scope.ts";
 
 const PARTITIONS = 100;
 const TURN_MS = 400;
-const WARM_UP_REQUESTS = 2_000;
+/** Of each kind, for each round. */
+const WARM_UP_REQUESTS = 600;
 const SETTINGS = [["put", 1] as const, ["put", 32] as const, ["get", 1] as const, ["get", 32] as const];
 
 const { values } = parseArgs({
-  options: { rounds: { type: "string", default: "7" }, "start-only": { type: "boolean" } },
+  options: { rounds: { type: "string", default: "5" }, "start-only": { type: "boolean" } },
 });
 const rounds = Array.from({ length: Number(values.rounds) }, (_, round) => round);
 const inTurn = <Each>(all: readonly Each[], round: number) => (round % 2 === 0 ? all : all.toReversed());
@@ -78,7 +79,8 @@ async function compareRequests(scope: Scope, starts: Readonly<Record<string, Sta
     const load = new DynamoDbLoad(clientOf(scope, server), PARTITIONS);
     await load.load();
     for (const request of ["put", "get"] as const)
-      for (let sent = 0; sent < WARM_UP_REQUESTS;) sent += (await load.play(request, 32, TURN_MS)).latenciesMs.length;
+      for (let sent = 0; sent < WARM_UP_REQUESTS * rounds.length;)
+        sent += (await load.play(request, 32, TURN_MS)).latenciesMs.length;
     all.push({ name, server, load });
   }
   const rows = [];

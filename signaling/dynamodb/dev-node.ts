@@ -87,7 +87,8 @@ export async function openDevNode({ dataFolder, ttlDelayMs, onNotice: notice }: 
       // As a keeping server, the node may hold large tables.
       zone: `keeper:${NODE}`,
       capacity: 1,
-      ttlDelayMs,
+      // Setting this also has the engine loaded together with the tables.
+      ttlDelayMs: ttlDelayMs ?? 0,
       tableArchive: archive,
     });
     archive.attach(store);

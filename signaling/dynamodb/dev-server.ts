@@ -5,7 +5,7 @@
  */
 
 import { createServer } from "node:http";
-import { type AddressInfo, isIPv6 } from "node:net";
+import type { AddressInfo } from "node:net";
 import { FLAG, FUNCTION, type Kinds, kind, parseOptions } from "../../src/driver/arguments.ts";
 import { SPAN } from "../../src/driver/member-options.ts";
 import { Gateway } from "../../src/dynamodb/gateway.ts";
@@ -141,7 +141,7 @@ export async function startDynamoDbDev(options?: DynamoDbDevOptions): Promise<Dy
 /** Not "localhost", which some clients resolve only to "::1". */
 function urlOf({ address, port }: AddressInfo): string {
   const host = address === "0.0.0.0" || address === "::" ? DEFAULT_HOST : address;
-  return `http://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+  return `http://${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
 const exposureOf = ({ address, port }: AddressInfo): string =>

@@ -7,10 +7,10 @@
  * - `Host` then has the page's name, whereas only names that nobody can register in the public DNS are accepted.
  */
 
-import { isIP } from "node:net";
 import { DynamoDbError } from "../../src/core/dynamodb/errors.ts";
 import type { Guard } from "./endpoint.ts";
 
+const ADDRESS = /^(\d+\.){3}\d+$|^\[[\da-f:.]+\]$/;
 /** Names without a dot, such as the services of Docker Compose, and two reserved top-level domains. */
 const PRIVATE_NAME = /^[\w-]+$|\.(localhost|internal)$/;
 
@@ -23,7 +23,7 @@ export function refusingPages(allowedHosts: readonly string[]): Guard {
       if (origin !== undefined)
         throw denied("The development mode refuses requests from web pages", "In a page, use tabring/dynamodb");
       const name = withoutRoot(host.replace(/:\d*$/, ""));
-      if (isIP(name.replace(/^\[(.*)\]$/, "$1")) !== 0 || PRIVATE_NAME.test(name) || allowed.has(name)) return;
+      if (ADDRESS.test(name) || PRIVATE_NAME.test(name) || allowed.has(name)) return;
       throw denied(
         `The development mode does not expect the host name ${JSON.stringify(name)}`,
         "If that name is yours, start the endpoint with --allow-host (the option `allowedHosts`)",

@@ -42,23 +42,25 @@ export async function startTables(
     for (const [key, bytes] of page.entries) saved.set((after = key), decodeTableRow(bytes));
     done = page.done;
   }
+  // A node that is configured for DynamoDB's requests need not make the first of them poll for the engine.
+  const { ttlDelayMs } = config;
+  const code = ttlDelayMs === undefined ? undefined : await dynamoDbCode();
   if (disk !== undefined) disk.encodeTableRow = encodeTableRow;
   node.addTables(Tables, saved);
   if (archive !== undefined) node.tables!.archive = archive;
-  return new TablesWatch(node, archive, config.ttlDelayMs);
+  if (code !== undefined) node.tables!.dynamoDb = code.withTtlDelay(code.engine, ttlDelayMs!);
+  return new TablesWatch(node, archive);
 }
 
 /** Tracks the status of a node's tables. The fields are documented in `api/tables.ts`. */
 export class TablesWatch {
   readonly #node: MemberNode | LightClient;
   readonly #archive: ArchivePort | undefined;
-  readonly #ttlDelayMs: number;
   #before: string | undefined;
   #sources: readonly unknown[] = [];
   #isLoading = false;
 
-  constructor(node: MemberNode | LightClient, archive?: ArchivePort, ttlDelayMs = 0) {
-    this.#ttlDelayMs = ttlDelayMs;
+  constructor(node: MemberNode | LightClient, archive?: ArchivePort) {
     this.#node = node;
     this.#archive = archive;
   }
@@ -111,7 +113,7 @@ export class TablesWatch {
     if (this.#isLoading) return;
     this.#isLoading = true;
     dynamoDbCode().then(
-      ({ engine, withTtlDelay }) => (tables.dynamoDb = withTtlDelay(engine, this.#ttlDelayMs)),
+      ({ engine }) => (tables.dynamoDb = engine),
       () => (this.#isLoading = false),
     );
   }

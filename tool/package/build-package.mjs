@@ -117,7 +117,8 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   // The client for Node is exempt, because it never runs in a browser.
   assertSupported(new Map([...files].filter(([path]) => /^src\/(?!node\/)/.test(path))));
   for (const [path, text] of files) write(`dist/${path}`, text);
-  for (const [path, text] of filesOf(await bundleCommand())) write(`dist/${path}`, text);
+  const command = await bundleCommand();
+  for (const [path, text] of filesOf(command)) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   // Editors then show the same documentation of `openStore`, whichever condition TypeScript resolves.
@@ -140,6 +141,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
     map ? traced(code, map, inputOf) : generated(code),
   ]);
   for (const [path, text] of filesOf(new Map(bundles))) write(`dist/${path}`, text);
-  write(`dist/${LICENCES}`, licencesOf([...chunks, commonJs].flatMap((chunk) => chunk.moduleIds)));
+  const inCommand = [...command.values()].flatMap(({ map }) => map.sources.map((source) => join(root, source)));
+  write(`dist/${LICENCES}`, licencesOf([...chunks, commonJs].flatMap((chunk) => chunk.moduleIds).concat(inCommand)));
   write(STAMP, digest);
 }

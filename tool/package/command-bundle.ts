@@ -9,26 +9,43 @@ import { type Rolldown, build } from "vite";
 import { type Mapped, generated, traced } from "./source-maps.ts";
 import { ROOT } from "./syntax.ts";
 
-/** Returns the chunks by their paths in `dist`. Other packages stay outside. */
+/** The command uses little of these packages. All others stay outside, so that their fixes need no new release. */
+const INCLUDED = ["valibot", "big.js"];
+
+/**
+ * Each chunk has these files and whatever they import, unless an earlier chunk has it. The development mode loads the
+ * first two, and a server all three. Without this list, the same code would be in about 60 chunks.
+ */
+const CHUNKS = {
+  commands: /cli[\\/](command-line|process-output)\.ts$/,
+  node: /[\\/](cli[\\/]dynamodb-dev|table-start|table-calls|dynamodb[\\/]engine)\.ts$/,
+  server: /cli[\\/]serve\.ts$/,
+};
+
+/** Returns the chunks by their paths in `dist`. */
 export async function bundleCommand(): Promise<Map<string, Mapped>> {
   const { output } = (await build({
     configFile: false,
     root: ROOT,
     publicDir: false,
     logLevel: "warn",
-    ssr: { external: true },
+    ssr: { noExternal: INCLUDED },
     build: {
       ssr: `${ROOT}signaling/main.ts`,
       write: false,
+      // Minifying would save a fifteenth of the start, but make stack traces unreadable.
       minify: false,
       sourcemap: "hidden",
       target: "node20",
       rolldownOptions: {
-        checks: { bundlerTimings: false },
+        checks: { bundlerTimings: false, ineffectiveDynamicImport: false },
         output: {
           entryFileNames: "signaling/main.js",
           // At the same depth as the sources that find files relative to their own.
-          chunkFileNames: "command/[name]-[hash].js",
+          chunkFileNames: "command/[name].js",
+          codeSplitting: {
+            groups: Object.entries(CHUNKS).map(([name, test], i, all) => ({ name, test, priority: all.length - i })),
+          },
           comments: false,
           sourcemapPathTransform: (source, mapPath) =>
             relative(ROOT, resolve(dirname(mapPath), source)).replaceAll("\\", "/"),
