@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { resolve } from "node:path";
 import { startDynamoDbDev } from "../signaling/dynamodb/dev-server.ts";
+import { isHostName } from "../signaling/dynamodb/web-pages.ts";
 import { endpointVariables } from "../signaling/dynamodb-lines.ts";
 import { durationOf, usageFailure } from "./arguments.ts";
 import type { Command } from "./command.ts";
@@ -14,6 +15,7 @@ export const dynamoDbDev: Command = {
   operands: [],
   details: `Serves DynamoDB's API in place of DynamoDB Local. It checks no keys and no date, so every program
 that can reach the port has full access. Web pages are refused, and so is the data folder of a cluster.
+DynamoDB Local's -inMemory and -sharedDb need no flag here; -port is --port, and -dbPath is --data.
 
   tabring dynamodb-dev
   tabring dynamodb-dev --host 0.0.0.0 --data /data`,
@@ -36,11 +38,15 @@ that can reach the port has full access. Web pages are refused, and so is the da
     const { port, host, data, "ttl-delay": delay } = flags;
     if (port !== undefined && (!/^\d{1,5}$/.test(port) || Number(port) > 65_535))
       throw usageFailure(`--port is ${JSON.stringify(port)}`, "Use a number up to 65535, or 0 for any free port");
+    const allowedHosts = flags["allow-host"]?.split(",").map((name) => name.trim());
+    const malformed = allowedHosts?.find((name) => !isHostName(name));
+    if (malformed !== undefined)
+      throw usageFailure(`--allow-host has ${JSON.stringify(malformed)}`, "Use host names without a scheme or port");
     const dev = await startDynamoDbDev({
       port: port === undefined ? undefined : Number(port),
       host,
       dataFolder: data,
-      allowedHosts: flags["allow-host"]?.split(",").map((name) => name.trim()),
+      allowedHosts,
       ttlDelayMs: delay === "never" ? Infinity : durationOrNone(delay),
       enforceCapacity: "enforce-capacity" in flags,
       onNotice: (text) => terminal.complain(text),

@@ -244,6 +244,9 @@ test.for([
   ["restore no-such-file", "does not exist"],
   ["restore x --into y", "requires --bucket"],
   ["restore x --existing overwrite", "keep|beside|replace"],
+  ["dynamodb-dev --port 70000", "up to 65535"],
+  ["dynamodb-dev --allow-host db:8000", "without a scheme or port"],
+  ["dynamodb-dev --ttl-delay soon", "must be a duration"],
   ["toString", "Unknown command"],
 ] as const)("tabring %s is a usage error", async ([args, text], { expect }) => {
   const { code, output, errors } = await new CommandRun(args.split(" ")).ended;

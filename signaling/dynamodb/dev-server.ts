@@ -14,7 +14,7 @@ import { NAME, NOTHING_STARTED, upTo } from "../option-kinds.ts";
 import { withFaults } from "./dev-faults.ts";
 import { type DevNode, openDevNode } from "./dev-node.ts";
 import { Endpoint, REGION } from "./endpoint.ts";
-import { refusingPages } from "./web-pages.ts";
+import { isHostName, refusingPages } from "./web-pages.ts";
 
 /** The options of `startDynamoDbDev`. */
 export interface DynamoDbDevOptions {
@@ -70,8 +70,6 @@ export interface DynamoDbDev extends AsyncDisposable {
 const PORT = 8_000;
 /** Node's default of 5 s closes idle connections just as SDKs reuse them, and a retry may repeat a write. */
 const IDLE_MS = 600_000;
-
-const isHostName = (given: unknown): boolean => typeof given === "string" && /^[\w.-]+$/.test(given);
 
 const OPTIONS: Kinds<DynamoDbDevOptions> = {
   port: upTo(65_535),

@@ -14,6 +14,8 @@ const ADDRESS = /^(\d+\.){3}\d+$|^\[[\da-f:.]+\]$/;
 /** Names without a dot, such as the services of Docker Compose, and two reserved top-level domains. */
 const PRIVATE_NAME = /^[\w-]+$|\.(localhost|internal)$/;
 
+export const isHostName = (given: unknown): boolean => typeof given === "string" && /^[\w.-]+$/.test(given);
+
 const withoutRoot = (name: string): string => name.toLowerCase().replace(/\.$/, "");
 
 export function refusingPages(allowedHosts: readonly string[]): Guard {
