@@ -52,6 +52,8 @@ test("any keys, region and date reach the same tables, also under fake timers", 
   const other = clientOf(dev, { region: "local", credentials: { accessKeyId: "x", secretAccessKey: "y" } });
   await other.updateItem(addOne("a"));
   expect((await clientOf(dev).getItem(keyOf("a"))).Item?.["n"]).toEqual({ N: "1" });
+  // A backup waits for the node's own timers.
+  await other.createBackup({ TableName, BackupName: "first" });
   expect((await fetch(dev.endpoint)).status).toBe(200);
 });
 
