@@ -80,7 +80,7 @@ test("1,000 ADDs sum to 1,000 when every tenth answer is dropped and the server 
 test("with --hide-secret, the keys are only in a private file", async () => {
   const data = await folder();
   const server = await launch(data, "--hide-secret");
-  const path = await server.printed(/are in (.+tabring\.dynamodb)\n/);
+  const path = await server.printed(/are in (.+tabring\.dynamodb\.env)\n/);
   const config = configIn(await readFile(path, "utf8"));
   if (process.platform !== "win32") expect((await stat(path)).mode & 0o077).toBe(0);
   const client = new DynamoDB(config);
