@@ -162,7 +162,7 @@ export class Fence {
   }
 
   /**
-   * The member that should coordinate a caller's put of the key, if this node has just returned and may be below the
+   * The member that should coordinate a put of the key, if this node has just returned and may be below the
    * floor without knowing it. The replicas would then refuse this node's copies, and the put would end in doubt with a
    * stamp that is too old to be sent again. Another coordinator refuses it outright, so the store stamps it anew.
    */

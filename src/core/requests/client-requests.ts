@@ -191,15 +191,18 @@ export class ClientRequests {
     const { what } = caller;
     caller.begunAt = this.#env.now;
     const timeoutMs = caller.timeoutMs - (caller.begunAt - caller.startedAt);
+    const preferred = this.#node.preferred?.(what);
+    const countsHere = !this.#isLight && this.#node.mayCoordinate(what);
     if (caller.kind === "peer") {
       const { from, hops } = caller;
-      if (this.#env.listOf(what.key) === undefined || hops >= HOPS_MAX || this.#node.mayCoordinate(what))
+      const prefer = preferred === from ? undefined : preferred;
+      if (this.#env.listOf(what.key) === undefined || hops >= HOPS_MAX || (countsHere && prefer === undefined))
         return this.#node.coordinate(own, what, timeoutMs);
       this.#env.note({ what: "handed-on", key: what.key, from });
-      return this.#node.forward(own, this.#repeatable(what), { tried: [from], hops: hops + 1 }, timeoutMs);
+      const plan = { prefer, countsHere, tried: [from], hops: hops + 1 };
+      return this.#node.forward(own, this.#repeatable(what), plan, timeoutMs);
     }
-    const prefer = this.#node.preferred?.(what) ?? caller.prefer;
-    const countsHere = !this.#isLight && this.#node.mayCoordinate(what);
+    const prefer = preferred ?? caller.prefer;
     if (countsHere && !this.#isElsewhere(what.key, prefer)) return this.#node.coordinate(own, what, timeoutMs);
     this.#statistics.count("forwarded");
     caller.what = this.#repeatable(what);

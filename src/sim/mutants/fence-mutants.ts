@@ -24,6 +24,15 @@ export const fenceMutants = mutantsIn<Mutant>({
       replace: "    return late.length === absent.length;",
     },
   },
+  "core/requests/client-requests.ts": {
+    "returning-member-stores-for-others": {
+      trap: "A new write is set aside.",
+      bug: "A member coordinates the puts of its peers before it has heard the floor.",
+      ...by("fenced-hands-a-put-on"),
+      find: "(countsHere && prefer === undefined)",
+      replace: "countsHere",
+    },
+  },
   "core/forgetting/fence.ts": {
     "returning-member-coordinates": {
       trap: "A write that was never sent is refused as too old.",

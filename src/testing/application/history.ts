@@ -72,6 +72,8 @@ export interface Write {
   /** When any node first stored the token, and when a node outside the writer's browser did. */
   storedAt?: Millis;
   leftAt?: Millis;
+  /** A server has stored the write, and not only browsers. */
+  wasOnServer?: boolean;
   /** Set if the application was told that the write is refused, or has asked to discard it. */
   isGivenUp?: boolean;
   /** Set if the write was made without any link, and the first link since has had no fault. */

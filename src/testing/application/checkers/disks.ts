@@ -19,6 +19,7 @@ export class DiskChecker {
     for (const write of siblings.flat().map((token) => history.writes[token]!)) {
       const { subject, visit } = write;
       write.storedAt ??= history.now();
+      write.wasOnServer ||= this.#node.startsWith("server");
       if (visit.browser !== this.#node && write.leftAt === undefined) {
         write.leftAt = history.now();
         history.note(`${this.#node} stores write ${write.token}`, subject);

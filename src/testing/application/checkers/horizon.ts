@@ -35,8 +35,13 @@ export class SetAsideChecker {
     this.#parts.set(`${part} ${id}`, bytes);
     const [key, value] = [this.#parts.get(`keys ${id}`), this.#parts.get(`values ${id}`)];
     if (key === undefined || value === undefined) return;
-    for (const token of tokensOf(new TextDecoder().decode(key), value))
-      decline(this.#history, this.#history.writes[token]!, "set aside", true);
+    for (const token of tokensOf(new TextDecoder().decode(key), value)) {
+      const write = this.#history.writes[token]!;
+      // A member that was away took the write before it reached a server, and cannot tell what became of other copies.
+      const isAmongBrowsers = write.leftAt !== undefined && write.wasOnServer !== true;
+      if (isAmongBrowsers && this.#history.mayForget) write.isGivenUp = true;
+      else decline(this.#history, write, "set aside", true);
+    }
   }
 }
 
