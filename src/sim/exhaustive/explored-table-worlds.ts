@@ -177,8 +177,8 @@ const worlds: Readonly<Record<string, World>> = {
     about: "the log replica c restarts during a write, with or without that entry",
     scripts: [[add(a)], [crash(c), start(c)]],
     slowDisks: [c],
-    prompt: links,
-    promptNodes: [b],
+    prompt: [...links, "dismiss"],
+    promptNodes: [a, b],
   },
   "table-log-replica-at-its-bound": {
     ...witnessed,
@@ -195,7 +195,7 @@ const worlds: Readonly<Record<string, World>> = {
     scripts: [[start(c)], [add(a)]],
     strays: 1,
     prompt: links,
-    promptNodes: [b],
+    promptNodes: [a, b],
   },
   "table-old-majority-returns": {
     ...three,

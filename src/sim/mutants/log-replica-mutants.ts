@@ -12,7 +12,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     "backfill-drops-later-entries": {
       trap: LOST,
       bug: "A log replica forgets the entries after its snapshot when that is installed.",
-      caughtBy: ["scenario", "step"],
+      caughtBy: ["log-replica"],
       scenario: "table-log-replica-replaces-a-lost-voter",
       find: "this.isLogOnly && this.contains(at) ? this.entriesFrom(at.index + 1, Infinity) : []",
       replace: "[] as Entry[]",

@@ -2,7 +2,7 @@
  * Checks `log-replica` after each step of a node, in all its groups. A log replica:
  * - serves no request, and does not lead without a timer or a pending write, which would be for good
  * - takes no entries at its bound, unless they are urgent
- * - drops only entries that every full voter has flushed
+ * - drops only entries that every full voter has flushed, and none that are newer than the snapshot that it installs
  *
  * `group-checker.ts` checks its votes, acknowledgements and entries like those of any other voter.
  */
@@ -24,6 +24,7 @@ import type { Ballots } from "./ballots.ts";
 interface Seen {
   readonly base: number;
   readonly last: number;
+  readonly lastTerm: number;
   readonly isFull: boolean;
   readonly leads: boolean;
 }
@@ -47,13 +48,16 @@ export class LogReplicaChecker {
       const { log, leads, host } = replica;
       const before = this.#seen.get(replica);
       if (before !== undefined && log.hasRows) this.#count("got its copy");
+      // No entry of the current term is ever truncated.
+      if (log.hasRows && before?.lastTerm === replica.term && log.last.index < before.last && events.length === 1)
+        if (!mayBranch && log.last.term > 0) this.#fail(node, `loses entry ${before.last} with its snapshot`);
       if (!log.isLogOnly) {
         this.#seen.delete(replica);
         continue;
       }
       const committed = log.entriesFrom(log.base.index + 1, Infinity, log.commitIndex);
       const isFull = committed.reduce((sum, entry) => sum + entryWeight(entry), 0) >= host.logReplicaBytesMax;
-      const now = { base: log.base.index, last: log.last.index, isFull, leads };
+      const now = { base: log.base.index, last: log.last.index, lastTerm: log.last.term, isFull, leads };
       this.#seen.set(replica, now);
       if (events.some(({ kind }) => kind === "message-received") && before === undefined) this.#count("began");
       if (isFull) this.#count("at its bound");
