@@ -17,6 +17,14 @@ export const exploredTableMutants = mutantsIn<ExploredMutant>({
       find: "const isBehind = isNewer(log.last, last);",
       replace: "const isBehind = false;",
     },
+    "only-copies-campaign": {
+      world: "table-log-replica-and-crash",
+      trap: "The tables are unavailable although a majority is up.",
+      bug: "A log replica refuses its vote to a lagging voter, but does not campaign either.",
+      caughtBy: ["served"],
+      find: "(replica.mayLead || replica.mayRelay)",
+      replace: "replica.mayLead",
+    },
     "votes-for-its-rival-too": {
       world: "table-two-stand",
       trap: SOLD_TWICE,

@@ -12,7 +12,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     "backfill-drops-later-entries": {
       trap: LOST,
       bug: "A log replica forgets the entries after its snapshot when that is installed.",
-      caughtBy: ["log-replica"],
+      caughtBy: ["step", "log-replica"],
       scenario: "table-log-replica-replaces-a-lost-voter",
       find: "this.isLogOnly && this.contains(at) ? this.entriesFrom(at.index + 1, Infinity) : []",
       replace: "[] as Entry[]",
@@ -22,7 +22,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     "log-replica-without-bound": {
       trap: FULL,
       bug: "A log replica is never full.",
-      caughtBy: ["log-replica"],
+      caughtBy: ["scenario"],
       scenario: "table-log-replica-at-its-bound",
       find: "this.log.weight >= this.host.logReplicaBytesMax",
       replace: "false",
@@ -55,7 +55,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     "log-replica-stays-leader": {
       trap: STUCK,
       bug: "A log replica that has won an election never hands over.",
-      caughtBy: ["log-replica"],
+      caughtBy: ["scenario", "log-replica"],
       scenario: "table-log-replica-passes-on-its-entries",
       find: "if (log.isLogOnly) return this.#handOver();",
       replace: "if (log.isLogOnly) return;",
@@ -91,8 +91,8 @@ export const logReplicaMutants = mutantsIn<Mutant>({
       bug: "A log replica answers eventual reads from its empty rows.",
       caughtBy: ["log-replica"],
       scenario: "table-log-replica-survives-a-crash",
-      find: "isEventual && log.hasRows",
-      replace: "isEventual && log.takesEntries",
+      find: "log.hasRows && !replica.isDoubtful",
+      replace: "log.takesEntries && !replica.isDoubtful",
     },
   },
   "core/tables/recovery/recovery.ts": {
