@@ -32,15 +32,6 @@ export const applicationMutants = mutantsIn<Mutant>({
       find: "this.#prune(state);",
     },
   },
-  "core/forgetting/old-writes.ts": {
-    "old-retry-is-applied": {
-      trap: "A phone that never got its acknowledgement brings a deleted key back.",
-      bug: "A write that was first sent before the floor is applied like a new one.",
-      ...by(84, "no-resurrection"),
-      find: "if (sinceOf(write) >= floor) return false;",
-      replace: "if (floor >= 0) return false;",
-    },
-  },
   "core/forgetting/fence.ts": {
     "keeper-yields-to-a-restored-one": {
       trap: "Restoring the second server brings deleted keys back on the first.",

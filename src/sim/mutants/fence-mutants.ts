@@ -33,6 +33,15 @@ export const fenceMutants = mutantsIn<Mutant>({
       replace: "countsHere",
     },
   },
+  "core/forgetting/old-writes.ts": {
+    "old-retry-is-applied": {
+      trap: "A phone that never got its acknowledgement brings a deleted key back.",
+      bug: "A write that was first sent before the floor is applied like a new one.",
+      ...by("fenced-before-it-knows"),
+      find: "if (sinceOf(write) >= floor) return false;",
+      replace: "if (floor >= 0) return false;",
+    },
+  },
   "core/forgetting/fence.ts": {
     "returning-member-coordinates": {
       trap: "A write that was never sent is refused as too old.",
