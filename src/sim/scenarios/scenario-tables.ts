@@ -140,7 +140,7 @@ export class ScenarioTables {
       case "served-by":
         return last !== undefined && "report" in last ? nameOf(last.report.by) : "nobody";
       case "tables": {
-        const result = this.#sendRequest(node, { kind: "tables", isEventual: false });
+        const result = this.#sendRequest(node, { kind: "tables", isEventual: word === "eventual" });
         if (result?.outcome !== "tables") return outcomeOf(result);
         return result.tables.map(({ name, typed }) => (typed ? TYPED : "") + name).join(" ") || "nothing";
       }
