@@ -8,7 +8,8 @@ import { crc32 } from "../base/crc32.ts";
 import { DynamoDbError } from "../core/dynamodb/errors.ts";
 import { TYPED } from "../core/tables/rows/address.ts";
 import { isEnough } from "../core/tables/raft/quorum.ts";
-import { type DynamoDbReply, GROUP_BYTES_MAX, type TableFailure } from "../core/tables/table-request.ts";
+import { GROUP_BYTES_MAX } from "../core/tables/raft/public-terms.ts";
+import type { DynamoDbReply, TableFailure } from "../core/tables/table-request.ts";
 import { diskFault, voteMessage } from "../store/tables/table-errors.ts";
 
 export interface DynamoDbResponse {

@@ -2,10 +2,9 @@
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { PartitionSettings, PartitionStep, Route, Transaction } from "./partitions/partition-request.ts";
-import type { Seat, TableVotes, VoteCount } from "./raft/public-terms.ts";
+import type { GroupChange, Seat, TableVotes, VoteCount } from "./raft/public-terms.ts";
 
-export { GROUP_BYTES_MAX, type GroupChange } from "./raft/public-terms.ts";
-export type { Seat, TableVotes, VoteCount };
+export type { GroupChange, Seat, TableVotes, VoteCount };
 
 export type Json = null | boolean | number | string | readonly Json[] | Item;
 export interface Item {

@@ -16,13 +16,8 @@ import type { RestoredTable } from "../../core/tables/plain/restored-table.ts";
 import { type ItemOutcome, type TableOutcome, restore, restoredTable } from "../../core/tables/plain/restoring.ts";
 import { viewOf } from "../../core/tables/rows/row-view.ts";
 import { Rows } from "../../core/tables/rows/rows.ts";
-import {
-  type ArchivedTable,
-  GROUP_BYTES_MAX,
-  type KeyType,
-  type TableRequest,
-  type TableFailure,
-} from "../../core/tables/table-request.ts";
+import { GROUP_BYTES_MAX } from "../../core/tables/raft/public-terms.ts";
+import type { ArchivedTable, KeyType, TableRequest, TableFailure } from "../../core/tables/table-request.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import type { TableContents } from "../../wire/archive.ts";

@@ -14,14 +14,8 @@ import {
   ThrottledError,
 } from "../../base/errors.ts";
 import { operationIdOf, writesItems } from "../../core/tables/request-kinds.ts";
-import {
-  GROUP_BYTES_MAX,
-  type FailedDisk,
-  type Seat,
-  type TableRequest,
-  type TableFailure,
-  type VoteCount,
-} from "../../core/tables/table-request.ts";
+import { GROUP_BYTES_MAX } from "../../core/tables/raft/public-terms.ts";
+import type { FailedDisk, Seat, TableRequest, TableFailure, VoteCount } from "../../core/tables/table-request.ts";
 import type { GuestHost } from "../access/guest-host.ts";
 import { denialError, refusedAfter } from "./table-denials.ts";
 

@@ -1,4 +1,4 @@
-/** The parts of a group that callers see too. Pages load this file at startup, so it imports no code. */
+/** The parts of a group that callers see too. Stores load this file without Raft, so it imports no code. */
 
 import type { NodeId } from "../../protocol/identifiers.ts";
 

@@ -19,7 +19,8 @@ import { restore } from "../plain/restoring.ts";
 import type { Gate } from "../partitions/gate.ts";
 import { type WriteRequest, type WritesRequest, needsEngine, writesItems } from "../request-kinds.ts";
 import { isOfStream } from "../rows/stream-rows.ts";
-import { GROUP_BYTES_MAX, type RequestOf, type TableReport, type TableResult } from "../table-request.ts";
+import { GROUP_BYTES_MAX } from "../raft/public-terms.ts";
+import type { RequestOf, TableReport, TableResult } from "../table-request.ts";
 import { ruleRow } from "../raft/vote-rule.ts";
 
 /** The leader's state against which a write is evaluated. */
