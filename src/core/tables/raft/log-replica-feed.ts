@@ -1,7 +1,7 @@
 /**
  * What the leader tracks for one log replica, beyond its progress as a follower: which entries it may have dropped,
  * whether it has reached its bound, and its **backfill**, the snapshot that makes it a full replica. Pages have their
- * own message in flight, so that entries never wait for them. `../README.md` explains why all this is safe.
+ * own message in flight, so that entries never wait for them. The tables' README explains why this is safe.
  *
  * Limits: one snapshot, which shares the leader's rows.
  */
