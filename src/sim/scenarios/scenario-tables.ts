@@ -109,7 +109,7 @@ export class ScenarioTables {
       }
       case "log-replicas":
         return view?.logReplicas.map(nameOf).join(" ") || "nobody";
-      case "entries": {
+      case "log-entries": {
         const log = simulator.tablesOf(node)?.group?.replica.log;
         return log === undefined ? 0 : log.last.index - log.base.index;
       }

@@ -7,8 +7,8 @@ import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { expect, onTestFinished, test } from "vitest";
 import { COUNTERS, addOne, keyOf } from "../../src/dynamodb/testing/requests.ts";
 import { dynamodbFaults } from "../../src/testing.ts";
-import { startServer } from "../store-server.ts";
-import { startDynamoDbDev } from "./dev-server.ts";
+import { startServer } from "../../signaling/store-server.ts";
+import { startDynamoDbDev } from "../../signaling/dynamodb/dev-server.ts";
 
 async function start() {
   const dev = await startDynamoDbDev({ port: 0 });
