@@ -39,6 +39,11 @@ interface Seen {
   readonly committed: number;
 }
 
+/** The recorded builds hold their pages of left-behind items as arrays, and this build holds them as JSON. */
+export function leftItemsOf({ left }: { readonly left: readonly (string | readonly LeftItem[])[] }): LeftItem[] {
+  return left.flatMap((page) => (typeof page === "string" ? (parsed(leftItems, page) ?? []) : page));
+}
+
 export class BranchChecker {
   /** Keyed by era, term and index. Each branch may have its own entry at that position. */
   readonly #links = new Map<string, Link[]>();
@@ -77,10 +82,10 @@ export class BranchChecker {
   }
 
   #checkDrop(name: string, { replica, era, last, committed }: Seen, now: Link | undefined): void {
-    const { log, left } = replica;
+    const { log } = replica;
+    const left = leftItemsOf(replica);
     const followed = now ? [now] : era === replica.era ? this.#at(era, log.base) : this.#beginningsOf(replica.era);
-    const isLeft = (row: Row): boolean =>
-      left.some((page) => parsed(leftItems, page)?.some((item) => standsFor(item, row)));
+    const isLeft = (row: Row): boolean => left.some((item) => standsFor(item, row));
     const isKept = (link: Link): boolean => followed.some((each) => momentAt(each, link.index) === link);
     const checked = new Set<string>();
     // The items of a table that was dropped later need not be listed. The drop itself is.

@@ -227,7 +227,9 @@ export class GroupChecker {
 
   #readLog(node: NodeId, replica: Replica): void {
     const { era, log } = replica;
-    if (!log.takesEntries || replica.isDoubtful || this.mayBranch(era)) return void this.#seen.delete(node);
+    // The recorded builds have no `takesEntries`.
+    if (!(log.hasRows || log.isLogOnly) || replica.isDoubtful || this.mayBranch(era))
+      return void this.#seen.delete(node);
     const seen = this.#seen.get(node);
     const { rows, commitIndex: committed, last: place } = log;
     const isSame = seen?.rows === rows && seen.last.index === place.index && seen.last.term === place.term;

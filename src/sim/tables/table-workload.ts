@@ -9,7 +9,7 @@
  * - failover: the leader fails once more, and if the others have a quorum they must serve within SERVED_MS
  */
 
-import { leftItems, parsed } from "../../core/tables/group-message.ts";
+import { leftItemsOf } from "./branch-checker.ts";
 import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { isDropMarker } from "../../core/tables/plain/drop.ts";
@@ -358,9 +358,7 @@ export class TableWorkload implements Workload {
       if (replica.isDoubtful) return `the disk of ${name} is still untrusted`;
       // A leader of protocol 3 cannot take typed items, so they wait on their node's disk (docs/upgrades.md).
       const mustWait = node !== leader && replica.host.isOlder(leader);
-      if (
-        replica.left.flatMap((page) => parsed(leftItems, page) ?? []).some(({ typed }) => typed !== true || !mustWait)
-      )
+      if (leftItemsOf(replica).some(({ typed }) => typed !== true || !mustWait))
         return `${name} has not submitted its left-behind items`;
       if (replica.log.isLogOnly && replica.host.isLogOnly !== true) return `${name} is still a log replica`;
       if (view?.isAsleep !== true) return `the group is not idle at ${name}`;
