@@ -63,6 +63,8 @@ export class StreamChecker {
       const isExcused = error === "ExpiredIteratorException" || (error !== "InternalServerError" && mayEnd(from, now));
       return isExcused ? this.#count("table stream broken") : fail(`failed without a cause: ${result.body}`);
     }
+    // The model does not know what an era inherits from the winner of two branches, which may include this position.
+    if (momentAt(now, from.entry.index) === undefined) return;
     if (!contains(now, from.entry)) fail("continued from a position that a recovery has lost");
     if (action === "GetShardIterator") return void this.#positions.set(reply.ShardIterator!, from);
     const { records, isClosed } = recordsOf(from.stream, now);
