@@ -47,7 +47,7 @@ test("one script gives the same results in a page and through the endpoint @smok
       await store.setTable("stock", { partition: "isbn" }, { timeoutMs: 60_000 });
       await store.table("stock").put({ isbn: "emma" }, { timeoutMs: 60_000 });
     });
-    expect(loaded(/core\/tables\/serving/)).toHaveLength(1);
+    expect(loaded(/core\/tables\/serving\/serving/)).toHaveLength(1);
     expect(loaded(/src\/(core\/)?dynamodb[./]|big\.js/)).toEqual([]);
 
     const inPage = await page.evaluate(async () => {
