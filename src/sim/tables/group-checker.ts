@@ -452,7 +452,9 @@ export class GroupChecker {
     const simulator = this.#simulator;
     const knows = (node: NodeId, other: NodeId): boolean =>
       simulator.viewOf(node)?.members.some((member) => member.node === other) === true;
-    return simulator.running.filter((node) => knows(node, founder) && !knows(founder, node));
+    // A node without a view is joining too: the view that it gets may already be on its way.
+    const isJoining = (node: NodeId): boolean => knows(node, founder) || simulator.viewOf(node) === undefined;
+    return simulator.running.filter((node) => isJoining(node) && !knows(founder, node));
   }
 
   /**

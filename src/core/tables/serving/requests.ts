@@ -86,6 +86,8 @@ interface Pending {
   mayTakeEffect: boolean;
   /** Set once an older node has turned out to be unable to serve it. */
   avoidsOlder?: true;
+  /** An older leader's "no-table". It is the answer once no other attempt can take effect. */
+  noTable?: TableResult;
   /** The last "no-majority" failure from another node, with that node's vote count. */
   refusal: NoMajority | undefined;
   /** A voter that has replied that it cannot write. */
@@ -195,6 +197,7 @@ export class Requests {
         : failure?.code === "no-table" && this.#mayTakeEffect(pending);
     if (isUnreliable && this.#replica.host.isOlder(from)) {
       pending.avoidsOlder = true;
+      if (failure?.code === "no-table") pending.noTable = result;
       return this.#wake(pending, this.#replica.host.now);
     }
     if (failure?.code === "older-node") return this.#refuseAsOlder(pending, failure.node);
@@ -415,7 +418,7 @@ export class Requests {
   #refuseAsOlder(pending: Pending, node: NodeId): void {
     // "older-node" promises that nothing was written, so keep waiting if an earlier attempt may take effect.
     if (this.#mayTakeEffect(pending)) this.#wake(pending, this.#replica.host.now + RETRY_MS);
-    else this.#end(pending, failed({ code: "older-node", node }));
+    else this.#end(pending, pending.noTable ?? failed({ code: "older-node", node }));
   }
 
   #targets(hops: number, suits = (_node: NodeId) => true): NodeId[] {
