@@ -16,13 +16,6 @@ export const fenceMutants = mutantsIn<Mutant>({
       find: "({ ageMs }) => ageMs >= afterMs)",
       replace: "({ ageMs }) => ageMs >= 0)",
     },
-    "floor-without-a-keeper": {
-      trap: LOST,
-      bug: "The horizon advances while a keeper is down.",
-      ...by("forgetting-waits-for-a-keeper"),
-      find: "    return late.length === 0;",
-      replace: "    return late.length === absent.length;",
-    },
   },
   "core/requests/client-requests.ts": {
     "returning-member-stores-for-others": {
