@@ -683,6 +683,7 @@ export class MemberNode {
       if (passed !== undefined) dispatch(this.#onPassed, passed, from);
       return;
     }
+    if (message.kind === "coordinate-put" && !this.#parts.requests.mayRefuse(from, message)) return;
     // The sender's `light-hello` may have been lost. A light client answers gossip with another hello, so its retry
     // succeeds.
     if (isPremature) this.#parts.gossip.onDiffering(from, undefined);

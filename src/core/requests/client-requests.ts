@@ -136,6 +136,14 @@ export class ClientRequests {
     });
   }
 
+  /**
+   * Notes a put that a rate limit refuses. Returns false if it is a duplicated frame, whose refusal could contradict
+   * what its first copy has written. A later duplicate of the refused put is ignored for the same reason.
+   */
+  mayRefuse(from: NodeId, message: CoordinatePut): boolean {
+    return !this.#seen.isDuplicate(from, message);
+  }
+
   /** A peer has forwarded a request to this node. */
   onCoordinate(from: NodeId, message: CoordinateGet | CoordinatePut): void {
     if (this.#seen.isDuplicate(from, message)) return;

@@ -48,7 +48,9 @@ interface Forwarded {
   readonly request: RequestId;
   /** What the next node is sent. */
   what: ForwardedRequest;
-  /** How often the request has been sent. */
+  /** The request as it came, if it is the sole attempt of a put whose lent dot a fallback may be unable to mint. */
+  readonly sole: ForwardedRequest | undefined;
+  /** How often the request has been sent, not counting sole attempts that were refused unread. */
   attempts: number;
   deadline: Millis;
   readonly tried: Set<NodeId>;
@@ -76,6 +78,9 @@ function inDoubt(result: ClientResult): ClientResult {
 /** Whether a build before protocol 5, which derives a dot from the context alone, would mint another dot. */
 const needsAfter = ({ actor, after = 0, context }: ClientWrite): boolean =>
   after > 0 && after > counterOf(context, actor!);
+
+const isSoleLoan = (what: ForwardedRequest): boolean =>
+  what.kind === "put" && what.write.lendAbove !== undefined && needsAfter(what.write);
 
 type Clients = Pick<ClientRequests, "onAnswer" | "onProgress">;
 
@@ -119,6 +124,7 @@ export class Forwarding {
     const forwarded: Forwarded = {
       request,
       what,
+      sole: !this.#isLight && isSoleLoan(what) ? what : undefined,
       attempts: 0,
       deadline: this.#env.now + timeoutMs,
       tried: new Set([this.#env.self, ...tried]),
@@ -172,6 +178,9 @@ export class Forwarding {
         result.failure.code === "storage" ||
         result.failure.code === "overloaded");
     if (retry) {
+      // Nothing was written, so the put may still get another dot. This node needs that if it has to stand in.
+      const isUnread = result.outcome === "failed" && result.failure.code === "overloaded" && forwarded.attempts === 1;
+      if (isUnread && forwarded.sole !== undefined) [forwarded.what, forwarded.attempts] = [forwarded.sole, 0];
       forwarded.refusal = result;
       this.#next(forwarded);
     } else {
