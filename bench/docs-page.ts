@@ -1,11 +1,11 @@
 /**
  * Publishes measurements: `bench/results.json` and `bench/results.md` get all of them, and `docs/performance.md` gets
- * a chart and a few tables, each between `<!-- title -->` and `<!-- end -->`.
+ * a chart and one table. Generated text stands between `<!-- title -->` and `<!-- end -->`; the rest of a page is kept.
  */
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { chartOf } from "./chart.ts";
-import { manualTablesOf } from "./manual-tables.ts";
+import { librariesOf } from "./manual-tables.ts";
 import { type Measurement, fromFile, merged, toFile } from "./measurements.ts";
 import { PARTS } from "./plan.ts";
 import { conditionsOf, summaryOf } from "./summary.ts";
@@ -24,14 +24,13 @@ export function sectionsOf(all: readonly Measurement[]): [title: string, text: s
   return Object.entries(sections).filter(([, text]) => text !== "");
 }
 
-export function resultsPage(all: readonly Measurement[]): string {
+export function filledResults(page: string, all: readonly Measurement[]): string {
   const missing = PARTS.filter((name) => !all.some(({ part }) => part === name));
-  return `${[
-    "# Benchmark results",
-    "`npm run bench -- --write` generates this page from `results.json`. [The method](README.md) explains each part.",
+  const blocks = [
     ...(missing.length === 0 ? [] : [`Parts without a published measurement: ${missing.join(", ")}.`]),
     ...sectionsOf(all).flatMap(([title, text]) => [`## ${title}`, text]),
-  ].join("\n\n")}\n`;
+  ];
+  return withSection(page, "Results", blocks.join("\n\n"));
 }
 
 /** Replaces what is between `<!-- title -->` and the next `<!-- end -->`. */
@@ -40,20 +39,23 @@ export function withSection(page: string, title: string, text: string): string {
   const start = page.indexOf(mark);
   const end = page.indexOf("<!--", start + 1);
   if (start < 0 || !page.startsWith("<!-- end -->", end))
-    throw new Error(`docs/performance.md lacks ${mark} or its end marker. Nothing was written. Restore the marker.`);
+    throw new Error(`The page lacks ${mark} or its end marker. Nothing was written. Restore the marker.`);
   return `${page.slice(0, start)}${mark}\n\n${text || "Not measured."}\n\n${page.slice(end)}`;
 }
 
-export function filled(page: string, all: readonly Measurement[]): string {
-  return Object.entries(manualTablesOf(all)).reduce((text, section) => withSection(text, ...section), page);
+export function filledManual(page: string, all: readonly Measurement[]): string {
+  return withSection(page, "Libraries", librariesOf(all));
 }
 
 /** Parts that were not measured again keep their published results. */
 export function writeDocs(newer: readonly Measurement[]): void {
   const older = existsSync(FILES.data) ? fromFile(readFileSync(FILES.data, "utf8")) : [];
   const all = merged(older, newer);
-  writeFileSync(FILES.manual, filled(readFileSync(FILES.manual, "utf8"), all));
-  writeFileSync(FILES.results, resultsPage(all));
+  // Both pages are filled before either is written, because filling throws if a marker is missing.
+  const manual = filledManual(readFileSync(FILES.manual, "utf8"), all);
+  const results = filledResults(readFileSync(FILES.results, "utf8"), all);
+  writeFileSync(FILES.manual, manual);
+  writeFileSync(FILES.results, results);
   writeFileSync(FILES.chart, chartOf(all));
   writeFileSync(FILES.data, toFile(all));
 }

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { chartOf } from "./chart.ts";
-import { FILES, filled, resultsPage } from "./docs-page.ts";
+import { FILES, filledManual, filledResults } from "./docs-page.ts";
 import { stolenShare } from "./host.ts";
 import { type Measurement, type Row, fromFile, merged, toFile } from "./measurements.ts";
 import { besideClosed } from "./parts/crowds.ts";
@@ -82,10 +82,13 @@ test("a measurement with much CPU steal time is reported as disturbed", () => {
 test("the published pages and the chart show the saved results", () => {
   const all = fromFile(readFileSync(FILES.data, "utf8"));
   const page = readFileSync(FILES.manual, "utf8");
-  expect(page).toBe(filled(page, all));
+  expect(page).toBe(filledManual(page, all));
   expect(readFileSync(FILES.chart, "utf8")).toBe(chartOf(all));
-  expect(readFileSync(FILES.results, "utf8")).toBe(resultsPage(all));
-  expect(() => filled(page.replace(/(<!-- Libraries[^]*?)<!-- end -->/, "$1"), all)).toThrow(/lacks <!-- Libraries/);
+  const results = readFileSync(FILES.results, "utf8");
+  expect(results).toBe(filledResults(results, all));
+  expect(() => filledManual(page.replace(/(<!-- Libraries[^]*?)<!-- end -->/, "$1"), all)).toThrow(
+    /lacks <!-- Libraries/,
+  );
 });
 
 test("four tabs beside 70 closed members reach each other, and send less than twice as much as alone", async () => {

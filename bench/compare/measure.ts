@@ -1,4 +1,4 @@
-/** Measures one library in real tabs. docs/comparison.md explains the method. */
+/** Measures one library in real tabs. bench/README.md explains the method. */
 
 import { once } from "node:events";
 import { createServer } from "node:http";

@@ -1,4 +1,4 @@
-/** Turns the figures of `npm run bench:network` into a table, and publishes it in docs/performance.md. */
+/** Turns the figures of `npm run bench:network` into a table, and publishes it in bench/results.md. */
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { FILES, withSection } from "../docs-page.ts";
@@ -52,6 +52,6 @@ export function merged(earlier: Run | undefined, run: Run): Run {
 export function publish(version: string, run: Run): void {
   const runs = existsSync(RESULTS) ? (JSON.parse(readFileSync(RESULTS, "utf8")) as Record<string, Run>) : {};
   runs[version] = merged(runs[version], run);
-  writeFileSync(FILES.manual, withSection(readFileSync(FILES.manual, "utf8"), "Network", tableOf(runs)));
+  writeFileSync(FILES.results, withSection(readFileSync(FILES.results, "utf8"), "Network", tableOf(runs)));
   writeFileSync(RESULTS, `${JSON.stringify(runs, undefined, 2)}\n`);
 }

@@ -22,7 +22,7 @@ const USAGE = `npm run bench:network -- [options]
   --rounds N       how often short cases run; 3 by default
   --stun           gives Tabring a STUN server, so that tabs link directly
   --sources        skips building the package; not for the cases that time the loading of a page
-  --write          updates docs/performance.md; not with --stun or --sources
+  --write          updates bench/results.md; not with --stun or --sources
 Cases: ${CASES.map(({ name }) => name).join(", ")}`;
 const NAMESPACES = ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const PACKAGES = { "y-webrtc": "y-webrtc", PouchDB: "pouchdb-browser" };
