@@ -316,6 +316,10 @@ export interface Store extends AsyncDisposable {
    * Permanently deletes a table with its items and indexes. `setTable` can then create an empty table of that name,
    * with any settings. Rejects with a `NoTableError` if there is no such table.
    *
+   * It works even when the tables are full, and other writes wait until it has finished. The table's feeds throw a
+   * `ChangesGoneError`. If the table is created again, existing table objects refer to the new one, whose versions are
+   * higher than all earlier ones. A table of the DynamoDB API can only be deleted through that API.
+   *
    * ```ts
    * await store.setTable("drafts", { partition: "id" });
    * await store.dropTable("drafts");

@@ -1,6 +1,8 @@
 /**
  * Exports a table as a CSV file for Excel and LibreOffice Calc: UTF-8 with a byte order mark, without which Excel
  * assumes a legacy code page. Numbers are written as numbers, and strings are protected so that they stay text.
+ *
+ * On the command line, LibreOffice 7.4 ignores the mark, so pass `--infilter=CSV:44,34,76` (59 for semicolons).
  */
 
 import { downloadText } from "./download.ts";

@@ -57,7 +57,12 @@ export interface ScanOptions extends ReadOptions {
   readonly index?: string | undefined;
   /** The maximum number of items in the page, 1 to 1,000. Defaults to 1,000. A page is also limited to 1 MiB. */
   readonly limit?: number | undefined;
-  /** The `next` value of the previous page. Keep the other options unchanged. */
+  /**
+   * The `next` value of the previous page. Keep the other options unchanged.
+   *
+   * An item that exists throughout appears exactly once, unless its key in the index changes between two pages. It can
+   * then be missed or seen twice.
+   */
   readonly after?: string | undefined;
 }
 
@@ -80,6 +85,10 @@ export interface TransactOptions extends RequestOptions {
    *
    * A different write with the same id rejects with an `OperationReusedError`. A retry after more than 16,384 other
    * writes rejects with an `OutcomeUnknownError`.
+   *
+   * Any node recognizes such a late retry if its id comes from `error.operation`. For an id that you chose, only the
+   * open store that first sent it does; elsewhere the late retry counts as a new write. In a partitioned table, a
+   * reused id is detected only within a partition.
    */
   readonly operation?: string | undefined;
 }
@@ -112,6 +121,10 @@ export interface AttributeCondition<Value> {
 /**
  * A condition on an item: that it is absent, that it is present, or that its attributes match the given values or
  * tests. An absent item has no attributes. An attribute name can be a path such as `"hold.by"` or `"seats[0]"`.
+ *
+ * Values are never coerced, so `12` does not equal `"12"`. `not: "12"` would let a write through on `12`, and is
+ * therefore rejected with an `InvalidTableRequestError`. `undefined`, `NaN` or a `Date` causes an
+ * `InvalidArgumentError`, so that a write never runs without the condition that you intended.
  */
 export type Condition<Item> = "absent" | "present" | Tests<Item> | (Tests<Item> & Tests<NestedValues<Item>>);
 
@@ -121,6 +134,13 @@ type Amounts<Values> = { readonly [Name in keyof Values]?: number };
 /**
  * The changes that `update` applies to an item. Key attributes cannot be changed. An attribute name can be a path such
  * as `"hold.by"` or `"seats[0]"`, whose parent must exist. Write `'["a.b"]'` for an attribute with a dot in its name.
+ *
+ * - If the parent is missing, or is not an object or array, `set` and `add` are rejected and `remove` does nothing.
+ * - The index after an array's last element appends, and a higher one is rejected. `remove` closes the gap, using the
+ *   indexes from before the update.
+ * - One update cannot change both `hold` and `hold.by`.
+ * - `"a.b"` means an attribute of that name if the item or the settings have one. If the item also has `a: { b }`, the
+ *   name is rejected as ambiguous; write `'["a.b"]'` or `'a["b"]'`.
  */
 export interface Change<Item> {
   /** Sets attributes to new values. */
@@ -128,6 +148,8 @@ export interface Change<Item> {
   /**
    * Adds to numeric attributes with exact decimal arithmetic. A missing attribute counts as 0. The write is rejected if
    * a JavaScript number cannot represent the sum.
+   *
+   * Sums of up to 15 significant digits always work, whereas 100 + 1/3 does not, so round computed amounts.
    */
   readonly add?: Amounts<Item> | (Amounts<Item> & Amounts<NestedValues<Item>>) | undefined;
   /** Removes attributes. */
@@ -140,7 +162,12 @@ export interface Change<Item> {
 export interface Got<Item> {
   /** The item, or undefined if it does not exist. */
   readonly item: Item | undefined;
-  /** The item's version, which increases with each write. 0 if the item does not exist. */
+  /**
+   * The item's version, which increases with each write. 0 if the item does not exist.
+   *
+   * It can be a safe integer of 16 digits, so store it in 64 bits. After a server is restored from a backup, a write
+   * with a version from the lost history is refused.
+   */
   readonly version: number;
   /** Which node served the request, and with which votes. */
   readonly report: TableReport;
@@ -164,7 +191,12 @@ export interface Page<Item> {
   readonly unreadable?: readonly SchemaError[];
   /** Pass this as the `after` option to get the next page. Undefined on the last page. */
   readonly next: string | undefined;
-  /** Pass this as the `since` option of `changes` to receive every change made after this page was read. */
+  /**
+   * Pass this as the `since` option of `changes` to receive every change made after this page was read.
+   *
+   * In a partitioned table, it covers the whole table only after a scan's first page or a page of a global index.
+   * Otherwise the partitions that the page did not read are followed from when the feed starts.
+   */
   readonly cursor: string;
   /** Which node served the request, and with which votes. */
   readonly report: TableReport;
@@ -256,6 +288,9 @@ export interface Table<Item = Record<string, unknown>, Input = Item> {
    * Yields each change to the table exactly once, in order. Waits while the table is unreachable, and ends when the
    * store closes. Throws a `ChangesGoneError` if the log no longer reaches back to the cursor, or if the table has
    * been dropped since; in that case, read the items again.
+   *
+   * A recovery, or the restore of a server from a backup, can also invalidate a cursor. So can the split of a partition
+   * with very small items, because it logs a delete for each item that moves.
    *
    * ```ts
    * for await (const { key, item } of store.table("users").changes()) console.log(key, item ?? "deleted");

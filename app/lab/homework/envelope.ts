@@ -1,6 +1,9 @@
 /**
  * Packs JSON into base64url with a CRC-32, for homework links and hand-ins. The checksum detects damage in transit.
  * It is not a signature: anyone can pack anything.
+ *
+ * The checksum comes first, as eight hexadecimal digits. `homework.ts` and `hand-in.ts` define the fields and put a
+ * version before it. A page that meets another version says so and reads nothing.
  */
 
 import { fromBase64UrlEncoded, toBase64UrlEncoded } from "lib0/buffer";

@@ -10,7 +10,12 @@ export type Json = null | boolean | number | string | readonly Json[] | Item;
 export interface Item {
   readonly [attribute: string]: Json;
 }
-/** A partition key or sort key: a finite number, or a string without U+0000. Numbers sort before strings. */
+/**
+ * A partition key or sort key: a finite number, or a string without U+0000. Numbers sort before strings.
+ *
+ * No item can be created with a numeric key beyond `Number.MAX_SAFE_INTEGER`, where different ids round to one key. All
+ * Unicode spellings of a string are the same key, whereas conditions compare other attributes exactly.
+ */
 export type KeyPart = string | number;
 
 export const TABLES_MAX = 64;
@@ -38,12 +43,20 @@ export const DYNAMODB_BYTES_MAX = 15 * 1_048_576;
 export const HISTORY_KEEP_MS = { min: 1_000, max: 366 * 86_400_000 };
 export const TABLE_NAME = /^[\w.-]{1,64}$/;
 
-/** "mixed" allows both numbers and strings. `12` and `"12"` are then two different keys. */
+/**
+ * "mixed" allows both numbers and strings. `12` and `"12"` are then two different keys.
+ *
+ * An existing table accepts a declared type if its items match. A declared type never changes, even after a `setTable`
+ * without types.
+ */
 export type KeyType = "string" | "number" | "mixed";
 
 /**
  * The key of a secondary index. Each name is an attribute, or a path such as `"hold.by"`. An item is in the index only
  * if each of them holds a number or a string.
+ *
+ * Index keys are not unique and have no declared type, so no write is rejected because of an index. To change an index,
+ * use a new name or drop it first. A `setTable` that still names a dropped index adds it again.
  */
 export interface IndexSettings {
   /** The attribute whose value selects the items of a query. */
@@ -52,13 +65,32 @@ export interface IndexSettings {
   readonly sort?: string | undefined;
 }
 
-/** The throughput of a table, in capacity units per second. Requests beyond it fail with a `ThrottledError`. */
+/**
+ * The throughput of a table, in capacity units per second. Requests beyond it fail with a `ThrottledError`.
+ *
+ * An item's size is that of its attribute names and values, as in DynamoDB, and is rounded up to whole units:
+ * - A query or scan pays for the size of its whole page, in each partition that it reads.
+ * - A write pays for the old or the new item, whichever is larger, even if its condition fails. Each index that holds
+ *   the item adds one such write, or two if the item's key in the index changes.
+ * - `transact` and `together` pay twice for each item, if there are several. A transaction that is retried or throttled
+ *   still pays in the partitions that it has prepared.
+ * - An `update` under a schema also reads its item, and a `liveQuery` pays for each of its queries.
+ * - `changes`, expiry, exports, restores and managing tables are free.
+ *
+ * A batch is admitted or throttled as a whole, and the retry of an applied write is never throttled. A new or changed
+ * capacity starts with its whole burst.
+ */
 export interface TableCapacity {
   /** One unit is a strong read of up to 4 KiB, or two eventual reads. */
   readonly reads: number;
   /** One unit is a write of up to 1 KiB. */
   readonly writes: number;
-  /** With "on-demand", `reads` and `writes` are only the first rates, and each grows to twice its previous peak. */
+  /**
+   * With "on-demand", `reads` and `writes` are only the first rates, and each grows to twice its previous peak.
+   *
+   * A peak is the admitted load over five seconds. The rates survive restarts, and fall only when the setting changes.
+   * `capacity: "on-demand"` starts at DynamoDB's 12,000 reads and 4,000 writes.
+   */
   readonly mode?: "provisioned" | "on-demand" | undefined;
   /** How many seconds of unused capacity are saved for bursts: 300 by default, or 1 for an on-demand table. */
   readonly burstSeconds?: number | undefined;
@@ -103,6 +135,10 @@ export interface TableSettings {
   /**
    * The attribute that holds the time, in milliseconds since 1970, at which an item is deleted. Times in seconds are
    * rejected.
+   *
+   * It must be at the top level. If it is missing or null, the item never expires. A time before September 2001 or
+   * after the year 33658 is rejected, except for `Number.MAX_SAFE_INTEGER` and the maximum `Date`, which mean never.
+   * The median of the voters' clocks decides when the time has come.
    */
   readonly expires?: string | undefined;
   /** Lets the table split over several consensus groups. It can only be chosen when the table is created. */

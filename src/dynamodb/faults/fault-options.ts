@@ -10,7 +10,14 @@ import {
   parseOptions,
 } from "../../driver/arguments.ts";
 
-/** A fault for `DynamoDbFaults.add`. It affects every matching request unless `probability` or `times` is given. */
+/**
+ * A fault for `DynamoDbFaults.add`. It affects every matching request unless `probability` or `times` is given.
+ *
+ * Faults affect only valid requests on items, and use no clock. "throttle" gives a
+ * `ProvisionedThroughputExceededException`, or a `ThrottlingException` for an on-demand table; it cancels a
+ * transaction, and a batch still processes its other tables. "unprocessed" never skips all entries, and a PartiQL batch
+ * reports the skipped ones as throttled.
+ */
 export interface DynamoDbFault {
   /**
    * - "lag": eventually consistent reads see the items as they were when the fault was added, or last caught up.

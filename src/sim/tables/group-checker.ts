@@ -458,7 +458,7 @@ export class GroupChecker {
   }
 
   /**
-   * Whether this is the gap that docs/tables.md states under "Votes": the node is a server that was joining when the
+   * Whether this is the gap that `recovery/bootstrap.ts` describes: the node is a server that was joining when the
    * era was bootstrapped, has not heard of tables since, and reaches no member that could tell it.
    */
   #wasCutOff({ host }: Replica, era: string): boolean {

@@ -5,6 +5,9 @@
  * Which attribute of an item is its partition key depends on the table's settings. The guest's member may have no
  * replica, or a stale one. It therefore lists the attributes whose values the guest may use as a partition key, and the
  * replica that evaluates the request checks that the real attribute is among them (`partition-guard.ts`).
+ *
+ * `write` includes `read`, and `orders/12` covers both the number and the string. Rights do not hide the versions,
+ * cursors and reports in results, which show how many writes all tables have had and which members vote.
  */
 
 import type { Rights } from "../../access/rights.ts";

@@ -11,6 +11,9 @@
  * node bootstraps while it knows of a promise to a rival that has neither given up nor departed.
  *
  * Limits: one attempt at a time, and one reply per member.
+ *
+ * One gap remains. If the group is founded just as a server or a majority of newcomers joins, and the link between the
+ * two sides fails right then, both can found a group. When they meet, one side's writes are left behind.
  */
 
 import { electorsAmong } from "../../membership/acquaintance.ts";
