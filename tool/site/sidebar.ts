@@ -15,6 +15,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
       "api",
       "applications",
       "tables",
+      "table-availability",
       "partitions",
       "capacity",
       "point-in-time",
