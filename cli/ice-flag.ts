@@ -13,6 +13,9 @@ export const ICE_FLAG_ADVICE =
 /**
  * Parses the value of `--ice`. A file is validated now and read again on each call of the returned function, because
  * TURN passwords often expire. Errors name the cause and never quote a password.
+ *
+ * The file holds an array of servers, one server, or `{ "iceServers": […] }`. It may be UTF-8 or UTF-16, and may have a
+ * byte order mark, comments and trailing commas.
  */
 export function iceServersOfFlag(value: string): IceServers {
   if (/^\s*[[{]/.test(value) && !existsSync(value))

@@ -46,32 +46,67 @@ export interface ServerOptions {
    * Also accepts HTTPS on the same port, so that other devices can be full members. Pass a certificate and its key as
    * PEM strings. With `true`, the server generates a self-signed certificate and stores it in the data folder; browsers
    * then show a warning.
+   *
+   * Your certificate comes first in the chain, its key has no password, and the links for phones use its host names. A
+   * self-signed certificate is valid for 30 days. It does not authenticate the server, so use it only on a network that
+   * you trust. If a phone refuses it, change the link to `http://` to join as a light client.
    */
   readonly https?: boolean | { readonly cert: string; readonly key: string };
-  /** The folder of static files to serve. If omitted, the server serves no pages. */
+  /**
+   * The folder of static files to serve. If omitted, the server serves no pages.
+   *
+   * A path /a gets the file `a`, `a.html` or `a/index.html`. Data folders are never served, and neither are hidden
+   * files outside `.well-known`. A file with a bundler's hash in its name is cached for a year, provided that every
+   * script and stylesheet in its folder has such a hash.
+   */
   readonly staticFolder?: string;
   /**
    * For single-page applications: serves the `index.html` of `staticFolder` for routes that match no file, such as
    * /orders/7. A missing script or image still gets 404. Off by default.
+   *
+   * This applies to navigations, and to paths without an extension whose request accepts any type.
    */
   readonly spa?: boolean;
-  /** The folder for the cluster's secret and the data; ".tabring" by default. Only one server can use it at a time. */
+  /**
+   * The folder for the cluster's secret and the data; ".tabring" by default. Only one server can use it at a time.
+   *
+   * Its files are readable only by your account, and git ignores them. They are not encrypted, except for the values of
+   * sealed buckets.
+   */
   readonly dataFolder?: string;
-  /** With 1 or more, the server is a full member and keeps data on disk. With 0, the default, only tabs keep data. */
+  /**
+   * With 1 or more, the server is a full member and keeps data on disk. With 0, the default, only tabs keep data.
+   *
+   * A server that gains a capacity later first copies the data and compares it with two replicas. It lacks the writes
+   * that only dormant tabs have.
+   */
   readonly capacity?: number;
   /**
    * The maximum size of the bucket data that the server holds, with keys and clocks; 10 GiB by default. A full server
    * refuses new values. Reads, deletes, tables and restarts still work.
+   *
+   * A refused write's `QuorumError` lists the server in `atDataLimit`. A delete of a key that the server does not have
+   * is refused too. Other tombstones and up to 64 MiB of history can exceed the limit.
    */
   readonly dataBytesMax?: number | undefined;
   /**
    * Starts even if the database in the data folder is corrupt, truncated or missing. The server keeps a copy of it,
    * loads what is intact, and fetches the rest from other nodes. Has no effect on an intact folder. False by default.
+   *
+   * Without this option, the server still drops a torn write, salvages a database that lacks only its last write, and
+   * restores `tabring.identity` from the database. After a salvage that lost writes, the history of buckets is complete
+   * only from then on, and with `reapAfterMs` a deleted value can return.
    */
   readonly salvage?: boolean | undefined;
   /**
    * Today's date, such as "2027-09-01". Confirms that the system clock is right, although it has jumped or the server
    * was stopped for over 120 days. It has no effect over a day from that date, so it can stay in the configuration.
+   *
+   * The server does not believe a jump of over 18 hours, and dates writes and expiry by the earlier of the system's
+   * time and its own. After a jump ahead while it runs, it admits guests and issues grants by its own time. After a
+   * jump back or a long downtime, it admits only grants that are valid by both times, and `grant` rejects with a
+   * `NotReadyError`. The clock is believed at a first start, also on a snapshot, and after any sleep that the system's
+   * uptime includes.
    */
   readonly acceptClock?: string | undefined;
   /**
@@ -111,6 +146,10 @@ export interface ServerOptions {
   /**
    * Serves this cluster instead of creating one, and connects to the servers in `seeds`. Both are saved in the data
    * folder. With `found: true` and no seeds, the server bootstraps the cluster.
+   *
+   * Pages discover up to eight servers. Guests and light clients spread evenly over them within 30 seconds, and a page
+   * remembers its server in `localStorage`. A server that accepts no inbound connections keeps data, but gets no
+   * visitors.
    */
   readonly invite?: Invite | undefined;
   /**
@@ -118,11 +157,17 @@ export interface ServerOptions {
    * all earlier links and grants stop working. A string is a label, such as "2027-spring", and not the secret: each
    * label takes effect once, so it can stay in the configuration. Without `invite`, `true` is rejected at the second
    * start in a row.
+   *
+   * A crash leaves either the old or the new secret, with all data. The server forgets the other servers, and refuses
+   * an invite with a secret that it has replaced.
    */
   readonly newSecret?: boolean | string | undefined;
   /**
    * Retires this server. Once another server with a `capacity` has all data, this one hands over its data and its vote
    * for the tables, leaves the cluster permanently, and closes. Until then it works as usual. False by default.
+   *
+   * Tabs that have just closed delay this until they are dormant. A server that is only switched off would remain an
+   * absent member.
    */
   readonly leave?: boolean | undefined;
   /**
@@ -142,9 +187,16 @@ export interface ServerOptions {
   /**
    * How many members, light clients and guests of the server's cluster may be connected at once. Further ones are
    * refused and keep retrying. The default is 4,000, or fewer if memory or the limit on open files is low.
+   *
+   * The server does not start unless it may open two files for each connection, and 256 more.
    */
   readonly connectionsMax?: number | undefined;
-  /** Sent to members, light clients and admitted guests. A function is called at startup, then every minute. */
+  /**
+   * Sent to members, light clients and admitted guests. A function is called at startup, then every minute.
+   *
+   * An address is `stun:HOST[:PORT]` or `turn:HOST[:PORT][?transport=udp|tcp]`, or the same with `stuns` and `turns`.
+   * An invalid list is rejected at startup. If the function later returns one, the last valid list stays in use.
+   */
   readonly iceServers?: IceServers;
   /** Receives messages for the operator, such as what the server repaired and which peers it refused. */
   readonly onNotice?: (text: string) => void;

@@ -341,6 +341,10 @@ export interface Store extends AsyncDisposable {
    * needs the setting `history` and a server. The new table appears only once it is complete. Rejects with a
    * `TableRestoreError` if the moment cannot be restored exactly.
    *
+   * The new table has the keys, indexes, capacity and `expires` of that moment, but no `history`, and its items get new
+   * versions. It counts towards the size limit of the tables, so drop the original first if there is no room for both.
+   * Tables that are restored to the same moment agree on every transaction. Guests cannot restore.
+   *
    * ```ts
    * const undo = () => store.restoreTable("orders", "orders-before", { at: Date.now() - 60_000 });
    * ```
@@ -349,6 +353,14 @@ export interface Store extends AsyncDisposable {
   /**
    * Lists the spans of time to which the reachable servers can restore a table, oldest first. Rejects with a
    * `TableRestoreError` if no server answers.
+   *
+   * Each server with a copy of the tables keeps its own history. It has a gap:
+   * - while the server was down, unless another leader served and the server caught up from the last 4 MiB of the log.
+   *   After a crash, the gap begins at the last write to any table, but at most an hour earlier.
+   * - from the last write until a recovery. Earlier moments can show writes that were left behind.
+   * - for moments that happened twice because the leader's clock went back, if the table was written the second time.
+   * - if over 64 MiB of changes pile up while less than 256 MiB of disk is free.
+   * - from the damage in a corrupt file to the next snapshot.
    *
    * ```ts
    * const earliest = async () => (await store.tableHistory("orders"))[0]?.from;
@@ -610,10 +622,12 @@ export interface Store extends AsyncDisposable {
   /**
    * Exports the cluster's data as a stream of bytes while the cluster stays in use. For each partition, the archive
    * contains every write acknowledged before the export of that partition began, or a later write that replaced it. The
-   * stream applies backpressure and keeps only a few pages in memory. The archive includes buckets but not tables.
+   * stream applies backpressure and keeps only a few pages in memory. It includes buckets, tables and roles.
    *
    * Throws an `IncompleteGatheringError` if too few members reply, a `NotReadyError` or an `OverloadedError`. After an
    * error, the bytes read so far are an incomplete archive and cannot be restored.
+   *
+   * A light client's export reads from every member, so it needs a ring of at most 64 members that are not dormant.
    *
    * ```ts
    * const chunks: Uint8Array[] = [];
@@ -638,6 +652,12 @@ export interface Store extends AsyncDisposable {
    * Rejects with an `ArchiveError` before writing anything, or with the error of a failed put. A restore is safe to
    * retry: a second run completes the first without repeating any write.
    *
+   * A restore is not one transaction. It creates the tables, restores the buckets, and then writes the items in
+   * batches. Items get new versions and appear in `changes`, and expired ones are skipped. If a table exists with other
+   * key attributes, key types or `expires`, it rejects with an `InvalidTableRequestError` and writes nothing. If the
+   * tables are full, it restores what fits and rejects with a `TablesFullError`. Guests' values keep their authors. A
+   * store with `history` for the bucket dates replacing versions anew, so that a rewind can undo the restore.
+   *
    * ```ts
    * const { broughtBack, skipped } = await store.restore(archive);
    * ```
@@ -648,6 +668,10 @@ export interface Store extends AsyncDisposable {
    *
    * Rejects with a `MomentNotCoveredError` if the bucket's history does not cover that time (the error says how far
    * back it reaches), and with an `IncompleteGatheringError` if too few members reply.
+   *
+   * All but w - 1 members need a complete history back to `at`. A member's history begins when it was first opened with
+   * `history`, and is limited by `keepMs` and to 64 MiB. It is lost when the member leaves or is removed, and when it
+   * is dormant unless a server keeps all data.
    *
    * ```ts
    * console.log(await store.previewRewind("prices", Date.now() - 60_000));

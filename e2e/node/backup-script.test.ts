@@ -1,4 +1,4 @@
-/** Runs deploy/backup.sh beside the real command, and then the restores of docs/deployment.md. */
+/** Runs deploy/backup.sh beside the real command, and then the restores of docs/backups.md. */
 
 import { execFile } from "node:child_process";
 import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";

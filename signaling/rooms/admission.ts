@@ -8,6 +8,10 @@
  *
  * Limits: without a cluster's secret the server cannot tell members from strangers, so places in other rooms are first
  * come, first served. The keys of the last GUEST_KEYS_FACTOR × `membersMax` guests are kept in memory.
+ *
+ * If a stranger takes an id while its owner is disconnected, a member or a server gets it back at once. So does a light
+ * client or guest in the server's own cluster; elsewhere it needs a reload, which gives it a new id. Pages of protocol
+ * 3 and older have no ticket, so they get their id when the holder closes or answers no ping for 2 seconds.
  */
 
 import { createHash, timingSafeEqual } from "node:crypto";

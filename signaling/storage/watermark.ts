@@ -6,6 +6,8 @@
  * process, and a lower bound after a power failure.
  *
  * The rest of the file is a reserve of disk space, which a server gives up in order to start or delete on a full disk.
+ *
+ * The reserve does not help a folder that has yet to be migrated, or while root is using the disk's reserved blocks.
  */
 
 import { randomBytes } from "node:crypto";

@@ -1,6 +1,9 @@
 /**
  * One unbroken stretch of a table's history: a snapshot, the log of the changes after it, and a manifest. The manifest
  * is written last and has the lengths of the other two files, so a torn append is ignored and a truncation is detected.
+ *
+ * A new segment starts when the log outgrows both its snapshot and 4 MiB, or spans more than `keepMs`. A segment is
+ * deleted once all of it has expired. Every hour, the server verifies the current segment of one table.
  */
 
 import type { Millis } from "../../src/core/protocol/identifiers.ts";

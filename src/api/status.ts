@@ -50,7 +50,7 @@ export interface StoreStatus {
   readonly diskRefusal?: string | undefined;
   /**
    * Present while this member does not believe a jump of its system clock: the size of the jump in milliseconds, which
-   * is negative for a jump back. See "A wrong clock" in `docs/operations.md`.
+   * is negative for a jump back. See `docs/troubleshooting.md`.
    */
   readonly clockJumpMs?: number;
   /** Why the browser rejected a STUN or TURN server, or WebRTC altogether. Undefined if it did not. */

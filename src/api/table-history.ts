@@ -1,4 +1,4 @@
-/** Types for restoring a table to a past moment. See `docs/point-in-time.md`. */
+/** Types for restoring a table to a past moment. See `docs/backups.md`. */
 
 /** The options of `store.restoreTable`. */
 export interface RestoreTableOptions {

@@ -813,7 +813,14 @@ export class ThrottledError extends TabringError {
 
 /** A table's history could not be read or restored. The source table is unchanged, and no partial table exists. */
 export class TableRestoreError extends TabringError {
-  /** What went wrong. After "unavailable" and "interrupted", the new table may still appear, complete. */
+  /**
+   * What went wrong. After "unavailable" and "interrupted", the new table may still appear, complete.
+   *
+   * - "not-covered": the moment is too old, in the future, or in a gap.
+   * - "exists": the new name is taken.
+   * - "corrupt": a checksum failed.
+   * - "failed": the tables are full, or the restore was cancelled.
+   */
   readonly reason:
     | "no-server"
     | "no-history"

@@ -18,7 +18,6 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
       "table-availability",
       "partitions",
       "capacity",
-      "point-in-time",
       "schemas",
       "files",
       "channels",
@@ -38,7 +37,8 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ),
   ],
   Operate: [
-    ...docs("operations", "deployment", "forgetting", "node", "cli", "upgrades", "large-rings", "performance"),
+    ...docs("operations", "deployment", "backups", "troubleshooting", "forgetting", "node", "cli", "upgrades"),
+    ...docs("compatibility", "performance"),
     "SECURITY.md",
   ],
   Reference: [...docs("guarantees", "errors", "reference"), "CHANGELOG.md"],

@@ -154,6 +154,10 @@ export interface TableSettings {
   /**
    * Makes servers record the table, so that `restoreTable` can go back by up to `keepMs`. `setTable` keeps the present
    * setting if this is omitted; "off" deletes the recorded history.
+   *
+   * `keepMs` ranges from a second to 366 days. The history belongs to the table's name: it outlasts a drop, and a new
+   * table of that name adds to it. Deleted items can stay on disk for longer than `keepMs`. If a server has accepted a
+   * wrong time, turn the history off and on after correcting its clock.
    */
   readonly history?: { readonly keepMs: number } | "off" | undefined;
 }

@@ -356,7 +356,7 @@ export class TableWorkload implements Workload {
       if (group?.replica.era !== era) return `${name} is not in the leader's era`;
       const { replica, view } = group;
       if (replica.isDoubtful) return `the disk of ${name} is still untrusted`;
-      // A leader of protocol 3 cannot take typed items, so they wait on their node's disk (docs/upgrades.md).
+      // A leader of protocol 3 cannot take typed items, so they wait on their node's disk.
       const mustWait = node !== leader && replica.host.isOlder(leader);
       if (leftItemsOf(replica).some(({ typed }) => typed !== true || !mustWait))
         return `${name} has not submitted its left-behind items`;
