@@ -571,6 +571,8 @@ export interface Store extends AsyncDisposable {
    * Rejects with a `MembershipChangeError` if the node is unknown or still reachable, or if too few other nodes have
    * its data. See `commit` for the `force` option.
    *
+   * Until the member learns of its removal, it serves reads with `r: 1` from its own, possibly stale, copy.
+   *
    * ```ts
    * const lost = store.nodes().find(({ reachability }) => reachability === "down");
    * if (lost !== undefined) await store.remove(lost.node);
@@ -628,6 +630,8 @@ export interface Store extends AsyncDisposable {
    * error, the bytes read so far are an incomplete archive and cannot be restored.
    *
    * A light client's export reads from every member, so it needs a ring of at most 64 members that are not dormant.
+   * Reading the tables needs a majority of their votes, and starts again, up to five times, if their leader changes.
+   * Items' versions, change cursors, operation ids and left-behind items are not exported.
    *
    * ```ts
    * const chunks: Uint8Array[] = [];

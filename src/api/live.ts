@@ -18,6 +18,10 @@ export interface Live<Value> extends AsyncIterable<Value> {
    * - "loading": no value is known yet.
    * - "live": changes are being received.
    * - "offline": too few nodes are reachable, or `error` prevents updates, so changes may be missing.
+   *
+   * When a light client or guest connects to another member, or to one that has restarted, that member's result
+   * replaces what the page had, so writes that a restored server has lost disappear. A member's page instead gives
+   * those writes back, and until a reload can keep showing a write whose only copy was lost with another disk.
    */
   readonly state: "loading" | "live" | "offline";
   /**
@@ -96,6 +100,11 @@ export interface ListOptions {
   readonly after?: string;
   /** Sorts the keys in descending order of their UTF-16 code units. The default order is ascending. */
   readonly reverse?: boolean;
-  /** The maximum number of entries, from 1 to 10,000. By default there is no limit. */
+  /**
+   * The maximum number of entries, from 1 to 10,000. By default there is no limit.
+   *
+   * Each member reads about this many records, plus the deleted keys between them, and the page holds up to 2.5 times
+   * as many.
+   */
   readonly limit?: number;
 }

@@ -137,6 +137,11 @@ export interface OpenStoreOptions {
    *
    * The proof requires that no disk is ever rolled back. Every write is therefore flushed to disk, and you must not
    * restore a browser profile from an older copy.
+   *
+   * Reaping needs all members to be reachable and linked to each other. It pauses while a member is dormant, and
+   * indefinitely once one is forgotten; to resume, remove the members in `status.tombstonesKeptBy`, although a
+   * forgotten member can then bring back deleted values. It skips keys that a light client wrote, and does not shorten
+   * clocks in buckets with `history`. It cannot be combined with `removeAfterMs`.
    */
   readonly reapAfterMs?: number;
   /**

@@ -65,15 +65,32 @@ export interface PutOptions {
    * create a sibling. A different write to the same key with this id rejects with an `OperationReusedError`. To detect
    * such reuse, the store reads the key before it first uses the id. A guest's ids are scoped to its person, and
    * appear in a derived form in siblings and errors.
+   *
+   * Reuse is detected among this store's last 10,000 ids and, for other stores, while the key still has that version.
+   * Writes that cannot see each other, as in a network partition, both succeed, and only one of them is kept.
+   *
+   * Updates are compared by their change, and your own functions by their source text. So a retry after a deployment
+   * that changed the text is rejected, although the first attempt counted. Closures over different values are told
+   * apart only by the same store, for its last 64 updates. Lifetimes less than ten seconds apart may count as equal.
    */
   readonly operation?: string;
   /**
    * The value's time to live in milliseconds. After that time, by the reader's wall clock, reads omit the value and
    * then delete it. Without this option, `update` keeps the key's expiry time and any other write never expires. Pass
    * `Infinity` to `update` to remove the expiry time.
+   *
+   * A value that seems to have expired over 30 days ago is hidden, but deleted only once other writes confirm the date.
+   * In a cluster that forgets, a server also deletes unread values, a day or more after their deadline. `create`
+   * succeeds again after a key has expired.
    */
   readonly expiresMs?: number;
-  /** How concurrent writes are resolved. Defaults to the bucket's setting, or else "siblings". */
+  /**
+   * How concurrent writes are resolved. Defaults to the bucket's setting, or else "siblings".
+   *
+   * With "last-write-wins", the older of two concurrent writes by wall clock is lost. A tab's own writes keep their
+   * order, and a write beats whatever its tab has read. If two clocks differ by more than ten seconds, the later
+   * arrival wins.
+   */
   readonly policy?: "siblings" | "last-write-wins";
 }
 

@@ -1,6 +1,12 @@
 /** The error and the warning for invalid arguments. This file has no imports, so that `json` alone stays small. */
 
-/** An argument has the wrong type, or an option has an unknown name or value. Nothing was done. */
+/**
+ * An argument has the wrong type, or an option has an unknown name or value. Nothing was done.
+ *
+ * An unknown option is rejected if it is a near miss of a known name, if it is a condition or lifetime that the call
+ * lacks, or if the call configures something, uses tables or files, or is a list, backup or membership change. In the
+ * last three, common options such as `timeoutMs` only log a warning, as do all other unknown options.
+ */
 export class InvalidArgumentError extends TypeError {
   override readonly name: string = "InvalidArgumentError";
   readonly code = "invalid-argument";

@@ -2,7 +2,8 @@
  * A journal in front of a storage that has a high cost per record, such as IndexedDB. Each commit appends one packed
  * journal entry (`Row`, see `journal-row.ts`). Reads consult the journal before the stores. All entry headers and the
  * most recent payloads are kept in memory. Writes to `meta` bypass the journal, within the same transaction, because
- * other tabs read that store.
+ * other tabs read that store. The rows of tables must bypass it too: version 0.2.0 writes them directly, so after a
+ * rollback its checkpoint would replace a newer log entry with an older one from the journal.
  *
  * A checkpoint takes the oldest entries, stores those of their writes that no later entry has replaced, flushes, and
  * then removes the entries. It can be interrupted at any point and safely repeated. A frequently written key is rarely

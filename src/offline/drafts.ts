@@ -1,5 +1,5 @@
 /**
- * Puts a write on the device at the moment of its call; see "The states of a write" in `docs/design.md`.
+ * Puts a write on the device at the moment of its call; see "The states of a write" in `src/README.md`.
  *
  * A call plans its write from what the device knows, and the plan becomes a held outbox entry: a draft. The call then
  * waits for its turn, reads if it must, and commits the write that it really wants to make. Usually that is the

@@ -60,6 +60,6 @@ test("a Vite build with the plugin fails for a lookbehind that the bundler has r
 
 test("the manual states the versions that the build checks", () => {
   const { chrome, firefox, safari } = MINIMUM_VERSIONS;
-  const manual = readFileSync(new URL("../../docs/guarantees.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../docs/limits.md", import.meta.url), "utf8");
   expect(manual).toContain(`Chrome and Edge ${chrome}, Firefox ${firefox}, Safari and iOS ${safari}`);
 });

@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
+import { PAGES } from "../site/sidebar.ts";
 import { type CodeBlock, RUN, codeBlocks, moduleOf, pages, textOf } from "./page-snippets.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -76,6 +77,9 @@ function brokenLinks(page: string, text: string, read: (path: string) => string 
     }),
   );
 }
+
+const readTarget = (path: string): string | undefined =>
+  existsSync(ROOT + path) ? (path.endsWith(".md") ? readFileSync(ROOT + path, "utf8") : "") : undefined;
 
 const block = (code: string, line = 3): CodeBlock => ({ page: "a.md", line, language: "ts", code });
 
@@ -148,8 +152,10 @@ describe.each(["CONTRIBUTING.md", ...pages()])("%s", (page) => {
   });
 
   test("every link has a target", () => {
-    const read = (path: string) =>
-      existsSync(ROOT + path) ? (path.endsWith(".md") ? readFileSync(ROOT + path, "utf8") : "") : undefined;
-    expect(brokenLinks(page, text, read)).toEqual([]);
+    expect(brokenLinks(page, text, readTarget)).toEqual([]);
   });
+});
+
+test.each(PAGES.filter((page) => !pages().includes(page)))("every link of %s has a target", (page) => {
+  expect(brokenLinks(page, textOf(page), readTarget)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** `docs/design.md` lists the methods that a put and a get pass through. This test checks that they exist. */
+/** Two pages list the methods that a put and a get pass through. This test checks that they exist. */
 
 import ts from "typescript";
 import { expect, test } from "vitest";
@@ -15,8 +15,8 @@ function methodsIn(file: string): string[] {
     .flatMap(({ name, members }) => members.map((member) => `${name?.text}.${member.name?.getText(source)}`));
 }
 
-test("every method in the steps of a put and a get exists in the file that docs/design.md names", () => {
-  const steps = [...textOf("docs/design.md").matchAll(STEP)].map(([, file = "", method = ""]) => ({ file, method }));
-  expect(steps.length).toBeGreaterThan(15);
+test.each(["docs/design.md", "src/README.md"])("every method in the steps of %s exists in the named file", (page) => {
+  const steps = [...textOf(page).matchAll(STEP)].map(([, file = "", method = ""]) => ({ file, method }));
+  expect(steps.length).toBeGreaterThan(10);
   expect(steps.filter(({ file, method }) => !methodsIn(file).includes(method))).toEqual([]);
 });

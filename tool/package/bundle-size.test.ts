@@ -1,6 +1,6 @@
 /**
  * Checks the compiled modules of the package: how many gzipped bytes a page built with Vite loads, and that the modules
- * behave like the source. `docs/design.md` lists the sizes.
+ * behave like the source. `bench/results.md` lists the sizes.
  */
 
 import { createHash } from "node:crypto";

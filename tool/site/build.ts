@@ -7,11 +7,12 @@
  */
 
 import { execFile } from "node:child_process";
-import { readFileSync, readdirSync, rmSync, statSync } from "node:fs";
+import { readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { build, createServer } from "vitepress";
 import { deadLinks } from "./dead-links.ts";
 import { GENERATED, OUTPUT, ROOT } from "./paths.ts";
+import { redirects } from "./redirects.ts";
 import { generateReference } from "./reference.ts";
 
 const SITE = `${ROOT}tool/site`;
@@ -39,6 +40,7 @@ if (process.argv.includes("--dev")) {
   (await server.listen()).printUrls();
 } else {
   await build(SITE);
+  for (const [path, html] of redirects()) writeFileSync(`${OUTPUT}/${path}`, html);
   assertNoDeadLinks();
   console.log("The site is in tool/site/dist.");
 }

@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { deadLinks } from "./dead-links.ts";
 import { manualPage } from "./demo-manual.ts";
 import { ROOT } from "./paths.ts";
+import { redirects } from "./redirects.ts";
 import { assertListed } from "./sidebar.ts";
 import { sourceUrl } from "./source-links.ts";
 
@@ -68,4 +69,17 @@ test("the demo's own copy of the manual has no dead link, and leads back to the 
   }
   expect(deadLinks(files)).toEqual([]);
   expect(files.get("docs/course.html")).toContain('href="../index.html#/lab/lesson/vector-clocks"');
+});
+
+test("the address of a removed page redirects to an existing heading, and replaces no page", () => {
+  const names = readdirSync(`${ROOT}docs`).filter((name) => name.endsWith(".md"));
+  const pages = new Map(
+    names.map((name) => [
+      `docs/${name.replace(/md$/, "html")}`,
+      manualPage(readFileSync(`${ROOT}docs/${name}`, "utf8")),
+    ]),
+  );
+  expect(redirects().filter(([path]) => pages.has(path))).toEqual([]);
+  const dead = deadLinks(new Map([...pages, ...redirects()]));
+  expect(dead.filter((problem) => redirects().some(([path]) => problem.startsWith(path)))).toEqual([]);
 });

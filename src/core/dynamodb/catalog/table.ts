@@ -47,7 +47,7 @@ export interface IndexSettings extends KeySchema {
 export const STREAM_VIEWS = ["NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES", "KEYS_ONLY"] as const;
 export type StreamView = (typeof STREAM_VIEWS)[number];
 
-/** The JSON in a table's settings row. This is a stored format (docs/storage.md). Times are in milliseconds. */
+/** The JSON in a table's settings row. This is a stored format (see README.md). Times are in milliseconds. */
 export interface TypedSettings {
   readonly format: "dynamodb";
   readonly name: string;

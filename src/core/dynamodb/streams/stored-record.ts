@@ -1,4 +1,4 @@
-/** A stream's record in rows. This is a stored format (docs/storage.md). */
+/** A stream's record in rows. This is a stored format (see README.md). */
 
 import { END } from "../../tables/rows/address.ts";
 import type { Row } from "../../tables/rows/entry.ts";

@@ -24,7 +24,7 @@ export interface Position {
   readonly tag: number;
 }
 
-/** The JSON in a stream's head row, whose position is the stream's end. This is a stored format (docs/storage.md). */
+/** The JSON in a stream's head row, whose position is the stream's end. This is a stored format (see README.md). */
 export interface Stream extends Position {
   readonly table: string;
   readonly label: string;

@@ -1,0 +1,21 @@
+/** Keeps the addresses of removed pages working. Static hosts have no common redirects, so each gets a small page. */
+
+import { posix } from "node:path";
+
+/** The page that now covers the topic of each removed page. */
+const MOVED: Readonly<Record<string, string>> = {
+  "docs/large-rings.html": "docs/operations.html#large-rings",
+  "docs/point-in-time.html": "docs/backups.html#restore-a-table-to-a-past-moment",
+};
+
+/** Returns the path and HTML of each redirecting page. Each also has a link, which the check for dead links follows. */
+export function redirects(): [path: string, html: string][] {
+  return Object.entries(MOVED).map(([from, to]) => {
+    const url = posix.relative(posix.dirname(from), to);
+    return [
+      from,
+      '<!doctype html><html lang="en"><meta charset="utf-8"><title>Moved · Tabring</title>' +
+        `<meta http-equiv="refresh" content="0; url=${url}"><a href="${url}">This page has moved.</a></html>`,
+    ];
+  });
+}
