@@ -7,6 +7,8 @@ import type { ServerOptions } from "../signaling/server-options.ts";
 /**
  * The option `tabringOptions`. It also takes the options of `startServer`, with the same defaults, except those that
  * concern the server's address and data folder. `staticFolder` is relative to Playwright's configuration file.
+ *
+ * A later value in `test.use` replaces an earlier one as a whole.
  */
 export interface TabringOptions extends Omit<
   ServerOptions,
@@ -19,7 +21,12 @@ export interface TabringOptions extends Omit<
   readonly path?: string;
   /** The default time limit of all waits; 20,000 by default. */
   readonly timeoutMs?: number;
-  /** When the trace of the nodes is attached to a test; "retain-on-failure" by default. "off" records nothing. */
+  /**
+   * When the trace of the nodes is attached to a test; "retain-on-failure" by default. "off" records nothing.
+   *
+   * The file is `tabring-trace.jsonl` in the test's output folder. It has up to 4 KiB of each value, and keeps the last
+   * 32 million characters.
+   */
   readonly trace?: "on" | "off" | "retain-on-failure";
 }
 
@@ -60,7 +67,12 @@ export interface WaitOptions {
 /** A device or the server. */
 export type Party = Device | TestServer;
 
-/** The fixture `tabring`: one test's server, devices and network. */
+/**
+ * The fixture `tabring`: one test's server, devices and network.
+ *
+ * It controls only the stores in its devices' pages: not those in workers, or in Playwright's own `page`. Network
+ * faults affect Tabring's data channels, and WebSockets whose path ends in `/signal`.
+ */
 export interface Tabring {
   /** The test's own server. It has a free port, a temporary data folder and a new cluster. */
   readonly server: TestServer;
@@ -85,11 +97,15 @@ export interface Tabring {
    * Waits until these parties are online, their replicas are identical, and they have no requests in progress, no
    * writes in their outboxes and no hints for each other. The default is the same as for `online`. Rejects with a
    * `NotReadyError` that says who is behind.
+   *
+   * It cannot read the disk of a server that your application runs itself. Pass the devices to compare only those.
    */
   converged(parties?: readonly Party[], options?: WaitOptions): Promise<void>;
   /**
    * Splits the network into these groups, and one more group of everything that is not listed, including the server and
    * later devices. Nothing passes between groups, also after a reload or in a new tab. Replaces an earlier partition.
+   *
+   * `server` also stands for a server that your application runs itself.
    */
   partition(...groups: readonly (readonly Party[])[]): Promise<void>;
   /** Ends the partition, and brings offline devices back online. Throttled devices stay throttled. */

@@ -153,6 +153,10 @@ export interface Store extends AsyncDisposable {
   /**
    * The writes from the outbox that were refused: a guest's role changed while it was offline, or a write was first
    * sent too long ago (`WriteTooOldError`). They stay in this browser until you retry or discard them.
+   *
+   * They count toward the outbox's limits. A write whose acknowledgement was lost can be listed although it was stored,
+   * if the guest may no longer read the key. Retrying it adds no second version, unless the first has been replaced
+   * since.
    */
   readonly refusedWrites: Live<readonly RefusedWrite[]>;
   /**
@@ -215,6 +219,8 @@ export interface Store extends AsyncDisposable {
    * already 64 roles. Like `roles`, `grant` and `revoke`, it rejects with an `AccessError` on a guest or light client,
    * and with a `NotReadyError` if this node is not a member yet.
    *
+   * If two members set a role at the same time, the later call by the wall clock wins.
+   *
    * ```ts
    * await store.setRole("pupil", { read: ["class/"], write: ["answers/{self}"] });
    * ```
@@ -246,6 +252,8 @@ export interface Store extends AsyncDisposable {
    * A revoked person who has a shared link can return as a new person, so also revoke that grant with `keepGuests`.
    *
    * Rejects with an `AccessError` if there are already 4,096 revocations.
+   *
+   * The cluster keeps no list of grants or users, so the call also succeeds for a mistyped id.
    *
    * ```ts
    * const { unconfirmed } = await store.revoke({ user: "u17" });
@@ -284,6 +292,9 @@ export interface Store extends AsyncDisposable {
    * Returns whether this store may perform an action, for example to hide a button. Always true with the secret. A
    * guest uses its last known rights, also offline. The result is false before its first admission and after its access
    * has ended. The `status` event reports changes. Throws an `InvalidArgumentError` if the action is unknown.
+   *
+   * Until a guest connects, its calls are checked against the rights of its last visit. Await `ready()` if a call needs
+   * a newer right.
    *
    * ```ts
    * const isReadOnly = !store.can("write", "notes/today");
@@ -735,6 +746,10 @@ export interface Store extends AsyncDisposable {
    * Stops this node. The node remains a member and keeps its data, and the next `openStore` for this cluster resumes as
    * the same node. Calling `close` again has no effect.
    *
+   * Leaving a page releases its node without this call. If the back button restores the page, the same store object
+   * reopens, and `ready()` waits for that. If another tab has taken the node meanwhile, the page comes back as a new
+   * node.
+   *
    * ```ts
    * await store.close();
    * ```
@@ -753,6 +768,10 @@ export interface Store extends AsyncDisposable {
    * - a `NotReadyError` if the store was closed for another reason.
    *
    * Rejects with a `StorageError` if the browser fails to delete the data.
+   *
+   * A browser stays the same person for shared links, so opening the link again gives access to the same `{self}` keys.
+   * When a light client signs out, the members in its browser close too, and keep their replicas. The call does not
+   * clear a `Y.Doc` or your own copies of values, and leaves an empty database that is named after the person's id.
    *
    * ```ts
    * await store.signOut().catch((error: Error) => console.log(error.message));

@@ -86,6 +86,14 @@ const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8
  * Reads reject with a `WrongKindError` if a key holds a different kind of value. Writes reject with an
  * `InvalidArgumentError` unless the value was produced by `add`.
  *
+ * An update that resolves counts once, and one that rejects counts at most once. More than 100 simultaneous updates of
+ * a key may reject with a `TooManySiblingsError`; those were not counted. With `cache: false`, an offline device that
+ * does not hold the key rejects with a `QuorumError` and writes nothing.
+ *
+ * A change after a failed write or a stale read adds an entry to the value, as a page load does. Scripts without a
+ * cache share their entries from the 17th on, so they can run indefinitely; as guests, they need a grant for one
+ * `user`.
+ *
  * ```ts
  * import { counter } from "tabring/crdt";
  *
@@ -122,6 +130,11 @@ export function add(by: number): (count: Counter | undefined) => Counter {
  *
  * Reads reject with a `WrongKindError` if a key holds a different kind of value. Writes reject with an
  * `InvalidArgumentError` unless the value was produced by `including` or `excluding`.
+ *
+ * Every device gets the items in the same sorted order. An item takes about 27 bytes plus its text, and nothing once
+ * excluded. To empty a set, exclude its items, because a concurrent update undoes a `delete`. After a reload, an
+ * offline `excluding` of a key that the device did not know removes nothing, and the event `undeliverable` reports it.
+ * The limits of {@link counter} apply too.
  *
  * ```ts
  * import { setOf } from "tabring/crdt";

@@ -34,6 +34,17 @@ let isOn = false;
  * `InvalidArgumentError` if an option is invalid, and with a `NotReadyError` if there is no page or the panel's code
  * cannot be loaded.
  *
+ * The panel is in a shadow root, and works under a Content-Security-Policy that allows only your own scripts, also with
+ * Trusted Types. Safari before 16.4 needs a policy that allows inline styles or the page's nonce.
+ *
+ * Limits:
+ * - While the page shows a modal `<dialog>`, the browser makes the panel inert.
+ * - A guest cannot list tables. It sees those that the page has opened or that its role names, and can enter other
+ *   names. Without the right to a whole table, it must enter a partition key: `12` is a number, and `"12"` a string.
+ * - Sealed values that need `sealedAs` stay sealed.
+ * - `tabring.min.js` is a separate copy of the library. Import the inspector before that copy opens its store, or pass
+ *   the store to this function.
+ *
  * ```ts
  * import { openInspector } from "tabring/inspector";
  *

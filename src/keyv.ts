@@ -32,6 +32,10 @@ export interface KeyvOptions {
  * Throws an `InvalidArgumentError` if an argument is invalid. The adapter's methods reject with the same errors as a
  * bucket's.
  *
+ * Keyv 5 and 6 format keys differently, so neither reads the other's entries. In Keyv 6, `clear` and `iterator` without
+ * a namespace cover all namespaces in the bucket. Keyv reports a failed `clear` as an `error` event unless you set
+ * `throwOnErrors`. Bulk calls are not atomic.
+ *
  * ```ts
  * import { Keyv } from "keyv";
  * import { keyvTabring } from "tabring/keyv";

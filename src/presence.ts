@@ -94,6 +94,10 @@ interface PresenceMessage {
  * `ChannelLimitError` if it exceeds 15 KiB, and a `NotReadyError` if the store is closed. A guest gets an
  * `AccessError` if its role does not allow the room or a state of this size.
  *
+ * A lost message is made up for within 4 seconds. The others drop a closed page within 1.5 seconds of a member losing
+ * its link, and a silent page within 10 seconds. A guest's state must fit its role's `valueBytes`, and have at most 64
+ * levels.
+ *
  * ```ts
  * const here = presence(store, { name: "Ada" });
  * here.others.subscribe((others) => console.log(others.map(({ state }) => state.name)));

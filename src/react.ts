@@ -72,7 +72,12 @@ const LIVE = withFunction("a live value, such as `bucket.live(key)`", "subscribe
 export type TabringProviderProps = {
   /** Rendered while the store is opening, and during server-side rendering. */
   readonly fallback?: ReactNode;
-  /** Rendered instead of the children while nobody is signed in, and after `signOut`. */
+  /**
+   * Rendered instead of the children while nobody is signed in, and after `signOut`.
+   *
+   * Without it, the children stay with empty values, and a login that returns null at the start throws to the error
+   * boundary.
+   */
   readonly signedOut?: ReactNode;
   /**
    * The id of the signed-in user, if `grant` is a login. A change unmounts the children in the same render and opens a
@@ -119,6 +124,9 @@ const Context = createContext<Provided | undefined>(undefined);
  * for another cluster, link or user, so that none of their state carries over.
  *
  * Throws errors from `openStore` to the nearest error boundary, and an `InvalidArgumentError` for a misspelt prop.
+ *
+ * The store is always `shared`. On a server, a provider with `options` renders only its `fallback`; with `store`, the
+ * hooks render their loading state.
  *
  * ```ts
  * import { createElement } from "react";
@@ -225,6 +233,9 @@ export function useLive<Value>(live: Live<Value>): Value {
  * as `put`, the component reverts to the stored value.
  *
  * Throws like `useStore`, and an `InvalidArgumentError` if the bucket name or the key is not a string.
+ *
+ * Of the values that are set during a write, only the last is sent; each function is sent separately. The value is the
+ * page's own copy, so you may mutate it and pass it to the setter.
  *
  * ```ts
  * import { createElement } from "react";

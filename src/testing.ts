@@ -166,6 +166,9 @@ export interface TestCluster extends AsyncDisposable {
  * usual: virtual time fast-forwards while a call is waiting. Rejects with an `InvalidArgumentError` or an
  * `InvalidClusterOptionsError` if the size or the parameters are invalid.
  *
+ * Every call takes at least a millisecond of virtual time. While you await anything else, such as a listener, the clock
+ * runs no faster than real time. Enable fake timers only after importing `tabring/testing`.
+ *
  * ```ts
  * import { testCluster } from "tabring/testing";
  *

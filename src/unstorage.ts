@@ -39,6 +39,10 @@ export interface UnstorageOptions {
  * Throws an `InvalidArgumentError` if an option is invalid. The driver's methods reject with the same errors as a
  * bucket's, and report unknown options.
  *
+ * Raw items are stored as base64, and `getMeta` returns `mtime`. unstorage 1 passes `clear(base)` only to drivers
+ * mounted at or below `base`, so it cannot clear part of a driver. Mount a driver with its own bucket there, or remove
+ * the keys from `getKeys(base)`.
+ *
  * ```ts
  * import tabring from "tabring/unstorage";
  * import { createStorage } from "unstorage";

@@ -43,6 +43,9 @@ export interface ProviderOptions {
    * Called when a guest's changes start being refused, and when the guest loses its right to read the document. The
    * provider resumes by itself if the right returns. The event `connection-error` reports these errors and all others.
    * An error that neither receives is logged.
+   *
+   * A refused edit stays in the page's `Y.Doc` and counts in `unspread`. Refused offline edits are also listed in
+   * `store.refusedWrites`; after a reload, use `retry` to send them again.
    */
   readonly onError?: ((error: AccessError) => void) | undefined;
 }
@@ -60,6 +63,22 @@ interface Connection {
  *
  * Throws an `InvalidArgumentError` if an argument is invalid, and a `NotReadyError` if the store is closed. A guest
  * gets an `AccessError` if its role may not read the document.
+ *
+ * A change is on the device at once, is sent to open pages within 25 ms, and starts being stored within 200 ms. If its
+ * page closes before that, a page that received it saves it. A light client without a cache keeps changes in memory
+ * until a member responds.
+ *
+ * Of what other providers of the `Y.Doc` load, only the changes that the store lacks are saved, after about 3 seconds
+ * in which their author can do so. Two providers with the same store, name and `Y.Doc` save each change once.
+ *
+ * Limits:
+ * - A page holds two copies of the document, plus its stored pieces. A subdocument needs its own provider.
+ * - Compaction leaves about one tombstone per session or 8 KiB of updates. Until it runs, content can be stored twice.
+ *   If a page closes during a save, some parts of a large piece may stay unused.
+ * - If a restored server has lost a change, a page that still has it saves it again. Otherwise the changes that depend
+ *   on it stay stored but hidden.
+ * - For snapshots of earlier versions, every page must use `new Y.Doc({ gc: false })`.
+ * - An awareness state is limited to 11 kB. A guest stores a document in up to 9,999 parts of its `valueBytes`.
  *
  * ```ts
  * import * as Y from "yjs";
@@ -318,6 +337,8 @@ export class TabringProvider {
   /**
    * The guest behind a client id in `awareness`, as verified by members. Undefined for a page that has the secret. Any
    * name within an awareness state is only that page's claim.
+   *
+   * A guest that claims a client id which is in use appears under another id, so identify people by this function.
    *
    * ```ts
    * import * as Y from "yjs";

@@ -1,4 +1,8 @@
-/** Tests the board through its page. Each test has its own server, and each device its own disk. */
+/**
+ * Tests the board through its page. Each test has its own server, and each device its own disk.
+ *
+ * Run them with `npx playwright test -c examples/board`. They build the page first.
+ */
 
 import { execFile } from "node:child_process";
 import { truncate, writeFile } from "node:fs/promises";

@@ -1,4 +1,9 @@
-/** Prints the board as text, for a nightly job. It reads a link from TABRING_LINK; a read-only one is enough. */
+/**
+ * Prints the board as text, for a nightly job. It reads a link from TABRING_LINK; a read-only one is enough.
+ *
+ * Run it with `TABRING_LINK=… npx tsx report.ts`. If the server is unreachable, the link has expired or a list is
+ * incomplete, it prints the reason and exits with status 1. Keep the link in a file that only the job can read.
+ */
 
 import { openStore, parseInvite, type Store } from "tabring";
 import { conflictsOf } from "tabring/crdt";

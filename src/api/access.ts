@@ -19,6 +19,9 @@ export interface GrantOptions {
    * user only. Without `user`, each browser that opens the grant is a person of its own.
    *
    * An explicit undefined or null is rejected, so that a missing session cannot produce a grant.
+   *
+   * The id is compared exactly, so that an account in another Unicode spelling does not get this one's data. If your
+   * login accepts both spellings for one account, pass `user.normalize()`. `revoke` covers every spelling.
    */
   readonly user?: string;
   /** The values of `{scope}` in the role's patterns: up to 16 strings, each of 1 to 64 bytes without "/". */
@@ -56,6 +59,16 @@ export interface Grant extends Omit<GuestInvite, "seal"> {
  *   retries with backoff. `openStore` waits for the first call, so give your request a timeout.
  *
  * If a later grant names another user, the store closes. Each person has a separate cache and outbox.
+ *
+ * The store renews a grant 5 minutes before it expires, or halfway through a grant shorter than 10 minutes. Retries
+ * back off from 1 to 60 seconds. Any other result rejects `openStore`, and is retried later on, as is a later call that
+ * has not returned after 30 seconds.
+ *
+ * The store also asks who is signed in when its page calls `openStore` with a login, when another tab has opened the
+ * cluster as somebody else, and when its page returns from the back/forward cache. Until the answer, writes wait in
+ * memory and count in `unspread`. If the user has changed, they reject with a `NotReadyError`. They go ahead if the
+ * login fails, or has not answered after 30 seconds, or after 2 seconds while the guest is not online. But if another
+ * store has opened as another user, a failing login closes this one.
  */
 export type Login = () => LoginResult | Promise<LoginResult>;
 
@@ -86,13 +99,22 @@ export type Revocation =
   | {
       /** The `id` of a grant, or the grant itself. */
       readonly grant: string;
-      /** Admits no new person with this grant, but keeps those who have already used it. Defaults to false. */
+      /**
+       * Admits no new person with this grant, but keeps those who have already used it. Defaults to false.
+       *
+       * It does not stop someone who has already entered as several persons. It has no effect on a grant for a `user`,
+       * and `revoke` rejects that combination only if you pass the grant itself instead of its id.
+       */
       readonly keepGuests?: boolean | undefined;
     };
 
 /** The result of {@link Store.setRole} and {@link Store.revoke}. */
 export interface AccessChangeReport {
-  /** The members that have not confirmed the change. Each applies the previous rules until the change reaches it. */
+  /**
+   * The members that have not confirmed the change. Each applies the previous rules until the change reaches it.
+   *
+   * The call waits two seconds for confirmations.
+   */
   readonly unconfirmed: readonly NodeId[];
 }
 

@@ -85,11 +85,24 @@ export interface BucketOptions<Value> {
    * With "keep", a store with a `cache` saves each write in its outbox first. If no node replies, it reads from the
    * cache, leaves writes in the outbox, and sets `local` in the result. It never does so if the call or the bucket
    * object specifies `r` or `w`, or if `pr`, `pw` or `dw` is above 0.
+   *
+   * Unless the store knows that it is disconnected, a call waits 2 seconds for a quorum and 2 more for any single node,
+   * or longer while a slow link makes progress. A newly opened store waits up to 2 seconds for its first link. A read
+   * of an uncached key waits up to 5 seconds for links to come back, and until its time limit for nodes that are linked
+   * but unresponsive.
+   *
+   * A call that fails withdraws its write, which can take 250 ms beyond its `timeoutMs`. The write stays in the outbox
+   * only after a `TimedOutError` with `mayTakeEffect`, or if the store closes during the call. Another tab, or the next
+   * visit, sends a crashed tab's writes after at most 5 seconds. A crash can lose a call that has not resolved and that
+   * the disk has not finished saving.
    */
   readonly offline?: "fail" | "keep";
   /**
    * Unicode normalization of keys and of the bucket's name. With "composed", "café" is the same key however its accent
    * was typed. With "exact", each encoding is a separate key.
+   *
+   * A new key is stored composed. A key that is already stored keeps its spelling, and if several spellings exist, each
+   * is addressed by typing it exactly. Each other spelling costs a read while the key is absent.
    */
   readonly keys?: "exact" | "composed";
   /**
@@ -99,6 +112,13 @@ export interface BucketOptions<Value> {
    *
    * A call that finds a value which this key cannot unseal rejects with a `SealError`. That includes `put` and
    * `delete`, which read the key first unless you pass a `context`.
+   *
+   * A live list omits such keys and names them in `unreadable`, and so does `list` for values that guests wrote. If a
+   * list finds sealed values but can read none, `list` rejects and a live list sets `error`. Offline, a wrong key is
+   * detected only for cached keys; otherwise the write becomes an unreadable sibling.
+   *
+   * A sealed value is 48 bytes longer, which counts toward the size limits. Writes that do not go through this bucket
+   * object are not sealed, and nothing stops them from replacing a sealed value.
    */
   readonly seal?: string | undefined;
   /**
@@ -282,6 +302,10 @@ export interface Bucket<Value, Input = Value> {
    *
    * Rejects like `get` and `put`, and with any error that `change` throws.
    *
+   * If `change` throws on the device's value, there is no result to save, so the call waits for the nodes. An offline
+   * update of an unknown key becomes a conflict if `change` later throws on the real value, or returns the same result
+   * as before.
+   *
    * ```ts
    * await store.bucket<number>("visits").update("today", (visits = 0) => visits + 1);
    * ```
@@ -311,6 +335,9 @@ export interface Bucket<Value, Input = Value> {
    * The call is not atomic. If a write fails, the signal aborts or the time runs out, it rejects with a
    * `BulkWriteError`, which lists the keys that were written, were not written, and may have been written.
    *
+   * Await the call before you write one of its keys again. In a bucket with a codec, a put replaces nothing without a
+   * context, so pass entries as `{ key, value, context }`.
+   *
    * ```ts
    * await notes.putMany(Object.entries({ today: "buy tea", tomorrow: "buy milk" }));
    * ```
@@ -330,6 +357,8 @@ export interface Bucket<Value, Input = Value> {
    *
    * Rejects with an `IncompleteListError`, and deletes nothing, if too few nodes reply to list every key. Otherwise
    * rejects like `putMany`.
+   *
+   * If a reload interrupts the call, the keys that the device knew are still deleted.
    *
    * ```ts
    * const { deleted } = await notes.clear({ prefix: "2025-" });

@@ -22,6 +22,10 @@ export interface Channel<Message> {
    * A guest gets an `AccessError` if its role does not allow the channel or the message's size, and a
    * `ChannelLimitError` if its channels together exceed the role's rates.
    *
+   * Members count all tabs of a person together, and count written bytes too, so they may still drop a guest's message.
+   * `to` does not make a message private: forwarding members can read it, and any node with the secret can forge
+   * `from`.
+   *
    * ```ts
    * store.channel<string>("chat").send("hello");
    * ```

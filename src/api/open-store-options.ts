@@ -60,7 +60,13 @@ export interface GuestStoreOptions extends Pick<
   | "iceServers"
   | "quietAfterMs"
 > {
-  /** A grant from {@link Store.grant}, or a function that fetches one for the signed-in user. */
+  /**
+   * A grant from {@link Store.grant}, or a function that fetches one for the signed-in user.
+   *
+   * Each user has a separate cache and outbox, and so have shared links that differ in role or scopes. A link has
+   * neither until a member has admitted it once in this browser, so its first visit needs a connection. An offline
+   * write of a link waits until a link with the same role and scopes is opened again.
+   */
   readonly grant: string | Login;
 }
 

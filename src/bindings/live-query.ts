@@ -63,6 +63,11 @@ const textsWhenRead = new WeakMap<object, string>();
  * as a `NoTableError`, is also reported in `error`, and the query is retried. Throws an `InvalidArgumentError` for an
  * argument of the wrong type or an unknown option.
  *
+ * A lost majority is noticed within about 15 seconds. With a `NoTableError` or an `AccessError`, the items are removed.
+ * Each page is a snapshot, so a result of more than 1,000 items or 1 MiB can briefly show part of a transaction. A
+ * guest that may not read the whole table has no change feed, and polls every 2 seconds. With a schema, keep the result
+ * of `store.table`, because queries are shared only for the same table object.
+ *
  * ```ts
  * import { liveQuery } from "tabring";
  *

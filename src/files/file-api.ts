@@ -124,6 +124,19 @@ export interface Files {
    *
    * Rejects with a `FileTooLargeError`, an `UploadInterruptedError`, or the errors of a bucket's `put`.
    *
+   * Offline, it replaces only the versions that the page has seen, and any others stay as a conflict. If nodes reject a
+   * chunk, the name keeps its earlier content. After the call has resolved, such a file is listed in `refusedWrites` or
+   * reported as `undeliverable`.
+   *
+   * The Blob waits in Cache Storage, because only that finishes a write after the page has gone. This is impossible for
+   * a sealed bucket, on plain HTTP, and while 256 MiB of other Blobs are being saved. Such a file is lost if the page
+   * closes before its chunks are on the device's disk, and is listed before then only if it has at most 1 MiB.
+   *
+   * The file is uploaded directly if the store has no cache, the bucket sets `pr`, `pw` or `dw`, or the device has no
+   * room. It is then listed only when it is complete, and a reload interrupts it; put the same content again to resume.
+   * While no other node is reachable, a direct upload rejects on a light client or guest, and a member stores it on its
+   * own node with `reached: false`.
+   *
    * ```ts
    * await files(store, "photos").put("a.txt", new Blob(["a"]), { onProgress: ({ loaded }) => console.log(loaded) });
    * ```
@@ -186,6 +199,20 @@ export interface Files {
   /**
    * Removes the chunks of replaced, deleted, cancelled and abandoned uploads. Rejects with an `IncompleteListError` or
    * a `QuorumError` if too few nodes reply.
+   *
+   * All members that are not dormant must be reachable. Even `force` waits for that, and keeps the uploads of a name
+   * whose metadata it cannot read. A server cannot read a sealed bucket, so there it collects only files that were
+   * deleted online, and whose name is still unused. In a cluster that forgets, a partly sent file of a device that has
+   * not returned is removed 30 days after it counts as abandoned.
+   *
+   * Limits:
+   * - A restore of a deleted or replaced file can lose to a collector that runs at the same time, or that cannot see
+   *   the restored file. Restore again to repair it. An export that overlaps an upload can lack some of that file's
+   *   chunks.
+   * - Each chunk is a key, and leaves a tombstone. Chunks that only a dormant member holds can outlive their upload.
+   * - If a delete is forgotten before any collector has seen it, the chunks stay for another 30 days.
+   * - The chunks of a file that was set aside are collected after 30 days. Restoring it then fails with a
+   *   `StorageError`; in a sealed bucket, `get` fails instead.
    *
    * ```ts
    * const { collected, bytes } = await files(store, "photos").collect();

@@ -4,6 +4,8 @@
  * memory, and the tabs of a browser coordinate through the disk alone.
  *
  * Limits: FILES_MAX files and FILES_BYTES_MAX bytes. The least recently used file is evicted, unless it is unsent.
+ *
+ * On a full disk, the cached files are dropped before a write to the outbox fails, and none are cached for 10 minutes.
  */
 
 import { utf8Decode } from "../base/bytes.ts";

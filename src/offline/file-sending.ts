@@ -4,6 +4,9 @@
  * every chunk has left the device. So no other device lists a file that it cannot read.
  *
  * The claim is a lease on the disk, which only saves bandwidth: every write has a fixed dot, and may be sent twice.
+ *
+ * A member publishes a file on its own only if it is the only member, or has reached its signaling server and no other
+ * member for 30 seconds after they became dormant.
  */
 
 import { OverloadedError, StorageError } from "../base/errors.ts";

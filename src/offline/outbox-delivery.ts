@@ -8,6 +8,9 @@
  * An entry that the cluster rejects stays in the outbox, is reported once, and is retried every RETRY_MS_MAX.
  * `guest-outbox.ts` handles the denials and rate limits of guests. An entry that is too old to be sent again
  * (`write-stamps.ts`) becomes a refused write.
+ *
+ * A member with `reapAfterMs` does not resend a write that a node has stored, or that it first sent longer ago than
+ * that time, because the value may have been deleted without a trace. The entry only awaits confirmation.
  */
 
 import { AccessError, OverloadedError, WriteTooOldError } from "../base/errors.ts";

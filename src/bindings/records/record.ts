@@ -21,6 +21,20 @@ export type Conflicts<Value> = { readonly [Name in keyof Value]?: readonly Value
  * Reads reject with a `WrongKindError` if a key holds anything but an object. Writes reject with an
  * `InvalidArgumentError` unless the value is a plain object that survives a JSON round trip.
  *
+ * - `update` writes the fields that its function added, changed or removed.
+ * - `put` writes the fields that differ from what this store last read, showed or wrote. It writes all of them if the
+ *   store has not seen the record among its last 20,000 or so. It takes no `context` and keeps the expiry, which
+ *   `putMany` does not. With a schema, it rejects if the record is newer, or is invalid and has a field that this store
+ *   has not read.
+ * - An edit of a field wins over its concurrent removal. Set the field to `null` to see that as a conflict.
+ * - A schema also checks the merged record, so a rule that spans two fields can fail after a merge; `put` repairs such
+ *   a record. A default is saved with the next write, and is never shown in place of a concurrent edit.
+ * - Siblings from before a bucket adopted records become conflicts, and the value shown may not be the newest.
+ *
+ * The history is stored in the reserved field `$tabring`, with about 45 bytes plus the name for each field. Edits
+ * through a plain bucket merge by field as long as they keep it, but they do not merge siblings and can discard one.
+ * Writing an object without that field restarts the history, and a concurrent edit may then conflict in every field.
+ *
  * ```ts
  * import { record } from "tabring/crdt";
  *
@@ -39,6 +53,8 @@ export function record<Value extends object = Record<string, unknown>>(): Bucket
  * the value that the form started from. If somebody has changed one of these fields since, both values are kept as a
  * conflict. If the record was deleted since, the whole draft is written. Throws an `InvalidArgumentError` unless both
  * arguments are plain objects.
+ *
+ * If the form stays open after a save, make a copy of the saved draft the new `shown`.
  *
  * ```ts
  * import { edited, record } from "tabring/crdt";
@@ -65,6 +81,8 @@ export function edited<Value extends object>(shown: Value, draft: Value): (value
 /**
  * Returns the conflicting values of each field, or an empty object if there are none. Throws an `InvalidArgumentError`
  * unless the value comes from a bucket of records. A proxy of such a value works, but a copy has no history.
+ *
+ * An entry's `conflict` flag only says that the key has siblings, which may have merged without a conflict.
  *
  * ```ts
  * import { conflictsOf, record } from "tabring/crdt";

@@ -43,6 +43,17 @@ export class DocumentDeletedError extends TabringError {
  * `AccessError` unless it may write the document. After any other error the document is either intact or entirely
  * deleted; call the function again.
  *
+ * A page that has the document in its cache gets `deleted` once at its next visit, and its `synced` rejects; open the
+ * document again with a new `Y.Doc`. A copy in another provider, such as y-indexeddb, is stored again when it is next
+ * loaded, so delete it too. Two small marker keys remain.
+ *
+ * Edits from a closed page's outbox become orphans, which providers of that name report with the event `orphaned`. So
+ * do the edits of a device that starts a document offline, or closes before it has loaded, without knowing that the
+ * name was once deleted. An orphan is readable only together with the content that it was made in.
+ *
+ * A restore brings a deleted document back. With `existing: "replace"` it resets a changed one, as does a rewind of the
+ * bucket `$yjs`. For providers, a reset is a deletion that is followed by the earlier content.
+ *
  * ```ts
  * await deleteDocument(store, "last year's minutes");
  * ```

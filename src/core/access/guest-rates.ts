@@ -31,7 +31,13 @@ type GuestWork = "requests" | "messages" | "upkeep";
 /** What a message counts as when it arrives: a number of messages of its kind, and its bytes of content. */
 export type Price = readonly [GuestWork, count: number, bytes: number];
 
-/** The bytes that a request has made the cluster read and store. */
+/**
+ * The bytes that a request has made the cluster read and store.
+ *
+ * A read counts the keys and values or the items, including those that partitions read but the page leaves out. A list
+ * that is closed before its last page counts the rest that the member had gathered. A write to tables that is rejected
+ * as invalid counts as reading 256 KiB per item, up to 8 MiB.
+ */
 export interface Cost {
   readonly read: number;
   readonly written: number;

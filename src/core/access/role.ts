@@ -8,6 +8,10 @@ import { Misfit, type Shape, integer, list, object, or, text, where } from "../p
  *
  * A pattern names one key or, with a final `/`, everything below it. The segment `*` matches any one segment, `{self}`
  * the guest's person, and `{scope}` each scope of its grant. The pattern `/` matches everything.
+ *
+ * Patterns are not filters: a list must lie within one pattern that ends in `/`. A scan, or a query of an index with
+ * another partition key, needs the right to read the whole table. Patterns and scopes match every Unicode spelling of a
+ * name.
  */
 export interface Role {
   /** Keys that guests may get, list and follow, as `bucket/key`. */
@@ -36,7 +40,16 @@ export interface ReadWritePatterns {
   readonly write?: readonly string[] | undefined;
 }
 
-/** The limits for one person. Each member counts separately, except for `storedBytes`. */
+/**
+ * The limits for one person. Each member counts separately, except for `storedBytes`.
+ *
+ * A person may use four seconds' worth of a rate at once, and all persons of one grant together get 100 times the
+ * rates. Beyond a rate, a request fails with an `OverloadedError` and a channel message with a `ChannelLimitError`.
+ * Bulk calls and outboxes of over 32 keys keep to 90% of the rates, which leaves room for the user's own edits.
+ *
+ * The bytes that a request reads and stores are known only afterwards, so a person can go into debt. Its next requests
+ * then wait, or fail if that would take more than half of their timeout.
+ */
 export interface RoleLimits {
   /** The largest value, channel message or table request. The default is 64 KiB. */
   readonly valueBytes: number;
@@ -44,9 +57,19 @@ export interface RoleLimits {
    * The average rate of requests and, counted separately, of channel messages. The default is 50. A person may also
    * read 64 KiB a second for each, and get as much again as changes of its live values and lists. If this limit
    * is omitted, a get or put of one key counts as a tenth of a request, so that guests can import records.
+   *
+   * A put then counts another tenth for every ten live values and lists of guests that follow its key, up to one
+   * request. A role that states a rate needs 500 to import as quickly as the default. Changes beyond the rate are
+   * withheld, and the latest values are read within about twenty seconds.
    */
   readonly requestsPerSecond: number;
-  /** The average rate of bytes sent and, counted separately, of bytes that writes store. The default is 256 KiB. */
+  /**
+   * The average rate of bytes sent and, counted separately, of bytes that writes store. The default is 256 KiB.
+   *
+   * A put or delete stores its key, its value, the siblings that stay, about 200 bytes, and 25 for each clock entry. A
+   * write to tables counts every item in full, also if it was only checked or its condition failed, and about 500
+   * bytes.
+   */
   readonly bytesPerSecond: number;
   /** The number of live values and lists that one tab has open at once. The default is 64. */
   readonly follows: number;
@@ -55,6 +78,14 @@ export interface RoleLimits {
   /**
    * The bytes that the person may have in the whole cluster: values, files, keys, clock entries, tombstones and
    * history. Unlimited by default. Items of tables have no author, so a role with this limit cannot write to tables.
+   *
+   * A clock entry counts 25 bytes. A key counts about 200 bytes plus twice its length while the person has a clock
+   * entry in it. A file that does not fit fails before its first chunk, unless it is sealed. Deletes, and other writes
+   * that free space, always pass.
+   *
+   * Through one member, only tombstones can exceed the limit. Through several at once, a person can exceed it by what
+   * the others admitted in the last second, at most one quota for each. At most one more quota is possible while a
+   * member counts its records again after a crash, or while all holders of a key are away.
    */
   readonly storedBytes?: number | undefined;
 }
