@@ -124,6 +124,10 @@ describe("the checks detect mistakes", () => {
 describe.each(["CONTRIBUTING.md", ...pages()])("%s", (page) => {
   const text = textOf(page);
 
+  test("the page has at most 12,000 bytes", () => {
+    expect(Buffer.byteLength(text), "Say fewer things, or move details to doc comments").toBeLessThanOrEqual(12_000);
+  });
+
   test("every code block is run or checked", () => {
     const known = [SHELL, "mermaid", ...RUN.browser, ...RUN.node];
     for (const { language, line, code } of codeBlocks(page, text)) {
