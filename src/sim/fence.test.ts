@@ -332,6 +332,31 @@ describe("other members", () => {
     world.bringBack("a");
     expect([world.anywhere("x/gone"), world.setAside("k")]).toEqual([[], ["x/gone=old"]]);
   });
+
+  test("of an older build do not bring back a live value that is deleted while its replacements are set aside", () => {
+    const world = new ForgettingCluster(["k"], { r: 1, w: 1 });
+    world.add("a", { protocolMax: 4 }, "k");
+    world.wait(5_000);
+    const context = [{ actor: "c".repeat(48) as Actor, counter: 1 }];
+    world.put("k", "x/key", "live", { actor: context[0]!.actor });
+    world.simulator.network.cut(k, a);
+    for (const value of ["one", "two"]) world.put("a", "x/key", value, { context });
+    world.simulator.crash(a);
+    world.outlast("k");
+    world.simulator.heal();
+    world.simulator.diskOf(k).slow(100);
+    let isSettingAside = false;
+    world.onStep = (node, effects) => {
+      const stores = effects.filter((effect) => node === k && effect.kind === "store");
+      isSettingAside ||= JSON.stringify(stores).includes("$tabring-set-aside/");
+    };
+    world.simulator.restart(a);
+    world.until("the keeper sets the values aside", () => isSettingAside, 5);
+    world.put("k", "x/key", null, { context });
+    world.simulator.diskOf(k).recover();
+    world.wait(20_000);
+    expect([world.anywhere("x/key"), world.setAside("k")]).toEqual([[], ["x/key=one", "x/key=two"]]);
+  });
 });
 
 describe("the cost", () => {

@@ -1,6 +1,8 @@
 /** Whole stores of the recorded release 0.3.0, with their own codec and links, as members of a cluster that forgets. */
 
 import { expect, onTestFinished, test } from "vitest";
+import type { PutOptions } from "../api/requests.ts";
+import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { floorOf } from "../core/forgetting/horizon.ts";
 import { MemoryCluster, nodeId } from "../memory-cluster.ts";
 import { TabringStore } from "../store.ts";
@@ -94,4 +96,28 @@ test("a member of 0.3.0 that returns after the horizon catches up, and brings no
   await clock.pass(2 * HORIZON_MS);
   for (const n of [1, 2, 3]) expect(onDisk(n)).not.toContain("notes/gone");
   expect([await read(old, "gone"), await setAside()]).toEqual([[], ["notes/gone"]]);
+});
+
+test("a member of 0.3.0 catches up if the values that are set aside had replaced one that is still live", async () => {
+  const { clock, server: first, open } = await world();
+  let old = await open(2, "old");
+  const put = (store: TabringStore, text: string, options?: PutOptions) =>
+    clock.during(store.put("key", utf8Encode(text), { ...options, w: 1 }));
+  const read = async (store: TabringStore) => (await clock.during(store.get("key"))).values.map(utf8Decode);
+  const { context } = await put(first, "live");
+  await clock.pass(5_000);
+  await clock.during(first.close());
+  for (const text of ["one", "two"]) await put(old, text, { context });
+  await clock.during(old.close());
+  const server = await open(1, "new");
+  const tab = await open(3, "new");
+  await clock.pass(FORGOTTEN_MS);
+
+  old = await open(2, "old");
+  await clock.pass(HORIZON_MS);
+  const setAside = (await clock.during(server.setAside())).map(({ key }) => key);
+  expect([old.status.state, setAside]).toEqual(["online", ["key", "key"]]);
+  for (const store of [old, tab, server]) expect(await read(store)).toEqual(["live"]);
+  await put(old, "next", { context: (await clock.during(old.get("key"))).context });
+  expect(await read(server)).toEqual(["next"]);
 });

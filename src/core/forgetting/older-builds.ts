@@ -5,21 +5,22 @@
  *
  *   reading        this node's record is read
  *   setting aside  only on a keeper, as other members refuse the put: the values that it lacks are set aside
- *   passed         the rest of the record is merged and acknowledged as usual, with a tombstone in their place
+ *   reading again  because this node's record may have changed meanwhile
+ *   passed         the rest of the record is merged and acknowledged as usual
  *
  * Limits: PUTS_MAX puts; further ones are refused.
  */
 
 import { isKeeper } from "../membership/membership.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
-import type { Epoch, Key, NodeId, Ticket } from "../protocol/identifiers.ts";
+import type { Epoch, Key, NodeId, OperationId, Ticket } from "../protocol/identifiers.ts";
 import type { Message, ReplicaPut } from "../protocol/message.ts";
 import { type DvvSet, type Sibling, covers } from "../replica/dvvset.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Generation } from "./horizon.ts";
 import { recordsOf, without } from "./message-records.ts";
-import { setAsideRecords, withTombstoneFor } from "./set-aside.ts";
-import { replacesAny, verdictOn } from "./verdict.ts";
+import { setAsideRecords, withoutVersions } from "./set-aside.ts";
+import { replacedBy, verdictOn } from "./verdict.ts";
 
 const PUTS_MAX = 256;
 
@@ -29,13 +30,22 @@ export interface OlderBuildsActions {
   refuse(from: NodeId, put: ReplicaPut): void;
 }
 
+interface HeldPut {
+  readonly from: NodeId;
+  readonly epoch: Epoch;
+  put: ReplicaPut;
+  /** The versions that have been set aside, once no store is left. */
+  readonly setAside: Set<OperationId>;
+  stores: number;
+}
+
 type Records = Pick<Replica, "read" | "peek" | "merge" | "keepHint">;
 
 export class OlderBuilds {
   readonly #env: Environment;
   readonly #replica: Records;
   readonly #node: OlderBuildsActions;
-  readonly #puts = new Map<Ticket, { readonly from: NodeId; readonly epoch: Epoch; put: ReplicaPut; stores: number }>();
+  readonly #puts = new Map<Ticket, HeldPut>();
 
   constructor(env: Environment, replica: Records, actions: OlderBuildsActions) {
     this.#env = env;
@@ -58,7 +68,7 @@ export class OlderBuilds {
     if (message.kind !== "replica-put") return without(message, isDoubtful);
     if (this.#puts.size >= PUTS_MAX) return void this.#node.refuse(from, message);
     const ticket = this.#env.nextTicket();
-    this.#puts.set(ticket, { from, epoch: this.#env.epochOf(from), put: message, stores: 0 });
+    this.#puts.set(ticket, { from, epoch: this.#env.epochOf(from), put: message, setAside: new Set(), stores: 0 });
     this.#replica.read(message.key, { kind: "older-build", ticket });
     return undefined;
   }
@@ -66,21 +76,30 @@ export class OlderBuilds {
   onCompletion(ticket: Ticket, completion: Completion): void {
     const held = this.#puts.get(ticket);
     if (held === undefined) return;
+    const { key, set } = held.put;
+    const origin = { kind: "older-build", ticket } as const;
     if (completion.kind === "stored") {
-      if (--held.stores === 0) this.#end(ticket, true);
+      if (--held.stores === 0) this.#replica.read(key, origin);
       return;
     }
     if (completion.kind !== "read" || completion.outcome === "failed") return this.#end(ticket, false);
-    const { key, set } = held.put;
-    const { kept, setAside } = verdictOn(set, completion.set, (one) => (this.#isOld(one) ? "unknown" : "unsent"));
+    const own = completion.set;
+    const { kept, setAside } = verdictOn(set, own, (one) => (this.#isOld(one) ? "unknown" : "unsent"));
     if (setAside.length === 0) return this.#end(ticket, true);
     if (!isKeeper(this.#env.config) || !this.#env.mayAnswer(key)) return this.#end(ticket, false);
-    // An older build drops a version only for a clock that covers it. Otherwise it would show the value for ever, and
-    // never finish joining, because members refuse its record. That clock must not remove a value that is live here.
-    held.put = { ...held.put, set: replacesAny(set, completion.set) ? kept : withTombstoneFor(set, setAside) };
-    const records = setAside.flatMap((sibling) => setAsideRecords(key, sibling));
+    const unsaved = setAside.filter(({ operation }) => !held.setAside.has(operation));
+    if (unsaved.length === 0) {
+      // An older build drops a version only for a clock that covers it. Otherwise it would show the value for ever, and
+      // never finish joining, because members refuse its record. That clock must not remove a version that is live
+      // here, unless the rest of the record replaces it.
+      const replaced = replacedBy(kept, own);
+      const live = replacedBy(set, own).filter((one) => !replaced.includes(one));
+      held.put = { ...held.put, set: withoutVersions(set, setAside, live) };
+      return this.#end(ticket, true);
+    }
+    for (const { operation } of unsaved) held.setAside.add(operation);
+    const records = unsaved.flatMap((sibling) => setAsideRecords(key, sibling));
     held.stores = records.length;
-    const origin = { kind: "older-build", ticket } as const;
     for (const aside of records)
       if (this.#env.mayStore(aside.key)) this.#replica.merge(aside.key, aside.set, "repair", origin);
       else this.#replica.keepHint(aside.key, this.#env.listOf(aside.key)!.owners[0]!, aside.set, origin);

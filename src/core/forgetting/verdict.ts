@@ -21,7 +21,7 @@ export function verdictOn(own: DvvSet, theirs: DvvSet, pastOf: (sibling: Sibling
   const strangers = own.siblings.filter((one) => !isLive(one) && !one.dots.some((dot) => covers(theirs.clock, dot)));
   // Had the keeper ever seen the version that replaced one of its own, its own would be gone. So one of the strangers
   // is new. A tombstone may be kept on suspicion, because it removes only what its writer had read.
-  const isAhead = replacesAny(own, theirs);
+  const isAhead = replacedBy(own, theirs).length > 0;
   const isNew = (one: Sibling) => pastOf(one) === "unsent" || (isAhead && (strangers.length < 2 || one.value === null));
   const removed = strangers.filter((one) => !isNew(one));
   const values = removed.filter(({ value }) => value !== null);
@@ -38,9 +38,9 @@ export function verdictOn(own: DvvSet, theirs: DvvSet, pastOf: (sibling: Sibling
   return { kept: { clock, siblings }, deleted, setAside };
 }
 
-/** Whether `own` has replaced a version that `theirs` still has. */
-export function replacesAny(own: DvvSet, theirs: DvvSet): boolean {
-  return theirs.siblings.some((one) => !has(own, one) && one.dots.every((dot) => covers(own.clock, dot)));
+/** The versions that `own` has replaced, and that `theirs` still has. */
+export function replacedBy(own: DvvSet, theirs: DvvSet): Sibling[] {
+  return theirs.siblings.filter((one) => !has(own, one) && one.dots.every((dot) => covers(own.clock, dot)));
 }
 
 const has = (set: DvvSet, { operation }: Sibling): boolean => set.siblings.some((one) => one.operation === operation);
