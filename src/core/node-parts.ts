@@ -69,6 +69,7 @@ import { GetCoordinator } from "./requests/get-coordinator.ts";
 import { Hedging } from "./requests/hedging.ts";
 import { PutCoordinator } from "./requests/put-coordinator.ts";
 import { getQuorum, putQuorum, underPolicy } from "./requests/request-quorum.ts";
+import { unwritten } from "./requests/sole-attempts.ts";
 import type { StatisticsCollector } from "./statistics/cluster-statistics.ts";
 import { StatisticsRecorder } from "./statistics/statistics-recorder.ts";
 import type { SavedTables } from "./tables/tables.ts";
@@ -453,7 +454,8 @@ export class NodeParts {
     const list = this.#env.listOf(what.key);
     const view = this.membership.ring?.view;
     if (list === undefined || view === undefined || this.#host.phase() === "gone" || this.fence.isFenced) {
-      this.requests.onAnswer(request, { outcome: "failed", failure: { code: "not-ready" }, report: undefined });
+      const failure = unwritten("not-ready", what.kind === "put" ? what.write : undefined);
+      this.requests.onAnswer(request, { outcome: "failed", failure, report: undefined });
       return;
     }
     if (what.kind === "get") this.reapWatch.touched(what.key);

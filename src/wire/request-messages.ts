@@ -305,9 +305,9 @@ const isFinal = fromForm(5, finality, undefined);
 const FAILURES = {
   quorum: {},
   "too-many-siblings": { siblings, isFinal },
-  "not-ready": {},
+  "not-ready": { isFinal },
   overloaded: {},
-  storage: {},
+  storage: { isFinal },
 };
 type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" | "denied" | "too-old" | "lent" }>;
 const olderFailure = variant<OlderFailure, "code">("code", "the code of a failure", FAILURES);

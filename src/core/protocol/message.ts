@@ -845,9 +845,10 @@ export type RequestFailure =
   | { readonly code: "too-many-siblings"; readonly siblings: number; readonly isFinal?: true | undefined }
   /** Answers a put with `lendAbove`. Nothing was written, and the writer sends the put again with this dot. */
   | { readonly code: "lent"; readonly dot: Dot }
-  | { readonly code: "not-ready" }
+  /** `isFinal`, here and for "storage": the put had `lendAbove` and was not minted, so it can still get another dot. */
+  | { readonly code: "not-ready"; readonly isFinal?: true | undefined }
   | { readonly code: "overloaded" }
-  | { readonly code: "storage" }
+  | { readonly code: "storage"; readonly isFinal?: true | undefined }
   | { readonly code: "operation-reused" }
   /** `generation` is the stamp for a new write. It is absent if another coordinator may have stored this request. */
   | { readonly code: "too-old"; readonly generation: number | undefined }

@@ -28,7 +28,7 @@ import { memberOf } from "../membership/membership.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { ClientResult, ClientWrite } from "../protocol/message.ts";
 import { putQuorum, unansweredReport } from "./request-quorum.ts";
-import { asRepeat } from "./sole-attempts.ts";
+import { asRepeat, isUnwritten } from "./sole-attempts.ts";
 import { counterOf } from "../replica/dvvset.ts";
 import type { Environment } from "../protocol/environment.ts";
 
@@ -44,13 +44,15 @@ export interface ForwardingActions {
   exhausted(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void;
 }
 
+type ForwardedPut = ForwardedRequest & { readonly kind: "put" };
+
 interface Forwarded {
   readonly request: RequestId;
   /** What the next node is sent. */
   what: ForwardedRequest;
-  /** The request as it came, if it is the sole attempt of a put whose lent dot a fallback may be unable to mint. */
-  readonly sole: ForwardedRequest | undefined;
-  /** How often the request has been sent, not counting sole attempts that were refused unread. */
+  /** The request as it came, if it is the sole attempt of a put whose lent dot other nodes may be unable to mint. */
+  readonly sole: ForwardedPut | undefined;
+  /** How often the request has been sent, not counting sole attempts that are known to be unwritten. */
   attempts: number;
   deadline: Millis;
   readonly tried: Set<NodeId>;
@@ -79,7 +81,7 @@ function inDoubt(result: ClientResult): ClientResult {
 const needsAfter = ({ actor, after = 0, context }: ClientWrite): boolean =>
   after > 0 && after > counterOf(context, actor!);
 
-const isSoleLoan = (what: ForwardedRequest): boolean =>
+const isSoleLoan = (what: ForwardedRequest): what is ForwardedPut =>
   what.kind === "put" && what.write.lendAbove !== undefined && needsAfter(what.write);
 
 type Clients = Pick<ClientRequests, "onAnswer" | "onProgress">;
@@ -124,7 +126,7 @@ export class Forwarding {
     const forwarded: Forwarded = {
       request,
       what,
-      sole: !this.#isLight && isSoleLoan(what) ? what : undefined,
+      sole: isSoleLoan(what) ? what : undefined,
       attempts: 0,
       deadline: this.#env.now + timeoutMs,
       tried: new Set([this.#env.self, ...tried]),
@@ -178,15 +180,22 @@ export class Forwarding {
         result.failure.code === "storage" ||
         result.failure.code === "overloaded");
     if (retry) {
-      // Nothing was written, so the put may still get another dot. This node needs that if it has to stand in.
-      const isUnread = result.outcome === "failed" && result.failure.code === "overloaded" && forwarded.attempts === 1;
-      if (isUnread && forwarded.sole !== undefined) [forwarded.what, forwarded.attempts] = [forwarded.sole, 0];
+      if (result.outcome === "failed" && isUnwritten(result.failure)) this.#restoreSole(forwarded);
       forwarded.refusal = result;
       this.#next(forwarded);
     } else {
       this.#end(forwarded);
       this.#clients.onAnswer(forwarded.request, result);
     }
+  }
+
+  /** No node has the put, so the next coordinator may replace a lent dot whose predecessors it lacks. */
+  #restoreSole(forwarded: Forwarded): void {
+    if (forwarded.sole === undefined || forwarded.attempts > 1) return;
+    forwarded.what = forwarded.sole;
+    forwarded.attempts = 0;
+    // Asking for an omitted value would take a second attempt.
+    this.#largePuts.delete(forwarded.sole.write.operation);
   }
 
   onPeerDown(peer: NodeId): void {

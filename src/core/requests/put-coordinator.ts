@@ -24,7 +24,7 @@ import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from
 import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport, NoRoom } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import { type Quorum, ownersNeeded } from "./request-quorum.ts";
-import { HeldValues } from "./sole-attempts.ts";
+import { HeldValues, unwritten } from "./sole-attempts.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
@@ -266,7 +266,7 @@ export class PutCoordinator {
                 ? { code: "operation-reused" }
                 : completion.refusal === "too-old"
                   ? { code: "too-old", generation: horizonOf(this.#env.ring?.view)?.generation }
-                  : { code: completion.refusal === "moved" ? "not-ready" : "storage" };
+                  : unwritten(completion.refusal === "moved" ? "not-ready" : "storage", put.write);
           this.#fail(put, failure);
         } else this.#evaluate(put);
         break;

@@ -10,7 +10,7 @@ import { crc32 } from "../../base/crc32.ts";
 import { isGuestId } from "../access/person.ts";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
-import type { ClientWrite, CoordinateGet, CoordinatePut } from "../protocol/message.ts";
+import type { ClientWrite, CoordinateGet, CoordinatePut, RequestFailure } from "../protocol/message.ts";
 import type { ForwardedRequest } from "./forwarded-request.ts";
 
 const ATTEMPTS_MAX = 4_096;
@@ -21,6 +21,19 @@ const HELD_BYTES_MAX = 32 * 1_048_576;
 export function asRepeat(what: ForwardedRequest): ForwardedRequest {
   if (what.kind === "get" || what.write.lendAbove === undefined) return what;
   return { ...what, write: { ...what.write, lendAbove: undefined } };
+}
+
+/** A coordinator's failure before it has minted the write. */
+export function unwritten(code: "not-ready" | "storage", write: ClientWrite | undefined): RequestFailure {
+  return write?.lendAbove === undefined ? { code } : { code, isFinal: true };
+}
+
+/**
+ * Whether the failure of a sole attempt proves that no node has written it. "overloaded" is given before any work
+ * begins. The other codes may come from a member that has handed the put on to a silent one, so they need `isFinal`.
+ */
+export function isUnwritten(failure: RequestFailure): boolean {
+  return failure.code === "overloaded" || ("isFinal" in failure && failure.isFinal === true);
 }
 
 /** A duplicated frame could be written after its first copy was answered with "nothing was written". */

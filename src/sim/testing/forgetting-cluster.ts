@@ -2,7 +2,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { utf8Decode, utf8Encode } from "../../base/bytes.ts";
-import { DynamoNode } from "../../core/dynamo-node.ts";
+import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import { floorOf } from "../../core/forgetting/horizon.ts";
 import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../../core/forgetting/set-aside.ts";
 import { type ClusterParameters, type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
@@ -26,7 +26,7 @@ const textsIn = (set: DvvSet | undefined) =>
         .map((one) => utf8Decode(one)!)
         .sort();
 
-/** Names that begin with "k" are keepers. The first name founds the cluster. */
+/** Names that begin with "k" are keepers, and with "light" light clients. The first name founds the cluster. */
 export class ForgettingCluster {
   readonly simulator: Simulator;
   readonly notes: { readonly node: NodeId; readonly note: Note }[] = [];
@@ -37,7 +37,7 @@ export class ForgettingCluster {
   constructor(names: readonly string[], parameters: Partial<ClusterParameters> = {}, config: Partial<Config> = {}) {
     this.#parameters = parametersFrom({ n: 3, r: 2, w: 2, partitions: 8, ...parameters });
     this.simulator = new Simulator(1, {
-      makeNode: (options) => new DynamoNode(options),
+      makeNode: (options, light) => (light ? new DynamoClient(options) : new DynamoNode(options)),
       network: calmNetwork,
       storage: calmStorage,
       codec: { encode: encodeMessage, decode: decodeMessage },
@@ -65,6 +65,7 @@ export class ForgettingCluster {
       config: { ...defaultConfig, dormantAfterMs: 5_000, ...own, ...config },
       found: seed === undefined ? this.#parameters : undefined,
       seeds: seed === undefined ? [] : [idOf(seed)],
+      light: name.startsWith("light"),
     });
     this.wait(2_000);
   }

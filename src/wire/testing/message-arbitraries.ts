@@ -262,7 +262,8 @@ const report: fc.Arbitrary<RequestReport> = record({
 );
 
 const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
-  record({ code: fc.constantFrom("quorum", "not-ready", "overloaded", "storage", "operation-reused") }),
+  record({ code: fc.constantFrom("quorum", "overloaded", "operation-reused") }),
+  record({ code: fc.constantFrom("not-ready", "storage"), isFinal: maybe(fc.constant(true)) }),
   record({ code: fc.constant("too-old"), generation: maybe(fc.nat()) }),
   record({ code: fc.constant("too-many-siblings"), siblings: fc.nat(4_096), isFinal: maybe(fc.constant(true)) }),
   record({ code: fc.constant("lent"), dot: record({ actor, counter: fc.integer({ min: 1 }) }) }),
