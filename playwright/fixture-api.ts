@@ -1,5 +1,6 @@
 /** The public types of `tabring/playwright`. */
 
+import type { Server } from "node:http";
 import type { BrowserContext, BrowserContextOptions, JSHandle, Page } from "@playwright/test";
 import type { GrantOptions, Invite, Store } from "../src/api.ts";
 import type { ServerOptions } from "../signaling/server-options.ts";
@@ -15,8 +16,33 @@ export interface TabringOptions extends Omit<
   "port" | "host" | "http" | "https" | "address" | "dataFolder"
 > {
   /**
-   * The page that devices open, relative to `staticFolder` or, without that option, to Playwright's `baseURL`. It may
-   * also be an absolute URL.
+   * Starts your application's server instead of the fixture's. It is called in the test's process, for each test and
+   * each restart. Devices then open their page without the secret. It excludes the options of `startServer`.
+   *
+   * ```ts
+   * test.use({
+   *   tabringOptions: {
+   *     async app({ http, dataFolder }) {
+   *       http.on("request", (_, response) => response.end("Your pages and routes"));
+   *       return startServer({ http, dataFolder, capacity: 1 });
+   *     },
+   *   },
+   * });
+   * ```
+   */
+  readonly app?: StartApp;
+  /** Signs a new device in, once its first tab has loaded. `user` is {@link DeviceOptions.user}. */
+  readonly signIn?: (page: Page, user: string) => Promise<unknown>;
+  /**
+   * Whether HTTP requests fail too, including those of page loads and service workers: all requests of an offline
+   * device, and requests to the server across a partition. The default is true with `app`, and otherwise false.
+   *
+   * The browser's HTTP cache is off meanwhile. Older versions of Playwright, such as 1.49, cannot cut a service worker.
+   */
+  readonly cutHttp?: boolean;
+  /**
+   * The page that devices open, relative to the server of `app` or `staticFolder`, and otherwise to Playwright's
+   * `baseURL`. It may also be an absolute URL.
    */
   readonly path?: string;
   /** The default time limit of all waits; 20,000 by default. */
@@ -30,9 +56,30 @@ export interface TabringOptions extends Omit<
   readonly trace?: "on" | "off" | "retain-on-failure";
 }
 
+/** What the fixture gives to {@link TabringOptions.app}. Pass both to `startServer`. */
+export interface AppSetup {
+  /** Listens on a free loopback port, the same after a restart. Add your routes to it. The fixture closes it. */
+  readonly http: Server;
+  /** Empty when the test begins, and kept across restarts. Your own files, such as sessions, may go here too. */
+  readonly dataFolder: string;
+}
+
+/** What {@link TabringOptions.app} returns. The result of `startServer` fits. */
+export interface RunningApp {
+  /** The store of the application's Tabring server. */
+  readonly store: Store;
+  /** Closes the Tabring server, and whatever else the application has opened. */
+  close(): Promise<void>;
+}
+
+/** The type of {@link TabringOptions.app}. */
+export type StartApp = (setup: AppSetup) => Promise<RunningApp>;
+
 /** The options of {@link Tabring.device}. */
 export interface DeviceOptions {
-  /** The address to open instead of {@link Tabring.link}, such as a guest link. It may be relative to that link. */
+  /** Who signs in with {@link TabringOptions.signIn}; the device's name by default. With `null`, nobody does. */
+  readonly user?: string | null;
+  /** The address to open instead of the usual page, such as a guest link. It may be relative to that page. */
   readonly link?: string | URL;
   /** Opens the invite link as a light client. It cannot be combined with `link`. */
   readonly light?: boolean;
@@ -71,7 +118,7 @@ export type Party = Device | TestServer;
  * The fixture `tabring`: one test's server, devices and network.
  *
  * It controls only the stores in its devices' pages: not those in workers, or in Playwright's own `page`. Network
- * faults affect Tabring's data channels, and WebSockets whose path ends in `/signal`.
+ * faults affect Tabring's data channels, WebSockets whose path ends in `/signal`, and with `cutHttp` HTTP requests.
  */
 export interface Tabring {
   /** The test's own server. It has a free port, a temporary data folder and a new cluster. */
@@ -81,8 +128,8 @@ export interface Tabring {
   /** The devices in the order of their creation, including closed ones. */
   readonly devices: readonly Device[];
   /**
-   * Creates a device with an empty disk, and opens its first tab. Resolves when the page has loaded, which may be
-   * before it has opened its store. The name must be unique: 1 to 32 letters, digits, "-" or "_", and not "server".
+   * Creates a device with an empty disk, opens its first tab, and signs in if the options have `signIn`. The page may
+   * open its store later. The name must be unique: 1 to 32 letters, digits, "-" or "_", and not "server".
    */
   device(name: string, options?: DeviceOptions): Promise<Device>;
   /** Returns a guest link that the server grants. `expiresMs` defaults to one hour. The role must exist. */
@@ -98,14 +145,14 @@ export interface Tabring {
    * writes in their outboxes and no hints for each other. The default is the same as for `online`. Rejects with a
    * `NotReadyError` that says who is behind.
    *
-   * It cannot read the disk of a server that your application runs itself. Pass the devices to compare only those.
+   * It cannot read the disk of a server that runs outside the fixture. Pass the devices to compare only those.
    */
   converged(parties?: readonly Party[], options?: WaitOptions): Promise<void>;
   /**
    * Splits the network into these groups, and one more group of everything that is not listed, including the server and
    * later devices. Nothing passes between groups, also after a reload or in a new tab. Replaces an earlier partition.
    *
-   * `server` also stands for a server that your application runs itself.
+   * `server` also stands for a server that runs outside the fixture.
    */
   partition(...groups: readonly (readonly Party[])[]): Promise<void>;
   /** Ends the partition, and brings offline devices back online. Throttled devices stay throttled. */
@@ -143,7 +190,7 @@ export interface Device {
   ): Promise<Result>;
   /**
    * Disconnects the device from the server and from all other devices, including WebRTC, or reconnects it. Its tabs
-   * still reach each other over their existing links, and its pages still load.
+   * still reach each other over their existing links. Its pages still load, unless `cutHttp` applies.
    */
   setOffline(offline: boolean): Promise<void>;
   /**
@@ -166,7 +213,7 @@ export interface Device {
   reopen(link?: string | URL): Promise<Page>;
 }
 
-/** The server of one test. It runs in the test's process. */
+/** The server of one test: the fixture's own, or that of `app`. It runs in the test's process. */
 export interface TestServer {
   /** The server's name in messages and traces. */
   readonly name: "server";
@@ -179,7 +226,7 @@ export interface TestServer {
   /** The store of the server's node. Each start has a new one. Throws a `NotReadyError` while the server is stopped. */
   readonly store: Store;
   /**
-   * Stops the server and keeps its data folder. Pages from `staticFolder` cannot load until it starts again. Does
+   * Stops the server and keeps its data folder. The pages that it serves cannot load until it starts again. Does
    * nothing if the server is stopped.
    */
   stop(): Promise<void>;

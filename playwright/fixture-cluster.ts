@@ -3,11 +3,13 @@
 import type { Browser } from "@playwright/test";
 import { InvalidArgumentError, OBJECT, kind, parseArgument } from "../src/driver/arguments.ts";
 import { inviteLink } from "../src/open/invite.ts";
+import { startServer } from "../signaling/store-server.ts";
 import { type Sample, obstaclesToOnline, replicaDifferences, unfinishedWork, unobservedMembers } from "./agreement.ts";
+import { startApp } from "./app-server.ts";
 import type { Device, DeviceOptions, Party, Tabring, TabringOptions, WaitOptions } from "./fixture-api.ts";
 import { type DeviceHost, FixtureDevice, NOTHING_CHANGED } from "./fixture-device.ts";
 import { DEVICE_NAME, LINK, NO_DEVICE, deviceOptionsOf, waitOptionsOf } from "./fixture-options.ts";
-import { FixtureServer } from "./fixture-server.ts";
+import { FixtureServer, type Start } from "./fixture-server.ts";
 import { Network } from "./network.ts";
 import { type Outcome, TraceFile } from "./trace-file.ts";
 import { Waits } from "./waits.ts";
@@ -43,6 +45,8 @@ export class FixtureCluster implements Tabring {
       trace: options.trace === "off" ? undefined : new TraceFile(),
       timeoutMs: options.timeoutMs ?? TIMEOUT_MS,
       act: (label, action) => this.#act(label, action),
+      cutsHttp: options.cutHttp ?? options.app !== undefined,
+      serverPort: () => this.#server.address.port,
       resolve: (link) => this.#resolve(link),
       announceNetwork: () => this.#announceNetwork(),
     };
@@ -50,8 +54,10 @@ export class FixtureCluster implements Tabring {
 
   static async open(options: TabringOptions, surroundings: Surroundings): Promise<FixtureCluster> {
     const cluster = new FixtureCluster(options, surroundings);
-    const { path: _path, timeoutMs: _timeoutMs, trace: _trace, ...forServer } = options;
-    cluster.#server = await FixtureServer.open(forServer, cluster.#host);
+    const { app, signIn: _in, cutHttp: _cut, path: _path, timeoutMs: _ms, trace: _trace, ...forServer } = options;
+    const start: Start = (port, dataFolder) =>
+      app === undefined ? startServer({ ...forServer, port, dataFolder }) : startApp(app, port, dataFolder);
+    cluster.#server = await FixtureServer.open(start, cluster.#host);
     return cluster;
   }
 
@@ -69,7 +75,12 @@ export class FixtureCluster implements Tabring {
 
   async device(name: string, options?: DeviceOptions): Promise<Device> {
     parseArgument("The name of a device", name, DEVICE_NAME, NO_DEVICE);
-    const { link, light = false, context, throttle = null } = deviceOptionsOf(options);
+    const { user, link, light = false, context, throttle = null } = deviceOptionsOf(options);
+    const { signIn } = this.#options;
+    if (typeof user === "string" && signIn === undefined)
+      throw new InvalidArgumentError(
+        `The fixture does not know how to sign ${user} in. ${NO_DEVICE} Set \`tabringOptions.signIn\`.`,
+      );
     if (this.#names.has(name))
       throw new InvalidArgumentError(
         `This test already has a device named ${name}. ${NO_DEVICE} Call its \`newTab\` or \`reopen\` instead.`,
@@ -78,8 +89,7 @@ export class FixtureCluster implements Tabring {
       throw new InvalidArgumentError(
         `The link decides whether a device is a light client. ${NO_DEVICE} Omit \`light\` or \`link\`.`,
       );
-    const address =
-      link === undefined ? inviteLink({ ...this.#server.invite, light }, this.#knownPage()).href : this.#resolve(link);
+    const address = link === undefined ? this.#entryTo(this.#knownPage(), light) : this.#resolve(link);
     this.#names.add(name);
     const browserContext = await this.#surroundings.browser.newContext(context).catch((cause: unknown) => {
       this.#names.delete(name);
@@ -91,7 +101,9 @@ export class FixtureCluster implements Tabring {
     this.#host.network.add(name);
     this.#host.network.throttle(name, throttle);
     await this.#announceNetwork();
-    await device.newTab();
+    const page = await device.newTab();
+    if (signIn !== undefined && user !== null)
+      await this.#act(`Sign in as ${user ?? name} on ${name}`, () => signIn(page, user ?? name));
     return device;
   }
 
@@ -160,8 +172,8 @@ export class FixtureCluster implements Tabring {
 
   /** The application's page, or undefined if the options name none. */
   get #page(): URL | undefined {
-    const { staticFolder, path = "" } = this.#options;
-    const base = staticFolder === undefined ? this.#surroundings.baseURL : this.#server.address.href;
+    const { app, staticFolder, path = "" } = this.#options;
+    const base = (app ?? staticFolder) === undefined ? this.#surroundings.baseURL : this.#server.address.href;
     return URL.canParse(path, base) ? new URL(path, base) : undefined;
   }
 
@@ -170,7 +182,7 @@ export class FixtureCluster implements Tabring {
     if (page !== undefined) return page;
     throw new InvalidArgumentError(
       "The fixture does not know where the application is. Nothing was opened. " +
-        "Set `tabringOptions.staticFolder` or Playwright's `baseURL`, or pass an absolute `link`.",
+        "Set `app` or `staticFolder` in `tabringOptions`, or Playwright's `baseURL`, or pass an absolute `link`.",
     );
   }
 
@@ -179,7 +191,13 @@ export class FixtureCluster implements Tabring {
     if (URL.canParse(link)) return link;
     const url = new URL(link, this.#knownPage());
     // A relative link without an invite of its own is another page of the same application and cluster.
-    return /\b(secret|grant)=/.test(url.hash) ? url.href : inviteLink(this.#server.invite, url).href;
+    return /\b(secret|grant)=/.test(url.hash) ? url.href : this.#entryTo(url);
+  }
+
+  /** An application with its own server decides who gets in, so its pages get the secret only if the test asks. */
+  #entryTo(page: URL, light = false): string {
+    if (this.#options.app !== undefined && !light) return page.href;
+    return inviteLink({ ...this.#server.invite, light }, page).href;
   }
 
   #partiesIn(what: string, given: unknown): OwnParty[] {
@@ -223,7 +241,7 @@ export class FixtureCluster implements Tabring {
     );
   }
 
-  /** Omits the server's store if no device is in its cluster, as when the application brings its own server. */
+  /** Omits the server's store if no device is in its cluster, as when the application's server runs elsewhere. */
   #relevant(samples: readonly Sample[]): readonly Sample[] {
     const own = samples.filter(({ status }) => status.cluster === this.#server.invite.cluster);
     return own.length === 1 && own[0]!.name === "the server" ? samples.filter((each) => each !== own[0]) : samples;

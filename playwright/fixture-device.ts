@@ -8,6 +8,7 @@ import type { Sample } from "./agreement.ts";
 import type { Device, Throttle, Traffic } from "./fixture-api.ts";
 import { throttleOf } from "./fixture-options.ts";
 import type { ServerHost } from "./fixture-server.ts";
+import { HttpGate } from "./http-gate.ts";
 import type { Network } from "./network.ts";
 import { type AgentGlobal, type AgentHost, BINDING, agentScript } from "./page-agent.ts";
 import { type PausedPage, crashPages, pausePage } from "./renderer.ts";
@@ -22,6 +23,8 @@ export interface DeviceHost extends ServerHost {
   readonly network: Network;
   readonly waits: Waits;
   readonly timeoutMs: number;
+  readonly cutsHttp: boolean;
+  serverPort(): string;
   /** Resolves a link that a test has passed. */
   resolve(link: unknown): string;
   /** Tells all pages of all devices what they can reach now. */
@@ -34,6 +37,7 @@ export class FixtureDevice implements Device {
   readonly errors: Error[] = [];
   readonly #host: DeviceHost;
   readonly #link: string;
+  readonly #http: HttpGate | undefined;
   /** The tabs that the test has opened. Unlike a popup, each of them is expected to open a store. */
   readonly #own = new WeakSet<Page>();
   #paused: PausedPage[] | undefined;
@@ -43,6 +47,7 @@ export class FixtureDevice implements Device {
     this.context = context;
     this.#link = link;
     this.#host = host;
+    this.#http = host.cutsHttp ? new HttpGate(context, host.serverPort()) : undefined;
   }
 
   static async attach(name: string, context: BrowserContext, link: string, host: DeviceHost): Promise<FixtureDevice> {
@@ -183,7 +188,10 @@ export class FixtureDevice implements Device {
 
   /** Resolves once every page enforces the current network. A page that loads later asks for it by itself. */
   async announceNetwork(): Promise<void> {
-    const script = `globalThis.__tabring?.update(${JSON.stringify(this.#host.network.reachOf(this.name))})`;
+    const reach = this.#host.network.reachOf(this.name);
+    // HTTP comes first, because a page may fetch as soon as it gets the event "online".
+    await this.#http?.update(reach);
+    const script = `globalThis.__tabring?.update(${JSON.stringify(reach)})`;
     if (this.#paused !== undefined) await Promise.all(this.#paused.map((page) => page.run(script)));
     // A call fails if its document is gone, and with it the document's connections.
     else await Promise.allSettled(this.#frames.map((frame) => frame.evaluate(script)));

@@ -4,6 +4,8 @@ import { resolve } from "node:path";
 import {
   ANY,
   FLAG,
+  FUNCTION,
+  InvalidArgumentError,
   type Kinds,
   MILLIS_MAX,
   OBJECT,
@@ -39,6 +41,7 @@ export const DEVICE_NAME = kind(
   `1 to 32 letters, digits, "-" or "_", other than "${SERVER}"`,
   (given) => typeof given === "string" && /^[\p{L}\p{N}_-]{1,32}$/u.test(given) && given !== SERVER,
 );
+const USER = kind("a string, or null for nobody", (given) => typeof given === "string" || given === null);
 export const NO_DEVICE = "No device was created.";
 
 /** `root` is the folder that `staticFolder` is relative to. `startServer` validates the server's options. */
@@ -47,12 +50,21 @@ export function tabringOptionsOf(given: unknown, root: string): TabringOptions {
   const kinds = {
     ...Object.fromEntries(forServer.map((name) => [name, ANY])),
     staticFolder: TEXT,
+    app: FUNCTION,
+    signIn: FUNCTION,
+    cutHttp: FLAG,
     path: TEXT,
     timeoutMs: TIMEOUT,
     trace: oneOf("on", "off", "retain-on-failure"),
   } as Kinds<TabringOptions>;
   const options = parseOptions("tabringOptions", given, kinds, NOTHING_STARTED, "refused");
-  const { staticFolder } = options;
+  const { app, staticFolder } = options;
+  const ignored = forServer.find((name) => Reflect.get(options, name) !== undefined);
+  if (app !== undefined && ignored !== undefined)
+    throw new InvalidArgumentError(
+      `With \`app\`, the fixture starts no server of its own, so \`${ignored}\` would have no effect. ` +
+        `${NOTHING_STARTED} Remove it from \`tabringOptions\`, and configure the server in \`app\`.`,
+    );
   return staticFolder === undefined ? options : { ...options, staticFolder: resolve(root, staticFolder) };
 }
 
@@ -60,10 +72,12 @@ export function deviceOptionsOf(given: unknown): DeviceOptions {
   const options = parseOptions<DeviceOptions>(
     "device",
     given,
-    { link: LINK, light: FLAG, context: OBJECT, throttle: SPEED },
+    // Only `ANY` keeps a null.
+    { user: ANY, link: LINK, light: FLAG, context: OBJECT, throttle: SPEED },
     NO_DEVICE,
     "refused",
   );
+  parseArgument("The option `user` of device", options.user ?? null, USER, NO_DEVICE);
   return options.throttle === undefined ? options : { ...options, throttle: throttleOf(options.throttle, NO_DEVICE) };
 }
 

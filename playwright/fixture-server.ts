@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Invite, Store } from "../src/api.ts";
 import { NotReadyError } from "../src/base/errors.ts";
-import { type ServerOptions, type TabringServer, startServer } from "../signaling/store-server.ts";
 import type { Sample } from "./agreement.ts";
+import type { Started } from "./app-server.ts";
 import type { TestServer } from "./fixture-api.ts";
 import { SERVER } from "./network.ts";
 import { probeOf } from "./store-probe.ts";
@@ -19,32 +19,35 @@ export interface ServerHost {
   act<Result>(label: string, action: () => Promise<Result>): Promise<Result>;
 }
 
+/** Starts the fixture's own server or the application's. Port 0 means any free port. */
+export type Start = (port: number, dataFolder: string) => Promise<Started>;
+
 export class FixtureServer implements TestServer {
   readonly name = SERVER;
   readonly dataFolder: string;
-  readonly #options: ServerOptions;
+  readonly #start: Start;
   readonly #host: ServerHost;
   /** The latest start. It still knows the address and the invite after it has stopped. */
-  #latest: TabringServer;
+  #latest: Started;
   #isRunning = true;
   /** Starts and stops run one after another, because only one server can use the port and the folder. */
   #turn: Promise<unknown> = Promise.resolve();
   #flush: (() => void) | undefined;
 
-  private constructor(first: TabringServer, options: ServerOptions & { dataFolder: string }, host: ServerHost) {
-    this.dataFolder = options.dataFolder;
-    this.#options = { ...options, port: Number(first.address.port) };
+  private constructor(first: Started, start: Start, dataFolder: string, host: ServerHost) {
+    this.dataFolder = dataFolder;
+    this.#start = start;
     this.#host = host;
     this.#latest = first;
     this.#record();
   }
 
-  static async open(given: ServerOptions, host: ServerHost): Promise<FixtureServer> {
-    const options = { ...given, port: 0, dataFolder: await mkdtemp(join(tmpdir(), "tabring-test-")) };
+  static async open(start: Start, host: ServerHost): Promise<FixtureServer> {
+    const dataFolder = await mkdtemp(join(tmpdir(), "tabring-test-"));
     try {
-      return new FixtureServer(await startServer(options), options, host);
+      return new FixtureServer(await start(0, dataFolder), start, dataFolder, host);
     } catch (error) {
-      await rm(options.dataFolder, { recursive: true, force: true });
+      await rm(dataFolder, { recursive: true, force: true });
       throw error;
     }
   }
@@ -54,7 +57,7 @@ export class FixtureServer implements TestServer {
   }
 
   get invite(): Invite {
-    return this.#latest.invite;
+    return this.#latest.store.invite;
   }
 
   get isRunning(): boolean {
@@ -74,7 +77,7 @@ export class FixtureServer implements TestServer {
     return this.#host.act("Start the server", () =>
       this.#inTurn(async () => {
         if (this.#isRunning) return;
-        this.#latest = await startServer(this.#options);
+        this.#latest = await this.#start(Number(this.address.port), this.dataFolder);
         this.#isRunning = true;
         this.#record();
       }),

@@ -4,7 +4,7 @@
  * means that there is no moment between opening a store and applying the partition.
  *
  * The server is on exactly one side, so its relay cannot carry data between two sides. Other traffic of the page, such
- * as HTTP requests and a bundler's WebSocket, is not affected.
+ * as a bundler's WebSocket, is not affected. For HTTP requests, see `http-gate.ts`.
  *
  * `installGate` is sent to the page as text, so it must not refer to anything outside its own body.
  */

@@ -161,6 +161,8 @@ test("wrong arguments are rejected by name, and change nothing", async ({ tabrin
     [() => tabring.device("server"), "The name of a device"],
     [() => tabring.device("bob", { ligth: true } as never), "ligth"],
     [() => tabring.device("bob", { light: true, link: "other/" }), "Omit `light` or `link`"],
+    [() => tabring.device("bob", { user: "bob" }), "Set `tabringOptions.signIn`"],
+    [() => tabring.device("bob", { user: 7 as never }), "`user`"],
     [() => tabring.device("bob", { link: "http://" }), "`link`"],
     [() => tabring.device("bob", { context: { viewport: 1 as never } }), "viewport"],
     [() => tabring.partition(ada as never), "A group of partition"],
