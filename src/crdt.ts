@@ -5,14 +5,13 @@
  */
 
 import type { BucketOptions } from "./api.ts";
-import { toHex } from "./base/bytes.ts";
+import { actors } from "./bindings/page-actors.ts";
 import { WrongKindError } from "./bindings/wrong-kind-error.ts";
 import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
 import { CHANGE_IS_BLIND, CHANGE_REMOVES, CODEC_RUNS } from "./store/change-traits.ts";
 import { CHANGE_INTENT } from "./store/extension-host.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
-import { OwnActors } from "./reconcile/own-actors.ts";
 import * as counters from "./reconcile/up-down-counter.ts";
 
 export { WrongKindError };
@@ -77,8 +76,6 @@ const SETS: Mergeable<ReadonlySet<sets.SetItem>, sets.ObservedSet> = {
 const NOTHING = "Nothing was sent.";
 const WHOLE = kind("a whole number", Number.isSafeInteger);
 const ITEM = kind("a string or a finite number", sets.isItem);
-
-const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8))));
 
 /**
  * Returns the options for a bucket of counters. Additions from all devices are summed, including those made offline.

@@ -67,6 +67,11 @@ export class OwnActors {
     return [actor, next];
   }
 
+  /** Has the effect of a reload, for simulations that run many pages in one process. */
+  forget(): void {
+    this.#latest.clear();
+  }
+
   /** Whether this page has made the step. */
   owns([actor]: Step): boolean {
     return this.#latest.has(actor);

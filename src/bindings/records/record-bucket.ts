@@ -13,6 +13,7 @@ import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CODEC_RUNS } from "../../store/change
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json } from "../../store/json.ts";
 import { type SchemaValidator, type Validator, validatorIn } from "../../store/schema.ts";
+import { actors } from "../page-actors.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
 import { LastViews, type ViewCall } from "./last-views.ts";
 import { RecordSchema } from "./record-schema.ts";
@@ -20,7 +21,6 @@ import {
   IMPLIED,
   NOTHING,
   type View,
-  actors,
   guessRank,
   historyOf,
   namesChanged,

@@ -1,19 +1,16 @@
 /** Converts between records and the plain objects that callers see, and finds the fields that a caller has changed. */
 
-import { toHex } from "../../base/bytes.ts";
 import { InvalidArgumentError, isPlain, kind, parseArgument } from "../../driver/arguments.ts";
 import { type FieldChange, type FieldRecord, type Seen, changed, hasSeen } from "../../reconcile/field-record.ts";
-import { OwnActors } from "../../reconcile/own-actors.ts";
 import { HISTORY_FIELD, digestOf, laterThan } from "../../reconcile/record-format.ts";
 import { exactJson, isJson } from "../../store/json.ts";
+import { actors } from "../page-actors.ts";
 
 export const NOTHING = "Nothing was sent.";
 const RECORD = kind("a plain object", (given) => isPlain(given) && isJson(given));
 
 /** A registered symbol, because a value and the function that receives it may come from different bundles. */
 const HISTORY = Symbol.for("tabring.record-history");
-
-export const actors = new OwnActors(() => toHex(crypto.getRandomValues(new Uint8Array(8))));
 
 /** The value of each field as JSON. */
 export type Texts = ReadonlyMap<string, string>;

@@ -1,6 +1,7 @@
 /** One keeping server with default options, and the devices that visit it, on a clock that can skip idle time. */
 
 import type { Prng } from "../../base/prng.ts";
+import { actors } from "../../bindings/page-actors.ts";
 import * as keeperCode from "../../core/keeper-parts.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { PROTOCOL } from "../../core/protocol/protocol-versions.ts";
@@ -103,6 +104,7 @@ export class Site {
 
   /** Opens a fresh store. Each guest is a user of its own, with the role "visitor". */
   async open({ name, kind, line, database, keyring, member }: Device): Promise<Page> {
+    actors.forget();
     const [random, clock] = [this.#random, new PageClock(this.clock)];
     const grant = async (): Promise<string> => {
       if (line.silence !== "none") throw new Error("the login's server does not respond");

@@ -9,10 +9,9 @@ export const BOUNDED = ["server's disk", "largest clock", "new device's download
 
 /**
  * The values of these buckets are a counter and records that all visitors change. Such a value keeps an entry for each
- * page load that has changed it, which forgetting cannot drop. Their size is reported, and left out of the other sizes.
+ * page load that has changed it, which forgetting cannot drop. The sizes are reported with and without these values.
  */
 const MERGED_BUCKETS = ["likes/", "cards/"];
-const MERGED = "counters and records, unbounded";
 
 /** The samples of each size in one period. */
 export class Sizes {
@@ -25,7 +24,7 @@ export class Sizes {
     return [...this.#sums.keys()];
   }
 
-  add(name: (typeof BOUNDED)[number] | typeof MERGED | `  ${string}`, size: number): void {
+  add(name: (typeof BOUNDED)[number] | `  ${string}`, size: number): void {
     const { total = 0, count = 0 } = this.#sums.get(name) ?? {};
     this.#sums.set(name, { total: total + size, count: count + 1 });
   }
@@ -36,7 +35,7 @@ export class Sizes {
   }
 
   addDownload(bytes: number): void {
-    this.add("new device's download", bytes - this.#mergedBytes);
+    this.#addBounded("new device's download", bytes);
   }
 
   addCache(entries: ReadonlyMap<string, unknown>): void {
@@ -45,7 +44,7 @@ export class Sizes {
       const part = /^[^/]*(\/[a-z]+\b(\/\$?[a-z]{2,})?)?/.exec(entry[0])![0];
       parts.set(part, (parts.get(part) ?? 0) + sizeOf(entry));
     }
-    this.add("returning device's cache", sizeOf([...entries]) - this.#mergedBytes);
+    this.#addBounded("returning device's cache", sizeOf([...entries]));
     for (const [part, size] of parts) this.add(`  device: ${part}`, size);
   }
 
@@ -65,10 +64,14 @@ export class Sizes {
         if (MERGED_BUCKETS.some((bucket) => keyOfRecord(key).startsWith(bucket)))
           for (const sibling of siblings) this.#mergedBytes += sibling.value?.length ?? 0;
       }
-    this.add("server's disk", bytes - this.#mergedBytes);
+    this.#addBounded("server's disk", bytes);
     for (const [part, size] of parts) this.add(`  ${part}`, size);
     this.add("largest clock", entries);
-    this.add(MERGED, this.#mergedBytes);
+  }
+
+  #addBounded(name: (typeof BOUNDED)[number], bytes: number): void {
+    this.add(name, bytes - this.#mergedBytes);
+    this.add(`  ${name}, with merged values`, bytes);
   }
 }
 
