@@ -8,7 +8,7 @@ import { floorOf } from "../core/forgetting/horizon.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
 import { isDormant, isGone, isKeeper, presentMembers } from "../core/membership/membership.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
-import type { ClientWrite } from "../core/protocol/message.ts";
+import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { OperationDots } from "../core/replica/operation-dots.ts";
 import { ringOf } from "../core/ring/ring.ts";
 import type { StoreHost } from "../store/parts.ts";
@@ -147,6 +147,12 @@ export class ClusterContact {
     const own = bucketOf(buckets, key)?.properties;
     if ([w, pw, dw, own?.w, own?.pw, own?.dw].some(Boolean)) return false;
     return members.some((member) => isKeeper(member) && answered.includes(member.node));
+  }
+
+  /** Whether a read includes the replica of a keeping server that owns the key. */
+  hasServersCopy({ answered, hintedFor }: RequestReport): boolean {
+    const isServer = this.view?.members.some((member) => isKeeper(member) && answered.includes(member.node));
+    return isServer === true && hintedFor.length === 0 && !this.missesServer;
   }
 
   /** The write's policy if that is last-write-wins, whether the write or its bucket sets it. */

@@ -6,7 +6,7 @@
 
 import type { BucketPutResult, GetResult } from "../api.ts";
 import { crc32 } from "../base/crc32.ts";
-import { OperationReusedError, TimedOutError, TooManySiblingsError } from "../base/errors.ts";
+import { OperationReusedError, TimedOutError, TooManySiblingsError, WriteTooOldError } from "../base/errors.ts";
 import { type Kept, endOf, isAbsence, keptGet, keptPut, pause } from "../store/buckets/kept-requests.ts";
 import type {
   Acknowledged,
@@ -26,6 +26,7 @@ import { loanIn } from "../driver/request-errors.ts";
 import { type Deadline, within } from "../driver/time-limit.ts";
 import type { StoreHost } from "../store/parts.ts";
 import { encodeContext } from "../wire/context.ts";
+import { hasOldActors } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Base, Draft } from "./draft.ts";
 import type { Committed, Drafts } from "./drafts.ts";
@@ -162,7 +163,8 @@ export class DeviceRequests {
     const { outbox, stamps } = device;
     const isOwn = outbox.holds.isOwn(row) || (draft.row === undefined && !outbox.has(row));
     const isNew = isOwn && !stamps.isInDoubt(key, row.operation);
-    if (device.contact.isCutOff || isUnchecked || delivery.isWaiting(key) || this.#isReplaced(row))
+    const mustWait = isUnchecked || hasOldActors(row, stamps.era) || delivery.isWaiting(key);
+    if (device.contact.isCutOff || mustWait || this.#isReplaced(row))
       return this.#queue(isNew ? { ...row, since: UNSENT } : row, draft, options.endsAt, false);
     const sent = this.#drafts.markSent(draft, row);
     if (sent.since === UNSENT && device.contact.isLinked)
@@ -171,13 +173,16 @@ export class DeviceRequests {
     const endsAt = options.endsAt.part((ms) => ms - Math.min(SAVING_MS, ms / 4));
     // A large write outlasts the caller's time limit, because the outbox would otherwise send all its bytes again.
     const outlasts = endsAt.limitMs < Infinity && (write.value?.length ?? 0) > BULK_ABOVE_BYTES;
-    const restamped = isNew ? (since: Generation) => void outbox.stamp(sent, since) : undefined;
+    const restamped = isNew ? (since: Generation) => outbox.restamp(sent, since) : undefined;
     const asked = { ...options, restamped, endsAt: outlasts ? endsAt.unlimited() : endsAt };
     const request = keptPut(host, key, { ...write, since: stampOf(sent) }, asked, true);
     const sending = request.catch((error: unknown) => {
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;
-      return unlessAbsence(error);
+      if (!isNew || sent.steps === undefined || !(error instanceof WriteTooOldError)) return unlessAbsence(error);
+      // The floor has passed the write's actors. The outbox sends it with new ones.
+      sent.since = UNSENT;
+      return undefined;
     });
     const result = await (outlasts ? unlessLate(sending, endsAt) : sending);
     if (result === undefined) {
@@ -223,7 +228,9 @@ export class DeviceRequests {
     const { cache, outbox } = this.#device;
     const { key, operation } = row;
     const stored = cache.get(key).siblings.find((sibling) => sibling.operation === operation);
-    if (stored !== undefined && !isSameValue(stored.value, row.write!.value)) throw new OperationReusedError(operation);
+    // Another tab may have sent the write with new actors.
+    if (stored !== undefined && row.steps === undefined && !isSameValue(stored.value, row.write!.value))
+      throw new OperationReusedError(operation);
     // If a node already has this write, do not queue it: under a second dot it could reappear after being replaced.
     if (stored !== undefined || this.#isReplaced(row)) this.#drafts.withdraw(draft);
     else {

@@ -16,11 +16,12 @@ import { within } from "../driver/time-limit.ts";
 import { isCommon } from "../store/buckets/versions.ts";
 import { CacheReader, LOADING_MS } from "./cache-reader.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
+import { hasOldActors, inherit, redated } from "./dated-rows.ts";
 import { type DeviceFile, DeviceFiles } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import type { Base } from "./draft.ts";
 import type { HoldsHost } from "./holds.ts";
-import { type Row, fileRowsPrefix, rowsPrefix } from "./outbox-row.ts";
+import { type Row, UNSENT, fileRowsPrefix, needsRead, rowsPrefix } from "./outbox-row.ts";
 import { Outbox } from "./outbox.ts";
 import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
 import { WriteStamps } from "./write-stamps.ts";
@@ -199,6 +200,7 @@ export class Device {
     const { isAnswered = true, generation = stamps.generation, isListed = false } = source;
     const { floor } = stamps;
     const received = pruned(reply, floor);
+    this.redate(key);
     if (this.#disk === undefined && this.outbox.rowsOf(key).length === 0)
       return { set: received, isLocal: false, stored: received, isCached: false };
     // A complete reply replaces the cached record. Merging would keep a value whose tombstone has been reaped.
@@ -238,9 +240,12 @@ export class Device {
    * change again, which would then be applied twice.
    */
   baseOf(key: Key, stored: DvvSet, earlier?: ReadonlySet<Row>): Base {
-    const { outbox } = this;
+    const { outbox, stamps } = this;
+    this.redate(key);
     const rows = outbox.rowsOf(key).filter((row) => {
       if (row.write === undefined || (outbox.holds.isInCall(row) && earlier?.has(row) !== true)) return false;
+      // A merge may ignore the entry's changes. A write that was built on it would then replace it without them.
+      if (earlier?.has(row) !== true && !needsRead(row) && hasOldActors(row, stamps.era)) return false;
       // A guess that lies beside the real value is a conflict. Building on it would drop it before anybody saw it.
       return row.guess === undefined || !hasUnseenValue(stored, row);
     });
@@ -249,6 +254,19 @@ export class Device {
       set: outbox.over(key, stored, rows),
       standing: isKnown ? "known" : rows.length > 0 ? "guessed" : "unknown",
     };
+  }
+
+  /** Gives new actors to the key's entries that need them; see `dated-rows.ts`. `isNew` means never sent. */
+  redate(key: Key, isNew = (row: Row) => row.since === UNSENT): void {
+    const { outbox, stamps } = this;
+    const rows = outbox.rowsOf(key).filter((row) => row.steps !== undefined && !outbox.holds.isInCall(row));
+    if (!rows.some((row) => hasOldActors(row, stamps.era))) return;
+    // A page that has crashed leaves drafts that include each other.
+    for (const row of rows) inherit(row, rows);
+    for (const row of rows) {
+      const next = redated(row, stamps.era, isNew(row));
+      if (next !== undefined && outbox.rowsOf(key).includes(row)) outbox.amend(row, next);
+    }
   }
 
   /**

@@ -172,12 +172,12 @@ export class Drafts {
   }
 
   /** Returns the entry for a write that belongs to no call. */
-  finalRow(key: Key, write: ClientWrite): Row {
-    return { ...released(this.#rowOf(key, this.#withDot(key, write), {})), since: UNSENT };
+  finalRow(key: Key, write: ClientWrite, steps?: Conditions["steps"]): Row {
+    return { ...released(this.#rowOf(key, this.#withDot(key, write), { steps })), since: UNSENT };
   }
 
   /** Returns the held entry for a write that has its dot. */
-  #rowOf(key: Key, write: ClientWrite, { guess, clearsUntil }: Conditions): Row {
+  #rowOf(key: Key, write: ClientWrite, { guess, clearsUntil, steps }: Conditions): Row {
     const origin = this.#host.guest()?.outbox.origin;
     const { reapAfterMs, isLight, isLinked } = this.#device.contact;
     return {
@@ -188,6 +188,7 @@ export class Drafts {
       heldUntil: this.#host.wall() + HELD_MS_MAX,
       ...(guess && { guess }),
       ...(clearsUntil !== undefined && { clearsUntil }),
+      ...(steps && { steps }),
       ...(origin && { origin }),
       ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
     };

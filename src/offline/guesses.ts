@@ -24,6 +24,7 @@ import type { Kept } from "../store/buckets/kept-requests.ts";
 import type { Got, RequestHost } from "../store/buckets/request-host.ts";
 import { isCommon, isExpiry } from "../store/buckets/versions.ts";
 import { isLiveAt, readableAt } from "../store/expiry.ts";
+import { inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Draft } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
@@ -145,7 +146,10 @@ export class Guesses {
         const options = { ...rest, deadline: expiresMs === undefined ? deadline : at + expiresMs };
         const { write } = this.#host.prepare(key, plan.value, options, { at: this.#host.wall() });
         // Covering the guess's dot supersedes the guess, in case another tab is sending it.
-        last = this.#drafts.finalRow(key, { ...write, context: joinClocks(write.context, row.clock) });
+        const context = joinClocks(write.context, row.clock);
+        const next = this.#drafts.finalRow(key, { ...write, context }, rest.conditions?.steps);
+        inherit(next, last ? [last] : []);
+        last = next;
         set = sync(set, recordOf(last));
       }
     } catch {

@@ -13,7 +13,7 @@
  * that time, because the value may have been deleted without a trace. The entry only awaits confirmation.
  */
 
-import { AccessError, OverloadedError, WriteTooOldError } from "../base/errors.ts";
+import { AccessError, OperationReusedError, OverloadedError, WriteTooOldError } from "../base/errors.ts";
 import { PACED_MAX, UNPACED_MAX } from "../store/buckets/guest-support.ts";
 import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
@@ -23,8 +23,7 @@ import { EMPTY, descends } from "../core/replica/dvvset.ts";
 import { within } from "../driver/time-limit.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
-import { type Row, UNSENT, asStored, isUnsentFile, needsRead, recordOf, stampOf } from "./outbox-row.ts";
-import { withNewDot } from "./refused-writes.ts";
+import { type Row, UNSENT, asStored, isUnsentFile, needsRead, recordOf, stampOf, withNewDot } from "./outbox-row.ts";
 import type { Restamped } from "./write-stamps.ts";
 
 const SOON_MS: Millis = 50;
@@ -132,6 +131,8 @@ export class OutboxDelivery {
     if (!outbox.rowsOf(row.key).includes(row)) return false;
     // A keeping server had the write, so it has been replaced or deleted.
     if (row.isOnServer === true) outbox.remove(row);
+    // The only attempt had actors that have become too old, and the next one gets new ones.
+    else if (row.steps !== undefined && this.#isNew(row)) outbox.amend(row, { ...row, since: UNSENT });
     // Later edits of a Yjs document depend on this piece. Applying it twice is harmless, and it cannot bring a deleted
     // document back, because the marker of the deletion is a value, which is never forgotten.
     else if (row.key.startsWith("$yjs/") && row.write !== undefined)
@@ -240,6 +241,8 @@ export class OutboxDelivery {
     } catch (error) {
       if (error instanceof WriteTooOldError)
         return this.#onTooOld(row, error) ? this.#host.undeliverable(row.key, error) : undefined;
+      // A restored profile has given the write other actors than the copy that has arrived.
+      if (error instanceof OperationReusedError && row.steps !== undefined) return this.#device.outbox.remove(row);
       if (await this.#host.guest()?.outbox.onFailure(row, error)) return;
       const isPassing = isAbsence(error) || error instanceof OverloadedError || error instanceof AccessError;
       if (!isPassing && row.write !== undefined) {
@@ -273,11 +276,13 @@ export class OutboxDelivery {
       if (sentAt === undefined) return outbox.amend(row, { ...row, sentAt: this.#host.wall() });
       if (this.#host.wall() - sentAt >= reapAfterMs) return outbox.track(asStored(row));
     }
+    this.#device.redate(key, (each) => each.since === UNSENT || this.#isNew(each));
+    if (row.steps !== undefined && !outbox.rowsOf(key).includes(row)) return;
     if (row.since === UNSENT || (this.#isNew(row) && row.since !== this.#device.stamps.generation)) {
       await this.#stamp(row);
       if (!outbox.rowsOf(key).includes(row)) return;
     }
-    const restamped: Restamped | undefined = this.#isNew(row) ? (since) => void outbox.stamp(row, since) : undefined;
+    const restamped: Restamped | undefined = this.#isNew(row) ? (since) => outbox.restamp(row, since) : undefined;
     const w = contact.writersOf(key, row.w);
     // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
     const write = { ...row.write!, operation, at, policy: "siblings" } as const;

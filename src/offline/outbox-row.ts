@@ -12,10 +12,13 @@ import { crc32 } from "../base/crc32.ts";
 import type { AccessError } from "../base/errors.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import { sinceOf } from "../core/forgetting/old-writes.ts";
-import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { Actor, Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY, counterOf, joinClocks, update } from "../core/replica/dvvset.ts";
 import { dotOfWrite } from "../core/replica/operation-dots.ts";
+import { birthOf } from "../reconcile/actor-ages.ts";
+import type { OwnSteps } from "../reconcile/redating.ts";
+import { halfId } from "../store/buckets/versions.ts";
 import type { DeviceFile } from "./device-files.ts";
 
 /** The names of all entries on the device's disk start with this. */
@@ -36,6 +39,8 @@ export interface Conditions {
    * may also replace the versions that were written until then; see `guesses.ts`.
    */
   readonly clearsUntil?: Millis | undefined;
+  /** The changes that the write makes to a counter, set or record; see `dated-rows.ts`. */
+  steps?: readonly OwnSteps[] | undefined;
 }
 
 export const CLEARS_NOTHING: Millis = -1;
@@ -65,8 +70,8 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly reapAfterMs?: Millis;
   readonly sentAt?: Millis;
   /**
-   * The write's stamp (`write-stamps.ts`), or UNSENT. Entries of 0.3.0 have none, and may have been sent. Only
-   * `Outbox.stamp` changes it, in place, because calls and deliveries recognize an entry by its identity.
+   * The write's stamp (`write-stamps.ts`), or UNSENT. Entries of 0.3.0 have none, and may have been sent. It is changed
+   * in place, like `steps`, because calls and deliveries recognize an entry by its identity.
    */
   since?: Generation | undefined;
   /** Set if the write is the manifest of a file, which `file-delivery.ts` sends after the file's chunks. */
@@ -108,8 +113,9 @@ export function rowOf(key: Key, { value, context, actor, operation, at, w, pw, d
 }
 
 /** The stamp to send the entry with. Undefined for a new write. */
-export function stampOf({ since, at, madeAt = at }: Row): Generation | undefined {
-  return since === UNSENT ? undefined : sinceOf({ since, at: madeAt });
+export function stampOf({ since, at, madeAt = at, steps = [] }: Row): Generation | undefined {
+  const births = steps.map(({ actor }) => birthOf(actor) || Infinity);
+  return since === UNSENT ? undefined : Math.min(sinceOf({ since, at: madeAt }), ...births);
 }
 
 /** The dot of an entry that has a `write`. */
@@ -134,6 +140,17 @@ export function underLoan<Write extends NonNullable<Row["write"]>>(write: Write,
 
 export function rowUnderLoan(row: Row, dot: Dot): Row {
   return { ...row, write: underLoan(row.write!, dot), clock: joinClocks(row.clock, [dot]) };
+}
+
+/**
+ * A later write by the same actor covers the refused dot, so replicas would acknowledge that dot without storing it.
+ * The new actor is derived rather than random, so that retries from two tabs create one version.
+ */
+export function withNewDot(row: Row): Row {
+  const write = row.write!;
+  const suffix = halfId(write.actor, row.operation);
+  const actor = (write.actor!.slice(0, -suffix.length) + suffix) as Actor;
+  return { ...row, write: { ...write, actor }, clock: joinClocks(write.context, [{ actor, counter: 1 }]) };
 }
 
 /** The entry once a node has stored its write. */

@@ -16,7 +16,9 @@ import type { Generation } from "../core/forgetting/horizon.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, clocksEqual, descends, sync } from "../core/replica/dvvset.ts";
 import type { DeviceEntry } from "../driver/device-disk.ts";
+import { birthOf } from "../reconcile/actor-ages.ts";
 import { LiveSource } from "../store/live.ts";
+import { inherit } from "./dated-rows.ts";
 import { DeferredDrafts } from "./deferred-drafts.ts";
 import type { DeviceWriter } from "./device-writer.ts";
 import { Holds, type HoldsHost } from "./holds.ts";
@@ -115,6 +117,7 @@ export class Outbox {
   /** Adds a write that no node is known to have. Resolves once the write would survive closing this tab. */
   async queue(row: Row, wasSent: boolean): Promise<void> {
     if (!this.#makeRoom(row)) throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
+    inherit(row, this.#replacedBy(row));
     const [count, bytes] = this.has(row) ? [0, 0] : [1, bytesOf(row)];
     this.#saving += count;
     this.#bytes += bytes;
@@ -138,6 +141,7 @@ export class Outbox {
   /** Adds or updates an entry whose write a node has stored. Nothing is lost if the device cannot save the entry. */
   track(row: Row): void {
     if (!this.#makeRoom(row)) return this.remove(row);
+    if (row.since === UNSENT) inherit(row, this.#replacedBy(row));
     this.#save(row, true);
     this.#replace(row.key, this.#replacedBy(row), row);
     // The disk must not keep the value of an entry that may no longer be sent.
@@ -158,6 +162,14 @@ export class Outbox {
     this.#save(row);
     // A disk that is full must not keep the outbox from being delivered, which is what makes room on it.
     return this.#writer.flush(true).catch(() => undefined);
+  }
+
+  /** A `Restamped` for this entry. */
+  restamp(row: Row, since: Generation): boolean {
+    // Actors that are too old cannot get a later stamp.
+    if (row.steps?.some(({ actor }) => birthOf(actor) < since) === true) return false;
+    void this.stamp(row, since);
+    return true;
   }
 
   /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
@@ -344,6 +356,7 @@ function isSame(a: Row | undefined, b: Row | undefined): boolean {
     fields.every((field) => a[field] === b[field]) &&
     a.refusal?.message === b.refusal?.message &&
     a.write?.actor === b.write?.actor &&
+    String(a.steps?.map(({ actor }) => actor)) === String(b.steps?.map(({ actor }) => actor)) &&
     a.file?.isUncut === b.file?.isUncut &&
     clocksEqual(a.clock, b.clock)
   );

@@ -2,19 +2,16 @@
 
 import type { RefusedWrite } from "../api.ts";
 import { AccessError, WriteTooOldError } from "../base/errors.ts";
-import type { Actor } from "../core/protocol/identifiers.ts";
 import { withoutDeadline } from "../core/replica/deadline.ts";
-import { joinClocks } from "../core/replica/dvvset.ts";
 import { sealOf } from "../store/buckets/bucket-seal.ts";
 import { decoding } from "../store/buckets/decoding.ts";
-import { halfId } from "../store/buckets/versions.ts";
 import { bucketOptions } from "../store/call-options.ts";
 import { json } from "../store/json.ts";
 import type { LiveSource } from "../store/live.ts";
 import type { StoreHost } from "../store/parts.ts";
 import type { Device } from "./device.ts";
 import type { GuestOutbox } from "./guest-outbox.ts";
-import { type Row, UNSENT } from "./outbox-row.ts";
+import { type Row, UNSENT, withNewDot } from "./outbox-row.ts";
 
 export function showRefusedWrites(
   store: StoreHost,
@@ -69,17 +66,6 @@ function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox | und
       await device.flush();
     },
   };
-}
-
-/**
- * A later write by the same actor covers the refused dot, so replicas would acknowledge that dot without storing it.
- * The new actor is derived rather than random, so that retries from two tabs create one version.
- */
-export function withNewDot(row: Row): Row {
-  const write = row.write!;
-  const suffix = halfId(write.actor, row.operation);
-  const actor = (write.actor!.slice(0, -suffix.length) + suffix) as Actor;
-  return { ...row, write: { ...write, actor }, clock: joinClocks(write.context, [{ actor, counter: 1 }]) };
 }
 
 function parsed(bytes: Uint8Array): unknown {

@@ -12,14 +12,15 @@ import { type Generation, floorOf, horizonOf } from "../core/forgetting/horizon.
 import type { Key } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { newStampAfter } from "../driver/request-errors.ts";
+import type { Era } from "../reconcile/actor-ages.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 
 const DOUBTS_MAX = 10_000;
 /** The codes of errors after which an attempt has had no effect. */
 const UNWRITTEN = /^(access|overloaded|too-many-siblings)$/;
 
-/** Given with a stamped write that has not been sent before. It is called if the write gets a later stamp. */
-export type Restamped = (since: Generation) => void;
+/** Given with a stamped write that has not been sent before. Returns whether the write accepts a later stamp. */
+export type Restamped = (since: Generation) => boolean;
 
 export class WriteStamps {
   readonly #contact: Pick<ClusterContact, "view">;
@@ -38,6 +39,11 @@ export class WriteStamps {
 
   get floor(): Generation {
     return Math.max(this.#told.floor, floorOf(this.#contact.view));
+  }
+
+  /** Undefined until the store has met the cluster. Both numbers are 0 if the cluster does not forget. */
+  get era(): Era | undefined {
+    return this.#contact.view && { generation: this.generation, floor: this.floor };
   }
 
   /** Whether this store has made an attempt of the write whose outcome it does not know. */
@@ -71,8 +77,8 @@ export class WriteStamps {
       if (!isFirst) throw error;
       // The write was computed from a followed value, which is as old as the stamp and may have been forgotten.
       if (write.siblingsMax === 1) throw new TooManySiblingsError(1, key);
-      restamped?.(generation);
-      return this.send(key, { ...write, since: generation }, restamped ?? (() => undefined), put);
+      if (restamped?.(generation) === false) throw error;
+      return this.send(key, { ...write, since: generation }, restamped ?? (() => true), put);
     }
   }
 }

@@ -3,9 +3,10 @@
  * writes that no later write has replaced, and the record has one version vector of all changes that it has seen. If a
  * record has seen a write but does not contain it, the write was replaced or removed, so no tombstones are needed.
  *
- * Limit: one vector entry for each actor that has ever written a field.
+ * Limit: one vector entry for each actor that has written a field, until `actor-ages.ts` drops it.
  */
 
+import { type Era, type Seen, agedSeen, hasSeen, mergeSeen } from "./actor-ages.ts";
 import type { Step } from "./own-actors.ts";
 
 /** One write of one field. */
@@ -16,9 +17,6 @@ export interface FieldWrite {
   /** The value as JSON. */
   readonly text: string;
 }
-
-/** The latest change of each actor. */
-export type Seen = ReadonlyMap<string, number>;
 
 export interface FieldRecord {
   readonly seen: Seen;
@@ -37,12 +35,13 @@ export interface FieldChange {
 
 export const EMPTY_RECORD: FieldRecord = { seen: new Map(), fields: new Map() };
 
-export function hasSeen(seen: Seen, [actor, step]: Step): boolean {
-  return step <= (seen.get(actor) ?? 0);
-}
-
 /** `nextStep` is called at most once, and only if a field is written. */
-export function changed(record: FieldRecord, changes: readonly FieldChange[], nextStep: () => Step): FieldRecord {
+export function changed(
+  record: FieldRecord,
+  changes: readonly FieldChange[],
+  nextStep: () => Step,
+  era?: Era,
+): FieldRecord {
   const fields = new Map(record.fields);
   let step: Step | undefined;
   for (const { name, text, at, replaces } of changes) {
@@ -51,7 +50,9 @@ export function changed(record: FieldRecord, changes: readonly FieldChange[], ne
     if (writes.length > 0) fields.set(name, writes.sort(shownFirst));
     else fields.delete(name);
   }
-  return { seen: step === undefined ? record.seen : new Map(record.seen).set(...step), fields };
+  if (step === undefined) return { seen: record.seen, fields };
+  const needed = () => [...fields.values()].flat().map((write) => write.step[0]);
+  return { seen: agedSeen(new Map(record.seen).set(...step), era, needed), fields };
 }
 
 export function mergeRecords(a: FieldRecord, b: FieldRecord): FieldRecord {
@@ -65,9 +66,13 @@ export function mergeRecords(a: FieldRecord, b: FieldRecord): FieldRecord {
     ];
     if (kept.length > 0) fields.set(name, kept.sort(shownFirst));
   }
-  const seen = new Map(a.seen);
-  for (const step of b.seen) if (!hasSeen(seen, step)) seen.set(...step);
-  return { seen, fields };
+  return withActors(fields, mergeSeen(a.seen, b.seen));
+}
+
+/** Drops the writes of actors that `seen` lacks. */
+export function withActors(fields: FieldRecord["fields"], seen: Seen): FieldRecord {
+  const kept = [...fields].map(([name, writes]) => [name, writes.filter(({ step }) => seen.has(step[0]))] as const);
+  return { seen, fields: new Map(kept.filter(([, writes]) => writes.length > 0)) };
 }
 
 /** A total order, so that all replicas show the same write. */

@@ -3,9 +3,10 @@
  * that added it, and the set records all changes that it has seen. If a set has seen an addition but does not contain
  * it, the addition was removed, so removed items need no tombstones.
  *
- * Limit: one entry for each actor that has ever added an item.
+ * Limit: one entry for each actor that has added an item, until `actor-ages.ts` drops it.
  */
 
+import { agedSeen, hasSeen, mergeSeen, withoutStale } from "./actor-ages.ts";
 import { type Json, pairsOf, positiveOf } from "./canonical-json.ts";
 import type { OwnActors, Step } from "./own-actors.ts";
 
@@ -32,7 +33,8 @@ export function included(set: ObservedSet, given: readonly SetItem[], actors: Ow
   const step = actors.next([...set.seen]);
   const items = new Map(set.items);
   for (const item of given) items.set(item, [step]);
-  return { seen: new Map(set.seen).set(...step), items };
+  const needed = () => [...items.values()].flat().map(([actor]) => actor);
+  return { seen: agedSeen(new Map(set.seen).set(...step), actors.era, needed), items };
 }
 
 export function excluded(set: ObservedSet, given: readonly SetItem[]): ObservedSet {
@@ -46,16 +48,19 @@ export function mergeSets(a: ObservedSet, b: ObservedSet): ObservedSet {
   for (const item of new Set([...a.items.keys(), ...b.items.keys()])) {
     const [ofA, ofB] = [a.items.get(item) ?? [], b.items.get(item) ?? []];
     const isInBoth = ([actor, step]: Step) => ofB.some((other) => other[0] === actor && other[1] === step);
-    const kept = [...ofA.filter((one) => isInBoth(one) || !hasSeen(b, one)), ...ofB.filter((one) => !hasSeen(a, one))];
+    const kept = [
+      ...ofA.filter((one) => isInBoth(one) || !hasSeen(b.seen, one)),
+      ...ofB.filter((one) => !hasSeen(a.seen, one)),
+    ];
     if (kept.length > 0) items.set(item, kept);
   }
-  const seen = new Map(a.seen);
-  for (const step of b.seen) if (!hasSeen(a, step)) seen.set(...step);
-  return { seen, items };
+  return withActors(items, mergeSeen(a.seen, b.seen));
 }
 
-function hasSeen({ seen }: ObservedSet, [actor, step]: Step): boolean {
-  return step <= (seen.get(actor) ?? 0);
+/** Drops the additions of actors that `seen` lacks. */
+function withActors(items: ObservedSet["items"], seen: ObservedSet["seen"]): ObservedSet {
+  const kept = [...items].map(([item, steps]) => [item, steps.filter(([actor]) => seen.has(actor))] as const);
+  return { seen, items: new Map(kept.filter(([, steps]) => steps.length > 0)) };
 }
 
 export function setToJson(set: ObservedSet): Json {
@@ -72,8 +77,8 @@ export function setFromJson(json: unknown): ObservedSet | undefined {
   for (const entry of json[2] as unknown[]) {
     const [item, list] = Array.isArray(entry) ? (entry as unknown[]) : [];
     const steps = pairsOf(list, positiveOf) ?? [];
-    if (!isItem(item) || steps.length === 0 || !steps.every((step) => hasSeen(set, step))) return undefined;
+    if (!isItem(item) || steps.length === 0 || !steps.every((step) => hasSeen(set.seen, step))) return undefined;
     set.items.set(item, steps);
   }
-  return set;
+  return withActors(set.items, withoutStale(set.seen));
 }

@@ -12,13 +12,14 @@
  * that is named after that dot's actor. No other writer has that dot, and the value includes the earlier ones.
  *
  * A device cannot keep its actor across page loads, because a restored or copied profile would continue it from an
- * earlier step, and a merge keeps only one of the two continuations. Nor can a value drop old actors: an outbox may
- * deliver a value that still has them at any time, and a merge could not tell them from new ones.
+ * earlier step, and a merge keeps only one of the two continuations. Values drop old actors instead (`actor-ages.ts`).
  *
  * Limit: ACTORS_MAX actors, with least-recently-used eviction. A new actor replaces an evicted one when needed.
  */
 
 import { LatestMap } from "../base/bounded-map.ts";
+import { type Era, birthOf, datedActor, dueLineOf, lineOf, successorOf } from "./actor-ages.ts";
+import type { OwnSteps } from "./redating.ts";
 
 const ACTORS_MAX = 10_000;
 /** The steps under a lent dot are numbered from its counter times this, so that two dots never have the same step. */
@@ -37,6 +38,11 @@ interface Running {
   lentSteps: number;
   /** The number of actors in the value, if this run has added one. */
   joined: number;
+  era: Era | undefined;
+  /** The steps that this run has made under actors with a birth. */
+  steps: OwnSteps[];
+  /** Whether the value could have dropped old actors if it had come from a complete read. */
+  wantsRead: boolean;
 }
 
 /** The id of one change. */
@@ -52,16 +58,33 @@ export class OwnActors {
     this.#generateId = generateId;
   }
 
-  /** Returns a new, unique id for a change to a value that includes the changes in `seen`. */
-  next(seen: readonly Step[]): Step {
-    const outer = this.#running;
+  /** The era of the change that is running. Undefined if its actors must have no birth. */
+  get era(): Era | undefined {
+    return this.#running?.era;
+  }
+
+  /**
+   * Returns a new, unique id for a change to a value that includes the changes in `seen`. `sumOf` returns an actor's
+   * sum in a counter.
+   */
+  next(seen: readonly Step[], sumOf?: (actor: string) => number): Step {
+    const [outer, era, vector] = [this.#running, this.era, new Map(seen)];
+    if (era !== undefined && era.isComplete !== true) outer!.wantsRead = dueLineOf(vector, era) > lineOf(vector);
     if (outer?.loan !== undefined && ++outer.lentSteps < STEPS_PER_LOAN)
       return [lentActor(seen, outer.loan), outer.loan.counter * STEPS_PER_LOAN + outer.lentSteps];
-    const running = this.#running?.isFirstStep === true ? this.#running : undefined;
-    const [actor, step] = this.#repeated(seen, running?.from) ??
-      seen.find(([actor, step]) => this.#latest.get(actor) === step) ?? [this.#generateId(), 0];
+    const running = outer?.isFirstStep === true ? outer : undefined;
+    // Another tab may have cached a value whose line is beyond the generation that this page knows.
+    const birth = era === undefined ? Infinity : era.generation < lineOf(vector) ? 0 : era.generation;
+    const isCurrent = (actor: string) => birthOf(actor) === birth || outer?.steps.some((own) => own.actor === actor);
+    const [actor, step] = this.#repeated(vector, running?.from, era) ??
+      seen.find(([actor, step]) => this.#latest.get(actor) === step && isCurrent(actor)) ?? [
+        birth === Infinity ? this.#generateId() : datedActor(birth, this.#generateId()),
+        0,
+      ];
     if (running !== undefined) [running.from, running.isFirstStep] = [[actor, step], false];
     if (outer !== undefined && step === 0) outer.joined = seen.length;
+    if (birthOf(actor) < Infinity && outer?.steps.every((own) => own.actor !== actor) === true)
+      outer.steps.push({ actor, after: step, sum: sumOf?.(actor) ?? 0 });
     const next = (this.#latest.get(actor) ?? 0) + 1;
     this.#latest.set(actor, next);
     return [actor, next];
@@ -79,25 +102,44 @@ export class OwnActors {
 
   /** Returns a function that runs one change, any number of times. Each run discards the result of the one before. */
   readonly newRuns = () => {
-    const running: Running = { from: undefined, isFirstStep: true, loan: undefined, lentSteps: 0, joined: 0 };
-    const runs = <Result>(run: () => Result, loan?: Loan): Result => {
+    const running = { from: undefined, ...newRun(undefined, undefined) };
+    const runs = <Result>(run: () => Result, loan?: Loan, era?: Era): Result => {
       const outer = this.#running;
-      Object.assign(running, { isFirstStep: true, loan, lentSteps: 0, joined: 0 });
-      this.#running = running;
+      this.#running = Object.assign(running, newRun(loan, era));
       try {
         return run();
       } finally {
         this.#running = outer;
       }
     };
-    return Object.assign(runs, { joined: () => running.joined });
+    return Object.assign(runs, {
+      joined: () => running.joined,
+      steps: () => running.steps,
+      wantsRead: () => running.wantsRead,
+    });
   };
 
-  /** Returns `from` if the value has exactly those steps of its actor that the discarded run started from. */
-  #repeated(seen: readonly Step[], from: Step | undefined): Step | undefined {
+  /**
+   * Returns `from` if the value has exactly those steps of its actor that the discarded run started from. An actor that
+   * has become too old is replaced with the one that another tab would give the discarded result before sending it.
+   */
+  #repeated(seen: ReadonlyMap<string, number>, from: Step | undefined, era: Era | undefined): Step | undefined {
     if (from === undefined || !this.owns(from)) return undefined;
-    return (seen.find(([actor]) => actor === from[0])?.[1] ?? 0) === from[1] ? from : undefined;
+    const [actor, step] = from;
+    const birth = birthOf(actor);
+    const isOld = era?.generation === 0 ? false : birth < Math.max(1, era?.floor ?? 0, lineOf(seen));
+    if (!isOld) return (seen.get(actor) ?? 0) === step ? from : undefined;
+    // An earlier call has made the first steps of this provisional actor, and has its successor.
+    if (birth === 0 && step > 0) return undefined;
+    const successor = successorOf(actor, step, era?.generation ?? 0);
+    if (seen.has(successor) || (era !== undefined && era.generation < lineOf(seen))) return undefined;
+    this.#latest.set(successor, Math.max(this.#latest.get(actor)!, this.#latest.get(successor) ?? 0));
+    return [successor, 0];
   }
+}
+
+function newRun(loan: Loan | undefined, era: Era | undefined): Omit<Running, "from"> {
+  return { isFirstStep: true, loan, era, lentSteps: 0, joined: 0, steps: [], wantsRead: false };
 }
 
 /**

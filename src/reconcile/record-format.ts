@@ -6,6 +6,7 @@
 
 import { toHex, utf8Encode } from "../base/bytes.ts";
 import { md5Of } from "../base/md5.ts";
+import { hasSeen, withoutStale } from "./actor-ages.ts";
 import { pairsOf, positiveOf } from "./canonical-json.ts";
 import {
   EMPTY_RECORD,
@@ -14,8 +15,8 @@ import {
   type FieldWrite,
   changed,
   compareTexts,
-  hasSeen,
   shownFirst,
+  withActors,
 } from "./field-record.ts";
 
 export const HISTORY_FIELD = "$tabring";
@@ -65,7 +66,8 @@ export function recordFromJson(json: unknown): FieldRecord | undefined {
       fields.set(name, [{ ...shown, text }, ...others].sort(shownFirst));
     else changes.push({ name, text, at: shown === undefined ? 0 : laterThan(shown.at), replaces: () => true });
   }
-  return changed({ seen: history.seen, fields }, changes, () => [DERIVED + digestOf(JSON.stringify(json)), 1]);
+  const read = changed({ seen: history.seen, fields }, changes, () => [DERIVED + digestOf(JSON.stringify(json)), 1]);
+  return withActors(read.fields, withoutStale(read.seen));
 }
 
 /** Stays a valid time even after a writer has stored the largest one. */

@@ -2,11 +2,12 @@
  * A counter that can increase and decrease. Each actor has its own sum, and a merge takes the later sum for each actor.
  * Concurrent additions therefore add up, and an addition that arrives twice counts once.
  *
- * Limit: one entry for each actor that has ever changed the counter.
+ * Limit: one entry for each actor that has changed the counter. The line's entry has the sum of those that were dropped.
  */
 
+import { type Era, LINE, agingOf, isBelow } from "./actor-ages.ts";
 import { type Json, pairsOf, positiveOf } from "./canonical-json.ts";
-import type { OwnActors } from "./own-actors.ts";
+import type { OwnActors, Step } from "./own-actors.ts";
 
 const FORMAT = "counter/1";
 
@@ -21,16 +22,32 @@ export function totalOf(shares: Shares): number {
 
 /** Returns the counter with `by` added, or undefined if a sum would exceed the safe integer range. */
 export function added(shares: Shares, by: number, actors: OwnActors): Shares | undefined {
-  const [actor, step] = actors.next([...shares].map(([actor, [step]]) => [actor, step]));
-  const sum = (shares.get(actor)?.[1] ?? 0) + by;
+  const sumOf = (actor: string): number => shares.get(actor)?.[1] ?? 0;
+  const [actor, step] = actors.next(stepsOf(shares), sumOf);
+  const sum = sumOf(actor) + by;
   const next = new Map(shares).set(actor, [step, sum]);
-  return Number.isSafeInteger(sum) && Number.isSafeInteger(totalOf(next)) ? next : undefined;
+  return Number.isSafeInteger(sum) && Number.isSafeInteger(totalOf(next)) ? aged(next, actors.era) : undefined;
 }
 
 export function mergeShares(a: Shares, b: Shares): Shares {
   const merged = new Map(a);
   for (const [actor, share] of b) if (share[0] > (a.get(actor)?.[0] ?? 0)) merged.set(actor, share);
-  return merged;
+  return withoutDropped(merged);
+}
+
+const stepsOf = (shares: Shares): Step[] => [...shares].map(([actor, [step]]) => [actor, step]);
+
+function aged(shares: Shares, era: Era | undefined): Shares {
+  const { line, marks } = agingOf(new Map(stepsOf(shares)), era);
+  const sum = totalOf(new Map([...shares].filter(([actor]) => actor === LINE || isBelow(actor, line))));
+  if (marks.length === 0 || !Number.isSafeInteger(sum)) return shares;
+  const entries = marks.map(([actor, step]): [string, Share] => [actor, [step, actor === LINE ? sum : 0]]);
+  return withoutDropped(new Map([...shares, ...entries]));
+}
+
+function withoutDropped(shares: Shares): Shares {
+  const line = shares.get(LINE)?.[0];
+  return line === undefined ? shares : new Map([...shares].filter(([actor]) => !isBelow(actor, line)));
 }
 
 export function sharesToJson(shares: Shares): Json {
@@ -45,5 +62,5 @@ export function sharesFromJson(json: unknown): Shares | undefined {
       ? [share[0] as number, share[1] as number]
       : undefined,
   );
-  return shares && new Map(shares);
+  return shares && withoutDropped(new Map(shares));
 }

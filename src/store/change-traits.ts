@@ -4,6 +4,9 @@
  * come from different bundles.
  */
 
+import type { Era } from "../reconcile/actor-ages.ts";
+import type { OwnSteps } from "../reconcile/redating.ts";
+
 /** True on a change function whose result merges correctly with any value, so that it is never a guess. */
 export const CHANGE_IS_BLIND = Symbol.for("tabring.change-is-blind");
 
@@ -25,8 +28,12 @@ export const CODEC_RUNS = Symbol.for("tabring.codec-runs");
 
 /** Runs one call's change, in such a way that each run supersedes the earlier ones. */
 export interface Runs {
-  /** `loan` is the lent dot under which the result will be written. */
-  <Result>(run: () => Result, loan?: { readonly actor: string; readonly counter: number }): Result;
+  /** `loan` is the lent dot under which the result will be written. Without an `era`, new actors have no birth. */
+  <Result>(run: () => Result, loan?: { readonly actor: string; readonly counter: number }, era?: Era): Result;
+  /** The steps that the last run has made under actors with a birth. */
+  readonly steps?: () => readonly OwnSteps[];
+  /** Whether the last run would have dropped old actors if its value had come from a keeping server. */
+  readonly wantsRead?: () => boolean;
   /** If the last run has added a writer to the value, how many it had before. Otherwise 0. */
   readonly joined?: () => number;
 }

@@ -5,6 +5,8 @@ import { utf8Decode } from "../base/bytes.ts";
 import { IncompleteListError, StorageError, TimedOutError } from "../base/errors.ts";
 import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../core/forgetting/set-aside.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
+import { birthOf, lineOf } from "../reconcile/actor-ages.ts";
+import { writersIn } from "../reconcile/stored-writers.ts";
 import { readWindow } from "./buckets/key-window.ts";
 import type { StoreHost } from "./parts.ts";
 import type { StoreInternals } from "./internals.ts";
@@ -51,11 +53,24 @@ function entryOf(store: Requests, host: StoreHost, id: string, key: string, at: 
     const { values, expiresAt } = await store.get(SET_ASIDE_VALUES + id);
     const expiry = expiresAt !== undefined && { expiresMs: Math.max(1, Math.ceil(expiresAt - host.wall())) };
     if (values[0] !== undefined) await assertHasChunks(store, key, values[0]);
+    if (values[0] !== undefined) await assertMerges(store, key, values[0]);
     // With one operation id, a repetition or a second caller adds no sibling.
     if (values[0] !== undefined) await store.put(key, values[0], { operation: id, ...expiry });
     await discard();
   };
   return { id, key, at, read, restore, discard };
+}
+
+/** A counter, set or record ignores the changes of actors that are older than its line. */
+async function assertMerges(store: Requests, key: string, value: Uint8Array): Promise<void> {
+  const births = [...(writersIn(value)?.keys() ?? [])].map(birthOf).filter(Number.isFinite);
+  if (births.length === 0) return;
+  const newest = births.reduce((a, b) => Math.max(a, b));
+  if ((await store.get(key)).values.some((present) => lineOf(writersIn(present) ?? new Map()) > newest))
+    throw new StorageError(
+      `The value of ${JSON.stringify(key)} no longer records which changes of that time it includes, so the entry ` +
+        "cannot be merged. Nothing was restored. Read the entry, make its change again if needed, and discard it.",
+    );
 }
 
 /** The chunks of a file (`files/formats.ts`) may have been collected while its manifest was set aside. */

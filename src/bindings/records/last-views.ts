@@ -5,7 +5,8 @@
  */
 
 import { LatestMap } from "../../base/bounded-map.ts";
-import type { FieldRecord, Seen } from "../../reconcile/field-record.ts";
+import { type Seen, isBelow, lineOf } from "../../reconcile/actor-ages.ts";
+import type { FieldRecord } from "../../reconcile/field-record.ts";
 import { isWriter } from "./record-upgrade.ts";
 import { type View, viewOf } from "./record-values.ts";
 
@@ -65,7 +66,7 @@ export class LastViews {
           this.#calls.set(name, [...callsOf(), (own = { before, ifFailed: before })]);
         }
         const isRelated = [...(own.before?.seen.keys() ?? [])].some(
-          (actor) => isWriter(actor) && record.seen.has(actor),
+          (actor) => isWriter(actor) && (record.seen.has(actor) || isBelow(actor, lineOf(record.seen))),
         );
         return isRelated ? withoutFailedWrites(own.before!.view, earlier, record) : undefined;
       },

@@ -30,7 +30,7 @@ const COMPUTED = "=";
 export const VERSION_MARK = "!";
 
 /** False for the actors that unrelated records have in common. */
-export const isWriter = (actor: string): boolean => !/^\^*[=!]/.test(actor);
+export const isWriter = (actor: string): boolean => !/^\^*[=!~]/.test(actor);
 
 type Writes = ReadonlyMap<string, FieldWrite>;
 

@@ -1,7 +1,8 @@
 /** Converts between records and the plain objects that callers see, and finds the fields that a caller has changed. */
 
 import { InvalidArgumentError, isPlain, kind, parseArgument } from "../../driver/arguments.ts";
-import { type FieldChange, type FieldRecord, type Seen, changed, hasSeen } from "../../reconcile/field-record.ts";
+import { type Seen, hasSeen } from "../../reconcile/actor-ages.ts";
+import { type FieldChange, type FieldRecord, changed } from "../../reconcile/field-record.ts";
 import { HISTORY_FIELD, digestOf, laterThan } from "../../reconcile/record-format.ts";
 import { exactJson, isJson } from "../../store/json.ts";
 import { actors } from "../page-actors.ts";
@@ -102,5 +103,5 @@ export function written(
       ((view.seen === undefined || view.own?.has(name) === true || actors.owns(step)) &&
         digestOf(text) === view.digests.get(name)),
   }));
-  return changed(record, changes, () => actors.next([...record.seen]));
+  return changed(record, changes, () => actors.next([...record.seen]), actors.era);
 }

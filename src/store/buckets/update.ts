@@ -1,10 +1,12 @@
 /** `Bucket.update`: a write that depends on a read, and runs again if another device wrote first. */
 
 import type { BucketGetResult, BucketPutResult } from "../../api.ts";
+import { bytesEqual } from "../../base/bytes.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { type Dot, clocksEqual, descends } from "../../core/replica/dvvset.ts";
 import type { Draft, Planner } from "../../offline/draft.ts";
 import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
+import type { Era } from "../../reconcile/actor-ages.ts";
 import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REMOVES, type Runs } from "../change-traits.ts";
 import { borrowDot } from "./borrowed-dots.ts";
 import type { Found } from "./bucket-drafts.ts";
@@ -20,11 +22,14 @@ import {
   isChecked,
 } from "./read-modify-write.ts";
 
+type Read = Pick<BucketGetResult<unknown>, "reached" | "report">;
+
 /** One result of an update's change, and the record that it was computed from. */
 interface Attempt<Value> {
   readonly address: Key;
   readonly found: Found;
   readonly isGuess: boolean;
+  readonly era: Era | undefined;
   readonly value: Value;
   readonly bytes: Uint8Array;
   readonly options: Write;
@@ -66,7 +71,7 @@ export class Update<Value> {
     const found =
       steps.drafts.followed(address, draft) ?? (this.#ahead = await steps.read(address, steps.timesOfTry(given).read));
     const isTaken = this.#isFinal(address, draft, found);
-    return (isTaken ? this.#last! : this.#attemptOn(address, found, undefined)).value;
+    return (isTaken ? this.#last! : this.#attemptOn(address, found, undefined, this.#ahead)).value;
   }
 
   async run(
@@ -80,7 +85,7 @@ export class Update<Value> {
     host.guest()?.assertAllowed("write", address);
     for (let tries = 1; ; tries++) {
       const { read, endsAt } = steps.timesOfTry(given);
-      const mayShortcut = tries === 1 && named === undefined;
+      const mayShortcut = tries === 1 && named === undefined && this.#runs.wantsRead?.() !== true;
       const merged = mayShortcut ? this.#mergeable(address, draft) : undefined;
       let got = tries === 1 ? this.#ahead : undefined;
       const maySkipRead = mayShortcut && !(merged ?? got) && !steps.isLastWriteWins(address, given);
@@ -134,7 +139,23 @@ export class Update<Value> {
    */
   #mergeable(address: Key, draft: Draft | undefined): Found | undefined {
     const isPlanned = draft?.isRead === true && draft.key === address && draft.row !== undefined;
-    return isPlanned && this.#change[CHANGE_IS_BLIND] === true && !this.#last!.isGuess ? this.#last!.found : undefined;
+    if (!isPlanned || this.#change[CHANGE_IS_BLIND] !== true || this.#last!.isGuess) return undefined;
+    return this.#isSameEra(this.#eraOf()) ? this.#last!.found : undefined;
+  }
+
+  /** The outbox cannot give new actors to a sealed value, so its actors have no birth. */
+  #eraOf(got?: Read): Era | undefined {
+    const { host, versions } = this.#steps;
+    const { era } = host.device.stamps;
+    if (versions.seal !== undefined || this.#runs.steps === undefined || era?.generation === 0) return undefined;
+    const isComplete = got?.reached === true && host.device.contact.hasServersCopy(got.report);
+    return era === undefined ? { generation: 0, floor: 0 } : { ...era, isComplete };
+  }
+
+  /** Whether the last run has the actors that a run in this era would have. */
+  #isSameEra(era: Era | undefined): boolean {
+    if (era?.isComplete === true && this.#runs.wantsRead?.() === true) return false;
+    return era?.generation === this.#last?.era?.generation && era?.floor === this.#last?.era?.floor;
   }
 
   #named(address: Key): NamedUpdate<Value> | undefined {
@@ -147,21 +168,24 @@ export class Update<Value> {
     address: Key,
     found: Found,
     named: NamedUpdate<Value> | undefined,
-    decoded?: Pick<BucketGetResult<Value>, "value" | "expiresAt">,
+    decoded?: Pick<BucketGetResult<Value>, "value" | "expiresAt"> & Read,
     loan?: Dot,
   ): Attempt<Value> {
     const { host, versions, encode } = this.#steps;
     const [change, last] = [this.#change, this.#last];
     const isGuess = found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true);
-    const isSame = loan === undefined && last?.address === address && isSameRecord(last.found, found);
+    const era = this.#eraOf(decoded);
+    const isSame =
+      loan === undefined && last?.address === address && isSameRecord(last.found, found) && this.#isSameEra(era);
     if (isSame && last.isGuess === isGuess) return last;
     const { value: before, expiresAt: deadline } = decoded ?? versions.read(address, found.siblings);
     const asGuess = change[CHANGE_AS_GUESS];
     const isKept = isSame && asGuess === undefined;
-    const value = isKept ? last.value : this.#runs(() => ((isGuess && asGuess) || change)(before), loan);
+    const value = isKept ? last.value : this.#runs(() => ((isGuess && asGuess) || change)(before), loan, era);
     const bytes = isKept ? last.bytes : encode(address, value);
     const guessId = () => named?.guessId ?? host.ids().common(host.newOperation());
     const operation = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
+    const steps = this.#runs.steps?.();
     const options: Write = {
       ...this.#given,
       operation,
@@ -172,16 +196,21 @@ export class Update<Value> {
       // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
       // none.
       ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),
-      ...(isGuess && {
-        conditions: { guess: "change", clearsUntil: change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined },
-      }),
+      conditions: {
+        ...(isGuess && { guess: "change", clearsUntil: change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined }),
+        ...(steps?.length && { steps }),
+      },
     };
-    return (this.#last = { address, found, isGuess, value, bytes, options });
+    return (this.#last = { address, found, isGuess, era, value, bytes, options });
   }
 }
 
-/** The values can differ under the same clock, because one may have expired. */
+/** The values can differ under the same clock, because one may have expired, or have got new actors in the outbox. */
 function isSameRecord(a: Found, b: Found): boolean {
-  const facts = ({ siblings }: Found) => siblings.map(({ operation, value }) => `${operation}${value === null}`).join();
-  return clocksEqual(a.clock, b.clock) && facts(a) === facts(b);
+  if (!clocksEqual(a.clock, b.clock) || a.siblings.length !== b.siblings.length) return false;
+  return a.siblings.every(({ operation, value }, i) => {
+    const other = b.siblings[i]!;
+    if (operation !== other.operation) return false;
+    return value === other.value || (value !== null && other.value !== null && bytesEqual(value, other.value));
+  });
 }

@@ -43,7 +43,7 @@ const { sizes, grown, counts } = await runYears({
   onLine: values.trace ? print : undefined,
 });
 const row = (name: string, ...cells: string[]): void =>
-  print(name.padEnd(48) + cells.map((cell) => cell.padStart(13)).join(""));
+  print(name.padEnd(32) + cells.map((cell) => cell.padStart(13)).join(""));
 row("\nbytes, or entries of a clock", "month three", "last third", "ratio");
 for (const { name, early, late } of sizes) row(name, early.toFixed(0), late.toFixed(0), (late / early).toFixed(2));
 for (const [what, count] of Object.entries(counts)) print(`${what}: ${count}`);

@@ -7,18 +7,9 @@ import { decodeRecord } from "../../wire/record.ts";
 /** The sizes that decide the run. The others explain them. */
 export const BOUNDED = ["server's disk", "largest clock", "new device's download", "returning device's cache"] as const;
 
-/**
- * The values of these buckets are a counter and records that all visitors change. Such a value keeps an entry for each
- * page load that has changed it, which forgetting cannot drop. The sizes are reported with and without these values.
- */
-const MERGED_BUCKETS = ["likes/", "cards/"];
-
 /** The samples of each size in one period. */
 export class Sizes {
   readonly #sums = new Map<string, { total: number; count: number }>();
-
-  /** At the last sample of the disk. A device downloads and caches each of these values once. */
-  #mergedBytes = 0;
 
   get names(): string[] {
     return [...this.#sums.keys()];
@@ -34,17 +25,13 @@ export class Sizes {
     return total / count;
   }
 
-  addDownload(bytes: number): void {
-    this.#addBounded("new device's download", bytes);
-  }
-
   addCache(entries: ReadonlyMap<string, unknown>): void {
     const parts = new Map<string, number>();
     for (const entry of entries) {
       const part = /^[^/]*(\/[a-z]+\b(\/\$?[a-z]{2,})?)?/.exec(entry[0])![0];
       parts.set(part, (parts.get(part) ?? 0) + sizeOf(entry));
     }
-    this.#addBounded("returning device's cache", sizeOf([...entries]));
+    this.add("returning device's cache", sizeOf([...entries]));
     for (const [part, size] of parts) this.add(`  device: ${part}`, size);
   }
 
@@ -52,26 +39,17 @@ export class Sizes {
   addDisk({ stores, bytes }: MemoryDisk): void {
     const parts = new Map<string, number>();
     let entries = 0;
-    this.#mergedBytes = 0;
     for (const store of STORE_NAMES)
       for (const key of stores[store].keys()) {
         const value = stores[store].get(key)!;
         const part = store === "records" ? `bucket ${keyOfRecord(key).split("/")[0]}` : store;
         parts.set(part, (parts.get(part) ?? 0) + storedBytes(key, value));
         if (store !== "records") continue;
-        const { clock, siblings } = decodeRecord(value).set;
-        entries = Math.max(entries, clock.length);
-        if (MERGED_BUCKETS.some((bucket) => keyOfRecord(key).startsWith(bucket)))
-          for (const sibling of siblings) this.#mergedBytes += sibling.value?.length ?? 0;
+        entries = Math.max(entries, decodeRecord(value).set.clock.length);
       }
-    this.#addBounded("server's disk", bytes);
+    this.add("server's disk", bytes);
     for (const [part, size] of parts) this.add(`  ${part}`, size);
     this.add("largest clock", entries);
-  }
-
-  #addBounded(name: (typeof BOUNDED)[number], bytes: number): void {
-    this.add(name, bytes - this.#mergedBytes);
-    this.add(`  ${name}, with merged values`, bytes);
   }
 }
 

@@ -103,7 +103,7 @@ class Years {
     await this.#visit(regular, undefined, 0);
     sizes.addCache(regular.database.values);
     const newcomer = site.newDevice(day % 3 === 2 ? "light" : "guest");
-    sizes.addDownload(await this.#visit(newcomer, undefined, this.#absenceDays()));
+    sizes.add("new device's download", await this.#visit(newcomer, undefined, this.#absenceDays()));
     for (const { device, leftOn, backlog } of this.#returns.filter((each) => each.day === day)) {
       await this.#visit(device, backlog, device.kind === "member" ? this.#absenceDays() : 0);
       if (backlog === undefined) continue;
