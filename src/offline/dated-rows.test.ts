@@ -1,0 +1,235 @@
+/** Counters, sets and records on whole stores, while the cluster drops their old writers. */
+
+import { describe, expect, onTestFinished, test } from "vitest";
+import { actors } from "../bindings/page-actors.ts";
+import { add, counter, excluding, including, record, setOf } from "../crdt.ts";
+import { MemoryDevice } from "../driver/device-disk.ts";
+import { nodeId } from "../memory-cluster.ts";
+import { birthOf, lineOf } from "../reconcile/actor-ages.ts";
+import { writersIn } from "../reconcile/stored-writers.ts";
+import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
+
+const KEYS = ["likes/a", "tags/a", "cards/a"];
+const VISITS = 20;
+
+const bucketsOf = ({ store }: Tab) => ({
+  likes: store.bucket("likes", counter()),
+  tags: store.bucket("tags", setOf<string>()),
+  cards: store.bucket("cards", record<Record<string, string>>()),
+});
+
+/** Adds 1, an item and a field. */
+function change(tab: Tab, name: string) {
+  const { likes, tags, cards } = bucketsOf(tab);
+  return Promise.all([
+    likes.update("a", add(1)),
+    tags.update("a", including(name)),
+    cards.update("a", (card) => ({ ...card, [name]: `${card?.[name]}x` })),
+  ]);
+}
+
+/** The values have a writer for each of VISITS page loads, and the names "kept" and "gone". */
+async function world(kind: "light client" | "member" = "light client") {
+  const cluster = await OfflineCluster.withServers(1, kind === "member" ? 1 : 0);
+  const server = cluster.tabs[0]!;
+  const tab = cluster.tabs[1] ?? (await cluster.light());
+  const { during, pass } = cluster;
+  const visitor = await cluster.light();
+  const visit = (name: string) => (actors.forget(), during(change(visitor, name)));
+  const shown = async (at = server) => {
+    const { likes, tags, cards } = bucketsOf(at);
+    const [count, set, card] = await during(Promise.all([likes.get("a"), tags.get("a"), cards.get("a")]));
+    return [count.value!.total, [...set.value!], Object.keys(card.value!)];
+  };
+  const writers = () =>
+    Promise.all(KEYS.map(async (key) => writersIn((await during(server.store.get(key))).values[0]!)!));
+  const purge = () => during(server.store.purge()).then(() => pass(2_000));
+  await visit("gone");
+  for (let n = 1; n < VISITS; n++) await visit("kept");
+  await shown(tab);
+  await pass(1_000);
+  return {
+    cluster,
+    server,
+    tab,
+    during,
+    shown,
+    writers,
+    purge,
+    /** Removes "gone", adds 2, and drops all writers so far. */
+    async age(): Promise<void> {
+      await during(bucketsOf(server).tags.update("a", excluding("gone")));
+      await during(bucketsOf(server).cards.update("a", ({ gone: _, ...card } = {}) => card));
+      for (const name of ["one", "two"])
+        await purge()
+          .then(purge)
+          .then(() => pass(10_000))
+          .then(() => visit(name));
+      for (const seen of await writers()) expect(lineOf(seen)).toBeGreaterThan(0);
+    },
+    loseNextAcknowledgement(): void {
+      const stop = server.store.on("trace", ({ note }) => {
+        if (note.what !== "minted") return;
+        stop();
+        tab.isOffline = true;
+        cluster.memory.hub.cut(nodeId(server.node), nodeId(tab.node));
+      });
+    },
+  };
+}
+
+/** What `shown` returns after `age`, with this many further additions and these further names. */
+function aged(more: number, ...names: string[]) {
+  const all = ["kept", "one", "two", ...names].sort();
+  return [VISITS + 2 + more, all, all];
+}
+
+const backlog = ({ store }: Tab) => [store.unspread.current, store.refusedWrites.current.length];
+
+test("old writers are dropped, and the values stay", async () => {
+  const { age, shown, writers } = await world();
+  await age();
+  expect(await shown()).toEqual(aged(0));
+  for (const seen of await writers()) expect(seen.size).toBeLessThan(6);
+});
+
+test("a page that follows a key, and so needs no read, drops old writers too", async () => {
+  const { cluster, tab, during, purge, writers } = await world();
+  const { likes } = bucketsOf(tab);
+  const stop = likes.live("a").subscribe(() => undefined);
+  for (let round = 0; round < 2; round++) {
+    await purge().then(purge);
+    await cluster.pass(10_000);
+    await during(likes.update("a", add(1)));
+  }
+  stop();
+  expect((await writers())[0]!.size).toBeLessThan(6);
+});
+
+describe.each(["light client", "member"] as const)(
+  "a %s that returns after its base's writers were dropped",
+  (kind) => {
+    test.each(["the same page", "a new page", "several pages"])("counts once what it changed in %s", async (pages) => {
+      const { cluster, tab, during, age, shown } = await world(kind);
+      await during(change(tab, "sent"));
+      await cluster.setOffline(tab, true);
+      const reload = () => (actors.forget(), cluster.reload(tab));
+      if (pages !== "the same page") await reload();
+      await during(change(tab, "unsent"));
+      if (pages === "several pages") await reload();
+      await during(change(tab, "unsent too"));
+      await age();
+      await cluster.setOffline(tab, false, 40_000);
+      const wanted = aged(3, "sent", "unsent", "unsent too");
+      expect([await shown(), await shown(tab), backlog(tab)]).toEqual([wanted, wanted, [0, 0]]);
+    });
+
+    test("builds on its unsent changes when it writes at once", async () => {
+      const { cluster, tab, during, age, shown } = await world(kind);
+      await cluster.setOffline(tab, true);
+      await during(change(tab, "unsent"));
+      await age();
+      await cluster.setOffline(tab, false, 0);
+      await cluster.reload(tab);
+      await during(Promise.all([change(tab, "new"), change(tab, "newer")]));
+      await cluster.pass(40_000);
+      expect([await shown(), backlog(tab)]).toEqual([aged(3, "unsent", "new", "newer"), [0, 0]]);
+    });
+  },
+);
+
+test("drafts that a crash has left count once", async () => {
+  const { cluster, tab, age, shown } = await world();
+  await cluster.setOffline(tab, true);
+  await cluster.reload(tab);
+  for (const name of ["first", "second"]) change(tab, name).catch(() => undefined);
+  await cluster.pass(300);
+  await cluster.crash(tab);
+  await age();
+  await cluster.setOffline(tab, false, 40_000);
+  expect([await shown(), backlog(tab)]).toEqual([aged(2, "first", "second"), [0, 0]]);
+});
+
+test.each([false, true])("a change that may have arrived is not counted again (another on top: %s)", async (more) => {
+  const { cluster, tab, during, age, shown, loseNextAcknowledgement } = await world();
+  loseNextAcknowledgement();
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  await cluster.pass(20_000);
+  if (more) await during(bucketsOf(tab).likes.update("a", add(10)));
+  await age();
+  await cluster.setOffline(tab, false, 40_000);
+  expect([await shown(), backlog(tab)]).toEqual([aged(1), [0, more ? 1 : 0]]);
+});
+
+test("a change that was sent into a dead link is refused, survives a later update, and counts when retried", async () => {
+  const { cluster, tab, during, age, shown } = await world();
+  // A followed key is written without a read.
+  onTestFinished(
+    bucketsOf(tab)
+      .likes.live("a")
+      .subscribe(() => undefined),
+  );
+  await cluster.pass(2_000);
+  await cluster.setOffline(tab, true, 0);
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  await cluster.pass(20_000);
+  await age();
+  await cluster.setOffline(tab, false, 0);
+  await cluster.reload(tab);
+  await during(bucketsOf(tab).likes.update("a", add(10)));
+  await cluster.pass(40_000);
+  expect([await shown(), backlog(tab)]).toEqual([aged(10), [0, 1]]);
+  await during(tab.store.refusedWrites.current[0]!.retry());
+  await cluster.pass(5_000);
+  expect([await shown(), backlog(tab)]).toEqual([aged(11), [0, 0]]);
+});
+
+test("an update succeeds just after a purge that its page has not heard of", async () => {
+  const { cluster, server, tab, during, shown } = await world();
+  await during(server.store.purge());
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  await cluster.pass(5_000);
+  expect([(await shown())[0], backlog(tab)]).toEqual([VISITS + 1, [0, 0]]);
+});
+
+test("a profile that is restored with a change that has arrived since does not count it again", async () => {
+  const { cluster, tab, during, shown, purge } = await world();
+  await cluster.setOffline(tab, true);
+  await cluster.reload(tab);
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  const backup = new MemoryDevice();
+  for (const [name, value] of tab.device!.values) backup.values.set(name, structuredClone(value));
+  await cluster.setOffline(tab, false, 40_000);
+  await purge();
+  tab.device = backup;
+  await cluster.reload(tab);
+  await cluster.pass(40_000);
+  expect([(await shown())[0], (await shown(tab))[0], backlog(tab)]).toEqual([VISITS + 1, VISITS + 1, [0, 0]]);
+});
+
+test.each([true, false])("changes before the first link add one writer (forgetting: %s)", async (forgets) => {
+  const cluster = await (forgets ? OfflineCluster.withServers(1) : OfflineCluster.of(1));
+  const tab = await cluster.light();
+  await cluster.reload(tab);
+  const { likes } = bucketsOf(tab);
+  await cluster.during(Promise.all([1, 2, 3].map((by) => likes.update("a", add(by)))));
+  await cluster.pass(5_000);
+  const { values } = await cluster.during(cluster.tabs[0]!.store.get("likes/a"));
+  const births = values.flatMap((value) => [...writersIn(value)!.keys()].map(birthOf));
+  expect([(await cluster.during(likes.get("a"))).value?.total, births.length]).toEqual([6, 1]);
+  expect([births[0]! > 0, Number.isFinite(births[0])]).toEqual([true, forgets]);
+});
+
+test("a set-aside counter that is older than the key's line is not restored silently", async () => {
+  const { cluster, server, tab, during, age, shown } = await world("member");
+  await cluster.setOffline(tab, true);
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  // Only the member's replica has the write now.
+  tab.device = new MemoryDevice();
+  await cluster.reload(tab);
+  await age();
+  await cluster.setOffline(tab, false, 40_000);
+  const entry = (await during(server.store.setAside())).find(({ key }) => key === "likes/a")!;
+  await expect(during(entry.restore())).rejects.toThrow(/cannot be merged. Nothing was restored/);
+  expect(await shown()).toEqual(aged(0));
+});
