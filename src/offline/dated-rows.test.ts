@@ -57,7 +57,7 @@ async function world(kind: "light client" | "member" = "light client") {
     writers,
     purge,
     /** Removes "gone", adds 2, and drops all writers so far. */
-    async age(): Promise<void> {
+    age: async (): Promise<void> => {
       await during(bucketsOf(server).tags.update("a", excluding("gone")));
       await during(bucketsOf(server).cards.update("a", ({ gone: _, ...card } = {}) => card));
       for (const name of ["one", "two"])
@@ -67,7 +67,7 @@ async function world(kind: "light client" | "member" = "light client") {
           .then(() => visit(name));
       for (const seen of await writers()) expect(lineOf(seen)).toBeGreaterThan(0);
     },
-    loseNextAcknowledgement(): void {
+    loseNextAcknowledgement: (): void => {
       const stop = server.store.on("trace", ({ note }) => {
         if (note.what !== "minted") return;
         stop();
@@ -139,7 +139,7 @@ describe.each(["light client", "member"] as const)(
 );
 
 test("drafts that a crash has left count once", async () => {
-  const { cluster, tab, age, shown } = await world();
+  const { cluster, tab, age, shown, writers } = await world();
   await cluster.setOffline(tab, true);
   await cluster.reload(tab);
   for (const name of ["first", "second"]) change(tab, name).catch(() => undefined);
@@ -148,6 +148,8 @@ test("drafts that a crash has left count once", async () => {
   await age();
   await cluster.setOffline(tab, false, 40_000);
   expect([await shown(), backlog(tab)]).toEqual([aged(2, "first", "second"), [0, 0]]);
+  await cluster.during(change(tab, "first"));
+  for (const seen of await writers()) expect([...seen.keys()].map(birthOf)).not.toContain(0);
 });
 
 test.each([false, true])("a change that may have arrived is not counted again (another on top: %s)", async (more) => {
@@ -161,7 +163,7 @@ test.each([false, true])("a change that may have arrived is not counted again (a
   expect([await shown(), backlog(tab)]).toEqual([aged(1), [0, more ? 1 : 0]]);
 });
 
-test("a change that was sent into a dead link is refused, survives a later update, and counts when retried", async () => {
+test("a change sent into a dead link is refused, survives a later update, and counts when retried", async () => {
   const { cluster, tab, during, age, shown } = await world();
   // A followed key is written without a read.
   onTestFinished(

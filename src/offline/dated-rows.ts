@@ -19,7 +19,7 @@ import { type Row, UNSENT, needsRead, withNewDot } from "./outbox-row.ts";
  * those may have been sent, the entry cannot count as new. Changes it in place; see `Row.since`.
  */
 export function inherit(row: Row, earlier: readonly Row[]): void {
-  if (row.write?.value == null) return;
+  if (!row.write?.value) return;
   for (const old of earlier) {
     if (old.steps === undefined || old.operation === row.operation || !descends(row.clock, old.clock)) continue;
     // The write has reached another node, which passes it on.
@@ -38,7 +38,7 @@ export function hasOldActors({ steps = [] }: Row, era: Era | undefined): boolean
 /** Returns the entry with new actors, or undefined if it needs none or has to keep its own. */
 export function redated(row: Row, era: Era | undefined, isNew: boolean): Row | undefined {
   const stored = row.write?.value;
-  if (stored == null || needsRead(row) || !hasOldActors(row, era)) return undefined;
+  if (!stored || needsRead(row) || !hasOldActors(row, era)) return undefined;
   const { generation, floor } = era!;
   const isDue = ({ actor }: OwnSteps) => birthOf(actor) === 0 || (isNew && birthOf(actor) < floor);
   if (!row.steps!.some(isDue)) return undefined;

@@ -7,32 +7,34 @@ import { EMPTY_RECORD, changed, mergeRecords } from "./field-record.ts";
 import * as sets from "./observed-remove-set.ts";
 import { OwnActors } from "./own-actors.ts";
 import { recordFromJson, recordToJson } from "./record-format.ts";
-import { redate } from "./redating.ts";
+import { type OwnSteps, redate } from "./redating.ts";
 import { writersIn } from "./stored-writers.ts";
 import * as counters from "./up-down-counter.ts";
 
 const HORIZON = 3;
 const eraOf = (day: number, isComplete = false): Era => ({ generation: day + HORIZON, floor: day, isComplete });
 
-interface Kind<State = any> {
+interface Kind<State> {
   empty: State;
-  change(state: State, choice: number, token: number, actors: OwnActors): State;
-  merge(a: State, b: State): State;
-  toJson(state: State): unknown;
-  fromJson(json: unknown): State | undefined;
-  show(state: State): unknown;
+  change: (state: State, choice: number, token: number, actors: OwnActors) => State;
+  merge: (a: State, b: State) => State;
+  toJson: (state: State) => unknown;
+  fromJson: (json: unknown) => State | undefined;
+  show: (state: State) => unknown;
 }
 
-const KINDS: Record<string, Kind> = {
-  counter: {
+const kindOf = <State>(kind: Kind<State>) => kind as Kind<unknown>;
+
+const KINDS: Record<string, Kind<unknown>> = {
+  counter: kindOf<counters.Shares>({
     empty: new Map(),
-    change: (shares, _, token, actors) => counters.added(shares, token, actors),
+    change: (shares, _, token, actors) => counters.added(shares, token, actors)!,
     merge: counters.mergeShares,
     toJson: counters.sharesToJson,
     fromJson: counters.sharesFromJson,
     show: counters.totalOf,
-  },
-  set: {
+  }),
+  set: kindOf<sets.ObservedSet>({
     empty: { seen: new Map(), items: new Map() },
     change: (set, choice, _, actors) =>
       choice % 3 === 0 ? sets.excluded(set, [choice % 7]) : sets.included(set, [choice % 7], actors),
@@ -40,8 +42,8 @@ const KINDS: Record<string, Kind> = {
     toJson: sets.setToJson,
     fromJson: sets.setFromJson,
     show: sets.itemsOf,
-  },
-  record: {
+  }),
+  record: kindOf({
     empty: EMPTY_RECORD,
     change(record, choice, token, actors) {
       const text = choice % 4 === 0 ? undefined : String(token);
@@ -53,7 +55,7 @@ const KINDS: Record<string, Kind> = {
     fromJson: recordFromJson,
     show: ({ fields }: typeof EMPTY_RECORD) =>
       Object.fromEntries([...fields].map(([name, writes]) => [name, writes.map(({ text }) => text)])),
-  },
+  }),
 };
 
 /** A visit makes a change online, and then perhaps another that arrives some days later. */
@@ -64,11 +66,15 @@ const visit = fc.record({
   reloads: fc.boolean(),
 });
 
-function run(kind: Kind, days: readonly (typeof visit extends fc.Arbitrary<infer V> ? V : never)[][], ages: boolean) {
+function run(
+  kind: Kind<unknown>,
+  days: readonly (typeof visit extends fc.Arbitrary<infer V> ? V : never)[][],
+  ages: boolean,
+) {
   let [ids, tokens, siblings] = [0, 0, [kind.empty]];
-  const copy = (state: unknown) => JSON.parse(JSON.stringify(kind.toJson(state)));
+  const copy = (state: unknown): unknown => JSON.parse(JSON.stringify(kind.toJson(state)));
   const read = () => siblings.reduce(kind.merge);
-  const unsent: { day: number; json: unknown; steps: any[] }[] = [];
+  const unsent: { day: number; json: unknown; steps: OwnSteps[] }[] = [];
   const [shown, sizes] = [[] as unknown[], [] as number[]];
   for (const [index, visits] of days.entries()) {
     const day = index + 1;

@@ -2,7 +2,7 @@
  * A counter that can increase and decrease. Each actor has its own sum, and a merge takes the later sum for each actor.
  * Concurrent additions therefore add up, and an addition that arrives twice counts once.
  *
- * Limit: one entry for each actor that has changed the counter. The line's entry has the sum of those that were dropped.
+ * Limit: one entry for each actor that has changed the counter. The line's entry sums those that were dropped.
  */
 
 import { type Era, LINE, agingOf, isBelow } from "./actor-ages.ts";
