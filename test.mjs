@@ -47,7 +47,7 @@ const BROWSER_FILTERS = {
 
 const REMARKS = {
   quick: [
-    "This is the quick suite. `npm run test:rest` runs the remaining tests: the demo, lab, package, site and more.",
+    "This is the quick suite. `npm run test:rest` runs the slower tests, more seeds, and the demo, package and site.",
   ],
   rest: ["This suite leaves out the checks of `npm test`. `npm run test:all` runs both."],
   all: [],
@@ -110,28 +110,32 @@ const FOREGROUND_STEPS = [
 
 /**
  * Tests often wait for timers. These steps only compute, so they run at low priority and use the idle time. The longest
- * steps come first.
+ * steps come first. Each workload has a few seeds in "quick", and the neighbouring seeds in "rest".
  */
 const BACKGROUND_STEPS = [
   ["rest", "e2e", "the package installs and builds", installPackage],
-  ["quick", "sim", "simulator, 24 fixed seeds with splits", () => seeds(1, 24, "--splits")],
   ["quick", "check", "lint of the Svelte components", lintComponents],
+  ["quick", "sim", "simulator, 8 fixed seeds with splits", () => seeds(1, 8, "--splits")],
   // The range includes seed 100, which runs twice to check that the simulator is deterministic.
-  ["quick", "sim", "simulator, 16 fixed seeds", () => seeds(96, 16)],
+  ["quick", "sim", "simulator, 5 fixed seeds", () => seeds(96, 5)],
+  ["quick", "sim", "simulator, 4 fixed seeds with mixed workloads", () => seeds(99, 4, "--workload", "mixed")],
+  ["quick", "sim", "simulator, 3 fixed seeds with tables", () => seeds(6, 3, "--tables")],
+  ["quick", "sim", "simulator, 16 fixed seeds with guests", () => seeds(1, 16, "--guests")],
   ["quick", "check", "lint and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
-  ["quick", "sim", "simulator, 8 fixed seeds with mixed workloads", () => seeds(95, 8, "--workload", "mixed")],
-  ["quick", "sim", "simulator, 8 fixed seeds with tables", () => seeds(1, 8, "--tables")],
-  ["quick", "sim", "simulator, 40 fixed seeds with guests", () => seeds(1, 40, "--guests")],
   ["quick", "sim", "simulator, a seed with restores and splits", () => seeds(1, 1, "--workload=restores,splits")],
-  ["quick", "sim", "simulator, 24 fixed seeds of an application", () => seeds(1, 24, "--workload=application")],
+  ["quick", "sim", "simulator, 8 fixed seeds of an application", () => seeds(1, 8, "--workload=application")],
   ["quick", "sim", "simulator, 16 fixed seeds on slow lines", () => seeds(1, 16, "--workload=lines")],
   ["quick", "check", "types of the Svelte components", checkComponentTypes],
   ["quick", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
   ["quick", "check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],
   ["quick", "check", "format", () => check("oxfmt/bin/oxfmt", ["--check"])],
-  ["rest", "sim", "simulator, 16 more seeds with splits", () => seeds(25, 16, "--splits")],
+  ["rest", "sim", "simulator, 32 more seeds with splits", () => seeds(9, 32, "--splits")],
   ["rest", "sim", "simulator, 2 fixed seeds with restores", () => seeds(1, 2, "--workload=restores")],
-  ["rest", "sim", "simulator, 60 more seeds of an application", () => seeds(25, 60, "--workload=application")],
+  ["rest", "sim", "simulator, 76 more seeds of an application", () => seeds(9, 76, "--workload=application")],
+  ["rest", "sim", "simulator, 11 more fixed seeds", () => seeds(101, 11)],
+  ["rest", "sim", "simulator, 5 more seeds with tables", () => seeds(1, 5, "--tables")],
+  ["rest", "sim", "simulator, 4 more seeds with mixed workloads", () => seeds(95, 4, "--workload", "mixed")],
+  ["rest", "sim", "simulator, 24 more seeds with guests", () => seeds(17, 24, "--guests")],
   [
     "rest",
     "sim",

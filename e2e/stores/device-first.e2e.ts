@@ -57,10 +57,7 @@ for (const role of ROLES) {
     });
   }
 
-  const tag = role === "guest" ? " @smoke" : "";
-  test(`with a round trip of 300 ms, a ${role}'s page shows each write within two frames${tag}`, async ({
-    tabring,
-  }) => {
+  test(`with a round trip of 300 ms, a ${role}'s page shows each write within two frames`, async ({ tabring }) => {
     const writer = await preparedWriter(tabring, role);
     await setLink(writer.page, { sendMs: 150, receiveMs: 150 });
     const shown = Object.entries(await writer.page.evaluate(() => window.writes.countFrames()));

@@ -13,7 +13,7 @@ test.beforeAll(async () => {
 });
 test.afterAll(() => cluster.close());
 
-test("after all five tabs reload at once, they are the same nodes with every acknowledged write @smoke", async () => {
+test("after all five tabs reload at once, they are the same nodes with every acknowledged write", async () => {
   const ids = await idsOf(cluster.tabs);
   const keys = Array.from({ length: 20 }, (_, i) => `carts/together-${i}`);
   for (const [at, key] of keys.entries()) await cluster.tabs[at % 5]!.put(key, `of ${key}`);

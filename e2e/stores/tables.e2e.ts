@@ -146,7 +146,7 @@ test("after all tabs have closed, at once or in turn, and a server restart, a ne
   for (const day of ["monday", "tuesday"]) await assertAll(stranger, day);
 });
 
-test("after a browser with three tabs has quit without a goodbye, another device writes at once @smoke", async ({
+test("after a browser with three tabs has quit without a goodbye, another device writes at once", async ({
   tabring,
 }) => {
   const cluster = await openDevice(tabring);

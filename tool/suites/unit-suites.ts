@@ -1,6 +1,7 @@
 /**
  * Assigns each unit test file to a suite: "quick" runs in `npm test`, "rest" in `npm run test:rest`, and "long" only in
- * `npm run test:long`. A file that neither list names is quick, so no file can fall between the commands.
+ * `npm run test:long`. A file that neither list names is quick, unless it runs in a browser, so no file can fall
+ * between the commands.
  */
 
 import { readdirSync } from "node:fs";
@@ -19,6 +20,7 @@ export const REST = [
   "e2e/",
   // Tools, and tests that build the library or run the manual.
   "bench/",
+  "tool/docs/page-snippets-compile.test.ts",
   "tool/docs/page-snippets-run.test.ts",
   "tool/docs/reference/",
   "tool/fuzz/",
@@ -26,16 +28,45 @@ export const REST = [
   "tool/site/",
   // React runs in two versions, each in a browser of its own.
   "src/bindings/react",
-  // Slow tests of the library and the server.
+  // Slow tests of the library and the server: most files that take over 5 seconds.
   "signaling/node/retirement.test.ts",
+  "signaling/node/server-clock.test.ts",
   "signaling/node/table-votes.test.ts",
   "signaling/rooms/vanishing-clients.test.ts",
+  "signaling/storage/data-folder.test.ts",
   "signaling/storage/file-storage.test.ts",
   "signaling/storage/released-log/",
+  "signaling/storage/snapshot.test.ts",
+  "signaling/table-history/point-in-time.test.ts",
+  "src/bindings/yjs/yjs-guests.test.ts",
+  "src/files/collection.test.ts",
+  "src/files/device-first.test.ts",
+  "src/sim/exhaustive/horizon-model.test.ts",
+  "src/sim/exhaustive/small-world.test.ts",
+  "src/sim/fence.test.ts",
   "src/sim/guests/guest-workload.test.ts",
+  "src/sim/light-clients-swarm.test.ts",
   "src/sim/older-builds/",
+  "src/store/backup/archive.test.ts",
+  "src/store/backup/restore-guests.test.ts",
+  "src/store/backup/table-backup.test.ts",
+  "src/store/buckets/bulk-calls.test.ts",
+  "src/store/buckets/imports.test.ts",
+  "src/store/buckets/long-clocks.test.ts",
+  "src/store/buckets/short-lived-writers.test.ts",
+  "src/store/large-keys.test.ts",
   "src/store/recorded-",
+  "src/store/several-servers.test.ts",
+  "src/store/slow-background.test.ts",
+  "src/store/slow-lines.test.ts",
+  "src/store/tables/slow-tables.test.ts",
+  "src/store/tables/spare-seats.test.ts",
+  "src/store/tables/table-costs.test.ts",
+  "src/store/tables/table-partitions.test.ts",
+  "src/testing/application/ending.test.ts",
+  "src/testing/years/years.test.ts",
   "src/wire/codec.test.ts",
+  "src/wire/guest-proof.test.ts",
   "src/wire/tree-exchange-bytes.test.ts",
 ];
 
@@ -62,7 +93,9 @@ export const LONG = [
 
 function suiteOf(path: string): Suite {
   const isIn = (prefixes: readonly string[]): boolean => prefixes.some((prefix) => path.startsWith(prefix));
-  return isIn(LONG) ? "long" : isIn(REST) ? "rest" : "quick";
+  if (isIn(LONG)) return "long";
+  // The first test in a browser costs a start of Chromium and a second compilation of the library.
+  return isIn(REST) || path.endsWith(".browser.test.ts") ? "rest" : "quick";
 }
 
 /** The paths of all unit test files, relative to the repository root. */
