@@ -1,4 +1,6 @@
 # Alert rules for Prometheus, for a scrape job named "tabring". See docs/deployment.md.
+# TabringBackupIsOld also fires until the first backup succeeds. With several servers, repeat its `absent` for each
+# `instance`.
 groups:
   - name: tabring
     rules:

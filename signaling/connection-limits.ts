@@ -3,6 +3,16 @@
  * default from the memory and the file descriptors that this process may use.
  *
  * Limit: the number of file descriptors is known only on Linux. Elsewhere it is assumed to suffice.
+ *
+ * For a `connectionsMax` of N, the pools are these. Those beyond N shrink if file descriptors are scarce.
+ *
+ *   pool                                  size                      when it is full
+ *   the cluster's members and guests      N                         a member evicts the newest guest; else "room-full"
+ *   strangers in that room                N, at least 500           the oldest is closed
+ *   another cluster's room                N, at most 500            "room-full"
+ *   all rooms together                    2 N, at least N + 2,048   our cluster evicts another's; else "too-many-rooms"
+ *   WebSockets in no room                 N, at least 1,024         the oldest is closed
+ *   all connections, without `http`       4 N, at least N + 4,096   the least recently used HTTP connection is closed
  */
 
 import { readFileSync } from "node:fs";

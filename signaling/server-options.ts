@@ -189,6 +189,9 @@ export interface ServerOptions {
    * refused and keep retrying. The default is 4,000, or fewer if memory or the limit on open files is low.
    *
    * The server does not start unless it may open two files for each connection, and 256 more.
+   *
+   * The full default needs 800 MB of memory and 8,256 open files, and the lowest is 500. At the limit, the server
+   * prints a notice at most every ten minutes, and `/health` stays 200.
    */
   readonly connectionsMax?: number | undefined;
   /**

@@ -98,6 +98,9 @@ const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes))
  * a `StorageError` if the data folder is in use, is corrupt or belongs to another cluster. A failed start leaves
  * nothing open.
  *
+ * For a server with much data, start Node with `--heap-growing-percent=50`, as the command does. It limits how far V8's
+ * heap grows between collections.
+ *
  * ```ts
  * const server = await startServer({ staticFolder: "dist", capacity: 1 });
  * await server.store.bucket<string>("notes").put("today", "buy milk");

@@ -356,6 +356,9 @@ export interface Store extends AsyncDisposable {
    * versions. It counts towards the size limit of the tables, so drop the original first if there is no room for both.
    * Tables that are restored to the same moment agree on every transaction. Guests cannot restore.
    *
+   * The server does the work, and continues if the caller goes away. Until it has finished, requests for the new name
+   * get a `NoTableError`, and `dropTable` on that name cancels the restore.
+   *
    * ```ts
    * const undo = () => store.restoreTable("orders", "orders-before", { at: Date.now() - 60_000 });
    * ```

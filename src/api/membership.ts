@@ -69,6 +69,9 @@ export interface NodeInfo {
  * - "remove": another node, which is no longer reachable, is removed permanently.
  * - "join": a new node joins, by default with capacity 1 and in its own zone. A join can only be previewed, because a
  *   node joins by opening the store.
+ *
+ * A "move" needs placement 3, the default, and goes by the requests of the last minute. A hot key stays hot on its n
+ * owners, and with n nodes or fewer there is nothing to move. Load is never rebalanced without this request.
  */
 export type OperatorChange =
   | { readonly kind: "leave" }

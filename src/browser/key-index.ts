@@ -11,6 +11,8 @@
  *
  * If the marker is missing, the index is built in the background, one page at a time. The marker records the progress,
  * so an interrupted build resumes at the next start.
+ *
+ * The index doubles the cost of checkpointing a new key. Requests notice that only if inserts fill the journal.
  */
 
 import { utf8Encode } from "../base/bytes.ts";

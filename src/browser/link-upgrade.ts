@@ -7,6 +7,9 @@
  * arrived, so a channel that opens but carries nothing never costs the link.
  *
  * Limits: one connection at a time, and one offer from the peer every 2 s.
+ *
+ * The pauses grow from 5 seconds to an hour. The transport makes no further attempt once three direct links in a row
+ * have soon gone silent (`link-history.ts`).
  */
 
 import type { Clock } from "../driver/ports.ts";

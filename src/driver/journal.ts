@@ -11,6 +11,10 @@
  *
  * Once the disk is full, all entries are checkpointed, and commits go directly to the stores until the next restart.
  * Limits: `JOURNAL_LIMITS`. Group commit limits the number of queued calls.
+ *
+ * If sustained writes cover more data than the journal holds, most are checkpointed individually, at about ten times
+ * the cost of a packed write. The journal's memory is in addition to the node's cache. Closing runs no checkpoint.
+ * Chromium reclaims deleted entries with a delay, so a full disk may reject writes for a while after a checkpoint.
  */
 
 import { StorageError } from "../base/errors.ts";

@@ -1,4 +1,12 @@
-/** Passes DynamoDB's backup operations to the servers' archives, and combines their replies. */
+/**
+ * Passes DynamoDB's backup operations to the servers' archives, and combines their replies.
+ *
+ * A backup is on one server, so `ListBackups` fails while any server is unreachable; its list would be incomplete.
+ * There can be gaps between the earliest and the latest restorable time, and a moment in a gap gets an
+ * `InvalidRestoreTimeException`. `RestoreDateTime` also works for a deleted table. A restore accepts overrides of
+ * billing, throughput and indexes. The new table has no stream, and only the restore's own reply has a
+ * `RestoreSummary`.
+ */
 
 import { TableRestoreError, TabringError } from "../base/errors.ts";
 import { nameIn } from "../core/dynamodb/catalog/arn.ts";

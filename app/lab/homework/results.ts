@@ -1,6 +1,15 @@
 /**
  * The results: one row for everything that the lecturer has added, whether or not it can be marked. Exactly one row
  * counts for each student, and the others are listed apart.
+ *
+ *   what arrived                                  what happens
+ *   several hand-ins with one student number      the latest counts, and its note has the other totals
+ *   a claimed result or seed                      it is marked without the claim, and the note names the ignored fields
+ *   a classmate's run, or one with other options  no point for that task
+ *   code that hangs, throws or does not parse     no point for that task, and the note has the error
+ *   a damaged hand-in                             a row without marks, if it names a student who has no other
+ *   another homework's hand-in, or an exact copy  it is not counted
+ *   an answer that this browser failed to check   no mark for that task, and no total
  */
 
 import type { CsvRows } from "../../shared/csv.ts";

@@ -4,6 +4,8 @@
  *
  * Limits: one entry per peer with progress in the last FORGOTTEN_MS. A backlog counts for BACKLOG_MS_MAX if the peer is
  * a guest, which could otherwise keep timeouts from expiring by trickling bytes.
+ *
+ * Members that only route a message report no progress, so in a large ring a large value may be sent twice or time out.
  */
 
 import { isGuestId } from "../access/person.ts";

@@ -6,6 +6,8 @@
  *
  * Limits: `cachedRecordsMax` keys and `cachedBytesMax` bytes of values, plus the keys being read or written; four times
  * as many digests. At most CHUNKS_MAX of the keys are chunks of files.
+ *
+ * Actual heap use is up to 1.6 times the counted size.
  */
 
 import { positionOf } from "../ring/address.ts";

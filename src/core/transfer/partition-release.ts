@@ -9,6 +9,9 @@
  *
  * A removed node starts at `clearing` for all its data, as does a node that loses a partition before its copy is
  * complete. Limits: one round of requests, one round of exchanges and one page of RECORDS_PER_PAGE records at a time.
+ *
+ * A former owner is no backup. It drops its copy once the Merkle trees match, which they do until an owner has found
+ * that its own record is corrupt.
  */
 
 import { keyOfRecord, partitionRange } from "../ring/address.ts";

@@ -4,6 +4,9 @@
  * finished in the uncommitted log, and the read sees its items.
  *
  * Limits: one task for each waiting read, and one copy of the list of rows.
+ *
+ * The `version` of an item that was read this way may change if the server restarts before the disk works again. An
+ * export does not pass the locks.
  */
 
 import type { Decision, PendingEntries } from "../serving/pending-entries.ts";
