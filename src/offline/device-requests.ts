@@ -21,7 +21,7 @@ import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../core/protocol/link-progress.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
-import { EMPTY, covers, descends, equal, joinClocks } from "../core/replica/dvvset.ts";
+import { EMPTY, covers, equal, joinClocks } from "../core/replica/dvvset.ts";
 import { loanIn } from "../driver/request-errors.ts";
 import { type Deadline, within } from "../driver/time-limit.ts";
 import type { StoreHost } from "../store/parts.ts";
@@ -262,7 +262,7 @@ export class DeviceRequests {
     const clock = this.#host.guest() ? joinClocks(result.clock, write.context) : result.clock;
     const reached = result.reached && report.answered.length >= contact.writersOf(key, write.w);
     // The coordinator ignores the chosen dot if it already has the operation under a different dot.
-    const isOwnDot = sent.write !== undefined && descends(clock, sent.clock);
+    const isOwnDot = sent.write !== undefined && covers(clock, dotOf(sent));
     // If the dot is unknown, the cached version takes every dot that is new to the writer, which includes the real one.
     const dots = isOwnDot ? [dotOf(sent)] : clock.filter((dot) => !covers(write.context, dot));
     if (dots.length > 0 && this.#device.isUsable) {

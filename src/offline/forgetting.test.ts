@@ -5,7 +5,10 @@ import type { Live } from "../api.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { PIECE_BYTES } from "../bindings/yjs/pieces.ts";
 import { opened, storedKeys, storedText, type } from "../bindings/yjs/testing/editors.ts";
+import { horizonOf } from "../core/forgetting/horizon.ts";
+import { marked } from "../core/forgetting/markers.ts";
 import type { Actor, Key, OperationId } from "../core/protocol/identifiers.ts";
+import { joinClocks } from "../core/replica/dvvset.ts";
 import { add, counter } from "../crdt.ts";
 import { files } from "../files.ts";
 import { blobOf, keysOf } from "../files/testing/file-world.ts";
@@ -13,7 +16,7 @@ import { nodeId } from "../memory-cluster.ts";
 import { archiveOf } from "../store/backup/testing/archives.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { CACHED } from "./record-cache.ts";
-import { ROW, type Row } from "./outbox-row.ts";
+import { ROW, type Row, nameOf } from "./outbox-row.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const notes = ({ store }: Tab) => store.bucket<string>("notes");
@@ -346,4 +349,28 @@ describe("a list with many deleted keys", () => {
     await cluster.setOffline(tab, false);
     for (const key of ["1001", "1050"]) expect(await during(notes(tab).put(key, "new"))).toMatchObject({ siblings: 1 });
   });
+});
+
+test("a stored write is confirmed although its clock has entries that were forgotten since", async () => {
+  const { cluster, server, tab, during, forget } = await serverAnd("member");
+  await during(notes(tab).put("a", "mine"));
+  const { clock, siblings } = await during(server.store.get("notes/a"));
+  await during(notes(server).update("a", () => "later"));
+  await forget();
+  const { generation } = horizonOf(server.store.inspector.view?.view)!;
+  const spare = { actor: `${nodeId(9)}${"0".repeat(16)}` as Actor, counter: 1 };
+  const row: Row = {
+    key: "notes/a" as Key,
+    operation: siblings[0]!.operation as OperationId,
+    at: cluster.memory.clock.wall(),
+    w: undefined,
+    clock: joinClocks(clock, marked({ clock: [spare], siblings: [{ dots: clock, value: [] } as never] }, 1, 0).clock),
+    isStored: true,
+    since: generation,
+  };
+  tab.device!.values.set(nameOf(row), row);
+  await cluster.crash(tab);
+  expect(backlog(tab)).toEqual([1, 0]);
+  await cluster.pass(40_000);
+  expect(backlog(tab)).toEqual([0, 0]);
 });

@@ -17,7 +17,7 @@ import { AccessError, OperationReusedError, OverloadedError, WriteTooOldError } 
 import { PACED_MAX, UNPACED_MAX } from "../store/buckets/guest-support.ts";
 import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
-import { withoutMarkers } from "../core/forgetting/markers.ts";
+import { pruned, withoutMarkers } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, descends } from "../core/replica/dvvset.ts";
 import { within } from "../driver/time-limit.ts";
@@ -314,10 +314,12 @@ export class OutboxDelivery {
     const w = contact.writersOf(key, row.w);
     const { set } = await this.#host.read(key, { r: w });
     const own = set.siblings.find((sibling) => sibling.operation === operation);
+    // The key may have forgotten some of the entries that the write had seen.
+    const { clock } = pruned({ clock: row.clock, siblings: [] }, this.#device.stamps.floor);
     if (own !== undefined) {
       const write = { value: own.value, context: [], operation, at: own.at, w, pw, dw, siblingsMax: 0 };
       if ((await this.#host.send(key, { ...write, policy: "siblings" }, {})).report.answered.length < w) return;
-    } else if (!descends(withoutMarkers(set.clock), withoutMarkers(row.clock))) {
+    } else if (!descends(withoutMarkers(set.clock), withoutMarkers(clock))) {
       // No trace is left of a write that was replaced before the floor.
       if ((stampOf(row) ?? Infinity) < this.#device.stamps.floor) return outbox.remove(row);
       if (this.#host.wall() - row.at < Math.min(contact.reapAfterMs, TRACELESS_MS)) return;
