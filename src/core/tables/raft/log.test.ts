@@ -3,10 +3,11 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import type { Row } from "../rows/entry.ts";
+import type { GroupHost } from "../group-host.ts";
 import { parsed } from "../group-message.ts";
 import { NO_HISTORY } from "./term-history.ts";
 import { Log, NO_CONFIG, START, type Snapshot } from "./log.ts";
-import type { TableDisk } from "./table-disk.ts";
+import { TableDisk } from "./table-disk.ts";
 
 const MIB = 1_048_576;
 const OPERATIONS = 16;
@@ -134,4 +135,26 @@ test("a corrupt entry that some pages are ahead of is reported, and the later en
   const stored = new StoredLog().fill(700);
   stored.values.delete(`log/${stored.log.base.index + 2}`);
   expect([stored.reopen(), stored.log.commitIndex]).toEqual([false, 700]);
+});
+
+test("a write to a full log costs one flush, which also deletes the entries that were compacted before it", () => {
+  const flushes: (readonly (readonly [string, string | null])[])[] = [];
+  const host = { now: 0, store: (writes) => flushes.push(writes) } satisfies Partial<GroupHost>;
+  const disk = new TableDisk(host as unknown as GroupHost);
+  const flush = (): void => {
+    disk.flush(() => "{}");
+    disk.onStored(flushes.length, true);
+  };
+  const log = new Log(disk, OPERATIONS, () => NO_OBSERVER);
+  log.install({ base: START, seats: NO_CONFIG, pages: [] }, NO_HISTORY);
+  for (let index = 1; index <= 600; index++) {
+    if (index === 591) flushes.length = 0;
+    log.append({ term: 1, wall: 1, rows: [["a\0key", TEXT, index, 0]] });
+    flush();
+    log.commit(index);
+    flush();
+  }
+  // Now and then a page is written too.
+  expect(flushes.filter((writes) => !writes.some(([key]) => key.includes("/page/")))).toHaveLength(10);
+  expect(flushes.flat()).toContainEqual([`table/0/log/${log.base.index - 1}`, null]);
 });

@@ -256,7 +256,8 @@ export class Log {
         if (this.#writePage()) continue;
         break;
       }
-      this.#passOver(this.#entries[count++]!);
+      // A crash that undoes this only leaves a longer log. A flush of its own would make two for every write.
+      this.#passOver(this.#entries[count++]!, "lazy");
     }
     if (count > 0) this.#entries.splice(0, count);
     if (count > 0) this.observer.onCompacted(this.base.index, this.#weight);
@@ -264,10 +265,10 @@ export class Log {
   }
 
   /** Moves `base` to this entry, the oldest. The caller removes it from `#entries`. */
-  #passOver(oldest: Entry): void {
+  #passOver(oldest: Entry, how: "strict" | "lazy" = "strict"): void {
     this.#weight -= entryWeight(oldest);
     this.base = { index: this.base.index + 1, term: oldest.term };
-    this.#disk.set(`log/${this.base.index}`, null);
+    this.#disk.set(`log/${this.base.index}`, null, how);
     if (this.#starts[0]?.[0] === this.base.index || this.#compacted.from === this.base.index - 1) {
       this.#storeHistory(this.history);
       this.#starts = this.#starts.filter((start) => start[0] > this.base.index);

@@ -64,10 +64,10 @@ export class TableDisk {
     return this.#running === undefined && [...this.#next.writes.keys()].every((key) => key.endsWith("/state"));
   }
 
-  /** Writes or deletes a key. Later messages wait until this change is flushed. */
-  set(key: string, text: string | null): void {
+  /** Writes or deletes a key. If the change is "strict", later messages wait until it is flushed. */
+  set(key: string, text: string | null, how: "strict" | "lazy" = "strict"): void {
     this.#next.writes.set(diskPrefix(this.#host.groupNumber) + key, text);
-    this.changed("strict");
+    this.changed(how);
   }
 
   /** Schedules a transaction because the replica's state has changed. "strict" requires a flush. */
@@ -91,7 +91,7 @@ export class TableDisk {
     assert(this.#running === undefined, "disk transactions must not overlap");
     const batch = this.#next;
     batch.writes.set(`${diskPrefix(this.#host.groupNumber)}state`, state());
-    this.#running = { ...batch, ticket: this.#host.store([...batch.writes], batch.isStrict) };
+    this.#running = Object.assign(batch, { ticket: this.#host.store([...batch.writes], batch.isStrict) });
     this.#next = newBatch();
     this.#dueAt = Infinity;
   }
