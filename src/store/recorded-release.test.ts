@@ -17,6 +17,7 @@ import { version4 } from "../testing/recorded-release.ts";
 import { Credentials } from "./access/credentials.ts";
 import { Guest } from "./access/guest.ts";
 import { MemoryKeyring } from "./access/keyring.ts";
+import { archiveOf } from "./backup/testing/archives.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";
 
 type Build = "old" | "new";
@@ -192,6 +193,35 @@ describe.each([
     }
     expect(refusals).toEqual([]);
   });
+});
+
+test("the release refuses an archive with a table that has had a stream, and restores nothing of it", async () => {
+  const here = await mixedCluster("new");
+  const create = (TableName: string, more = {}) =>
+    here.dynamoDb(1).createTable({
+      TableName,
+      AttributeDefinitions: [{ AttributeName: "page", AttributeType: "S" }],
+      KeySchema: [{ AttributeName: "page", KeyType: "HASH" }],
+      BillingMode: "PAY_PER_REQUEST",
+      ...more,
+    });
+  await here.cluster.run(here.cluster.at(1).bucket("notes").put("a", "text"));
+  await here.cluster.run(create("plain"));
+  await here.cluster.run(
+    create("visits", { StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } }),
+  );
+  const archives = [await here.cluster.run(archiveOf(here.cluster.at(1)))];
+  const disabling = { TableName: "visits", StreamSpecification: { StreamEnabled: false } };
+  await here.cluster.run(here.dynamoDb(1).updateTable(disabling));
+  archives.push(await here.cluster.run(archiveOf(here.cluster.at(1))));
+
+  const { cluster, dynamoDb } = await mixedCluster("old");
+  for (const archive of archives)
+    await expect(cluster.run(cluster.at(1).restore(archive))).rejects.toThrow(
+      /table "visits" has invalid settings\. Nothing was restored/,
+    );
+  expect((await cluster.run(dynamoDb(1).listTables())).TableNames).toEqual([]);
+  expect((await cluster.run(cluster.at(1).bucket("notes").get("a"))).value).toBeUndefined();
 });
 
 test("names that the release stored in another Unicode spelling stay addressable across an upgrade", async () => {
