@@ -110,7 +110,6 @@ export class Endpoint {
     const checkBody = opened.guard.admit(request);
     if (request.method !== "POST") throw new DynamoDbError("UnknownOperationException", "Requests must use POST.");
     if (Number(headers["content-length"]) > DYNAMODB_BYTES_MAX) throw tooLarge();
-    const chunks: Buffer[] = [];
     let bytes = 0;
     const count = (more: number): void => {
       bytes += more;
@@ -120,11 +119,7 @@ export class Endpoint {
         throw new DynamoDbError("ThrottlingException", "The server has too many large requests in flight.");
     };
     try {
-      for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-        chunks.push(chunk);
-        count(chunk.length);
-      }
-      const sent = Buffer.concat(chunks.splice(0));
+      const sent = await bodyOf(request, count);
       checkBody?.(sent);
       const body = decoded(sent, headers["content-encoding"]);
       count(body.length - sent.length);
@@ -137,6 +132,30 @@ export class Endpoint {
       this.#bufferedBytes -= bytes;
     }
   }
+}
+
+/** Rejects if the connection breaks or `count` throws. Listeners cost less than the stream's async iterator. */
+function bodyOf(request: IncomingMessage, count: (bytes: number) => void): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    const settle = (error?: unknown): void => {
+      request.off("data", onData).off("end", settle).off("close", onClose);
+      const all = chunks.splice(0);
+      if (error === undefined) resolve(Buffer.concat(all));
+      else reject(error);
+    };
+    const onData = (chunk: Buffer): void => {
+      try {
+        count(chunk.length);
+        chunks.push(chunk);
+      } catch (error) {
+        settle(error);
+      }
+    };
+    const onClose = (): void => settle(new Error("The connection was closed before the end of the body."));
+    if (request.destroyed) onClose();
+    else request.on("data", onData).on("end", settle).on("close", onClose).resume();
+  });
 }
 
 /** SDKs sign a compressed body as it is sent. @throws DynamoDbError */

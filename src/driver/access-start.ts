@@ -6,7 +6,7 @@
 import { StorageError } from "../base/errors.ts";
 import { MemberAccess } from "../core/member-access.ts";
 import type { MemberNode } from "../core/node.ts";
-import { decodeTableRow, encodeTableRow } from "./table-row.ts";
+import { decodeTableRow, lendTableRow } from "./table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
 
 /** A row that is corrupt or cannot be read is left out, and the node counts its partition again. */
@@ -24,7 +24,7 @@ export async function readUsage(disk: NodeDisk): Promise<Map<number, string>> {
 export function startAccess(node: MemberNode, disk: NodeDisk, usage: ReadonlyMap<number, string>): Error | undefined {
   // The list is stored like a table row: as a string with a checksum.
   const saved = disk.accessRow && (decodeTableRow(disk.accessRow) ?? "");
-  disk.encodeTableRow = encodeTableRow;
+  disk.lendTableRow = lendTableRow;
   node.addAccess(MemberAccess, saved, usage);
   if (saved !== "") return undefined;
   return new StorageError(

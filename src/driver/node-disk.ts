@@ -50,7 +50,7 @@ export class NodeDisk {
   /** The access list that the disk had when it was opened. */
   accessRow: Uint8Array | undefined;
   /** Set when the code for tables or guests is loaded, which happens before the node writes such a row. */
-  encodeTableRow!: (text: string) => Uint8Array;
+  lendTableRow!: (text: string) => Uint8Array;
 
   constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
     this.#storage = new GroupCommit(storage, clock);
@@ -97,20 +97,19 @@ export class NodeDisk {
     for (const write of writes) {
       if (write.store === "leaves") leaves.push(write);
       else if (write.store === "meta") encoded.push({ store: "meta", key: META_KEY, value: encodeMeta(write.meta) });
-      else if (write.store === "access")
-        encoded.push({ store: "meta", key: ACCESS_KEY, value: this.encodeTableRow(write.text) });
+      else if (write.store === "access") encoded.push({ store: "meta", key: ACCESS_KEY, value: this.#row(write.text) });
       else if (write.store === "usage")
-        encoded.push({ store: "meta", key: `usage/${write.partition}`, value: this.encodeTableRow(write.text) });
+        encoded.push({ store: "meta", key: `usage/${write.partition}`, value: this.#row(write.text) });
       else if (write.store === "table") {
         const { key, text } = write;
-        encoded.push({ store: "meta", key, value: text === null ? null : this.encodeTableRow(text) });
+        encoded.push({ store: "meta", key, value: text === null ? null : this.#row(text) });
         needsRoom ||= text !== null;
       } else {
         const lent = write.record && lendRecord(write.record);
         encoded.push({
           store: write.store,
           key: write.address,
-          value: lent && (this.#slab?.copy(lent) ?? lent.slice()),
+          value: lent && this.#copyOf(lent),
         });
         needsRoom ||= write.record !== null;
       }
@@ -165,6 +164,14 @@ export class NodeDisk {
   async close(): Promise<void> {
     await this.#storage.committed();
     await this.#storage.close();
+  }
+
+  #row(text: string): Uint8Array {
+    return this.#copyOf(this.lendTableRow(text));
+  }
+
+  #copyOf(lent: Uint8Array): Uint8Array {
+    return this.#slab?.copy(lent) ?? lent.slice();
   }
 
   #setRefusal(why: string | undefined): void {

@@ -3,7 +3,9 @@ import { text } from "../wire/fields.ts";
 import { encodeGuarded } from "../wire/record.ts";
 import { decodeTableRow, encodeTableRow } from "./table-row.ts";
 
-const ROWS = ["", "x", "é€😀", "\0\ufeff\ud800", "x".repeat(70_000)].map((content) => JSON.stringify({ content }));
+const ROWS = ["", "x", "é€😀", "\0\ufeff\ud800", "x".repeat(70_000), "€".repeat(16_381)].map((content) =>
+  JSON.stringify({ content }),
+);
 
 test("a row has the bytes that released builds write and read", () => {
   for (const row of ROWS) {

@@ -13,7 +13,7 @@ import { isEnough } from "../core/tables/raft/quorum.ts";
 import type { Replica } from "../core/tables/raft/replica.ts";
 import type { TablesView } from "../core/tables/table-request.ts";
 import { Tables } from "../core/tables/tables.ts";
-import { decodeTableRow, encodeTableRow } from "./table-row.ts";
+import { decodeTableRow, lendTableRow } from "./table-row.ts";
 import type { NodeDisk } from "./node-disk.ts";
 import { onDemand } from "./on-demand.ts";
 
@@ -45,7 +45,7 @@ export async function startTables(
   // A node that is configured for DynamoDB's requests need not make the first of them poll for the engine.
   const { ttlDelayMs } = config;
   const code = ttlDelayMs === undefined ? undefined : await dynamoDbCode();
-  if (disk !== undefined) disk.encodeTableRow = encodeTableRow;
+  if (disk !== undefined) disk.lendTableRow = lendTableRow;
   node.addTables(Tables, saved);
   if (archive !== undefined) node.tables!.archive = archive;
   if (code !== undefined) node.tables!.dynamoDb = code.withTtlDelay(code.engine, ttlDelayMs!);

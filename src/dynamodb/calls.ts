@@ -11,6 +11,8 @@ const WRITE = /^(Put|Update|Delete|Create|Tag|Untag|BatchWrite|TransactWrite)/;
 /** The longest escape in a JSON string, `\u0000`. */
 const ESCAPE_BYTES_MAX = 6;
 
+const textDecoder = new TextDecoder("utf-8", { fatal: true });
+
 export const tooLarge = (): DynamoDbError =>
   new DynamoDbError(
     "RequestEntityTooLarge",
@@ -80,7 +82,7 @@ function membersOf({ body }: DynamoDbCall): Members {
 
 function textOf(bytes: Uint8Array): string {
   try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    return textDecoder.decode(bytes);
   } catch {
     throw new DynamoDbError("SerializationException", "The body of the request is not valid UTF-8");
   }

@@ -40,6 +40,8 @@ const ATTEMPT_MS_MIN: Millis = 750;
 const RECENT_MAX = 16_384;
 const RECENT_LENGTH_MAX = 16 * 1_048_576;
 
+const textEncoder = new TextEncoder();
+
 export interface DynamoDbRequest {
   /** With lower-case names. */
   readonly headers: Readonly<Record<string, unknown>>;
@@ -93,7 +95,8 @@ export class Gateway {
   async #reply(request: DynamoDbRequest): Promise<DynamoDbReply> {
     const { headers, body, signal, enforceCapacity } = request;
     const header = (name: string) => (typeof headers[name] === "string" && headers[name]) || undefined;
-    const call = { ...callOf(header("x-amz-target"), body), ...(enforceCapacity === true && { isMetered: true }) };
+    const plain = callOf(header("x-amz-target"), body);
+    const call = enforceCapacity === true ? { ...plain, isMetered: true } : plain;
     if (this.#host.guest() !== undefined) throw guestRefusal();
     if ((this.#host.parts().writesProtocol ?? 4) < 4)
       throw new DynamoDbError(
@@ -248,5 +251,5 @@ export class Gateway {
 
 /** The body is included, so that a client that reuses an invocation id for another write does not lose that write. */
 function operationOf(invocation: string, { action, body }: DynamoDbCall): string {
-  return toHex(md5Of(new TextEncoder().encode(`${invocation} ${action} ${hash52(body)}`)));
+  return toHex(md5Of(textEncoder.encode(`${invocation} ${action} ${hash52(body)}`)));
 }

@@ -148,8 +148,8 @@ export function encodeGuarded<T>(content: T, field: Field<T>, format: number = F
   return lendGuarded(content, field, format).slice();
 }
 
-/** Writes the format and the body, then fills in the checksum between them. */
-function lendGuarded<T>(content: T, field: Field<T>, format: number): Uint8Array {
+/** Writes the format and the body, then fills in the checksum between them. Valid until the next encoding. */
+export function lendGuarded<T>(content: T, field: Field<T>, format: number = FORMAT): Uint8Array {
   const encoder = startEncoding();
   writeByte(encoder, format);
   writeUint32(encoder, 0);

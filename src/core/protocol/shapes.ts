@@ -75,10 +75,11 @@ export function list<T>(max: number, item: Shape<T>): Shape<T[]> {
 
 /** Unknown fields are dropped, or rejected if `others` is "refused". */
 export function object<Fields extends Shapes>(fields: Fields, others?: "refused"): Shape<Shaped<Fields>> {
+  let entries: [string, Shape<unknown>][] | undefined;
   return (given, path) => {
     const whole = anyObject(given, path);
     const copy: Record<string, unknown> = {};
-    for (const [name, shape] of Object.entries(fields)) {
+    for (const [name, shape] of (entries ??= Object.entries(fields))) {
       const value = shape(whole[name], [...path, name]);
       if (name in whole) copy[name] = value;
     }

@@ -4,7 +4,7 @@
  * split.
  */
 
-import { toHex, utf8Encode } from "../../../base/bytes.ts";
+import { hexBetween, utf8Encode } from "../../../base/bytes.ts";
 import { md5Of } from "../../../base/md5.ts";
 import type { KeyPart } from "../table-request.ts";
 
@@ -53,7 +53,7 @@ export const tablePrefix = (table: string): string => `${table}\0`;
 /** Without a sort key, the address is also the prefix of all items with that partition key. */
 export function addressOf(table: string, [partition, sort]: readonly KeyPart[]): string {
   const part = encodePart(partition!);
-  const hash = toHex(md5Of(utf8Encode(part)).subarray(0, HASH_DIGITS / 2));
+  const hash = hexBetween(md5Of(utf8Encode(part)), 0, HASH_DIGITS / 2);
   return `${table}\0${hash}${part}\0${sort === undefined ? "" : encodePart(sort)}`;
 }
 
