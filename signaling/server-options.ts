@@ -5,6 +5,8 @@ import type { Server } from "node:http";
 import { Server as NetServer } from "node:net";
 import { resolve } from "node:path";
 import type { IceServers, Invite, OpenStoreOptions, TableVotes } from "../src/api.ts";
+import type { Check } from "../src/bindings/checks/check.ts";
+import { CHECKS } from "../src/bindings/checks/node-checks.ts";
 import {
   FLAG,
   FUNCTION,
@@ -144,6 +146,12 @@ export interface ServerOptions {
   /** As for `openStore`: the named merge functions that `store` needs to read buckets with the policy `merge:NAME`. */
   readonly merges?: OpenStoreOptions["merges"];
   /**
+   * What guests may store, by the name of a bucket or table; see {@link check}. The server applies each check to all
+   * guests from its first request on, and never to members. List the names in each role's `checked` too, so that
+   * members without the check refuse those writes.
+   */
+  readonly checks?: Readonly<Record<string, Check>> | undefined;
+  /**
    * Serves this cluster instead of creating one, and connects to the servers in `seeds`. Both are saved in the data
    * folder. With `found: true` and no seeds, the server bootstraps the cluster.
    *
@@ -233,6 +241,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   tableLogOnly: FLAG,
   ...memberOptions(NOTHING_STARTED),
   forgetAfterMs: SPAN,
+  checks: CHECKS,
   invite: INVITE,
   // A label is shorter than a secret, so a secret that is passed here by mistake is rejected.
   newSecret: kind(

@@ -6,6 +6,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { Invite, Store } from "../src/api.ts";
+import { nodeChecks } from "../src/bindings/checks/node-checks.ts";
 import * as keeperCode from "../src/core/keeper-parts.ts";
 import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
@@ -29,6 +30,7 @@ import { RequestMeter } from "./metrics/request-meter.ts";
 import { nodeMetrics, processMetrics } from "./metrics/server-metrics.ts";
 import { type Metric, formatMetrics } from "./metrics/text-format.ts";
 import { retire, watchServers } from "./node/retirement.ts";
+import { noticeChecks } from "./node/check-notices.ts";
 import { noticeForgetting } from "./node/forgetting-notices.ts";
 import { noticeKeeping } from "./node/keeping-notices.ts";
 import { ownAddresses, signalAddressOf } from "./http/listening.ts";
@@ -39,6 +41,7 @@ import { type ServerOptions, serverOptions } from "./server-options.ts";
 import { startSignaling } from "./server.ts";
 import { noticeTables } from "./node/table-notices.ts";
 
+export { type Check, type CheckOptions, type GuestWrite, type Writer, check } from "../src/bindings/checks/check.ts";
 export { ListenError, PortTakenError } from "./http/listening.ts";
 export type { ServerOptions } from "./server-options.ts";
 
@@ -172,7 +175,9 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     });
     transport.handOut(firstIceServers);
     const stopRefresh = refreshIceServers(iceServers, (list) => transport.handOut(list), notice);
+    const checks = nodeChecks(own.checks ?? {}, cluster, notice);
     const store = new TabringStore({
+      checks,
       memberCode,
       keeperCode,
       node,
@@ -216,7 +221,9 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     tableArchive.attach(store);
     // The server must stop even if transferring its vote fails. It then keeps the vote for its next start.
     const onKeptVote = (error: unknown) => notice(`The vote for the tables was not handed over: ${String(error)}`);
+    const stopCheckNotices = noticeChecks(store, checks, notice);
     closeNode = async () => {
+      stopCheckNotices();
       tableArchive.stop();
       if (endpoint !== undefined) await endpoint.drain();
       await store.resign().catch(onKeptVote);

@@ -609,6 +609,7 @@ export class TabringStore implements Store {
       light: parts.light === true,
       memberCode: parts.memberCode,
       keeperCode: parts.keeperCode,
+      checks: parts.checks,
       guestCode: parts.guest?.driverCode,
       isTraced: () => this.#listeners.has("trace"),
       onNote: (note, atMs) => {

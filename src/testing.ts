@@ -2,6 +2,8 @@
 
 import type { GuestInvite, Login, Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
+import type { Check } from "./bindings/checks/check.ts";
+import { CHECKS, nodeChecks } from "./bindings/checks/node-checks.ts";
 import { type TestNodeOptions, TestNodes } from "./testing/test-nodes.ts";
 import { type ClusterParameters, parametersFault, parametersFrom } from "./core/protocol/config.ts";
 import {
@@ -55,6 +57,12 @@ export interface TestClusterTimes {
    * Infinity, no such item expires. By default, it is deleted within about a second.
    */
   readonly ttlDelayMs?: number | undefined;
+}
+
+/** The option of `testCluster` that stands in for a server's. */
+export interface TestClusterChecks {
+  /** As for `startServer`. The first members get the checks; those that you add later lack them, as tabs do. */
+  readonly checks?: Readonly<Record<string, Check>> | undefined;
 }
 
 /** A cluster of stores in one process, each of which behaves like a separate device. */
@@ -179,17 +187,19 @@ export interface TestCluster extends AsyncDisposable {
  */
 export async function testCluster(
   size = 3,
-  options?: Partial<ClusterParameters> & TestClusterTimes,
+  options?: Partial<ClusterParameters> & TestClusterTimes & TestClusterChecks,
 ): Promise<TestCluster> {
   parseArgument("The size of testCluster", size, whole(1, SIZE_MAX), NOT_OPENED);
-  const kinds = { ...PARAMETERS, now: SPAN, ttlDelayMs: DELAY };
+  const kinds = { ...PARAMETERS, now: SPAN, ttlDelayMs: DELAY, checks: CHECKS };
   const own = parseOptions<NonNullable<typeof options>>("testCluster", options, kinds, NOT_OPENED, "refused");
-  const { now, ttlDelayMs, ...parameters } = own;
+  const { now, ttlDelayMs, checks, ...parameters } = own;
   const found = parametersOf(parameters);
   const nodes = new TestNodes();
   const { clock, stores } = nodes;
   if (now !== undefined) clock.wallStart = Math.floor(now) - clock.time;
-  nodes.partsOf = () => ({ ttlDelayMs });
+  // oxlint-disable-next-line no-console -- a test has no `onNotice`, and must still show the error of a check
+  const ofServers = checks && nodeChecks(checks, "test", (text) => console.warn(text));
+  nodes.partsOf = (n) => ({ ttlDelayMs, checks: n < size ? ofServers : undefined });
   let closing: Promise<void> | undefined;
 
   const indexOf = (given: unknown) =>

@@ -26,6 +26,8 @@ export class TabringError extends Error {
  *
  * - `rights`: the guest's role does not allow the action
  * - `limit`: the request exceeds a limit for guests
+ * - `invalid`: the server's check has refused the write; see `issues`
+ * - `unchecked`: the role requires a check that no reachable member has
  * - `members-only`: the call needs the cluster's secret
  * - `invalid-grant`: the grant is corrupt, or was issued with another secret
  * - `revoked`, `expired`: the grant is no longer valid
@@ -37,6 +39,8 @@ export type AccessReason =
   | "rights"
   | "limit"
   | "quota"
+  | "invalid"
+  | "unchecked"
   | "members-only"
   | "invalid-grant"
   | "revoked"
@@ -57,16 +61,16 @@ export class AccessError extends TabringError {
   readonly target: string | undefined;
   /** The patterns for which the role allows this action. */
   readonly allowed: readonly string[] | undefined;
-  constructor(
-    message: string,
-    details: Pick<AccessError, "reason"> & Partial<Pick<AccessError, "role" | "action" | "target" | "allowed">>,
-  ) {
+  /** With the reason "invalid": the first issues that the server's check has found. */
+  readonly issues: readonly SchemaIssue[] | undefined;
+  constructor(message: string, details: Pick<AccessError, "reason"> & Partial<Omit<AccessError, keyof TabringError>>) {
     super("access", message);
     this.reason = details.reason;
     this.role = details.role;
     this.action = details.action;
     this.target = details.target;
     this.allowed = details.allowed;
+    this.issues = details.issues;
   }
 }
 

@@ -17,6 +17,7 @@ import { Quotas } from "./access/quotas.ts";
 import { UsageLedger } from "./access/usage-ledger.ts";
 import { usageMessageShape } from "./access/usage-message.ts";
 import { UsageSurvey } from "./access/usage-survey.ts";
+import type { ValueChecks } from "./access/value-checks.ts";
 import type { FollowRelay } from "./follow/follow-relay.ts";
 import type { FailureDetector } from "./membership/failure-detector.ts";
 import type { PeerSender } from "./membership/peer-sender.ts";
@@ -39,6 +40,7 @@ export interface AccessHost extends Pick<GateParts, "tables" | "pass"> {
   wall(): Millis;
   /** By how much the true time may be later than `wall`. */
   doubtMs(): Millis;
+  readonly checks: ValueChecks | undefined;
   /** Whether the node has started and knows its cluster. */
   isReady(): boolean;
 }
@@ -104,6 +106,7 @@ export class MemberAccess {
       wall,
       denied,
       quotas: this.#quotas,
+      checks: host.checks,
       coordinate: (from, asked) => parts.requests.onCoordinate(from, asked),
       answer: (to, reply, asked) => parts.sender.answer(to, reply, asked),
     });

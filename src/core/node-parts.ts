@@ -30,6 +30,7 @@ import { LoadGossip } from "./load/load-gossip.ts";
 import { PeerLimits } from "./load/peer-limits.ts";
 import { PeerProgress } from "./load/peer-progress.ts";
 import { SlowPeers } from "./load/slow-peers.ts";
+import type { ValueChecks } from "./access/value-checks.ts";
 import type { MemberAccess } from "./member-access.ts";
 import type { AutoRemoval } from "./membership/auto-removal.ts";
 import { ClusterMerge } from "./membership/cluster-merge.ts";
@@ -101,6 +102,8 @@ export interface NodeOptions {
   readonly optIn?: typeof OptInParts | undefined;
   /** Required for a keeping server. A `DynamoNode` provides them itself. */
   readonly keeper?: typeof KeeperParts | undefined;
+  /** The application's checks of what guests write. */
+  readonly checks?: ValueChecks | undefined;
   /** The stored table rows. Only for a `DynamoNode`, which calls `addTables` itself. */
   readonly savedTables?: SavedTables | undefined;
   /** The stored access list. Only for a `DynamoNode`, which calls `addAccess` itself. */

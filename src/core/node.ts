@@ -65,6 +65,7 @@ export class MemberNode {
   /** Undefined until the host calls `addTables`. */
   tables: Tables | undefined;
   readonly #hasTableRows: boolean;
+  readonly #checks: NodeOptions["checks"];
 
   #now: Millis = 0;
   /** The wall-clock time of the current step, if the host has provided it. */
@@ -91,6 +92,7 @@ export class MemberNode {
     // Start request ids at a random offset, so that a late reply to a previous run does not match a new request.
     if (options.meta !== undefined) this.#lastRequest = this.#random.below(REQUESTS_FROM);
 
+    this.#checks = options.checks;
     this.#hasTableRows = options.hasTables === true;
     this.#env = this.#environment();
     this.#parts = new NodeParts(this.#env, options, {
@@ -122,6 +124,7 @@ export class MemberNode {
   addTables(TablesClass: typeof Tables, saved: SavedTables): void {
     const node = {
       isLight: false,
+      checks: this.#checks,
       incarnation: this.#incarnation,
       wall: () => this.#wall ?? this.#wallAtZero + this.#now,
       isStarted: () => this.#phase !== "starting",
@@ -135,6 +138,7 @@ export class MemberNode {
     this.#parts.access ??= new Access(this.#env, this.#parts, saved, usage, {
       wall: () => this.#wall ?? this.#wallAtZero + this.#now,
       doubtMs: () => this.#doubtMs,
+      checks: this.#checks,
       isReady: () => this.#phase !== "starting" && this.#phase !== "waiting",
       tables: () => this.tables,
       pass: (from, message) => this.#onAccepted(from, message),

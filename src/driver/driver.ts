@@ -11,6 +11,7 @@ import { unreachable } from "../base/assert.ts";
 import type { AccessChange, AccessChangeResult, GuestStanding } from "../core/access/guest-protocol.ts";
 import type { ListClient } from "../core/access/list-client.ts";
 import { isGuestId } from "../core/access/person.ts";
+import type { ValueChecks } from "../core/access/value-checks.ts";
 import { BACKLOG_MS_MAX } from "../core/load/silence.ts";
 import type { MemberAccess } from "../core/member-access.ts";
 import type { BucketProperties } from "../core/membership/buckets.ts";
@@ -110,6 +111,8 @@ export interface DriverOptions {
   readonly memberCode?: typeof MemberCode | undefined;
   /** Likewise for a host that runs keeping servers. */
   readonly keeperCode?: typeof KeeperCode | undefined;
+  /** The application's checks of what guests write. */
+  readonly checks?: ValueChecks | undefined;
   /** Required for a guest. */
   readonly guestCode?: typeof GuestCode | undefined;
   readonly onNote?: (note: Note, atMs: Millis) => void;
@@ -478,7 +481,7 @@ export class Driver {
     this.#client = new code.LightClient({ id, config, meta: undefined, seed: this.#seed(), seeds });
     if (guest !== undefined) {
       this.#client.addAccess(guest.OwnStanding);
-      this.#denialError = (what, why) => guest.denialError(what, why, this.standing);
+      this.#denialError = (what, denial) => guest.denialError(what, denial, this.standing);
     }
     this.#step({ kind: "started", wall: clock.wall() });
   }
@@ -506,6 +509,7 @@ export class Driver {
       hasTables,
       optIn,
       keeper,
+      checks: this.#options.checks,
     }));
     // Not awaited: if the reaper fails to load, the only effect is that tombstones are kept longer.
     if (config.reapAfterMs < Infinity)

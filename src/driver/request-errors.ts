@@ -16,7 +16,7 @@ import {
 import type { AnswerOf, BucketRefusal } from "../core/protocol/answer.ts";
 import type { Dot } from "../core/replica/dvvset.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
-import type { Denial, RequestReport, NoRoom } from "../core/protocol/message.ts";
+import type { RequestFailure, RequestReport, NoRoom } from "../core/protocol/message.ts";
 import type { View } from "../core/membership/membership.ts";
 import type { NodeView } from "../core/node.ts";
 import type { ForwardedRequest } from "../core/requests/forwarded-request.ts";
@@ -44,7 +44,9 @@ export interface AskedNode {
   readonly view: View | undefined;
   inspect(): NodeView | undefined;
   /** Only a guest has the code that explains a denial. */
-  readonly denialError?: ((what: ForwardedRequest, why: Denial) => AccessError) | undefined;
+  readonly denialError?:
+    | ((what: ForwardedRequest, denial: Extract<RequestFailure, { code: "denied" }>) => AccessError)
+    | undefined;
 }
 
 const newStamps = new WeakMap<object, number | undefined>();
@@ -93,7 +95,7 @@ export function requestError(
       return error;
     }
     case "denied": {
-      const error = node.denialError?.(what, failure.why);
+      const error = node.denialError?.(what, failure);
       if (error !== undefined) loans.set(error, failure.dot);
       return error ?? new AccessError(DENIED, { reason: "rights", target: what.key });
     }

@@ -95,9 +95,9 @@ export class GuestOutbox implements GuestDelivery {
     if (hasArrived === undefined) return this.#throttle();
     const { outbox } = this.#device;
     if (!outbox.rowsOf(row.key).includes(row)) return true;
-    const { message, reason, role, action, target, allowed } = error;
+    const { message, reason, role, action, target, allowed, issues } = error;
     if (hasArrived) outbox.remove(row);
-    else outbox.refuse(row, { message, reason, role, action, target, allowed });
+    else outbox.refuse(row, { message, reason, role, action, target, allowed, issues });
     return true;
   }
 
@@ -116,7 +116,7 @@ export class GuestOutbox implements GuestDelivery {
 
   #isFinal(row: Row, { reason }: AccessError): boolean {
     if (this.deferralOf(row) > 0) return false;
-    if (reason === "limit" || reason === "quota" || this.refusalOf(row) !== undefined) return true;
+    if (["limit", "quota", "invalid"].includes(reason) || this.refusalOf(row) !== undefined) return true;
     if (reason !== "rights") return false;
     const denials = (this.#disputed.get(row) ?? 0) + 1;
     this.#disputed.set(row, denials);

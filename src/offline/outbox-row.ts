@@ -81,7 +81,10 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   /** Set if a guest wrote the entry. */
   readonly origin?: Origin;
   /** Set once members have refused the entry. */
-  readonly refusal?: Pick<AccessError, "message" | "reason" | "role" | "action" | "target" | "allowed"> | undefined;
+  readonly refusal?:
+    | (Pick<AccessError, "message" | "reason" | "role" | "action" | "target" | "allowed"> &
+        Partial<Pick<AccessError, "issues">>)
+    | undefined;
 }
 
 /** The access under which a guest made a write; see `guest-outbox.ts`. */

@@ -142,7 +142,7 @@ export const CODEC = kind("an object with the functions `encode` and `decode`, s
   return typeof encode === "function" && typeof decode === "function";
 });
 
-const BUCKET: Kinds<BucketOptions<unknown> & Partial<SchemaOptions>> = {
+export const BUCKET: Kinds<BucketOptions<unknown> & Partial<SchemaOptions>> = {
   codec: CODEC,
   reconcile: FUNCTION,
   ...SCHEMA_OPTIONS,

@@ -120,6 +120,7 @@ export interface StoreParts extends Configured {
   /** See `DriverOptions`. */
   readonly memberCode?: DriverOptions["memberCode"];
   readonly keeperCode?: DriverOptions["keeperCode"];
+  readonly checks?: DriverOptions["checks"];
   /** Where the cache and the outbox are kept. Without it, the store has no cache and queues no writes. */
   readonly device?: DeviceDisk | undefined;
   /** For a store without `device`: the disk that the person's other tabs use, so that `signOut` reaches them. */

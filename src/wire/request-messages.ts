@@ -25,7 +25,7 @@ import type {
   RequestReport,
   NoRoom,
 } from "../core/protocol/message.ts";
-import { DENIALS, NO_ROOM } from "../core/protocol/message.ts";
+import { DENIALS, ISSUES_BYTES_MAX, NO_ROOM } from "../core/protocol/message.ts";
 import {
   boolean,
   byte,
@@ -38,6 +38,7 @@ import {
   millis,
   optional,
   struct,
+  text,
   uint,
   uint32,
   variant,
@@ -312,10 +313,11 @@ const FAILURES = {
 type OlderFailure = Exclude<RequestFailure, { readonly code: "operation-reused" | "denied" | "too-old" | "lent" }>;
 const olderFailure = variant<OlderFailure, "code">("code", "the code of a failure", FAILURES);
 const loan = fromForm(5, optional("whether a dot is lent", singleDot), undefined);
+const issues = fromForm(5, optional("whether there are issues", text("issues", 0, ISSUES_BYTES_MAX)), undefined);
 const FAILURES_4 = {
   ...FAILURES,
   "operation-reused": {},
-  denied: { why: choice("the reason for a denial", DENIALS), dot: loan },
+  denied: { why: choice("the reason for a denial", DENIALS), dot: loan, issues },
 };
 type FailureIn4 = Exclude<RequestFailure, { readonly code: "too-old" | "lent" }>;
 const failureIn4 = variant<FailureIn4, "code">("code", "the code of a failure", FAILURES_4);
@@ -330,12 +332,17 @@ const newerFailure = variant<RequestFailure, "code">("code", "the code of a fail
  * means nothing was written and is not retried on another coordinator. Form 4 also adds "denied", for guests only.
  * Form 5 adds "too-old". Older builds get "too-many-siblings" for it too, and keep such a write in their outbox.
  * Form 5 adds the denial "stored-bytes"; an older guest gets that of another limit, which it also takes as final.
+ * Form 5 adds the denials "invalid" and "unchecked". An older guest is told that it lacks the right, or that this
+ * member is not ready, which makes it ask another member and keep its write.
  * Form 5 adds "lent", which answers only a put of form 5.
  */
 const failure: Field<RequestFailure> = {
   write(encoder, value, form, whole) {
     if (form >= 5) newerFailure.write(encoder, value, form, whole);
-    else if (value.code === "lent") olderFailure.write(encoder, { code: "not-ready" }, form, whole);
+    else if (value.code === "lent" || (value.code === "denied" && value.why === "unchecked"))
+      olderFailure.write(encoder, { code: "not-ready" }, form, whole);
+    else if (form === 4 && value.code === "denied" && value.why === "invalid")
+      failureIn4.write(encoder, { code: "denied", why: "rights" }, form, whole);
     else if (form === 4 && value.code === "denied" && value.why === "stored-bytes")
       failureIn4.write(encoder, { code: "denied", why: "value-bytes" }, form, whole);
     else if (form === 4 && value.code !== "too-old") failureIn4.write(encoder, value, form, whole);

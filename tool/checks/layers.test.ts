@@ -172,6 +172,8 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/dynamodb/",
       "src/store/expiry.ts",
       "src/store/leftovers.ts",
+      "src/store/internals.ts",
+      "src/bindings/checks/",
       "src/store/backup/archive.ts",
       "src/store/buckets/value-cipher.ts",
       "src/store/buckets/versions.ts",

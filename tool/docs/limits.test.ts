@@ -64,6 +64,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "`follows`": [role.follows],
   "`links`": [role.links],
   "all persons of one grant": from("core/access/guest-rates", "GRANT_FACTOR"),
+  "issues of a refused write": from("core/access/check-issues", "ISSUES_MAX"),
   roles: from("core/access/access-list", "ROLES_MAX"),
   "patterns in one list of a role": from("core/access/role", "PATTERNS_MAX"),
   "scopes of a grant": from("wire/grant", "SCOPES_MAX", "SCOPE_BYTES_MAX"),

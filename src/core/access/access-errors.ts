@@ -1,8 +1,9 @@
 /** Builds the errors that tell a guest what was refused and what it may do instead. */
 
 import { AccessError } from "../../base/errors.ts";
-import type { Denial } from "../protocol/message.ts";
+import type { RequestFailure } from "../protocol/message.ts";
 import type { ForwardedRequest } from "../requests/forwarded-request.ts";
+import { checkError } from "./check-issues.ts";
 import { GUEST_CLOCK_ENTRIES_MAX, PERSON_CLOCK_ENTRIES_MAX } from "./claims.ts";
 import type { GuestRefusal, GuestStanding } from "./guest-protocol.ts";
 import { type AccessAction, Rights, underlying } from "./rights.ts";
@@ -76,7 +77,11 @@ function quotaError(target: string, standing: (GuestStanding & { type: "admitted
 }
 
 /** Explains a member's denial of a get or a put. */
-export function denialError(what: ForwardedRequest, why: Denial, standing: GuestStanding | undefined): AccessError {
+export function denialError(
+  what: ForwardedRequest,
+  { why, issues }: Extract<RequestFailure, { code: "denied" }>,
+  standing: GuestStanding | undefined,
+): AccessError {
   const rights = standing?.type === "admitted" ? new Rights(standing) : undefined;
   const action = what.kind === "get" ? "read" : "write";
   const bytes = what.kind === "put" ? (what.write.value?.length ?? 0) : 0;
@@ -84,6 +89,8 @@ export function denialError(what: ForwardedRequest, why: Denial, standing: Guest
   if (rights?.can(action, what.key) === false) return rightsError(rights, action, what.key, effect);
   if (rights !== undefined && bytes > rights.limits.valueBytes)
     return sizeError(rights, action, what.key, bytes, effect);
+  if (why === "invalid" || why === "unchecked")
+    return checkError({ role: rights?.terms.role, action, target: what.key }, issues);
   if (why === "stored-bytes") return quotaError(what.key, standing?.type === "admitted" ? standing : undefined);
   const isChanging = "The member has a different version of this guest's role. Retry in a moment.";
   const explanations: Readonly<Record<typeof why, string>> = {

@@ -7,8 +7,9 @@
  *   rereading  that replica may lack a version that the guest has read, so all reachable replicas are read
  *   serving    the request itself is in flight
  *
- * After its reads, a put under a quota may wait until its person's usage has been measured (`quotas.ts`).
- * The guest's rights are checked again at every stage, and before a value is sent.
+ * A put that has a check (`value-checks.ts`) starts with rereading, and waits for all earlier puts of its key, so that
+ * the check sees their results. After its reads, a put under a quota may wait until its person's usage has been
+ * measured (`quotas.ts`). The guest's rights are checked again at every stage, and before a value is sent.
  *
  * Limits: RUNNING_MAX requests in flight, QUEUED_MAX and QUEUED_BYTES_MAX waiting; an eighth of each for one person.
  * The queue has a further place for each possible guest.
@@ -37,6 +38,7 @@ import type { Guest, GuestSessions } from "./guest-sessions.ts";
 import type { Person } from "./person.ts";
 import { growthOf } from "./put-growth.ts";
 import type { Quotas, Reservation } from "./quotas.ts";
+import { type ValueChecks, bucketIn, checkPut, hasCheck, requiresCheck } from "./value-checks.ts";
 
 const RUNNING_MAX = 64;
 const QUEUED_MAX = 4_096;
@@ -49,6 +51,8 @@ const STORED_BYTES = { record: 192, entry: 25 };
 const READ_MS: Millis = 1_000;
 
 const OVERLOADED: ClientResult = { outcome: "failed", failure: { code: "overloaded" }, report: undefined };
+/** The guest asks another member, or again in a moment. */
+const NOT_READY: ClientResult = { outcome: "failed", failure: { code: "not-ready" }, report: undefined };
 
 type Asked = CoordinateGet | CoordinatePut;
 
@@ -71,12 +75,15 @@ interface Request {
   readonly arrivedAt: Millis;
   /** Whether the last read failed. */
   isUnread?: boolean;
+  /** Whether the put is served only to confirm its earlier attempt. */
+  isRetry?: boolean | undefined;
   reservation?: Reservation;
 }
 
 export interface GuestRequestActions {
   wall(): Millis;
   readonly quotas: Pick<Quotas, "admit">;
+  readonly checks: ValueChecks | undefined;
   /** Starts a request as if the guest had sent it. Its reply must be passed to `onReply`. */
   coordinate(from: NodeId, asked: Asked): void;
   answer(to: NodeId, reply: CoordinateReply, asked: Epoch): void;
@@ -198,7 +205,8 @@ export class GuestRequests {
         const { asked, startBy } = request;
         if (isInDebt(request)) return readyAt[asked.kind] > startBy;
         // A put's context may cover the put before it, which can be verified only after that one is stored.
-        return asked.kind === "coordinate-get" || !own.some((each) => isPutOf(each, asked.key));
+        const earlier = this.#isChecked(asked) ? [...this.#running.values()] : own;
+        return asked.kind === "coordinate-get" || !earlier.some((each) => isPutOf(each, asked.key));
       });
       if (at < 0) continue;
       const request = queue.splice(at, 1)[0]!;
@@ -211,7 +219,8 @@ export class GuestRequests {
       const isLate = request.deadline - this.#env.now < request.startBy - request.arrivedAt;
       if (isLate || isInDebt(request)) this.#answer(request, OVERLOADED);
       else if (request.asked.kind === "coordinate-get") this.#serve(request, request.asked);
-      else this.#read(request, "reading", 1);
+      else if (!this.#isChecked(request.asked)) this.#read(request, "reading", 1);
+      else this.#read(request, "rereading", Math.max(1, this.#promptReplicasOf(request.asked.key)));
     }
   }
 
@@ -238,7 +247,25 @@ export class GuestRequests {
     }
     if (overfillsClock(write, request.found))
       return this.#deny(request, "clock-entries", this.#loanFor(request, write));
-    this.#admit(request, { ...asked, write: { ...write, context, at } });
+    const put = { ...asked, write: { ...write, context, at } };
+    if (this.#isChecked(put)) this.#check(request, put, wall);
+    else this.#admit(request, put);
+  }
+
+  #isChecked(asked: Asked): boolean {
+    return storesValue(asked) && hasCheck(this.#node.checks, bucketIn(asked.key));
+  }
+
+  #check(request: Request, put: CoordinatePut, wall: Millis): void {
+    // A key that could not be read would look new, and anybody could take it over.
+    if (request.isUnread) return this.#answer(request, NOT_READY);
+    const write = underPolicy(this.#env.ring!.view, put.key, put.write);
+    const before = { clock: request.found, siblings: request.siblings };
+    const writer = this.#sessions.admitted(request.from)!.rights.terms;
+    const verdict = checkPut(this.#node.checks!, put.key, write, before, { writer, wall });
+    if ("issues" in verdict) return this.#refuse(request, "invalid", verdict.issues);
+    request.isRetry = verdict.isRetry;
+    this.#admit(request, { ...put, write: verdict.write });
   }
 
   /** A dot with which the write would be admitted. Undefined if there is none, or the guest's build cannot use it. */
@@ -280,6 +307,9 @@ export class GuestRequests {
   #onServed(request: Request, result: ClientResult): void {
     request.reservation?.end(result);
     this.onMeasured();
+    // The coordinator lacks the earlier attempt until the read has repaired it.
+    if (request.isRetry && result.outcome === "failed" && result.failure.code === "too-many-siblings")
+      return this.#answer(request, NOT_READY);
     // A put that has been stored must not be reported as denied, even if the role has changed since it began.
     if (request.asked.kind === "coordinate-put" || this.#isAllowed(request)) this.#answer(request, result);
   }
@@ -321,8 +351,20 @@ export class GuestRequests {
     const guest = this.#sessions.admitted(request.from);
     if (guest === undefined) return false;
     const why = denialOf(guest.rights, request.asked);
+    const { asked } = request;
+    const lacksCheck =
+      storesValue(asked) &&
+      requiresCheck(guest.rights.terms.definition, bucketIn(asked.key)) &&
+      !this.#isChecked(asked);
     if (why !== undefined) this.#deny(request, why);
-    return why === undefined;
+    else if (lacksCheck) this.#refuse(request, "unchecked");
+    return why === undefined && !lacksCheck;
+  }
+
+  /** Unlike a denial, this says nothing about the role, so the guest is not sent its standing again. */
+  #refuse(request: Request, why: "invalid" | "unchecked", issues?: string): void {
+    this.#env.note({ what: "guest-denied", peer: request.from, message: request.asked.kind });
+    this.#answer(request, { outcome: "failed", failure: { code: "denied", why, issues }, report: undefined });
   }
 
   #deny(request: Request, why: Denial, dot?: Dot): void {
@@ -337,6 +379,11 @@ export class GuestRequests {
   #answer({ from, asked: { request }, epoch }: Request, result: ClientResult): void {
     this.#node.answer(from, { kind: "coordinate-reply", request, ring: this.#env.ring?.digest ?? 0, result }, epoch);
   }
+}
+
+/** A put with `siblingsMax` 0 only replicates a version that is stored already, and may come without its value. */
+function storesValue(asked: Asked): boolean {
+  return asked.kind === "coordinate-put" && asked.write.siblingsMax !== 0;
 }
 
 function isPutOf({ asked }: Request, key: Key): boolean {

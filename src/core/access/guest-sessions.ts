@@ -112,7 +112,10 @@ export class GuestSessions {
       const { rights, entry, pass } = session;
       const grant = { expiresInMs: Math.floor(this.#timeLeft(session)), personalGrant: pass.personalGrant };
       const standing = { type: "admitted", ...rights.terms, version: entry.version, ...grant } as const;
-      this.#env.send(node, accessMessage({ ...standing, ...this.#quotaFor(session) }), "foreground");
+      const own = { ...standing, ...this.#quotaFor(session) };
+      // Only members act on `checked`, and an older guest would reject a role that has it.
+      const definition = { ...own.definition, checked: undefined };
+      this.#env.send(node, accessMessage({ ...own, definition }), "foreground");
     }
   }
 

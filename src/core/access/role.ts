@@ -28,6 +28,11 @@ export interface Role {
   readonly documents?: ReadWritePatterns | undefined;
   /** Presence rooms that guests may enter. The default room is `""`. */
   readonly presence?: readonly string[] | undefined;
+  /**
+   * The buckets and tables in which this role's writes must pass a server's check (the option `checks`). A member that
+   * lacks the check refuses those writes, and a member of 0.3.0 gives the role no rights at all.
+   */
+  readonly checked?: readonly string[] | undefined;
   /** Overrides the default limits. */
   readonly limits?: { readonly [Name in keyof RoleLimits]?: number | undefined } | undefined;
 }
@@ -91,6 +96,8 @@ export interface RoleLimits {
 }
 
 export const ROLE_NAME = /^[\w.-]{1,32}$/;
+/** One bucket or table: no pattern, and none of Tabring's own buckets. */
+export const CHECKED_NAME = /^(?!\$)[^/*{}]{1,256}$/;
 const PATTERNS_MAX = 64;
 const PATTERN_LENGTH_MAX = 256;
 const ROLE_LENGTH_MAX = 16_384;
@@ -138,6 +145,7 @@ export const roleShape: Shape<Role> = object(
     tables: readWrite,
     documents: readWrite,
     presence: or(undefined, list(PATTERNS_MAX, room)),
+    checked: or(undefined, list(PATTERNS_MAX, text(1, PATTERN_LENGTH_MAX, CHECKED_NAME))),
     limits: or(undefined, object(Object.fromEntries(limitFields), "refused")),
   },
   "refused",
@@ -165,6 +173,8 @@ function misfitText(role: unknown, { path, isTooLong }: Misfit): string {
   const field = `\`${["role", ...path].join(".")}\``;
   const given = path.reduce((value, name) => (value as Record<string, unknown>)[name], role);
   if (isTooLong) return `${field} exceeds ${PATTERNS_MAX} patterns or ${PATTERN_LENGTH_MAX} characters per pattern`;
+  if (path[0] === "checked")
+    return `${field} is invalid; \`checked\` lists the names of buckets and tables, without "/"`;
   if (path[0] === "limits") {
     const ranges = Object.entries(LIMITS_MAX).map(([name, max]) => `${name} (1 to ${max})`);
     return `${field} is invalid; the limits are the whole numbers ${ranges.join(", ")}`;

@@ -852,11 +852,29 @@ export type RequestFailure =
   | { readonly code: "operation-reused" }
   /** `generation` is the stamp for a new write. It is absent if another coordinator may have stored this request. */
   | { readonly code: "too-old"; readonly generation: number | undefined }
-  /** Since protocol 5, "clock-entries" may come with a lent dot, under which the guest can send the write again. */
-  | { readonly code: "denied"; readonly why: Denial; readonly dot?: Dot | undefined };
+  /**
+   * Since protocol 5, "clock-entries" may come with a lent dot, under which the guest can send the write again, and
+   * "invalid" comes with the text of `access/check-issues.ts`.
+   */
+  | {
+      readonly code: "denied";
+      readonly why: Denial;
+      readonly dot?: Dot | undefined;
+      readonly issues?: string | undefined;
+    };
+
+export const ISSUES_BYTES_MAX = 4_096;
 
 /** Why a member refuses a guest's request (`access/claims.ts`). The order defines the wire encoding. */
-export const DENIALS = ["rights", "value-bytes", "clock-entries", "claim", "stored-bytes"] as const;
+export const DENIALS = [
+  "rights",
+  "value-bytes",
+  "clock-entries",
+  "claim",
+  "stored-bytes",
+  "invalid",
+  "unchecked",
+] as const;
 export type Denial = (typeof DENIALS)[number];
 
 /** Carries an access list or a guest's standing. The body is JSON, so its parser is loaded only when one arrives. */

@@ -26,7 +26,7 @@ import { BACKLOG_MIN } from "../load/backlog.ts";
 import { hasMoved, isInTransit, pauseMsMax } from "../load/silence.ts";
 import { memberOf } from "../membership/membership.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
-import type { ClientResult, ClientWrite } from "../protocol/message.ts";
+import type { ClientResult, ClientWrite, RequestFailure } from "../protocol/message.ts";
 import { putQuorum, unansweredReport } from "./request-quorum.ts";
 import { asRepeat, isUnwritten } from "./sole-attempts.ts";
 import { counterOf } from "../replica/dvvset.ts";
@@ -70,6 +70,9 @@ interface Forwarded {
 }
 
 const isLarge = ({ value }: ClientWrite): boolean => (value?.length ?? 0) > BULK_ABOVE_BYTES;
+
+/** The member lacks a check that the guest's role requires. Another member may have it. */
+const isUnchecked = (failure: RequestFailure): boolean => failure.code === "denied" && failure.why === "unchecked";
 
 /** A rejection says nothing about the other nodes that were sent the put. */
 function inDoubt(result: ClientResult): ClientResult {
@@ -178,7 +181,8 @@ export class Forwarding {
       result.outcome === "failed" &&
       (result.failure.code === "not-ready" ||
         result.failure.code === "storage" ||
-        result.failure.code === "overloaded");
+        result.failure.code === "overloaded" ||
+        isUnchecked(result.failure));
     if (retry) {
       if (result.outcome === "failed" && isUnwritten(result.failure)) this.#restoreSole(forwarded);
       forwarded.refusal = result;
@@ -317,8 +321,8 @@ export class Forwarding {
     for (const { node } of ring?.view.members ?? []) if (this.#ask(forwarded, node)) return;
     if (forwarded.sent.size > 0) return;
     const { refusal } = forwarded;
-    if (refusal?.outcome === "failed" && refusal.failure.code === "overloaded") {
-      // The members are overloaded, and retrying would make that worse.
+    if (refusal?.outcome === "failed" && (refusal.failure.code === "overloaded" || isUnchecked(refusal.failure))) {
+      // The members are overloaded, and retrying would make that worse. Nor will they gain a check in the meantime.
       this.#end(forwarded);
       this.#clients.onAnswer(forwarded.request, refusal);
     } else timers.set(`forward-slow:${forwarded.request}`, now + ASK_AGAIN_MS);

@@ -1,5 +1,6 @@
 /** What a group needs from its node. The interface is small, so that groups can be model-checked in isolation. */
 
+import type { ValueChecks } from "../access/value-checks.ts";
 import type { Acquaintance } from "../membership/acquaintance.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { DynamoDbEngine } from "./serving/dynamodb-engine.ts";
@@ -105,6 +106,9 @@ export interface GroupHost {
   readsElided?(node: NodeId): boolean;
   /** Whether the peer speaks protocol 4 or earlier, and so takes a log replica for a full voter. */
   predatesLogReplicas?(node: NodeId): boolean;
+  /** Whether the peer speaks protocol 5; see `guests/item-checks.ts`. */
+  passesWriters?(node: NodeId): boolean;
+  readonly checks?: ValueChecks | undefined;
   /** Undefined until the node's host has loaded that code. Calling this asks it to. */
   dynamoDb?(): DynamoDbEngine | undefined;
   readonly archive?: ArchiveJobs | undefined;

@@ -288,6 +288,8 @@ const denial = union<TableDenial>("why", {
   "value-bytes": { bytes: count },
   "members-only": {},
   claim: {},
+  invalid: { target: anyText, issues: anyText },
+  unchecked: { target: anyText },
 });
 const failure = union<TableFailure>("code", {
   "no-majority": {
@@ -407,6 +409,14 @@ const planFields = {
 const plan = object({ ...planFields, groups: maybe(list(LIST_MAX, object({ ...planFields, group: count }))) });
 
 // An item has no limit on its number of attributes other than the size of the request.
+const writer = maybe(
+  object({
+    person: anyText,
+    role: anyText,
+    scopes: list(Infinity, anyText),
+    checked: list(BATCH_ITEMS_MAX, tableName),
+  }),
+);
 const guards = maybe(list(BATCH_ITEMS_MAX, or(null, list(TEXT_MAX, anyText))));
 
 const dynamoDbBody = text(0, DYNAMODB_BYTES_MAX);
@@ -467,8 +477,8 @@ export const tableRequest: Shape<TableRequest> = (given, path) =>
 
 const unroutedRequest = union<TableRequest>("kind", {
   define: { table: tableName, settings, operation, since: maybe(count) },
-  write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards },
-  batch: { writes: list(BATCH_ITEMS_MAX, write), operation, since: maybe(count), guards },
+  write: { writes: list(TRANSACTION_ITEMS_MAX, write), operation, since: maybe(count), guards, writer },
+  batch: { writes: list(BATCH_ITEMS_MAX, write), operation, since: maybe(count), guards, writer },
   drop: { table: tableName, index: maybe(tableName), operation, since: maybe(count) },
   tables: { isEventual: flag },
   get: { keys: list(TRANSACTION_ITEMS_MAX, object({ table: tableName, key: item })), isEventual: flag, guards },

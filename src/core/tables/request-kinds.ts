@@ -182,6 +182,10 @@ export function protocolOf(request: TableRequest): 3 | 4 {
   return request.route !== undefined ? 4 : typeof protocol === "number" ? protocol : protocol(request);
 }
 
+/** A node before protocol 5 would drop the writer of such a request, and with it the check. */
+export const isChecked = (request: TableRequest): request is WritesRequest =>
+  writesItems(request) && request.writer !== undefined;
+
 /** Never 0, which stands for an unknown digest. Undefined if the application never chooses the operation id. */
 export function digestOfRequest(request: TableRequest): number | undefined {
   const digest = describe(request).digest?.(request);

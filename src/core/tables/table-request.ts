@@ -234,7 +234,18 @@ export type TableAction = "read-table" | "write-table";
 export type TableDenial =
   | { readonly why: "rights"; readonly action: TableAction; readonly target: string }
   | { readonly why: "value-bytes"; readonly bytes: number }
-  | { readonly why: "members-only" | "claim" };
+  | { readonly why: "members-only" | "claim" }
+  /** Since protocol 5; see `guests/item-checks.ts`. */
+  | { readonly why: "invalid"; readonly target: string; readonly issues: string }
+  | { readonly why: "unchecked"; readonly target: string };
+
+/** Since protocol 5: the guest that makes a write, and the tables in which the leader must check it. */
+export interface CheckedWriter {
+  readonly person: string;
+  readonly role: string;
+  readonly scopes: readonly string[];
+  readonly checked: readonly string[];
+}
 
 /** A request of DynamoDB's JSON protocol. The node that serves it parses and validates `body`. */
 export interface DynamoDbCall {
@@ -286,6 +297,7 @@ type UnroutedRequest =
       readonly operation: string;
       readonly since?: number | undefined;
       readonly guards?: readonly PartitionGuard[] | undefined;
+      readonly writer?: CheckedWriter | undefined;
     }
   /**
    * Like "write", but a failed condition stops only its own write. Answered by "written" with `refused`. If any write
@@ -297,6 +309,7 @@ type UnroutedRequest =
       readonly operation: string;
       readonly since?: number | undefined;
       readonly guards?: readonly PartitionGuard[] | undefined;
+      readonly writer?: CheckedWriter | undefined;
     }
   /** Drops a table with its items, or only its index `index`. Answered by "written". `since` is that of "write". */
   | {

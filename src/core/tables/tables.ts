@@ -3,6 +3,7 @@
  * end of each step. Nothing runs until something concerns tables. Pages load this folder as a lazy chunk.
  */
 
+import type { ValueChecks } from "../access/value-checks.ts";
 import type { Rights } from "../access/rights.ts";
 import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
 import { type View, hasDeparted, isKeeper, memberOf } from "../membership/membership.ts";
@@ -28,6 +29,7 @@ export type { SavedTables } from "./raft/replica.ts";
 
 export interface TablesNode {
   readonly isLight: boolean;
+  readonly checks?: ValueChecks | undefined;
   /** The incarnation number of this start, according to the node's own disk. */
   readonly incarnation: number;
   wall(): Millis;
@@ -200,6 +202,8 @@ export class Tables {
   #guestRequests(): GuestRequests {
     return (this.#guests ??= new GuestRequests({
       guestsMax: this.#env.config.lightPeersMax,
+      checks: this.#node.checks,
+      isOlder: (guest) => this.#node.versionWith(guest) < 5,
       now: () => this.#env.now,
       send: (to, message) => this.#env.send(to, message, "foreground"),
       denied: (peer) => this.#env.note({ what: "guest-denied", peer, message: "table-message" }),
@@ -262,6 +266,8 @@ export class Tables {
       reachable: (id) => id === env.self || (env.reachable(id) && env.reads(id, "table-message")),
       isOlder: (id) => id !== env.self && node.versionWith(id) < 4,
       readsElided: (id) => node.versionWith(id) >= 5,
+      passesWriters: (id) => id === env.self || node.versionWith(id) >= 5,
+      checks: node.checks,
       allKnowBumps: () => env.protocol >= 5,
       dynamoDb: () => {
         this.wantsDynamoDb = this.dynamoDb === undefined;

@@ -77,8 +77,8 @@ export class ListChecker {
   #onChange(node: NodeId, request: RequestId, change: AccessChange): void {
     if (change.kind === "compare" || change.kind === "merge" || change.kind === "usage") return;
     this.#requested.add(nameOf(change));
-    // Older builds get a role with a quota without its rights.
-    if (change.kind === "set-role" && change.role.limits?.storedBytes)
+    // Older builds get a role with a quota or a check without its rights.
+    if (change.kind === "set-role" && (change.role.limits?.storedBytes ?? change.role.checked))
       this.#requested.add(nameOf({ ...change, role: {} }));
     if (change.kind === "set-role") return;
     const members = (this.#world.viewOf(node)?.members ?? []).filter((member) => !hasDeparted(member));

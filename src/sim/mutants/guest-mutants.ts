@@ -193,6 +193,14 @@ export const guestMutants = mutantsIn<Mutant>({
     },
   },
   "core/access/guest-requests.ts": {
+    "checked-puts-overlap": {
+      trap: "Two guests create one key at once, and each passes a check that forbids the second.",
+      bug: "A checked put waits only for the puts of its own person.",
+      caughtBy: ["scenario"],
+      scenario: "guest-writes-are-checked",
+      find: "this.#isChecked(asked) ? [...this.#running.values()] : own",
+      replace: "own",
+    },
     "guest-dates-its-write": {
       trap: "A guest's value is shown as the newest for years.",
       bug: "The timestamp is not capped.",
@@ -382,6 +390,24 @@ export const guestMutants = mutantsIn<Mutant>({
       guestSeed: 1,
       find: "union(a.persons, b.persons)",
       replace: "b.persons",
+    },
+  },
+  "core/access/value-checks.ts": {
+    "required-check-is-optional": {
+      trap: "A member without a check accepts a write that the role requires to be checked.",
+      bug: "The role's `checked` is ignored.",
+      caughtBy: ["scenario"],
+      scenario: "guest-writes-are-checked",
+      find: "composed(each) === composed(name)",
+      replace: "false",
+    },
+    "check-sees-only-replaced-values": {
+      trap: "A guest displaces another person's value with a sibling.",
+      bug: "The check is not shown the values that a write leaves in place.",
+      caughtBy: ["scenario"],
+      scenario: "guest-writes-are-checked",
+      find: "kept: valuesOf(false)",
+      replace: "kept: []",
     },
   },
   "core/access/list-replication.ts": {

@@ -39,6 +39,7 @@ import type { HostOptions, Observer } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
 import { calmStorage } from "../world/virtual-storage.ts";
+import { checksOf } from "./scenario-ownership.ts";
 import { ScenarioTraffic } from "./scenario-traffic.ts";
 import { ScenarioTranscript } from "./scenario-transcript.ts";
 import { ScenarioError, idOf, numbersOf } from "./scenario-words.ts";
@@ -116,7 +117,8 @@ export class ScenarioCluster {
       history: numbers.has("history") ? { carts: { keepMs: numbers.get("history")! * 1_000 } } : {},
     };
     const simulator = new Simulator(numbers.get("seed") ?? 1, {
-      makeNode: (options, light) => (light ? new DynamoClient(options) : new DynamoNode(options)),
+      makeNode: (options, light) =>
+        light ? new DynamoClient(options) : new DynamoNode({ ...options, checks: checksOf(options.id, words) }),
       network: calmNetwork,
       storage: calmStorage,
       observer: {

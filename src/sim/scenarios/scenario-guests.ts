@@ -61,11 +61,13 @@ export class ScenarioGuests {
   }
 
   #setRole(member: string, [name = "", ...rest]: readonly string[]): void {
-    const [read, write, tables] = ["read", "write", "tables"].map((right) => optionIn(rest, right)?.split(","));
+    const [read, write, tables, checked] = ["read", "write", "tables", "checked"].map((right) =>
+      optionIn(rest, right)?.split(","),
+    );
     const [requestsPerSecond, bytesPerSecond] = ["requests", "bytes"].map((limit) => numbersOf(rest).get(limit));
     const storedBytes = numbersOf(rest).get("stored");
     const role = { read, write, tables: { write: tables }, limits: { requestsPerSecond, bytesPerSecond, storedBytes } };
-    this.#change(member, { kind: "set-role", name, role });
+    this.#change(member, { kind: "set-role", name, role: { ...role, checked } });
   }
 
   #revoke(member: string, [what, name = "", how]: readonly string[]): void {

@@ -10,6 +10,7 @@ import { type AccessList, REVOCATIONS_MAX, ROLES_MAX } from "../../core/access/a
 import { type AccessChange, expiryOfGrant } from "../../core/access/guest-protocol.ts";
 import { isPerson } from "../../core/access/person.ts";
 import { roleFault } from "../../core/access/role.ts";
+import { unrequiredChecks } from "../../core/access/value-checks.ts";
 import {
   ANY,
   FLAG,
@@ -71,6 +72,12 @@ export function setRole(host: StoreHost, name: unknown, role: unknown, extra: un
   rejectExtra("setRole", extra);
   const fault = roleFault(name, role);
   if (fault !== undefined) throw new InvalidArgumentError(`The role cannot be set: ${fault}. ${NOTHING}`);
+  const unrequired = unrequiredChecks(role as Role, host.parts().checks);
+  if (unrequired.length > 0)
+    throw new InvalidArgumentError(
+      `The role can write to ${JSON.stringify(unrequired)}, which this server checks, but other members would accept ` +
+        `those writes unchecked. ${NOTHING} Add these names to the role's \`checked\`.`,
+    );
   return apply(host, { kind: "set-role", name: name as string, role: role as Role });
 }
 

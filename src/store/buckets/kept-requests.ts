@@ -6,7 +6,14 @@
  * joined its cluster. They also wait and retry while the node is overloaded, which adds no disk load.
  */
 
-import { NotReadyError, OverloadedError, QuorumError, TimedOutError, TooManySiblingsError } from "../../base/errors.ts";
+import {
+  AccessError,
+  NotReadyError,
+  OverloadedError,
+  QuorumError,
+  TimedOutError,
+  TooManySiblingsError,
+} from "../../base/errors.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { PROGRESS_EVERY_MS } from "../../core/protocol/link-progress.ts";
 import type { ClientWrite } from "../../core/protocol/message.ts";
@@ -32,6 +39,8 @@ export function endOf(host: Clocks, { endsAt, timeoutMs }: SendOptions, defaultM
 
 /** Whether a request failed only because nodes are unavailable. A full disk does not count: callers must see it. */
 export function isAbsence(error: unknown): boolean {
+  // No member that can check a guest's write is reachable.
+  if (error instanceof AccessError) return error.reason === "unchecked";
   return error instanceof QuorumError ? error.refused.length === 0 : error instanceof NotReadyError;
 }
 

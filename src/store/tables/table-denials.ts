@@ -1,6 +1,7 @@
 /** Explains to a guest why a table request was refused, by its own store or by a member. */
 
 import { AccessError } from "../../base/errors.ts";
+import { checkError } from "../../core/access/check-issues.ts";
 import { guardedItems } from "../../core/tables/guests/guarded-items.ts";
 import { authorize } from "../../core/tables/guests/guest-rights.ts";
 import { has } from "../../core/tables/request-kinds.ts";
@@ -26,6 +27,11 @@ export function denialError(guest: GuestHost, request: TableRequest, denial: Tab
       `Guests, including those of the role "${role}", can only read and write the items of tables. ${NOTHING} ` +
         "Create, list, drop and recover tables, and read left-behind items, at a member.",
       { reason: "members-only", role },
+    );
+  if (denial.why === "invalid" || denial.why === "unchecked")
+    return checkError(
+      { role, action: "write-table", target: denial.target },
+      "issues" in denial ? denial.issues : undefined,
     );
   if (denial.why === "value-bytes")
     return new AccessError(

@@ -113,7 +113,7 @@ function lackOf(request: TableRequest, isGuest: boolean): string {
   if (request.kind === "query" || (request.kind === "define" && request.settings.indexes))
     return "has no secondary indexes";
   const misreading = "would misread its nested path, key type or fractional amount";
-  return isGuest ? `cannot confine a guest to its partition keys, or ${misreading}` : misreading;
+  return isGuest ? `cannot confine a guest to its partition keys or check its writes, or ${misreading}` : misreading;
 }
 
 function throttled(failure: TableFailure & { code: "throttled" }, operation: string | undefined): ThrottledError {

@@ -271,6 +271,7 @@ const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
     code: fc.constant("denied"),
     why: fc.constantFrom("rights", "value-bytes", "clock-entries", "claim"),
     dot: maybe(record({ actor, counter: fc.integer({ min: 1 }) })),
+    issues: maybe(fc.string()),
   }),
 );
 

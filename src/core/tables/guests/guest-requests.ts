@@ -10,12 +10,14 @@ import { utf8Length } from "../../../base/bytes.ts";
 import type { Budget } from "../../access/guest-rates.ts";
 import { operationPrefix } from "../../access/person.ts";
 import type { Rights } from "../../access/rights.ts";
+import type { ValueChecks } from "../../access/value-checks.ts";
 import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
 import type { TableMessage } from "../../protocol/message.ts";
 import { type GroupMessage, type MessageOf, parseMessage } from "../group-message.ts";
 import type { Group } from "../group.ts";
 import { GuestQueue } from "./guest-queue.ts";
 import { authorize, isStillAuthorized } from "./guest-rights.ts";
+import { withWriter } from "./item-checks.ts";
 import { isPoll, writesItems } from "../request-kinds.ts";
 import type { TableRequest, TableDenial, TableFailure, TableResult } from "../table-request.ts";
 
@@ -31,6 +33,9 @@ const SEEN_MAX = 4_096;
 
 export interface GuestRequestsParts {
   readonly guestsMax: number;
+  readonly checks?: ValueChecks | undefined;
+  /** Whether the guest speaks protocol 4. */
+  isOlder?(guest: NodeId): boolean;
   now(): Millis;
   /** Undefined unless this node knows the group's era. */
   group(): Pick<Group, "onGuest"> | undefined;
@@ -74,7 +79,7 @@ export class GuestRequests {
     if (this.#isDuplicate(from, message.request)) return;
     const verdict = writeDenial(message.ask, bytes, rights) ?? authorize(message.ask, rights);
     if ("why" in verdict) this.#refuse(from, message.request, denied(verdict));
-    else this.#serve(from, message, verdict, sender);
+    else this.#serve(from, message, withWriter(verdict, rights, this.#parts.checks), sender);
   }
 
   onOverLimit(from: NodeId, { text }: TableMessage): void {
@@ -121,7 +126,7 @@ export class GuestRequests {
       },
       end: (result) => {
         this.#count([all, own], -1);
-        this.#reply(from, number, result, isAllowed);
+        this.#reply(from, number, this.#parts.isOlder?.(from) ? forOlderGuest(result) : result, isAllowed);
       },
     });
   }
@@ -161,6 +166,15 @@ export class GuestRequests {
 }
 
 const denied = (denial: TableDenial): TableFailure => ({ code: "denied", mayTakeEffect: false, denial });
+
+/** An older guest would drop a reply with an unknown denial, and time out. */
+function forOlderGuest(result: TableResult): TableResult {
+  if (result.outcome !== "failed" || result.failure.code !== "denied") return result;
+  const { failure } = result;
+  if (failure.denial.why !== "invalid" && failure.denial.why !== "unchecked") return result;
+  const denial = { why: "rights", action: "write-table", target: failure.denial.target } as const;
+  return { ...result, failure: { ...failure, denial } };
+}
 
 function writeDenial(request: TableRequest, bytes: number, { limits, terms }: Rights): TableDenial | undefined {
   if (!writesItems(request)) return undefined;

@@ -33,6 +33,8 @@ import { type Verdict, combined, commits, finishRequest, operationOf } from "./t
 /** The failures that evaluating a write can have. The home group logs all of them but "throttled". */
 const REJECTIONS = ["invalid", "full", "no-table", "throttled"];
 
+const isInvalid = ({ failure }: Failed): boolean => failure.code === "denied" && failure.denial.why === "invalid";
+
 export const mayTakeEffect = ({ failure }: Failed): boolean => "mayTakeEffect" in failure && failure.mayTakeEffect;
 
 /** Returns the failure with this `mayTakeEffect`. One that always promises "nothing was written" is replaced. */
@@ -79,7 +81,7 @@ export function* transact(
     // A repeated request whose entry has been compacted does not say which writes were refused.
     if (!isFailed(result) && request.kind === "batch" && result.refused === undefined) result = ELSEWHERE;
     if (!isFailed(result)) vote = combined(vote, result, request.kind === "batch");
-    else if (REJECTIONS.includes(result.failure.code)) {
+    else if (REJECTIONS.includes(result.failure.code) || isInvalid(result)) {
       // The home group is asked all the same: an earlier attempt may have been applied, and have caused the rejection.
       vote = { failure: result.failure };
       break;

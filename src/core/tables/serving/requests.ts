@@ -34,6 +34,7 @@ import {
   isDynamoDbCall,
   isEventual,
   isPage,
+  isChecked,
   isPoll,
   isWrite,
   mayBeInDoubt,
@@ -340,7 +341,9 @@ export class Requests {
     const queuedUntil = this.#movedAt(pending) + QUEUED_MS;
     if (host.now < queuedUntil) return this.#wake(pending, queuedUntil);
     const isReadable = (node: NodeId): boolean =>
-      (protocolOf(request) === 3 && !pending.avoidsOlder) || !host.isOlder(node);
+      isChecked(request)
+        ? host.passesWriters?.(node) === true
+        : (protocolOf(request) === 3 && !pending.avoidsOlder) || !host.isOlder(node);
     const targets = this.#targets(hops, isReadable);
     if (replica.reachesLeader && !isReadable(replica.leader!)) return this.#refuseAsOlder(pending, replica.leader!);
     const isFounder = replica.era === "" && !host.isLight && bootstrap.founder === host.self;

@@ -21,6 +21,7 @@ import { type Entry, foundIn } from "../rows/entry.ts";
 import { ExportSnapshots } from "./export-snapshots.ts";
 import { withIndexes, withVersions } from "../recovery/item-versions.ts";
 import type { Leader } from "../raft/leader.ts";
+import { checkDenial } from "../guests/item-checks.ts";
 import { guardFailure } from "../guests/partition-guard.ts";
 import { CATALOG } from "../partitions/catalog.ts";
 import { Gate } from "../partitions/gate.ts";
@@ -37,6 +38,7 @@ import {
   type WriteRequest,
   digestOfRequest,
   has,
+  isChecked,
   isDynamoDbCall,
   isPoll,
   isRead,
@@ -213,6 +215,7 @@ export class Service {
       this.#rejectForgotten(turn) ??
       this.#expireBeforeWrite(turn) ??
       this.#deduplicate(turn) ??
+      this.#check(turn) ??
       this.#meter(turn) ??
       this.#evaluateWrite(turn)
     );
@@ -314,6 +317,20 @@ export class Service {
     if (known === undefined) return undefined;
     turn.served.index = known;
     return "wait";
+  }
+
+  /** Follows deduplication, because a retry must get its first reply. Like a denial, the refusal is not logged. */
+  #check(turn: Turn): Verdict {
+    const { request } = turn;
+    if (!isChecked(request)) return undefined;
+    const { host, log } = this.#replica;
+    // If a participant has refused this transaction, its coordinator only had to learn that it is no retry.
+    const voted = request.route?.vote?.failure;
+    const state = { index: log.last.index + 1, view: this.#pending.view, wall: host.wall };
+    const denial =
+      voted?.code === "denied" ? voted.denial : checkDenial(withIndexes(request, this.#replica), host.checks, state);
+    const failure = denial && ({ code: "denied", mayTakeEffect: false, denial } as const);
+    return failure && this.#refuse(turn, { outcome: "failed", failure });
   }
 
   #meter(turn: Turn): Verdict {

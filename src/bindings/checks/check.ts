@@ -1,0 +1,150 @@
+/** `check`: turns a bucket's options and a rule into the check that a server runs on the writes of guests. */
+
+import type { Schema, TypedBucketOptions } from "../../api.ts";
+import { SchemaError, type SchemaIssue } from "../../base/errors.ts";
+import { composed } from "../../base/spellings.ts";
+import type { CheckedWrite } from "../../core/access/value-checks.ts";
+import { ANY, FUNCTION, InvalidArgumentError, parseOptions } from "../../driver/arguments.ts";
+import { BUCKET } from "../../store/call-options.ts";
+import { Uncheckable, changesOf } from "./changes.ts";
+import { type ReadOptions, type Reading, isUndeclaredRecord, readingOf } from "./readings.ts";
+
+/** The guest that makes a write. A guest cannot forge any of this. */
+export interface Writer {
+  /** The guest's person, which is also the `author` of its values. */
+  readonly person: string;
+  /** The name of its role. */
+  readonly role: string;
+  /** Its scopes, such as its teams. */
+  readonly scopes: readonly string[];
+  /** Whether its grant was issued for this `user`. A grant holds only a hash of that id, so it cannot be read. */
+  readonly isUser: (user: string | undefined) => boolean;
+}
+
+/** A change that a guest wants to make. `value` and `previous` are never both undefined. */
+export interface GuestWrite<Value> {
+  /** The key within the bucket. In a table, the partition key, followed by "/" and the sort key if there is one. */
+  readonly key: string;
+  /** What readers would see, after the schema's defaults, transforms and `upgrade`. Undefined for a delete. */
+  readonly value: Value | undefined;
+  /**
+   * What readers see now; undefined if there is no value. A stored value that does not match the schema is passed as it
+   * is, so that its owner can still replace it.
+   */
+  readonly previous: Value | undefined;
+  /**
+   * The deadline of a bucket's value, in milliseconds since 1970. A write that sets a deadline or brings it forward is
+   * also checked as a delete of its own value. The deadline of a table's item is one of its attributes.
+   */
+  readonly expiresAt: number | undefined;
+  /** Who makes the change. */
+  readonly writer: Writer;
+}
+
+/** The options with which pages open the bucket or table, and a rule. */
+export type CheckOptions<Value, Output extends Value = Value, Input = Output> = TypedBucketOptions<
+  Value,
+  Output,
+  Input
+> & {
+  /**
+   * Decides about a change whose value matches the schema. Only `true` allows it; a string is sent to the guest as the
+   * reason for the refusal. If the function throws, the write is refused, and only the operator sees the error.
+   *
+   * It must be synchronous and free of side effects, because one write can cause several calls: one for each sibling
+   * that it displaces, and in a record one for each conflicting write that it adds. Where readers merge siblings, as
+   * for records, counters and sets, it gets the merged values.
+   */
+  readonly allow?: (write: GuestWrite<Output>) => boolean | string;
+};
+
+/** What {@link check} returns, for the option `checks`. */
+export interface Check {
+  /** For Tabring's own use. */
+  readonly "~check": unknown;
+}
+
+/** `name` is that in `checks`. Returns undefined if the write passes, and throws what the application's code throws. */
+export type RunCheck = (write: CheckedWrite, writer: Writer, name: string) => readonly SchemaIssue[] | undefined;
+
+const NOTHING = "No check was made.";
+const SYNCHRONOUS = "A server checks a write between two of its steps, so use synchronous checks.";
+
+/**
+ * Defines what guests may store in a bucket or a table, for the option `checks` of `startServer`. Pass the options with
+ * which pages open it, such as `schema`, `upgrade`, `codec` or those of `record()`, and optionally `allow`. Throws an
+ * `InvalidArgumentError` for a sealed bucket, whose values a server cannot read, and for asynchronous code.
+ *
+ * ```ts
+ * import { check, startServer } from "tabring/server";
+ *
+ * const notes = check({ allow: ({ previous }) => previous === undefined || "A note cannot be changed." });
+ * const server = await startServer({ capacity: 1, checks: { notes } });
+ * await server.store.ready();
+ * await server.store.setRole("writer", { write: ["notes/"], checked: ["notes"] });
+ * ```
+ */
+export function check<Value, Output extends Value = Value, Input = Output>(
+  options: CheckOptions<Value, Output, Input>,
+): Check {
+  const kinds = { ...BUCKET, allow: FUNCTION, seal: ANY };
+  const { allow, ...given } = parseOptions<CheckOptions<unknown>>("check", options, kinds, NOTHING, "refused");
+  const fault = faultOf(options, given.schema, allow);
+  if (fault !== undefined) throw new InvalidArgumentError(`The check ${fault[0]}. ${NOTHING} ${fault[1]}`);
+  const { schema, upgrade } = given;
+  const [ofItems, ofValues] = [readingOf({ schema, upgrade } as ReadOptions), readingOf(given)];
+  const declared: Reading = {
+    ...ofValues,
+    show(stored) {
+      // Readers would merge such values by field, and show conflicts that this check has not seen.
+      if (isUndeclaredRecord(given, stored))
+        throw new InvalidArgumentError("The value is a record, but the check lacks `...record()` among its options.");
+      return ofValues.show(stored);
+    },
+  };
+  const mergesSpellings = (given.keys ?? (given.codec ? "exact" : "composed")) === "composed";
+  const run: RunCheck = (write, writer, name) => {
+    if (allow !== undefined && mergesSpellings && isSecondSpelling(write, name))
+      return [{ message: "A new key must be in Unicode form NFC, in the bucket's name as the server spells it" }];
+    try {
+      for (const change of changesOf(write, write.isTable ? ofItems : declared, allow !== undefined)) {
+        const verdict: unknown = allow === undefined || allow({ ...change, key: write.key, writer });
+        if (verdict instanceof Promise) {
+          verdict.catch(() => undefined);
+          throw new InvalidArgumentError(`\`allow\` returned a promise. ${SYNCHRONOUS}`);
+        }
+        if (verdict !== true) return [{ message: (typeof verdict === "string" && verdict) || "Not allowed" }];
+      }
+      return undefined;
+    } catch (error) {
+      if (error instanceof SchemaError && error.during === "read") return error.issues;
+      if (error instanceof Uncheckable) return [{ message: error.message }];
+      throw error;
+    }
+  };
+  return { "~check": run };
+}
+
+/** Readers take all spellings of a key for one key, so a new spelling could displace a value that `allow` protects. */
+function isSecondSpelling({ isTable, name, key, value, replaced, kept }: CheckedWrite, ownName: string): boolean {
+  const isNew = value !== null && replaced.length + kept.length === 0;
+  return !isTable && isNew && (name !== ownName || key !== composed(key));
+}
+
+function faultOf(options: object | undefined, schema: Schema | undefined, allow: object | undefined) {
+  if (schema === undefined && allow === undefined) return ["has neither `schema` nor `allow`", "Pass one or both."];
+  if ("seal" in options! || "sealedAs" in options!)
+    return ["is for sealed values, which a server cannot read", "Seal the bucket or check it, but not both."];
+  // A schema that is asynchronous only for some values is found when a guest writes such a value.
+  const isAsynchronous = (sample: unknown): boolean => {
+    try {
+      const result = schema?.["~standard"].validate(sample);
+      return result instanceof Promise && result.catch(() => undefined) !== undefined;
+    } catch {
+      return false;
+    }
+  };
+  if (allow?.constructor.name === "AsyncFunction" || [undefined, {}, ""].every(isAsynchronous))
+    return ["is asynchronous", SYNCHRONOUS];
+  return undefined;
+}

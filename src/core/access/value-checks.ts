@@ -1,0 +1,103 @@
+/**
+ * Decides which writes of guests need the application's check, and what the check is shown. A check is code, so only
+ * the members whose host was given it can run it. A role therefore names the checks that it requires, and a member that
+ * lacks one of them refuses the write.
+ *
+ * Limit: a put is checked against the versions that its member has read. A write that another member accepts at the
+ * same time is not among them, so the put may not replace it.
+ */
+
+import { composed } from "../../base/spellings.ts";
+import type { Key, Millis } from "../protocol/identifiers.ts";
+import type { ClientWrite } from "../protocol/message.ts";
+import { type DvvSet, type Sibling, covers, joinClocks } from "../replica/dvvset.ts";
+import { earlierMint, isBloated, mint, reusesOperation } from "../replica/mint.ts";
+import type { GuestTerms } from "./rights.ts";
+import type { Role } from "./role.ts";
+
+export type WriterTerms = Pick<GuestTerms, "person" | "role" | "scopes">;
+
+/** A guest's write, with all values as they are stored. */
+export interface CheckedWrite {
+  /** The bucket or table, as the guest has spelled it. */
+  readonly name: string;
+  readonly isTable: boolean;
+  /** The key without the bucket's name. */
+  readonly key: string;
+  readonly writer: WriterTerms;
+  /** Null for a delete. */
+  readonly value: Uint8Array | null;
+  /** The values that the write replaces, and those that stay beside it as siblings. */
+  readonly replaced: readonly Uint8Array[];
+  readonly kept: readonly Uint8Array[];
+  readonly wall: Millis;
+}
+
+/** The checks that a host gives its node. */
+export interface ValueChecks {
+  /** The buckets and tables that have a check, in composed form. */
+  readonly names: readonly string[];
+  /** Undefined if the write passes, and otherwise the text of `check-issues.ts`. It must not throw. */
+  issuesOf(write: CheckedWrite): string | undefined;
+}
+
+export const bucketIn = (key: Key): string => key.split("/", 1)[0]!;
+
+export function hasCheck(checks: ValueChecks | undefined, name: string): checks is ValueChecks {
+  return checks?.names.includes(composed(name)) === true;
+}
+
+export function requiresCheck({ checked }: Role, name: string): boolean {
+  return checked?.some((each) => composed(each) === composed(name)) === true;
+}
+
+/** The checks that apply to some write of the role, although the role does not require them. */
+export function unrequiredChecks(role: Role, checks: ValueChecks | undefined): string[] {
+  const firsts = [...(role.write ?? []), ...(role.tables?.write ?? [])].map((pattern) => pattern.split("/")[0]!);
+  const mayWrite = (name: string) => firsts.some((first) => /^$|[*{]/.test(first) || composed(first) === name);
+  return checks?.names.filter((name) => mayWrite(name) && !requiresCheck(role, name)) ?? [];
+}
+
+export type PutVerdict =
+  /** `isRetry` means that the write is stored already. */
+  { readonly write: ClientWrite; readonly isRetry?: boolean } | { readonly issues: string };
+
+/** `given` has its policy and a verified context, and `before` is what the member has read. */
+export function checkPut(
+  checks: ValueChecks,
+  key: Key,
+  given: ClientWrite,
+  before: DvvSet,
+  { writer, wall }: Pick<CheckedWrite, "writer" | "wall">,
+): PutVerdict {
+  const write = withKnownEffect(given, before);
+  const name = bucketIn(key);
+  const valuesOf = (areCovered: boolean): Uint8Array[] =>
+    before.siblings.flatMap((each) => (each.value && isCovered(each, write) === areCovered ? [each.value] : []));
+  const values = { value: write.value, replaced: valuesOf(true), kept: valuesOf(false) };
+  const issues = checks.issuesOf({ name, isTable: false, key: key.slice(name.length + 1), writer, wall, ...values });
+  if (issues === undefined) return { write };
+  // With `siblingsMax` 0, no coordinator stores the value, even if it lacks the version that this member has read.
+  const unstorable = { ...write, siblingsMax: 0 };
+  // The first attempt has passed, and may itself be the reason why this one does not.
+  if (earlierMint(before, write) !== undefined)
+    return reusesOperation(before, write) ? { issues } : { write: unstorable, isRetry: true };
+  // An update that has lost a race must be told so, because it then runs again on the current value.
+  const hasLostRace = write.siblingsMax === 1 && isBloated(before, mint(before, write, write.actor!, 0).set, write);
+  return hasLostRace ? { write: unstorable } : { issues };
+}
+
+const isCovered = ({ dots }: Sibling, { context }: ClientWrite): boolean => dots.every((dot) => covers(context, dot));
+
+/**
+ * Under last-write-wins, a put replaces whatever its coordinator has, which may be a version that the check has not
+ * seen. It is therefore turned into a put that replaces exactly what was read or, if it is not the newest, into a
+ * sibling that readers order by its timestamp.
+ */
+function withKnownEffect(write: ClientWrite, { clock, siblings }: DvvSet): ClientWrite {
+  if (write.policy !== "last-write-wins") return write;
+  const isNewest = siblings.every((each) => each.at <= write.at || isCovered(each, write));
+  // The entry of the write's own actor determines its dot, so it must not change.
+  const others = isNewest ? clock.filter(({ actor }) => actor !== write.actor) : [];
+  return { ...write, policy: "siblings", context: joinClocks(write.context, others) };
+}
