@@ -198,44 +198,65 @@ export function recordBucket(
     }
   };
 
+  /** An update as a function for the writer's `update`. Its `call` must be ended. */
+  const updateOf = (key: string, change: Change) => {
+    const address = addressOf(key);
+    const call = views.call(address);
+    const apply = (stored: Fields | undefined, isGuess = false): Fields => {
+      const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
+      if (invalid) throw invalid.error;
+      call.viewBefore(record);
+      const texts = textsOf("The result of `change`", toStore(address, change(stored && toShow(address, record))));
+      const current = viewOf(record);
+      const before = (stored && unchangedView(address, record)) ?? current;
+      const { names = namesChanged(before, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
+      const implied = without(namesChanged(current, texts), names);
+      const withDefaults = written(
+        record,
+        { digests: current.digests, seen: undefined },
+        texts,
+        implied,
+        isGuess ? guessRank() : IMPLIED,
+      );
+      // Only a form says which fields its user has chosen. Any other field of a guess may come from a default.
+      // That includes the fields of a guessed `create`, which would otherwise tie with those of a real one.
+      const created = [...record.fields].flatMap(([name, [shown]]) => (shown!.at === IMPLIED ? [name] : []));
+      const guessed = isGuess ? without([...new Set([...names, ...created])], change[FIELD_EDIT]?.names ?? []) : [];
+      const filled = written(withDefaults, view, texts, guessed, guessRank());
+      const next = shapes.toStore(address, record, written(filled, view, texts, without(names, guessed)));
+      // A put that is called next replaces this result, as it would once the update has resolved.
+      call.wrote(next, viewOf(next));
+      return showRecord(next);
+    };
+    const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
+    const traits = {
+      [CHANGE_INTENT]: intent,
+      [CHANGE_AS_GUESS]: (stored: Fields | undefined) => apply(stored, true),
+    };
+    return { key, change: Object.assign(apply, traits), call };
+  };
+
+  const writeAll = (writes: readonly { key: string; change: Change; call: ViewCall }[], options: unknown) =>
+    ending(
+      writes.map(({ call }) => call),
+      (writer as typeof writer & PutChanges<Fields>)[PUT_CHANGES](writes, options),
+    );
+
+  const bulk: PutChanges<Fields> = {
+    [PUT_CHANGES]: (changes, options) =>
+      writeAll(
+        changes.map(({ key, change }) => updateOf(key, change)),
+        options,
+      ),
+  };
+
   return {
     ...reader,
+    ...bulk,
     async update(key, change: Change, options) {
       parseArgument("The `change` argument of update", change, FUNCTION, NOTHING);
-      const address = addressOf(key);
-      const call = views.call(address);
-      const apply = (stored: Fields | undefined, isGuess = false): Fields => {
-        const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
-        if (invalid) throw invalid.error;
-        call.viewBefore(record);
-        const texts = textsOf("The result of `change`", toStore(address, change(stored && toShow(address, record))));
-        const current = viewOf(record);
-        const before = (stored && unchangedView(address, record)) ?? current;
-        const { names = namesChanged(before, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
-        const implied = without(namesChanged(current, texts), names);
-        const withDefaults = written(
-          record,
-          { digests: current.digests, seen: undefined },
-          texts,
-          implied,
-          isGuess ? guessRank() : IMPLIED,
-        );
-        // Only a form says which fields its user has chosen. Any other field of a guess may come from a default.
-        // That includes the fields of a guessed `create`, which would otherwise tie with those of a real one.
-        const created = [...record.fields].flatMap(([name, [shown]]) => (shown!.at === IMPLIED ? [name] : []));
-        const guessed = isGuess ? without([...new Set([...names, ...created])], change[FIELD_EDIT]?.names ?? []) : [];
-        const filled = written(withDefaults, view, texts, guessed, guessRank());
-        const next = shapes.toStore(address, record, written(filled, view, texts, without(names, guessed)));
-        // A put that is called next replaces this result, as it would once the update has resolved.
-        call.wrote(next, viewOf(next));
-        return showRecord(next);
-      };
-      const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
-      const traits = {
-        [CHANGE_INTENT]: intent,
-        [CHANGE_AS_GUESS]: (stored: Fields | undefined) => apply(stored, true),
-      };
-      const { value, result } = await ending([call], writer.update(key, Object.assign(apply, traits), options));
+      const [address, { change: apply, call }] = [addressOf(key), updateOf(key, change)];
+      const { value, result } = await ending([call], writer.update(key, apply, options));
       const record = historyOf(value)!;
       // A put that was called later already knows more than this result.
       return { value: views.hasCalls(address) ? toShow(address, record) : remember(address, record), result };
@@ -246,11 +267,7 @@ export function recordBucket(
     },
     async putMany(entries, options) {
       const puts = entriesOf(entries).map(({ key, value, context }) => putOf(key, value, context));
-      const writing = (writer as typeof writer & PutChanges<Fields>)[PUT_CHANGES](puts, options);
-      return ending(
-        puts.map(({ call }) => call),
-        writing,
-      );
+      return writeAll(puts, options);
     },
   };
 }

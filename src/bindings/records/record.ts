@@ -8,7 +8,7 @@ import { FIELD_EDIT, type FieldEdit, type Fields, RECORD_OPTIONS, recordBucket }
 import { type Texts, historyOf, namesChanged, pristineOf, textsOf, viewOfTexts } from "./record-values.ts";
 
 /** `Store.bucket` calls the function in this property of its options. */
-const WRAP_BUCKET = Symbol.for("tabring.wrap-bucket");
+export const WRAP_BUCKET = Symbol.for("tabring.wrap-bucket");
 
 /** For each field that was written concurrently, its distinct values. The first is the one that the record shows. */
 export type Conflicts<Value> = { readonly [Name in keyof Value]?: readonly Value[Name][] };
