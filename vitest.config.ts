@@ -30,6 +30,8 @@ const optimizeDeps = {
     "@noble/hashes/legacy.js",
     "@noble/hashes/sha2.js",
     "@noble/hashes/utils.js",
+    "@tanstack/db",
+    "@tanstack/react-db",
     "fast-check",
     "idb",
     "valibot",

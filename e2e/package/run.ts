@@ -18,7 +18,18 @@ import { BUNDLED_PROJECTS, PLAIN_PROJECT } from "./project-files.ts";
 import { assertFrames, TRACES } from "./stack-traces.ts";
 
 const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", ".temp", "test-results"]);
-const ONLY_ON_REQUEST = ["lean-qr", "svelte", "yjs", "y-protocols", "react", "vite", "keyv", "unstorage", "typescript"];
+const ONLY_ON_REQUEST = [
+  "lean-qr",
+  "svelte",
+  "yjs",
+  "y-protocols",
+  "react",
+  "vite",
+  "keyv",
+  "unstorage",
+  "typescript",
+  "@tanstack/db",
+];
 
 function run(cwd: string, command: string, ...args: string[]): string {
   const shell = command === "npm" && process.platform === "win32";

@@ -42,6 +42,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "buckets with settings": [BUCKETS_MAX, from("core/forgetting/settings", "BUCKETS_BESIDE_HORIZON_MAX")],
   "a list's `limit`": from("store/call-options", "LIST_MAX"),
   "live values and lists of a store": [config.followedMax],
+  "rejected writes that a [collection](queries.md) keeps": from("bindings/tanstack/refused-rows", "REJECTED_MAX"),
   "requests in flight at a node": [config.requestsMax],
 
   cache: from("offline/record-cache", "CACHE_RECORDS_MAX", "CACHE_BYTES_MAX"),

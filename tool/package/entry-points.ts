@@ -5,6 +5,7 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "tabring/presence": "src/presence.ts",
   "tabring/react": "src/react.ts",
   "tabring/svelte": "src/svelte.ts",
+  "tabring/tanstack-db": "src/tanstack-db.ts",
   "tabring/files": "src/files.ts",
   "tabring/dynamodb": "src/dynamodb.ts",
   "tabring/inspector": "src/inspector.ts",

@@ -11,7 +11,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   Start: ["README.md", ...docs("tutorial", "applications")],
   Build: [
     ...docs("api", "concurrent-writes", "offline", "access", "files", "schemas", "checks", "channels", "sealed"),
-    ...docs("frameworks", "playwright", "inspector"),
+    ...docs("queries", "frameworks", "playwright", "inspector"),
     ...docs("tables", "partitions", "capacity"),
     ...docs("dynamodb", "dynamodb-local", "dynamodb-faults", "streams", "partiql"),
   ],
