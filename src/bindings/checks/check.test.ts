@@ -233,6 +233,8 @@ describe("values that merge", () => {
   /** Anybody may edit an expense, but its payer never changes, and it has at most ten characters or ten cents. */
   const SHARED = check({
     ...record<Expense>(),
+    // As if the schema file had been bundled with its own copy of Tabring.
+    codec: { ...record<Expense>().codec },
     schema: Expense.refine(({ cents, title }) => cents <= 10 || title.length <= 10),
     allow: ({ value, previous, writer }) =>
       !value || (previous ? value.payer === previous.payer : writer.isUser(value.payer)) || NOT_YOURS,

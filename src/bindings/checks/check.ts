@@ -6,8 +6,9 @@ import { composed } from "../../base/spellings.ts";
 import type { CheckedWrite } from "../../core/access/value-checks.ts";
 import { ANY, FUNCTION, InvalidArgumentError, parseOptions } from "../../driver/arguments.ts";
 import { BUCKET } from "../../store/call-options.ts";
+import { WRAP_BUCKET } from "../records/record.ts";
 import { Uncheckable, changesOf } from "./changes.ts";
-import { type ReadOptions, type Reading, isUndeclaredRecord, readingOf } from "./readings.ts";
+import { type ReadOptions, type Reading, isUndeclaredRecord, recordReading, valueReading } from "./readings.ts";
 
 /** The guest that makes a write. A guest cannot forge any of this. */
 export interface Writer {
@@ -92,7 +93,9 @@ export function check<Value, Output extends Value = Value, Input = Output>(
   const fault = faultOf(options, given.schema, allow);
   if (fault !== undefined) throw new InvalidArgumentError(`The check ${fault[0]}. ${NOTHING} ${fault[1]}`);
   const { schema, upgrade } = given;
-  const [ofItems, ofValues] = [readingOf({ schema, upgrade } as ReadOptions), readingOf(given)];
+  const ofItems = valueReading({ schema, upgrade } as ReadOptions);
+  // The options may come from another bundle's copy of `record`, so the identity of their codec says nothing.
+  const ofValues: Reading = WRAP_BUCKET in options ? recordReading(given) : valueReading(given);
   const declared: Reading = {
     ...ofValues,
     show(stored) {

@@ -32,10 +32,6 @@ export type ReadOptions = Partial<BucketOptions<unknown> & SchemaOptions>;
 /** A `SchemaError` has this subject, which is never shown. */
 const SUBJECT = "the write";
 
-export function readingOf(options: ReadOptions): Reading {
-  return options.codec === RECORD_OPTIONS.codec ? recordReading(options) : valueReading(options);
-}
-
 function orElse<Result>(attempt: () => Result, invalid: () => Result): Result {
   try {
     return attempt();
@@ -55,7 +51,7 @@ class Reconciled {
   }
 }
 
-function valueReading(given: ReadOptions): Reading {
+export function valueReading(given: ReadOptions): Reading {
   const { codec, reconcile, validator } = bucketOptions(given);
   const read = (value: unknown): unknown => (validator ? validator.read(SUBJECT, value) : value);
   const show = (stored: unknown): unknown => {
@@ -89,7 +85,7 @@ export function isUndeclaredRecord({ codec }: ReadOptions, stored: unknown): boo
   return (codec === undefined || readsJson(codec)) && isPlain(stored) && HISTORY_FIELD in stored;
 }
 
-function recordReading({ schema, upgrade }: ReadOptions): Reading<FieldRecord> {
+export function recordReading({ schema, upgrade }: ReadOptions): Reading<FieldRecord> {
   const validator = validatorIn({ schema, upgrade } as Partial<SchemaOptions>);
   const shapes = new RecordSchema(validator, upgrade !== undefined, undefined, () => validator);
   const show = (record: FieldRecord): unknown => {
