@@ -2,7 +2,6 @@
 
 import { existsSync, realpathSync, statSync } from "node:fs";
 import type { Server } from "node:http";
-import { Server as NetServer } from "node:net";
 import { resolve } from "node:path";
 import type { IceServers, Invite, OpenStoreOptions, TableVotes } from "../src/api.ts";
 import type { Check } from "../src/bindings/checks/check.ts";
@@ -221,10 +220,7 @@ const POSITIVE = kind("a whole number, 1 or more", (given) => Number.isSafeInteg
 export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   port: upTo(65_535),
   host: NAME,
-  http: kind(
-    'a listening node:http or node:https server; wait for its "listening" event',
-    (given) => given instanceof NetServer && given.listening,
-  ),
+  http: kind('a listening node:http or node:https server; wait for its "listening" event', isListening),
   address: { wanted: 'an address without "?" or "#", such as "https://example.org/shop/"', own: publicAddressOf },
   https: { wanted: "true, or { cert, key } with a certificate and its key as PEM strings", own: httpsOf },
   staticFolder: kind("the path of a folder that exists", isFolder),
@@ -324,6 +320,12 @@ function forgettingFault({
   if (forgetAfterMs < Infinity && writesProtocol < 5)
     return `${name} needs protocol 5, which \`writesProtocol\` (--writes-protocol) disables: omit one of them`;
   return undefined;
+}
+
+/** Checks the shape and not the class, because Bun's `http.Server` does not extend `net.Server`. */
+function isListening(given: unknown): boolean {
+  const { listening, on, address } = Object(given) as Record<string, unknown>;
+  return listening === true && typeof on === "function" && typeof address === "function";
 }
 
 export function isFolder(path: unknown): boolean {

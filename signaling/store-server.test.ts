@@ -1,4 +1,4 @@
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
 import { type IncomingMessage, createServer, get } from "node:http";
 import { tmpdir } from "node:os";
@@ -121,6 +121,17 @@ test("on an existing HTTP server only /signal is handled, and closing releases i
   await Promise.all([once(socket, "close"), server.close()]);
   expect(await (await fetch(new URL("health", server.address))).text()).toBe("mine");
   expect(http.listenerCount("upgrade")).toBe(1);
+});
+
+test("an HTTP server that does not extend net.Server, as under Bun, is accepted", async () => {
+  const real = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => real.close().closeAllConnections());
+  await once(real, "listening");
+  const server = await start({ http: new Proxy(real, { getPrototypeOf: () => EventEmitter.prototype }) });
+  const socket = new WebSocket(server.invite.seeds[0]!);
+  await once(socket, "open");
+  await Promise.all([once(socket, "close"), server.close()]);
+  expect(real.listenerCount("upgrade")).toBe(0);
 });
 
 test("behind a proxy the invite names the public address", async () => {
