@@ -51,7 +51,7 @@ export interface TabringOptions extends Omit<
    * When the trace of the nodes is attached to a test; "retain-on-failure" by default. "off" records nothing.
    *
    * The file is `tabring-trace.jsonl` in the test's output folder. It has up to 4 KiB of each value, and keeps the last
-   * 32 million characters.
+   * 32 million characters. `npx tabring trace FILE` shows it.
    */
   readonly trace?: "on" | "off" | "retain-on-failure";
 }

@@ -5,6 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Invite, Store } from "../src/api.ts";
 import { NotReadyError } from "../src/base/errors.ts";
+import type { StoredRecord } from "../src/core/protocol/effect.ts";
+import { keyOfRecord, partitionRange } from "../src/core/ring/address.ts";
+import type { Storage } from "../src/driver/ports.ts";
 import type { Sample } from "./agreement.ts";
 import type { Started } from "./app-server.ts";
 import type { TestServer } from "./fixture-api.ts";
@@ -12,6 +15,8 @@ import { SERVER } from "./network.ts";
 import { probeOf } from "./store-probe.ts";
 import { recordStore } from "./store-recorder.ts";
 import type { TraceFile } from "./trace-file.ts";
+
+const EARLIER_RECORDS = { countMax: 1_000, bytesMax: 16 * 1_048_576 };
 
 export interface ServerHost {
   readonly trace: TraceFile | undefined;
@@ -39,14 +44,17 @@ export class FixtureServer implements TestServer {
     this.#start = start;
     this.#host = host;
     this.#latest = first;
-    this.#record();
   }
 
   static async open(start: Start, host: ServerHost): Promise<FixtureServer> {
     const dataFolder = await mkdtemp(join(tmpdir(), "tabring-test-"));
+    let server: FixtureServer | undefined;
     try {
-      return new FixtureServer(await start(0, dataFolder), start, dataFolder, host);
+      server = new FixtureServer(await start(0, dataFolder), start, dataFolder, host);
+      server.#record(await server.#earlierRecords());
+      return server;
     } catch (error) {
+      await Promise.allSettled([server?.dispose()]);
       await rm(dataFolder, { recursive: true, force: true });
       throw error;
     }
@@ -122,8 +130,20 @@ export class FixtureServer implements TestServer {
     return done;
   }
 
-  #record(): void {
+  /** What the application has stored while it started. The trace would otherwise show those keys as absent. */
+  async #earlierRecords(): Promise<[string, StoredRecord][]> {
     const { trace } = this.#host;
-    this.#flush = trace && recordStore(this.#latest.store, SERVER, (lines) => trace.add(lines));
+    if (trace === undefined) return [];
+    const { faults, inspector } = this.#latest.store;
+    const { storage } = faults as unknown as { readonly storage: Storage };
+    const { entries, done } = await storage.scan("records", { ...partitionRange(0, 1), ...EARLIER_RECORDS });
+    if (!done) trace.markTruncated();
+    const records = await Promise.all(entries.map(([address]) => inspector.recordsOf(keyOfRecord(address))));
+    return records.flatMap(({ record }, i) => (record === undefined ? [] : [[entries[i]![0], record]]));
+  }
+
+  #record(earlier?: readonly [string, StoredRecord][]): void {
+    const { trace } = this.#host;
+    this.#flush = trace && recordStore(this.#latest.store, SERVER, (lines) => trace.add(lines), earlier);
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { writeFile } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, relative } from "node:path";
 import {
   type PlaywrightTestArgs,
   type PlaywrightTestOptions,
@@ -66,6 +66,9 @@ export const test: TestType<
         const path = testInfo.outputPath("tabring-trace.jsonl");
         await writeFile(path, trace);
         await testInfo.attach("tabring-trace", { path, contentType: "application/jsonl" });
+        // Reporters print a text attachment under the error.
+        const body = `npx tabring trace "${relative(process.cwd(), path)}"`;
+        await testInfo.attach("To open the Tabring trace, run", { body, contentType: "text/plain" });
       }
     } finally {
       await cluster.dispose();

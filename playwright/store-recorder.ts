@@ -3,13 +3,25 @@
  * server's store and, sent as text, in each page, so it must not refer to anything outside its own body.
  *
  * Limits: byte arrays are cut to 4 KiB, so that a test with large values does not slow down or exhaust its memory.
+ * An outbox is sampled with each batch, up to OUTBOX_KEYS_MAX keys, so a write that leaves it at once may not appear.
  */
 
 import type { Store } from "../src/api.ts";
+import type { StoredRecord } from "../src/core/protocol/effect.ts";
+import type { StoreInternals } from "../src/store/internals.ts";
 
-/** Calls `write` with batches of lines. Returns a function that writes the current batch at once. */
-export function recordStore(store: Store, party: string, write: (lines: string) => void): () => void {
+/**
+ * Calls `write` with batches of lines, beginning with the `earlier` records of the disk. Returns a function that writes
+ * the current batch at once.
+ */
+export function recordStore(
+  store: Store,
+  party: string,
+  write: (lines: string) => void,
+  earlier: readonly (readonly [address: string, record: StoredRecord])[] = [],
+): () => void {
   const BYTES_MAX = 4_096;
+  const OUTBOX_KEYS_MAX = 100;
   const BATCH_MS = 200;
   const SNAPSHOT_MS = 500;
   const now = (): number => performance.timeOrigin + performance.now();
@@ -17,6 +29,7 @@ export function recordStore(store: Store, party: string, write: (lines: string) 
   let { node } = store.status;
   let snapshotAt = 0;
   let isScheduled = false;
+  let lastOutbox = "[]";
 
   function replacer(this: Record<string, unknown>, name: string, value: unknown): unknown {
     // `value` is the result of `toJSON`, which a Node buffer has.
@@ -27,24 +40,37 @@ export function recordStore(store: Store, party: string, write: (lines: string) 
     return own === undefined && Array.isArray(this) ? { $undefined: true } : value;
   }
 
+  /** The node takes no step for a write while it is offline, so only the outbox knows of it. */
+  const readOutbox = (): { key: string; refusal?: string | undefined }[] => {
+    // A page may run an older release, which has no such property.
+    const outbox = (Reflect.get(store, Symbol.for("tabring.internals")) as StoreInternals | undefined)?.[1].outbox;
+    if (outbox === undefined) return [];
+    const refused = [...outbox.refused].map(({ key, refusal }) => ({ key, refusal: refusal?.message }));
+    const unsent = [...outbox.keys()].filter((key) => outbox.rowsOf(key).some(({ isStored }) => !isStored));
+    return [...refused, ...unsent.map((key) => ({ key }))].slice(0, OUTBOX_KEYS_MAX);
+  };
+
   const flush = (isFinal = true): void => {
     const { state, role, node: current } = store.status;
     node = current;
-    if (isFinal || now() - snapshotAt >= SNAPSHOT_MS) {
+    // A closed store has let go of its outbox, although the writes are still on the device.
+    const outbox = state === "closed" ? undefined : readOutbox();
+    const outboxText = JSON.stringify(outbox) ?? lastOutbox;
+    if (isFinal || outboxText !== lastOutbox || now() - snapshotAt >= SNAPSHOT_MS) {
+      lastOutbox = outboxText;
       const isFirst = snapshotAt === 0;
       snapshotAt = now();
       const { view, statistics } = store.inspector;
       const { current: cut, muted, perMilleLost, addedLatencyMs, frozen, diskFull, clockSkewMs } = store.faults;
       const faults = { cut, muted, perMilleLost, addedLatencyMs, frozen, diskFull, clockSkewMs };
       const snapshot = { what: "state", at: snapshotAt, node, party, isFirst, state, role, faults, view, statistics };
-      lines.push(JSON.stringify(snapshot, replacer));
+      lines.push(JSON.stringify({ ...snapshot, outbox }, replacer));
     }
     if (lines.length > 0) write(`${lines.join("\n")}\n`);
     lines = [];
   };
 
-  const add = (line: object): void => {
-    lines.push(JSON.stringify({ ...line, at: now(), node, party }, replacer));
+  const schedule = (): void => {
     if (isScheduled) return;
     isScheduled = true;
     // An observer runs in the middle of a step, where it must not call the store.
@@ -52,6 +78,11 @@ export function recordStore(store: Store, party: string, write: (lines: string) 
       isScheduled = false;
       flush(false);
     }, BATCH_MS);
+  };
+
+  const add = (line: object): void => {
+    lines.push(JSON.stringify({ ...line, at: now(), node, party }, replacer));
+    schedule();
   };
 
   store.inspector.observe({
@@ -64,6 +95,8 @@ export function recordStore(store: Store, party: string, write: (lines: string) 
   });
   // A closed store takes no further step that would record its state.
   store.on("status", ({ state }) => state === "closed" && flush());
+  store.unspread.subscribe(schedule);
   flush();
+  for (const [address, record] of earlier) add({ what: "stored", store: "records", address, record });
   return () => flush();
 }

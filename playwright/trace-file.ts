@@ -46,6 +46,11 @@ export class TraceFile {
     }
   }
 
+  /** Says in the header that the trace lacks some of its oldest lines. */
+  markTruncated(): void {
+    this.#isTruncated = true;
+  }
+
   addAction(label: string, conditions: Conditions): void {
     this.#actions.push(lineOf("action", { label, ...conditions }));
     if (this.#actions.length <= ACTIONS_MAX) return;

@@ -131,7 +131,7 @@ export class LabSession {
       this.key = of.key;
     } else if ("trace" in of) {
       this.traced = of;
-      this.key = of.trace.keys[0] ?? this.key;
+      this.key = of.trace.keys[0] ?? "";
     } else {
       this.live = of;
       this.speed = 1;

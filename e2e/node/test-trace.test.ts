@@ -57,6 +57,22 @@ test("a trace has the nodes, their messages and disks, and the test's faults", (
   expect(() => world.act({ do: "heal" })).toThrow("cannot be changed");
 });
 
+test("the keys begin with the one in the error and those in an outbox, whose history is kept", () => {
+  const [header, ...lines] = text.trimEnd().split("\n");
+  const states = lines.flatMap((line, i) => (line.includes('"what":"state"') && line.includes('"bob"') ? [i] : []));
+  const hold = (i: number, outbox: object[]) => (lines[i] = JSON.stringify({ ...JSON.parse(lines[i]!), outbox }));
+  hold(states[0]!, [{ key: "$own/1" }, { key: "notes/sent" }]);
+  hold(states.at(-1)!, [{ key: "notes/refused", refusal: "No." }]);
+  const named = JSON.stringify({ ...JSON.parse(header!), error: 'bob is behind on the key "notes/bytes".' });
+  const { keys, outboxes, recording } = openTestTrace([named, ...lines].join("\n"));
+  expect(keys).toEqual(["notes/bytes", "notes/refused", "notes/large", "notes/sent", "$own/1"]);
+  expect(outboxes.get("bob")!.at(-1)!.what).toEqual([{ key: "notes/refused", refusal: "No." }]);
+  expect(recording.trace.filter(({ key }) => key === "notes/sent").map(({ label }) => label)).toEqual([
+    "bob has an unsent write of notes/sent in its outbox",
+    "bob no longer has notes/sent in its outbox",
+  ]);
+});
+
 test("a store that the page has closed is down from then on", async () => {
   const cluster = await MemoryCluster.of(1);
   const file = new TraceFile();

@@ -9,6 +9,7 @@
  *   tabring.min.js     the whole library in one file, for a script tag
  *   browser/           bundles for an import map, which load rarely used code on demand
  *   commonjs/          the library for loaders that cannot `require` an ES module; see `commonjs.ts`
+ *   trace-viewer/      the page that `tabring trace` serves; see `trace-viewer.ts`
  *   deep/              the targets of deep imports such as `tabring/src/index.ts`
  *   sources/           the original files, which all source maps point to
  */
@@ -31,9 +32,9 @@ function write(path, text) {
 }
 
 function digestOfSources() {
-  const scripts = ["src", "signaling", "cli", "playwright", "tool/package", "tool/browsers"]
+  const scripts = ["src", "signaling", "cli", "playwright", "app", "tool/package", "tool/browsers"]
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name)))
-    .filter((path) => /\.(ts|mjs)$/.test(path));
+    .filter((path) => /\.(ts|mjs|svelte|css|html)$/.test(path) && !/^app.(dist|node_modules)\b/.test(path));
   const settings = readdirSync(root).filter((name) => name.endsWith(".json"));
   const hash = createHash("sha256");
   for (const path of [...settings, ...scripts]) hash.update(path).update(read(path));
@@ -111,6 +112,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const { buildCommonJs } = await import("./commonjs.ts");
   const { DEEP, REQUIRED } = await import("./entries.ts");
   const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
+  const { buildTraceViewer } = await import("./trace-viewer.ts");
   await unregister();
   const modules = await compile();
   const files = filesOf(modules);
@@ -142,6 +144,8 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   ]);
   for (const [path, text] of filesOf(new Map(bundles))) write(`dist/${path}`, text);
   const inCommand = [...command.values()].flatMap(({ map }) => map.sources.map((source) => join(root, source)));
-  write(`dist/${LICENCES}`, licencesOf([...chunks, commonJs].flatMap((chunk) => chunk.moduleIds).concat(inCommand)));
+  const inViewer = await buildTraceViewer(join(root, "dist", "trace-viewer"));
+  const inBundles = [...chunks, commonJs].flatMap((chunk) => chunk.moduleIds);
+  write(`dist/${LICENCES}`, licencesOf([...inBundles, ...inCommand, ...inViewer]));
   write(STAMP, digest);
 }

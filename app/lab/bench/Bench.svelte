@@ -43,6 +43,8 @@
     seeded?: SeedVisit | undefined;
     /** Shows the trace of a test instead. */
     traced?: TraceVisit | undefined;
+    /** True if the site has no other page of the lab to link to. */
+    isAlone?: boolean;
     exercise?: { readonly assignment: Assignment; readonly seed: number; readonly posed: Posed & Drawing } | undefined;
     /** The task that the run of `readRun` works on. */
     resumes?: Posed | undefined;
@@ -68,6 +70,7 @@
     tabs,
     seeded,
     traced,
+    isAlone = false,
     exercise,
     resumes,
     subject,
@@ -83,7 +86,10 @@
   const world = tabs ? "tabs" : seeded ? "seed" : traced ? "trace" : "run";
   const isReal = world === "tabs" || world === "trace";
   const PANELS = ALL_PANELS.filter(
-    ([name]) => (world === "run" || !OF_RUNS.has(name)) && (!isReal || name !== "trees"),
+    ([name]) =>
+      (world === "run" || !OF_RUNS.has(name)) &&
+      (!isReal || name !== "trees") &&
+      (world !== "trace" || name !== "tables"),
   );
 
   const VIEWS = [
@@ -286,7 +292,7 @@
       <button class="plain" aria-keyshortcuts="e" data-testid="lab-explore" bind:this={opener} onclick={keys.e}>
         {calm ? "Explore" : isPhone ? "Close" : wayBack}
       </button>
-    {:else}
+    {:else if !isAlone}
       {#if card === undefined}<a class="alone aside" href={fragmentOfPlace({ page: "tour" })}>The tour</a>{/if}
       <a class="alone" href={fragmentOfPlace({ page: "lessons" })}>The course</a>
       {#if card === undefined}

@@ -46,9 +46,10 @@
   });
 </script>
 
-{#if history.every((step) => step.is === "fault")}
+{#if history.every((step) => step.is === "fault" && !step.isOfKey)}
   <p class="soft breaks">
-    No read or write of <code>{session.key}</code> has been recorded yet. Press a node on the ring and choose “Write here”.
+    No read or write of <code>{session.key}</code> has been recorded yet.
+    {#if session.traced === undefined}Press a node on the ring and choose “Write here”.{/if}
   </p>
 {:else}
   <div class="snug" data-testid="space-time">

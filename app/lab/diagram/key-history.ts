@@ -43,6 +43,8 @@ export interface Fault {
   readonly effect: "cut" | "heal" | "stop" | "start" | "other";
   /** If the trace has it, it replaces `nodes` and `effect`. */
   readonly standing?: Standing;
+  /** True if it concerns only this key, as a write that waits in a device's outbox does. */
+  readonly isOfKey?: boolean;
 }
 
 export type Step = { readonly at: Millis } & (
@@ -93,7 +95,9 @@ class HistoryReader {
   stepOf(record: TraceRecord): Step | undefined {
     const { at, node, event } = record;
     if (event.what === "world") {
+      if (event.isOfKey && record.key !== this.#key) return undefined;
       const step = this.#fault(record);
+      if (step?.is === "fault" && event.isOfKey) return { ...step, isOfKey: true };
       return step?.is === "fault" && event.standing ? { ...step, standing: event.standing } : step;
     }
     if (event.what === "lost" || event.what === "received") {

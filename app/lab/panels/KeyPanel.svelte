@@ -13,8 +13,6 @@
 
   let { session, seenBy }: { session: LabSession; seenBy: LabNode | undefined } = $props();
 
-  const KEYS_OFFERED_MAX = 1_000;
-
   let value = $state("one book");
   let context = $state<PutContext>("seen");
   let quorum = $state(0);
@@ -59,14 +57,9 @@
         bind:value={session.key}
         maxlength={session.traced ? undefined : 100}
         spellcheck="false"
-        list="lab-keys-written"
         data-testid="lab-key"
       />
     </label>
-    <datalist id="lab-keys-written">
-      {#each session.traced?.trace.keys.slice(0, KEYS_OFFERED_MAX) ?? [] as key (key)}<option value={key}
-        ></option>{/each}
-    </datalist>
     {#if session.traced === undefined && !isShops}<label>
         Value <input type="text" bind:value maxlength="200" data-testid="lab-value" />
       </label>

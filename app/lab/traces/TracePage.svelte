@@ -1,10 +1,14 @@
 <!-- Asks for the trace that `tabring/playwright` has attached to a test, and shows it on the bench. -->
 <script lang="ts">
+  import { onMount } from "svelte";
   import { LabError } from "../../../src/lab/worlds/world.ts";
   import Bench from "../bench/Bench.svelte";
   import WorldSwitch from "../tabs/WorldSwitch.svelte";
   import TraceStatus from "./TraceStatus.svelte";
   import { TraceVisit } from "./trace-visit.ts";
+
+  /** The address of a trace to open at once. The page is then the viewer of `tabring trace`, without the lab. */
+  let { served }: { served?: string } = $props();
 
   let traced = $state.raw<TraceVisit>();
   let reading = $state.raw<File>();
@@ -23,6 +27,14 @@
     if (opened instanceof TraceVisit) traced = opened;
     else failure = opened;
   }
+  async function download(address: string): Promise<void> {
+    try {
+      await open(new File([await (await fetch(address)).blob()], address));
+    } catch {
+      failure = { code: undefined, words: "The trace could not be loaded. Run “npx tabring trace” again." };
+    }
+  }
+  onMount(() => void (served !== undefined && download(served)));
   function choose({ currentTarget: input }: { currentTarget: HTMLInputElement }): void {
     void open(input.files?.[0]);
     // Otherwise the browser reports nothing if the same file is chosen again.
@@ -42,7 +54,7 @@
 
 {#if traced !== undefined}
   {@const { trace } = traced}
-  <Bench {traced} heading={trace.title}>
+  <Bench {traced} isAlone={served !== undefined} heading={trace.title}>
     {#snippet status(session)}<TraceStatus {session} {trace} close={() => (traced = undefined)} />{/snippet}
   </Bench>
 {:else}
@@ -50,7 +62,7 @@
     <header class="row">
       <p class="brand"><a href="#/">Tabring</a></p>
       <h1>The trace of a test</h1>
-      <WorldSwitch here="tabs" cluster={undefined} />
+      {#if served === undefined}<WorldSwitch here="tabs" cluster={undefined} />{/if}
     </header>
     <p>
       When a test that uses <code>tabring/playwright</code> fails, it gets the attachment <code>tabring-trace</code>.

@@ -19,6 +19,7 @@ export async function startApp({ http, dataFolder }: AppSetup): Promise<TabringS
   const server = await startServer({ http, dataFolder, capacity: 1, quorum: { partitions: 16 } });
   await server.store.ready();
   await server.store.setRole("user", { read: ["notes/"], write: ["notes/"] });
+  await server.store.bucket("settings").put("title", "Notes");
   const assets = (await readdir(join(PAGES, "assets"))).map((name) => `/assets/${name}`);
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<unknown> {

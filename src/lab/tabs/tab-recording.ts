@@ -629,10 +629,10 @@ export class TabRecording implements Recording {
     return node;
   }
 
-  /** Adds a line that belongs to no node, at the current end of the recording. */
-  recordWorldEvent(label: string, standing?: Standing): void {
-    const event = { what: "world", standing } as const;
-    this.#recorder.record(undefined, { label, key: undefined, request: undefined, event });
+  /** Adds a line that belongs to no node, at the current end of the recording. With `key`, it concerns only that key. */
+  recordWorldEvent(label: string, standing?: Standing, key?: Key): void {
+    const event = { what: "world", standing, ...(key !== undefined && { isOfKey: true }) } as const;
+    this.#recorder.record(undefined, { label, key, request: undefined, event });
     this.#version++;
   }
 }

@@ -18,6 +18,9 @@ const at = v.pipe(v.number(), v.finite());
 const object = v.looseObject({});
 const ofNode = { at, node: v.custom<NodeId>((data) => typeof data === "string" && isNodeId(data)), party: v.string() };
 
+/** The keys with a write that no node has stored. `refusal` says why the write will not be sent. */
+const outbox = v.array(v.object({ key: v.string(), refusal: v.optional(v.string()) }));
+
 const header = v.object({
   title: v.string(),
   error: v.optional(v.string()),
@@ -51,9 +54,12 @@ const line = v.variant("what", [
     faults: v.optional(object),
     view: v.optional(object),
     statistics: v.optional(object),
+    /** Absent if it is not known. */
+    outbox: v.optional(outbox),
   }),
 ]);
 
+export type Outbox = v.InferOutput<typeof outbox>;
 export type TraceHeader = v.InferOutput<typeof header>;
 export type TraceLine = v.InferOutput<typeof line>;
 export type ActionLine = Extract<TraceLine, { what: "action" }>;

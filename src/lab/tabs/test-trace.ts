@@ -11,10 +11,10 @@ import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { ObservedEffect } from "../../core/protocol/observed-effect.ts";
 import type { NodeView } from "../../core/node.ts";
-import { keyOfRecord } from "../../core/ring/address.ts";
 import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
+import type { Moment } from "../time/value-history.ts";
 import type { LabAction } from "../worlds/actions.ts";
-import { type Standing, refusal } from "../worlds/world.ts";
+import { refusal } from "../worlds/world.ts";
 import { FLIGHTS_MAX, STATES_MAX, TabRecording } from "./tab-recording.ts";
 import {
   HappeningWriter,
@@ -26,7 +26,15 @@ import {
   snapshotForm,
   viewBytes,
 } from "./tab-reports.ts";
-import { type ActionLine, type NodeLine, type TraceLine, damagedTrace, parseTestTrace } from "./test-trace-format.ts";
+import {
+  type ActionLine,
+  type NodeLine,
+  type Outbox,
+  type TraceLine,
+  damagedTrace,
+  parseTestTrace,
+} from "./test-trace-format.ts";
+import { keysIn, outboxChanges } from "./test-trace-keys.ts";
 
 /** All nodes report at this interval, or after this many lines, which always fit into one report. */
 const BEAT_MS: Millis = 100;
@@ -41,8 +49,10 @@ export interface TestTrace {
   readonly recording: TabRecording;
   /** What the test did to its devices, in order. The times are those of the recording. */
   readonly actions: readonly { readonly at: Millis; readonly label: string }[];
-  /** The keys that were written to a disk, the latest first. */
+  /** The keys that the test used. The first is the most likely to explain a failure. */
   readonly keys: readonly Key[];
+  /** The history of each device's outbox. A write that waits there has reached no node, not even the device's own. */
+  readonly outboxes: ReadonlyMap<string, readonly Moment<Outbox>[]>;
   /** One sentence for each thing that happened in the test, but that the recording does not show. */
   readonly omissions: readonly string[];
 }
@@ -64,7 +74,7 @@ export function openTestTrace(text: string): TestTrace {
     }
   replay.finish(ordered.at(-1)!.at);
 
-  const { recording, actions } = replay;
+  const { recording, actions, outboxes } = replay;
   const stored = ordered.filter((line) => line.what === "stored").filter(({ store }) => store === "records");
   const copies = new Set(stored.map(({ node, address }) => `${node} ${address}`)).size;
   const unreadable = recording.missing.untold + recording.missing.strange;
@@ -75,8 +85,8 @@ export function openTestTrace(text: string): TestTrace {
     copies > STATES_MAX && `Only the ${STATES_MAX} newest copies of keys are known. Older ones are shown as absent.`,
     unreadable > 0 && `This lab could not read ${unreadable} of the events. Another version may have recorded them.`,
   ].filter((each) => each !== false);
-  const keys = [...new Set(stored.map(({ address }) => keyOfRecord(address)).reverse())];
-  return { title: header.title, error: header.error, recording, actions, keys, omissions };
+  const keys = keysIn(ordered, header.error);
+  return { title: header.title, error: header.error, recording, actions, keys, outboxes, omissions };
 }
 
 /**
@@ -133,12 +143,14 @@ interface ReplayedNode {
 class Replay {
   readonly recording: TabRecording;
   readonly actions: { readonly at: Millis; readonly label: string }[] = [];
+  readonly outboxes = new Map<string, Moment<Outbox>[]>();
+  readonly #latestOutboxes = new Map<string, Outbox>();
   readonly #last: ReadonlySet<NodeLine>;
   readonly #nameOf: (node: NodeId) => string;
   readonly #reader = new SpeechReader();
   readonly #nodes = new Map<NodeId, ReplayedNode>();
-  /** The actions, and the stops and starts of nodes, that the recording has not reached yet. */
-  readonly #coming: { at: Millis; label: string; standing: Standing; isAction: boolean }[] = [];
+  /** The actions, stops and starts of nodes, and changes of outboxes that the recording has not reached yet. */
+  readonly #coming: { readonly at: Millis; readonly record: () => void }[] = [];
   #network: Pick<ActionLine, "sides" | "frozen"> = { sides: {}, frozen: [] };
   #at: Millis = 0;
   #beatAt = -Infinity;
@@ -183,10 +195,24 @@ class Replay {
       node.phase = line.state === "closed" ? "closed" : "open";
       node.isLight = line.role === "light";
       node.faults = { ...NO_FAULTS, ...line.faults };
+      if (line.outbox !== undefined) this.#takeOutbox(line.party, line.outbox);
     }
     if (this.#last.has(line)) node.phase = "away";
     if (wasOpen !== (node.phase === "open"))
       this.#announce(`${this.#nameOf(line.node)} ${wasOpen ? "stops" : "starts again"}`, false);
+  }
+
+  #takeOutbox(party: string, outbox: Outbox): void {
+    const changes = outboxChanges(party, this.#latestOutboxes.get(party) ?? [], outbox);
+    if (changes.length === 0) return;
+    this.#latestOutboxes.set(party, outbox);
+    const record = (): void => {
+      for (const { key, label } of changes) this.recording.recordWorldEvent(label, undefined, key);
+      const moments = this.outboxes.get(party) ?? [];
+      moments.push({ at: this.recording.now, what: outbox });
+      this.outboxes.set(party, moments);
+    };
+    this.#coming.push({ at: this.#at, record });
   }
 
   #announce(label: string, isAction: boolean): void {
@@ -197,7 +223,11 @@ class Replay {
     const [largest] = Object.values(sides).sort((a, b) => sizeOf(b) - sizeOf(a));
     const cut = nodes.flatMap(([id, { party }]) => ((sides[party] ?? largest) === largest ? [] : [id]));
     const stop = nodes.flatMap(([id, { party, phase }]) => (phase !== "open" || frozen.includes(party) ? [id] : []));
-    this.#coming.push({ at: this.#at, label, standing: { cut, stop }, isAction });
+    const record = (): void => {
+      this.recording.recordWorldEvent(label, { cut, stop });
+      if (isAction) this.actions.push({ at: this.recording.now, label });
+    };
+    this.#coming.push({ at: this.#at, record });
   }
 
   #add({ node, party }: NodeLine): ReplayedNode {
@@ -225,10 +255,9 @@ class Replay {
 
   #recordUpTo(at: Millis): void {
     while (this.#coming[0] !== undefined && this.#coming[0].at <= at) {
-      const { at: dueAt, label, standing, isAction } = this.#coming.shift()!;
+      const { at: dueAt, record } = this.#coming.shift()!;
       this.recording.pump(dueAt);
-      this.recording.recordWorldEvent(label, standing);
-      if (isAction) this.actions.push({ at: this.recording.now, label });
+      record();
     }
     this.recording.pump(at);
   }

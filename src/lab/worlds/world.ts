@@ -299,7 +299,12 @@ export type TraceEvent =
       readonly act: CallAction;
     }
   | (CallAnswer & { readonly what: "call-answered"; readonly call: number; readonly act: CallAction })
-  | /** A fault or an action. */ { readonly what: "world"; readonly standing?: Standing | undefined };
+  | /** A fault or an action. */ {
+      readonly what: "world";
+      readonly standing?: Standing | undefined;
+      /** True if only the history of the record's key shows it. */
+      readonly isOfKey?: boolean;
+    };
 
 /** All nodes that are cut off, and all that are not running, after an event in the trace of a test. */
 export type Standing = Readonly<Record<"cut" | "stop", readonly NodeId[]>>;

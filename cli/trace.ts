@@ -1,0 +1,96 @@
+/** `tabring trace`: serves a test's trace and the page that shows it, until it is interrupted. */
+
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { createServer } from "node:http";
+import { createRequire } from "node:module";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { DEFAULT_HOST, listen } from "../signaling/http/listening.ts";
+import { answerText, requestedPath, serveStatic } from "../signaling/http/static-files.ts";
+import { readUserFile } from "../signaling/user-files.ts";
+import { usageFailure } from "./arguments.ts";
+import type { Command } from "./command.ts";
+import { CommandFailure } from "./exit-codes.ts";
+
+/** The path at which `app/trace-viewer/main.ts` looks for the trace. */
+const TRACE_PATH = "/tabring-trace.jsonl";
+const HEADER = Buffer.from('{"what":"tabring-trace"');
+
+export const trace: Command = {
+  summary: "show the trace of a failed Playwright test in a browser",
+  operands: ["FILE"],
+  details: `Prints the address of a page that shows the trace: the devices and the server, their requests and
+messages, and each key's history. Only this computer can reach the page. FILE is the attachment "tabring-trace"
+of a test that uses tabring/playwright.
+
+  tabring trace test-results/notes-a-note-survives-a-crash/tabring-trace.jsonl`,
+  flags: { port: ["N", "port to listen on (default: any free port)"] },
+  isOffline: true,
+  async run({ operands: [file], flags: { port = "0" }, isJson, terminal, signal }) {
+    if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535)
+      throw usageFailure(`--port is ${JSON.stringify(port)}`, "Use a number up to 65535, or 0 for any free port");
+    // The file is read once, because the next run of the tests deletes it.
+    const bytes = traceIn(file!);
+    const served = await serveTrace(viewerFolder(), bytes, Number(port));
+    try {
+      if (isJson) await terminal.json({ address: served.address });
+      else await terminal.lines([`The trace is at ${served.address}`, "Ctrl-C stops this server."]);
+      if (!signal.aborted) await once(signal, "abort");
+    } finally {
+      served.close();
+    }
+  },
+};
+
+/** Checks only the beginning. The page checks the rest. */
+function traceIn(file: string): Uint8Array {
+  const advice = `Pass the tabring-trace.jsonl of a failed test, not Playwright's own trace.zip`;
+  let bytes: Uint8Array;
+  try {
+    bytes = readUserFile(file);
+  } catch (error) {
+    throw usageFailure(`${JSON.stringify(file)} cannot be opened: ${(error as Error).message}`, advice);
+  }
+  if (HEADER.equals(bytes.subarray(0, HEADER.length))) return bytes;
+  throw usageFailure(`${JSON.stringify(file)} is not a Tabring trace`, advice);
+}
+
+function viewerFolder(): string {
+  const folder = join(createRequire(import.meta.url).resolve("tabring/package.json"), "..", "dist", "trace-viewer");
+  if (existsSync(folder)) return folder;
+  throw new CommandFailure(
+    "failed",
+    `The trace viewer is missing from ${folder}. Nothing was started. Install the package again, or in a clone of ` +
+      'Tabring run "npm run prepare".',
+  );
+}
+
+/** @throws ListenError */
+export async function serveTrace(
+  folder: string,
+  bytes: Uint8Array,
+  port: number,
+): Promise<{ readonly address: string; close(): void }> {
+  // The viewer is a page of the demo, and gets its policy against foreign scripts.
+  const site = { folder, dataFolder: undefined, isDemo: true, spa: false };
+  const http = createServer((request, response) => {
+    // A trace holds a test's data. A web page could read it by pointing its own host name at this computer.
+    if (!/^(localhost|127\.0\.0\.1)(:\d+)?$/.test(request.headers.host ?? ""))
+      return answerText(response, 403, "The trace is served only under the names localhost and 127.0.0.1.");
+    const path = requestedPath(request.url ?? "/") ?? "/";
+    if (path === TRACE_PATH)
+      return void response
+        .writeHead(200, { "Content-Type": "application/jsonl", "Cache-Control": "no-store" })
+        .end(bytes);
+    serveStatic(site, path, request, response).then(
+      (isServed) => isServed || answerText(response, 404, "There is no such file."),
+      () => response.destroy(),
+    );
+  });
+  await listen(http, port, DEFAULT_HOST);
+  return {
+    address: `http://${DEFAULT_HOST}:${(http.address() as AddressInfo).port}/`,
+    close: () => http.close().closeAllConnections(),
+  };
+}
