@@ -24,7 +24,7 @@ test("the package's viewer opens a failed test on its keys, with its server and 
     const errors: Error[] = [];
     await page.on("pageerror", (error) => errors.push(error)).goto(served.address);
     await expect(page.getByTestId("lab-key")).toHaveValue("notes/late");
-    await expect(page.getByTestId("lab-trace-outbox")).toHaveText("Ada has an unsent write of notes/late.");
+    await expect(page.getByTestId("lab-trace-outbox")).toHaveText("Ada has a pending write of notes/late.");
     await expect(page.getByTestId("lab-omission")).toHaveCount(0);
     expect(await page.evaluate(() => window.tabringLab!.scene.nodes.map(({ name }) => name).sort())).toEqual([
       "ada",

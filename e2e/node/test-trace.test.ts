@@ -68,7 +68,7 @@ test("the keys begin with the one in the error and those in an outbox, whose his
   expect(keys).toEqual(["notes/bytes", "notes/refused", "notes/large", "notes/sent", "$own/1"]);
   expect(outboxes.get("bob")!.at(-1)!.what).toEqual([{ key: "notes/refused", refusal: "No." }]);
   expect(recording.trace.filter(({ key }) => key === "notes/sent").map(({ label }) => label)).toEqual([
-    "bob has an unsent write of notes/sent in its outbox",
+    "bob has a pending write of notes/sent in its outbox",
     "bob no longer has notes/sent in its outbox",
   ]);
 });

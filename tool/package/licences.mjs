@@ -7,6 +7,8 @@ import { root } from "../packages.mjs";
 
 /** The bundles contain this package's own source and none of its dependencies; see `slim-simple-peer.ts`. */
 const SLIM = "simple-peer";
+/** Most dependencies of this package belong to its compiler. The others are found among the bundled files. */
+const COMPILER = "svelte";
 
 function folderOf(name, dependent) {
   const places = createRequire(join(dependent, "package.json")).resolve.paths(`${name}/`);
@@ -23,7 +25,7 @@ export function licencesOf(files) {
   for (const folder of folders) {
     const { name, license, author, dependencies = {} } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
     if (license === undefined) throw new Error(`${name} declares no licence, so it must not be bundled.`);
-    if (name !== SLIM) for (const other of Object.keys(dependencies)) folders.add(folderOf(other, folder));
+    if (name !== SLIM && name !== COMPILER) for (const other of Object.keys(dependencies)) folders.add(folderOf(other, folder));
     const file = readdirSync(folder).find((each) => /^licen[sc]e/i.test(each));
     const text =
       file === undefined

@@ -53,7 +53,7 @@
     </p>
     {#each waiting.slice(0, WRITES_SHOWN_MAX) as { device, key, refusal }, i (i)}
       <p class="small" data-testid="lab-trace-outbox">
-        {device} has {refusal === undefined ? "an unsent" : "a refused"} write of <code>{key}</code>. {refusal}
+        {device} has {refusal === undefined ? "a pending" : "a refused"} write of <code>{key}</code>. {refusal}
       </p>
     {/each}
     {#if waiting.length > WRITES_SHOWN_MAX}<p class="small">More writes are waiting.</p>{/if}
@@ -71,7 +71,7 @@
     </select>
   </label>
   {#if trace.keys.length > 0}
-    <label>
+    <label style:flex-basis="13rem">
       <span class="unseen">Choose a key that the test used</span>
       <select data-testid="lab-trace-keys" bind:value={session.key}>
         {#if !offered.includes(session.key)}<option value={session.key}>The test’s keys</option>{/if}
@@ -92,7 +92,7 @@
     white-space: pre-wrap;
   }
   label {
-    flex: 0 1 16rem;
+    flex: 0 1 20rem;
     min-width: 0;
   }
 </style>

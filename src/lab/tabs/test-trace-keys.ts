@@ -32,7 +32,7 @@ export function outboxChanges(party: string, before: Outbox, after: Outbox): { k
   return [
     ...entered.map(({ key, refusal }) => ({
       key: key as Key,
-      label: `${party} has ${refusal === undefined ? "an unsent" : "a refused"} write of ${key} in its outbox`,
+      label: `${party} has ${refusal === undefined ? "a pending" : "a refused"} write of ${key} in its outbox`,
     })),
     ...left.map(({ key }) => ({ key: key as Key, label: `${party} no longer has ${key} in its outbox` })),
   ];
