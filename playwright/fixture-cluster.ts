@@ -103,7 +103,9 @@ export class FixtureCluster implements Tabring {
     await this.#announceNetwork();
     const page = await device.newTab();
     if (signIn !== undefined && user !== null)
-      await this.#act(user === undefined ? `Sign ${name} in` : `Sign ${user} in on ${name}`, () => signIn(page, user ?? name));
+      await this.#act(user === undefined ? `Sign ${name} in` : `Sign ${user} in on ${name}`, () =>
+        signIn(page, user ?? name),
+      );
     return device;
   }
 

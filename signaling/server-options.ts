@@ -270,6 +270,12 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
     );
   if (http !== undefined && https !== false)
     throw refusal("With `http`, your own server handles HTTPS", "Omit `https`");
+  // Bun parses HTTP before any listener sees the connection, so `tls-port.ts` would never get a handshake.
+  if (https !== false && process.versions["bun"] !== undefined)
+    throw refusal(
+      "Under Bun, `https` (--https) cannot serve HTTPS",
+      "Pass a node:https server as `http`, use a proxy, or run Node",
+    );
   const fault = typeof https === "object" ? validateCertificate(https) : undefined;
   if (fault !== undefined)
     throw refusal(

@@ -134,6 +134,12 @@ test("an HTTP server that does not extend net.Server, as under Bun, is accepted"
   expect(real.listenerCount("upgrade")).toBe(0);
 });
 
+test("under Bun, https is rejected, because the port would speak only HTTP", async () => {
+  Object.defineProperty(process.versions, "bun", { value: "1.5.0", configurable: true });
+  onTestFinished(() => void Reflect.deleteProperty(process.versions, "bun"));
+  await expect(start({ https: true })).rejects.toThrow("Under Bun, `https`");
+});
+
 test("behind a proxy the invite names the public address", async () => {
   expect((await start({ address: "https://one.test" })).invite.seeds).toEqual(["wss://one.test/signal"]);
 });

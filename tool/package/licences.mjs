@@ -25,7 +25,8 @@ export function licencesOf(files) {
   for (const folder of folders) {
     const { name, license, author, dependencies = {} } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
     if (license === undefined) throw new Error(`${name} declares no licence, so it must not be bundled.`);
-    if (name !== SLIM && name !== COMPILER) for (const other of Object.keys(dependencies)) folders.add(folderOf(other, folder));
+    if (name !== SLIM && name !== COMPILER)
+      for (const other of Object.keys(dependencies)) folders.add(folderOf(other, folder));
     const file = readdirSync(folder).find((each) => /^licen[sc]e/i.test(each));
     const text =
       file === undefined
