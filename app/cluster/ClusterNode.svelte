@@ -25,6 +25,7 @@
 <div
   class="node {node.shape} {state}"
   class:isList
+  class:isNamed={letter.length > 2}
   class:isButton={node.attributes?.role === "button"}
   class:chosen={node.isChosen}
   role="img"
@@ -64,6 +65,12 @@
     width: 1.9em;
     margin-inline: -0.95em;
     border-radius: 0.45em;
+  }
+  /* A name does not fit across an upright phone, so the phone lies on its side. */
+  .client.isNamed {
+    width: 2.8em;
+    height: 1.9em;
+    margin: -0.95em -1.4em;
   }
   .isButton {
     cursor: pointer;

@@ -629,7 +629,7 @@ export class TabRecording implements Recording {
     return node;
   }
 
-  /** Adds a line that belongs to no node, at the current end of the recording. With `key`, it concerns only that key. */
+  /** Adds a line that belongs to no node, at the current end of the recording. It may concern only one `key`. */
   recordWorldEvent(label: string, standing?: Standing, key?: Key): void {
     const event = { what: "world", standing, ...(key !== undefined && { isOfKey: true }) } as const;
     this.#recorder.record(undefined, { label, key, request: undefined, event });
