@@ -22,6 +22,7 @@ import type {
   SignOutOptions,
   UsageOptions,
   UsageReport,
+  UserChangeReport,
 } from "./api/access.ts";
 import type {
   ArchiveManifestInfo,
@@ -260,6 +261,72 @@ export interface Store extends AsyncDisposable {
    * ```
    */
   revoke(whom: Revocation): Promise<AccessChangeReport>;
+  /**
+   * Gives a user further values of `{scope}`, such as the groups that it joins. They apply to all its grants and roles,
+   * and reach its open pages at once. Concurrent calls all take effect, also at different members. Needs the secret.
+   *
+   * A scope has 1 to 64 bytes without "/", and is stored in its composed Unicode spelling. Rejects with an
+   * `AccessError` beyond 2,000 scopes, and like `put` if no member stores the change. It is safe to repeat.
+   *
+   * ```ts
+   * await store.addScopes("u17", ["trip-to-rome"]);
+   * ```
+   */
+  addScopes(user: string, scopes: readonly string[]): Promise<UserChangeReport>;
+  /**
+   * Takes stored scopes from a user. Members stop sending their data, and refuse writes that arrive afterwards. Scopes
+   * in a grant's own `scope` stay. If two members that cannot reach each other add and remove one scope, the later call
+   * wins, by their clocks. Otherwise like `addScopes`.
+   *
+   * ```ts
+   * await store.removeScopes("u17", ["trip-to-rome"]);
+   * ```
+   */
+  removeScopes(user: string, scopes: readonly string[]): Promise<UserChangeReport>;
+  /**
+   * Adds these scopes and removes the user's others, for applications that keep memberships in a database of their own.
+   * To change one membership, use `addScopes` or `removeScopes`: a list that you have read may be out of date.
+   *
+   * ```ts
+   * await store.setScopes("u17", ["flat", "trip-to-rome"]);
+   * ```
+   */
+  setScopes(user: string, scopes: readonly string[]): Promise<UserChangeReport>;
+  /**
+   * Returns a user's stored scopes, sorted. Needs the secret; a guest finds its own in `status.guest.scopes`.
+   *
+   * ```ts
+   * const isInGroup = (await store.scopes("u17")).includes("flat");
+   * ```
+   */
+  scopes(user: string): Promise<string[]>;
+  /**
+   * Makes all grants that a user has received so far count as expired. Later grants work, and there is no limit on the
+   * number of calls. Needs the secret. End your application's own sessions first, because the user's pages call their
+   * logins at once, and continue if they get a grant. Their unsent writes stay in either case.
+   *
+   * Grants are compared with the call by their issuers' clocks. If another computer issues them and is behind, its new
+   * grants are refused for that long. If it is ahead, its grants of that last stretch stay valid, unless they are
+   * connected to this member. Rejects like `addScopes`, and with a `NotReadyError` after a jump of the clock.
+   *
+   * ```ts
+   * await store.endSessions("u17");
+   * ```
+   */
+  endSessions(user: string): Promise<UserChangeReport>;
+  /**
+   * Calls this guest's login now, and resolves when a member has admitted the grant that it returns. The guest then has
+   * that grant's role, and the scopes that the member knows.
+   *
+   * Rejects with an `AccessError` if members refuse the grant, and with an `InvalidArgumentError` if the store has no
+   * login. Rejects with a `NotReadyError` if the login fails, if it names another user or nobody, which closes the
+   * store, and after 30 seconds without a reply.
+   *
+   * ```ts
+   * await store.renewGrant().catch((error: Error) => console.log(error.message));
+   * ```
+   */
+  renewGrant(): Promise<void>;
   /**
    * Reports the bytes that guests store, largest first, as `limits.storedBytes` counts them. Needs the secret; a guest
    * finds its own usage in `status.guest`. Rejects with a `NotReadyError` if no member replies.

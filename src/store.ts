@@ -162,7 +162,7 @@ export class TabringStore implements Store {
     statusChanged: () => this.#queueStatus(),
   };
   readonly #membership = new StoreMembership(this.#host);
-  readonly #access = accessCalls(this.#host);
+  readonly #access = accessCalls(this.#host, this);
   readonly #backups = backupCalls(this.#host, this);
   readonly #over = new AbortController();
   readonly #channels: StoreChannels = new StoreChannels(this.#host, this.#over.signal, () => this.#buckets);
@@ -352,6 +352,12 @@ export class TabringStore implements Store {
   roles: Store["roles"] = this.#access.roles;
   grant: Store["grant"] = this.#access.grant;
   revoke: Store["revoke"] = this.#access.revoke;
+  scopes: Store["scopes"] = this.#access.scopes;
+  setScopes: Store["setScopes"] = this.#access.setScopes;
+  addScopes: Store["addScopes"] = this.#access.addScopes;
+  removeScopes: Store["removeScopes"] = this.#access.removeScopes;
+  endSessions: Store["endSessions"] = this.#access.endSessions;
+  renewGrant: Store["renewGrant"] = this.#access.renewGrant;
   usage: Store["usage"] = this.#access.usage;
   reclaim: Store["reclaim"] = this.#access.reclaim;
   guests: Store["guests"] = this.#access.guests;

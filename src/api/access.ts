@@ -24,7 +24,10 @@ export interface GrantOptions {
    * login accepts both spellings for one account, pass `user.normalize()`. `revoke` covers every spelling.
    */
   readonly user?: string;
-  /** The values of `{scope}` in the role's patterns: up to 16 strings, each of 1 to 64 bytes without "/". */
+  /**
+   * Values of `{scope}` in the role's patterns: up to 16 strings, each of 1 to 64 bytes without "/". They last as long
+   * as the grant, and `removeScopes` does not remove them. For groups that a user joins and leaves, use `addScopes`.
+   */
   readonly scope?: readonly string[] | undefined;
 }
 
@@ -52,7 +55,8 @@ export interface Grant extends Omit<GuestInvite, "seal"> {
 
 /**
  * Fetches a grant for the signed-in user from your application. The store calls it when it opens, before the grant
- * expires, and after members have refused the grant.
+ * expires, after members have refused the grant, and for `renewGrant`. It also calls it after it has refused a call or
+ * a live value for lack of rights, at most every ten seconds, and uses the result if its role or scopes differ.
  *
  * - Return null if nobody is signed in. The store then closes or does not open, and forgets the last grant.
  * - Throw only if your server cannot be reached. The store then uses the last grant that this browser received, and
@@ -116,6 +120,22 @@ export interface AccessChangeReport {
    * The call waits two seconds for confirmations.
    */
   readonly unconfirmed: readonly NodeId[];
+}
+
+/** The result of {@link Store.addScopes}, `removeScopes`, `setScopes` and `endSessions`. */
+export interface UserChangeReport {
+  /** The user's stored scopes after the call, sorted. Concurrent calls elsewhere may be missing. */
+  readonly scopes: readonly string[];
+  /**
+   * False if the change is on a disk, but has not reached its write quorum yet. It spreads like any other write. A
+   * member that is cut off applies the previous scopes until then.
+   */
+  readonly reached: boolean;
+  /**
+   * The members that run release 0.3.0 or older. They ignore stored scopes and ended sessions, and go on admitting the
+   * user's earlier grants until those expire. They refuse the grants that the user gets from now on. Upgrade them.
+   */
+  readonly olderMembers: readonly NodeId[];
 }
 
 /** The options of {@link Store.usage}. */
@@ -194,7 +214,7 @@ export interface GuestInfo {
   readonly person: Person;
   /** The name of the role in the guest's grant. */
   readonly role: string;
-  /** The scopes in the guest's grant. */
+  /** The scopes of the guest's grant, and those stored for its user. Offline, the last ones that a member sent. */
   readonly scopes: readonly string[];
   /** The id of the guest's grant. */
   readonly grant: GrantId;
@@ -217,7 +237,7 @@ export interface GuestStatus extends Pick<GuestInfo, "role" | "scopes" | "grant"
    * The members' last decision, which stays while the guest is offline.
    * - "pending": no member has decided yet, or the login is being asked to replace a refused grant.
    * - "admitted": the guest has the rights of its role.
-   * - "revoked", "expired": this grant no longer gives access.
+   * - "revoked", "expired": this grant no longer gives access. `endSessions` makes it "expired".
    * - "invalid-grant": the grant was altered, belongs to another cluster, or predates the cluster's current secret.
    * - "unknown-role", "too-many-links": the guest is refused for now, and keeps trying.
    */

@@ -10,15 +10,17 @@ import { GuestFollows } from "./access/guest-follows.ts";
 import type { AccessChange, GuestPass, LinkedGuest } from "./access/guest-protocol.ts";
 import { GuestRequests } from "./access/guest-requests.ts";
 import { GuestSessions } from "./access/guest-sessions.ts";
+import { LinkedUsers } from "./access/linked-users.ts";
 import { ListReplication } from "./access/list-replication.ts";
 import { hasQuota } from "./access/older-list.ts";
-import { personIn } from "./access/person.ts";
+import { type Person, personIn } from "./access/person.ts";
 import { Quotas } from "./access/quotas.ts";
 import { UsageLedger } from "./access/usage-ledger.ts";
 import { usageMessageShape } from "./access/usage-message.ts";
 import { UsageSurvey } from "./access/usage-survey.ts";
 import type { ValueChecks } from "./access/value-checks.ts";
 import type { FollowRelay } from "./follow/follow-relay.ts";
+import type { Follower } from "./follow/follower.ts";
 import type { FailureDetector } from "./membership/failure-detector.ts";
 import type { PeerSender } from "./membership/peer-sender.ts";
 import type { Environment } from "./protocol/environment.ts";
@@ -33,6 +35,7 @@ interface NodeParts {
   readonly sender: PeerSender;
   readonly forest: MerkleForest;
   readonly requests: ClientRequests;
+  readonly follower: Follower;
   readonly followRelay: FollowRelay;
 }
 
@@ -54,6 +57,7 @@ export class MemberAccess {
   readonly #quotas: Quotas;
   readonly ledger: UsageLedger;
   readonly lists: ListReplication;
+  readonly users: LinkedUsers;
   readonly sessions: GuestSessions;
   readonly requests: GuestRequests;
   readonly gate: Gate;
@@ -90,7 +94,8 @@ export class MemberAccess {
       changed: () => this.sessions.onListChanged(),
     });
     this.#follows = new GuestFollows(env, parts.followRelay, denied);
-    this.sessions = new GuestSessions(env, this.lists, detector, {
+    this.users = new LinkedUsers(env, parts.follower);
+    this.sessions = new GuestSessions(env, this.lists, this.users, detector, {
       // Refusing a guest can be undone, so grants expire by the latest time that may be true.
       wall: () => host.wall() + host.doubtMs(),
       versionWith,
@@ -100,7 +105,10 @@ export class MemberAccess {
         detector.onConnected(node, protocol);
         detector.onLightHello(node);
       },
-      changed: (node, rights) => this.#follows.onRights(node, rights),
+      changed: (node, rights) => {
+        if (rights?.terms.grantScopes !== undefined) this.#follows.onScopes(node, rights);
+        this.#follows.onRights(node, rights);
+      },
     });
     this.requests = new GuestRequests(env, this.sessions, {
       wall,
@@ -124,11 +132,23 @@ export class MemberAccess {
 
   get memory(): unknown {
     if (!this.lists.isActive) return undefined;
-    return [this.lists, this.sessions, this.requests, this.#follows, this.gate].map(({ memory }) => memory);
+    return [this.lists, this.users, this.sessions, this.requests, this.#follows, this.gate].map(({ memory }) => memory);
   }
 
   guests(): LinkedGuest[] {
     return this.sessions.guests();
+  }
+
+  /** The date of the newest grant with which this user is linked; 0 if there is none. */
+  lastIssuedTo(person: Person): Millis {
+    return Math.max(0, ...this.sessions.userPasses().flatMap((pass) => (pass.person === person ? pass.issuedAt! : [])));
+  }
+
+  /** Handles one change of a user's record, or one reply for a guest. Returns false if there was none. */
+  settle(): boolean {
+    const person = this.users.takeChanged();
+    if (person !== undefined) this.sessions.onUserChanged(person);
+    return person !== undefined || this.requests.settle();
   }
 
   /** A link to a peer with a guest's id has come up. */
@@ -164,6 +184,7 @@ export class MemberAccess {
     this.#quotas.onTick();
     this.lists.onTick();
     this.sessions.onTick();
+    this.users.onTick(new Set(this.sessions.userPasses().map(({ person }) => person)));
     this.#follows.onTick();
     this.requests.onTick();
     this.gate.onTick();

@@ -254,7 +254,7 @@ export class NodeParts {
     });
     this.follower = new Follower(env, {
       followed: (request, what) => {
-        if (!this.followRelay.onFollowed(request, what))
+        if (!this.followRelay.onFollowed(request, what) && this.access?.users.onFollowed(request, what) !== true)
           env.emit({ kind: "answer", request, what: { kind: "followed", what } });
       },
       askSelf: (request) => this.followServer.onOwn(request),

@@ -491,7 +491,7 @@ export class MemberNode {
       if (completion !== undefined) this.#onCompletion(completion);
       else if (page !== undefined) this.#parts.partitionReader?.onPage(this.#id, page);
       else if (this.#ringChanged) this.#onRingChanged();
-      else if (this.access?.requests.settle() !== true) return;
+      else if (this.access?.settle() !== true) return;
     }
   }
 

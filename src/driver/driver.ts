@@ -310,7 +310,7 @@ export class Driver {
   }
 
   /** A member's roles, revocations and guests; undefined until the code for them is loaded. */
-  get access(): Pick<MemberAccess, "list" | "guests"> | undefined {
+  get access(): Pick<MemberAccess, "list" | "guests" | "lastIssuedTo"> | undefined {
     return this.#member?.access;
   }
 

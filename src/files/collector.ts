@@ -25,6 +25,8 @@ import { type UploadRecords, isCommitted, isPublished } from "./upload-records.t
 const ABANDONED_MS: Millis = 86_400_000;
 const FIRST_PASS_MS: Millis = 30_000;
 const PASS_MS: Millis = 3_600_000;
+/** Each folder costs a list, and a user can be in hundreds of groups. Later passes and other users get the others. */
+const FOLDERS_PER_PASS_MAX = 64;
 const PAGE_KEYS = 1_000;
 /** Further uploads are left to the next full pass. */
 const FOLLOWED_MAX = 1_000;
@@ -103,7 +105,10 @@ export class Collector {
     await bucket.pause(FIRST_PASS_MS);
     while (!bucket.host.over.aborted) {
       let isDone = true;
-      for (const prefix of this.#writablePrefixes()) {
+      const all = this.#writablePrefixes();
+      // Each pass starts elsewhere, also after a reload.
+      const first = all.length > FOLDERS_PER_PASS_MAX ? Math.floor(bucket.host.wall()) % all.length : 0;
+      for (const prefix of [...all.slice(first), ...all.slice(0, first)].slice(0, FOLDERS_PER_PASS_MAX)) {
         const report = await this.collect({ prefix }).catch(() => undefined);
         isDone &&= report?.waiting === 0;
       }

@@ -1,5 +1,14 @@
 import { expect, test } from "vitest";
-import { GRANT_LENGTH_MAX, issueGrant, passOf, personOfKey, personOfUser, readGrant, scopesFault } from "./grant.ts";
+import {
+  GRANT_LENGTH_MAX,
+  datedId,
+  issueGrant,
+  passOf,
+  personOfKey,
+  personOfUser,
+  readGrant,
+  scopesFault,
+} from "./grant.ts";
 import { filled, guestKey, issuer, sharedGrant, terms } from "./testing/guest-ends.ts";
 
 const [ada, bob] = ["a".repeat(20), "b".repeat(20)];
@@ -17,7 +26,8 @@ test("grants and persons keep their format, because links and keys that contain 
 test("a shared grant yields the person of the key, and a personal grant that keeps that person with any key", () => {
   const { personalGrant, ...pass } = passOf(issuer, sharedGrant, ada)!;
   expect(pass).toEqual({ person: ada, role: "pupil", scopes: ["team4"], grant: terms.id });
-  expect(passOf(issuer, personalGrant!, bob)).toEqual({ ...pass, personalGrant: undefined });
+  expect(passOf(issuer, personalGrant!, ada)).toEqual({ ...pass, personalGrant: undefined });
+  expect(passOf(issuer, personalGrant!, bob)).toEqual({ ...pass, personalGrant: undefined, issuedAt: 0 });
 });
 
 test("a grant is refused by another cluster and after a new secret", () => {
@@ -51,4 +61,14 @@ test.each([["team"], [[""]], [["a/b"]], [[4]], [["\ud800"]], [["é".repeat(33)]]
 test("a user's person depends on both the cluster and the user", () => {
   const persons = [personOfUser("a", "bc"), personOfUser("ab", "c"), personOfUser("a", "c")];
   expect(new Set(persons).size).toBe(3);
+});
+
+test("a dated grant proves its date to the millisecond, and no character of it can be changed", () => {
+  const issuedAt = 1_800_000_000_999;
+  const grant = issueGrant(issuer, { ...terms, id: datedId(terms.id, issuedAt), person: ada }, issuedAt);
+  expect(passOf(issuer, grant, bob)).toMatchObject({ person: ada, issuedAt });
+  for (let at = 0; at < grant.length; at++)
+    expect(
+      passOf(issuer, grant.slice(0, at) + (grant[at] === "A" ? "B" : "A") + grant.slice(at + 1), bob),
+    ).toBeUndefined();
 });

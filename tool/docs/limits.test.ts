@@ -69,6 +69,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   roles: from("core/access/access-list", "ROLES_MAX"),
   "patterns in one list of a role": from("core/access/role", "PATTERNS_MAX"),
   "scopes of a grant": from("wire/grant", "SCOPES_MAX", "SCOPE_BYTES_MAX"),
+  "stored scopes of a user": from("core/access/user-record", "USER_SCOPES_MAX"),
   revocations: from("core/access/access-list", "REVOCATIONS_MAX"),
   "a guest's table requests in flight": from(
     "core/tables/guests/guest-requests",

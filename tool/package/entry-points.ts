@@ -12,6 +12,7 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "tabring/yjs": "src/yjs.ts",
   "tabring/keyv": "src/keyv.ts",
   "tabring/unstorage": "src/unstorage.ts",
+  "tabring/grant": "src/grant.ts",
   "tabring/testing": "src/testing.ts",
   "tabring/server": "signaling/store-server.ts",
   "tabring/dynamodb-dev": "signaling/dynamodb/dev-server.ts",

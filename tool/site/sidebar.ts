@@ -10,8 +10,8 @@ const docs = (...names: string[]): string[] => names.map((name) => `docs/${name}
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   Start: ["README.md", ...docs("tutorial", "applications")],
   Build: [
-    ...docs("api", "concurrent-writes", "offline", "access", "files", "schemas", "checks", "channels", "sealed"),
-    ...docs("queries", "frameworks", "playwright", "inspector"),
+    ...docs("api", "concurrent-writes", "offline", "access", "groups", "files", "schemas", "checks", "channels"),
+    ...docs("sealed", "queries", "frameworks", "playwright", "inspector"),
     ...docs("tables", "partitions", "capacity"),
     ...docs("dynamodb", "dynamodb-local", "dynamodb-faults", "streams", "partiql"),
   ],

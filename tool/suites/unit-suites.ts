@@ -48,6 +48,7 @@ export const REST = [
   "src/sim/guests/guest-workload.test.ts",
   "src/sim/light-clients-swarm.test.ts",
   "src/sim/older-builds/",
+  "src/store/access/scopes",
   "src/store/backup/archive.test.ts",
   "src/store/backup/restore-guests.test.ts",
   "src/store/backup/table-backup.test.ts",

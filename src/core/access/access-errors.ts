@@ -28,6 +28,9 @@ const REFUSALS: Readonly<Record<GuestRefusal, readonly [what: string, remedy: st
   "too-many-links": ["This guest has more tabs open than its role's `limits.links`.", "Close another tab."],
 };
 
+/** An error lists the patterns of this many scopes, which are all that a grant can have. */
+export const LISTED_SCOPES_MAX = 16;
+
 const UNCHANGED = "Nothing was changed.";
 /** A put is retried through other members, and the role may have changed between two attempts. */
 const MAYBE_STORED = "This attempt changed nothing, but an earlier attempt of the same write may have been stored.";
@@ -35,12 +38,14 @@ const MAYBE_STORED = "This attempt changed nothing, but an earlier attempt of th
 export function rightsError(rights: Rights, asked: AccessAction, name: string, effect = UNCHANGED): AccessError {
   const [action, target] = underlying(asked, name);
   const [verb, noun] = VERBS[action];
-  const { role } = rights.terms;
-  const allowed = rights.allowed(action);
+  const { role, scopes, grantScopes } = rights.terms;
+  const allowed = rights.allowed(action, LISTED_SCOPES_MAX);
+  const more = scopes.length > LISTED_SCOPES_MAX ? ` (showing ${LISTED_SCOPES_MAX} of ${scopes.length} scopes)` : "";
+  const calls = grantScopes === undefined ? "`setRole`" : "`setRole` or `addScopes`";
   const instead = allowed.length === 0 ? `no ${noun}` : allowed.map((each) => JSON.stringify(each)).join(", ");
   return new AccessError(
     `The role "${role}" may not ${verb} the ${noun} ${JSON.stringify(target)}. ${effect} ` +
-      `The role may ${verb} ${instead}; a member can change that with \`setRole\`.`,
+      `The role may ${verb} ${instead}${more}; a member can change that with ${calls}.`,
     { reason: "rights", role, action, target, allowed },
   );
 }
@@ -104,6 +109,6 @@ export function denialError(
   const reason = why === "rights" || why === "claim" ? "rights" : "limit";
   return new AccessError(
     `A member refused to ${action} the key ${JSON.stringify(what.key)}. ${effect} ${explanations[why]}`,
-    { reason, role: rights?.terms.role, action, target: what.key, allowed: rights?.allowed(action) },
+    { reason, role: rights?.terms.role, action, target: what.key, allowed: rights?.allowed(action, LISTED_SCOPES_MAX) },
   );
 }

@@ -1,7 +1,7 @@
 /** The JSON inside an `access-message`. Nodes with the secret exchange lists; members send standings to guests. */
 
 import type { AccessMessage } from "../protocol/message.ts";
-import { type Shape, fitting, integer, list, oneOf, or, text, variant } from "../protocol/shapes.ts";
+import { type Shape, fitting, integer, list, object, oneOf, or, text, variant } from "../protocol/shapes.ts";
 import { type AccessList, listShape } from "./access-list.ts";
 import { GUEST_REFUSALS, type GuestStanding } from "./guest-protocol.ts";
 import { roleShape } from "./role.ts";
@@ -17,12 +17,19 @@ export const listMessageShape: Shape<ListMessage> = variant({
 });
 
 const TEXT_MAX = 4_096;
+/** Guests of every release reject a standing with more scopes. */
+export const STANDING_SCOPES_MAX = 4_096;
+
+const scopes = list(STANDING_SCOPES_MAX, text(1, TEXT_MAX));
 
 export const standingShape: Shape<GuestStanding> = variant({
   admitted: {
     person: text(20, 20),
     role: text(1, TEXT_MAX),
-    scopes: list(TEXT_MAX, text(1, TEXT_MAX)),
+    scopes,
+    grantScopes: or(undefined, scopes),
+    stored: or(undefined, object({ version: integer(0), digest: integer(0) })),
+    isAbridged: or(undefined, oneOf(true)),
     definition: roleShape,
     version: integer(0),
     expiresInMs: integer(),

@@ -25,7 +25,7 @@ import type {
 import { recordBytes } from "../replica/record-size.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { GuestFollows } from "./guest-follows.ts";
-import type { GuestPass } from "./guest-protocol.ts";
+import { type GuestPass, STANDING_REQUEST } from "./guest-protocol.ts";
 import { type Budget, GuestRates, type Price } from "./guest-rates.ts";
 import type { GuestRequests } from "./guest-requests.ts";
 import type { Guest, GuestSessions } from "./guest-sessions.ts";
@@ -39,7 +39,7 @@ const FOLLOWERS_PER_PUT = 10;
 
 export interface GateParts {
   readonly detector: Pick<FailureDetector, "passes">;
-  readonly sessions: Pick<GuestSessions, "admitted" | "sendStanding">;
+  readonly sessions: Pick<GuestSessions, "admitted" | "sendStanding" | "onStandingRequest">;
   readonly requests: Pick<GuestRequests, "onRequest">;
   readonly follows: Pick<GuestFollows, "onRequest" | "onPage" | "onRenew" | "onEnd" | "followersOf">;
   tables(): Tables | undefined;
@@ -172,6 +172,9 @@ export class Gate {
           budget: this.#budgetOf(guest),
           currentRights: () => parts.sessions.admitted(node)?.rights,
         });
+      case "access-message":
+        if (message.text === STANDING_REQUEST) return parts.sessions.onStandingRequest(node);
+        return this.#env.note({ what: "guest-denied", peer: node, message: message.kind });
       case "probe-reply":
       case "gossip-digest":
       case "gossip-versions":
@@ -220,7 +223,6 @@ export class Gate {
       case "routed":
       case "unlink":
       case "still-working":
-      case "access-message":
         return this.#env.note({ what: "guest-denied", peer: node, message: message.kind });
       default:
         return unreachable(message);
@@ -280,6 +282,8 @@ function priceOf(message: Message, keyRequestCost: number): Price {
       return ["requests", keyRequestCost, 0];
     case "follow-request":
       return ["requests", 1, 0];
+    case "access-message":
+      return [message.text === STANDING_REQUEST ? "requests" : "upkeep", 1, 0];
     case "channel-message":
       return ["messages", 1, utf8Length(message.text)];
     default:

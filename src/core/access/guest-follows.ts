@@ -135,6 +135,18 @@ export class GuestFollows {
       if (rights === undefined || !mayFollow(rights, asked)) this.onEnd(node, id);
   }
 
+  /**
+   * Tells a user which leases `onRights` is about to end. If a scope is removed and added again, the guest may get both
+   * standings at once, see no change, and go on trusting such a lease.
+   */
+  onScopes(node: NodeId, rights: Rights): void {
+    const stale = [...(this.#leases.get(node) ?? [])].flatMap(([id, { asked }]) =>
+      mayFollow(rights, asked) ? [] : [id],
+    );
+    if (stale.length === 0) return;
+    this.#env.send(node, { kind: "follow-renewed", request: 0, changes: [], stale, serves: [], upTo: 0 }, "foreground");
+  }
+
   onTick(): void {
     for (const [node, leases] of this.#leases)
       for (const [id, { asked, endsAt }] of leases)

@@ -15,6 +15,12 @@ export function expiryOfGrant(grant: GrantId): Millis {
   return Number.parseInt(grant.slice(12), 16) * 1_000;
 }
 
+/** The first protocol version whose members know users' records (`user-record.ts`) and dated grants. */
+export const USERS_SINCE = 5;
+
+/** A guest sends this text if it has an abridged standing, but not the scopes that it omits. */
+export const STANDING_REQUEST = '{"type":"standing-request"}';
+
 /** What the handshake has verified about a guest. The gate checks expiry, revocation and the role. */
 export interface GuestPass {
   readonly person: Person;
@@ -26,6 +32,8 @@ export interface GuestPass {
    * receives it only once it is admitted. Otherwise a newcomer could get around a revocation with `keepGuests`.
    */
   readonly personalGrant: string | undefined;
+  /** Set if the grant names a user: when it was issued, by its issuer's clock, or 0 if it has no date. */
+  readonly issuedAt?: Millis | undefined;
 }
 
 /** Why a member does not admit a guest. Only "revoked" and "expired" are final for a grant. */
@@ -43,6 +51,10 @@ export type GuestStanding =
       readonly personalGrant?: string | undefined;
       /** What the person stores, if its role limits that and the member has measured it. */
       readonly storedBytes?: number | undefined;
+      /** Set if the user has a record. `version` orders its scopes, and `digest` identifies them. */
+      readonly stored?: { readonly version: number; readonly digest: number } | undefined;
+      /** Set if `scopes` is empty because this member has already sent those with the same digest. */
+      readonly isAbridged?: true | undefined;
     })
   | { readonly type: "refused"; readonly why: GuestRefusal };
 
@@ -113,6 +125,6 @@ export type AccessChangeResult =
   | { readonly outcome: "failed"; readonly code: "not-ready" | "overloaded" | "full" | "invalid" | "storage" };
 
 /** A guest that is connected to a member and admitted by it. */
-export interface LinkedGuest extends Omit<GuestPass, "personalGrant"> {
+export interface LinkedGuest extends Omit<GuestPass, "personalGrant" | "issuedAt"> {
   readonly node: NodeId;
 }

@@ -1,24 +1,28 @@
 /**
  * The guests that are linked to a member, and whether each is admitted. States of a session:
  *
- *   waiting   the member has not compared its access list yet, and behaves as if the link did not exist
- *   admitted  the guest has the rights of its role, which follow every change of the list
+ *   waiting   the member has not compared its access list yet, or has not read the user's record. It behaves as if the
+ *             link did not exist
+ *   admitted  the guest has the rights of its role and scopes, which follow every change of the list and the record
  *   refused   the guest is told why, and is disconnected after REFUSED_MS. A session never leaves this state
  *
  * Limits: one session per link. The failure detector counts guests as light clients (`lightPeersMax`).
  */
 
+import { hash52 } from "../../base/hash52.ts";
 import type { FailureDetector } from "../membership/failure-detector.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { type RoleEntry, admission } from "./access-list.ts";
-import { accessMessage } from "./access-message.ts";
-import { type GuestPass, type GuestRefusal, type LinkedGuest, expiryOfGrant } from "./guest-protocol.ts";
+import { STANDING_SCOPES_MAX, accessMessage } from "./access-message.ts";
+import { type GuestPass, type GuestRefusal, type LinkedGuest, USERS_SINCE, expiryOfGrant } from "./guest-protocol.ts";
+import type { LinkedUser, LinkedUsers } from "./linked-users.ts";
 import type { ListReplication } from "./list-replication.ts";
 import type { Person } from "./person.ts";
 import { Rights } from "./rights.ts";
 import { limitsOf } from "./role.ts";
 import { QUOTAS_SINCE } from "./usage-message.ts";
+import { NO_RECORD, type UserRecord, hasEnded, scopesOf, versionOf } from "./user-record.ts";
 import type { ProtocolRange } from "../protocol/protocol-versions.ts";
 
 /** Closing a link drops its queued messages, so a refusal needs this time to reach the guest. */
@@ -31,9 +35,23 @@ export interface Guest {
   readonly rights: Rights;
 }
 
+/** What an admitted guest has from its user's record. */
+interface Stored {
+  readonly record: UserRecord;
+  readonly version: number;
+  readonly digest: number;
+  /** Whether the scopes have been sent to the guest. */
+  isTold: boolean;
+}
+
 type Session = { readonly node: NodeId; readonly pass: GuestPass } & (
   | { readonly state: "waiting"; readonly protocol: ProtocolRange | undefined }
-  | { readonly state: "admitted"; readonly rights: Rights; readonly entry: RoleEntry }
+  | {
+      readonly state: "admitted";
+      readonly rights: Rights;
+      readonly entry: RoleEntry;
+      readonly stored: Stored | undefined;
+    }
   | { readonly state: "refused"; readonly why: GuestRefusal; readonly at: Millis }
 );
 
@@ -48,18 +66,21 @@ export interface SessionActions {
 }
 
 type Lists = Pick<ListReplication, "list" | "isCompared">;
+type Users = Pick<LinkedUsers, "of" | "follow">;
 type Detector = Pick<FailureDetector, "turnAway" | "isLight">;
 
 export class GuestSessions {
   readonly #env: Environment;
   readonly #lists: Lists;
+  readonly #users: Users;
   readonly #detector: Detector;
   readonly #node: SessionActions;
   readonly #sessions = new Map<NodeId, Session>();
 
-  constructor(env: Environment, lists: Lists, detector: Detector, actions: SessionActions) {
+  constructor(env: Environment, lists: Lists, users: Users, detector: Detector, actions: SessionActions) {
     this.#env = env;
     this.#lists = lists;
+    this.#users = users;
     this.#detector = detector;
     this.#node = actions;
   }
@@ -75,14 +96,26 @@ export class GuestSessions {
   }
 
   guests(): LinkedGuest[] {
-    return [...this.#sessions.values()]
-      .filter(({ node }) => this.admitted(node) !== undefined)
-      .map(({ node, pass: { person, role, scopes, grant } }) => ({ node, person, role, scopes, grant }));
+    return [...this.#sessions.keys()]
+      .flatMap((node) => this.admitted(node) ?? [])
+      .map(({ node, pass: { person, role, grant }, rights }) => ({
+        node,
+        person,
+        role,
+        scopes: rights.terms.scopes,
+        grant,
+      }));
+  }
+
+  /** The passes of the links that a user's record concerns. */
+  userPasses(): GuestPass[] {
+    return [...this.#sessions.values()].flatMap(({ pass }) => (pass.issuedAt === undefined ? [] : [pass]));
   }
 
   onConnected(node: NodeId, pass: GuestPass, protocol?: ProtocolRange): void {
     const session = { node, pass, protocol, state: "waiting" } as const;
     this.#sessions.set(node, session);
+    if (pass.issuedAt !== undefined) this.#users.follow(pass.person);
     this.#decide(session);
   }
 
@@ -92,6 +125,16 @@ export class GuestSessions {
 
   onListChanged(): void {
     for (const session of [...this.#sessions.values()]) this.#decide(session);
+  }
+
+  onUserChanged(person: Person): void {
+    for (const session of [...this.#sessions.values()]) if (session.pass.person === person) this.#decide(session);
+  }
+
+  onStandingRequest(node: NodeId): void {
+    const session = this.#sessions.get(node);
+    if (session?.state === "admitted" && session.stored !== undefined) session.stored.isTold = false;
+    this.sendStanding(node);
   }
 
   onTick(): void {
@@ -109,14 +152,22 @@ export class GuestSessions {
     if (session?.state === "refused")
       this.#env.send(node, accessMessage({ type: "refused", why: session.why }), "foreground");
     else if (session?.state === "admitted" && this.#timeLeft(session) > 0) {
-      const { rights, entry, pass } = session;
+      const { rights, entry, pass, stored } = session;
       const grant = { expiresInMs: Math.floor(this.#timeLeft(session)), personalGrant: pass.personalGrant };
       const standing = { type: "admitted", ...rights.terms, version: entry.version, ...grant } as const;
-      const own = { ...standing, ...this.#quotaFor(session) };
+      const own = { ...standing, ...this.#quotaFor(session), ...this.#scopesFor(node, stored) };
       // Only members act on `checked`, and an older guest would reject a role that has it.
       const definition = { ...own.definition, checked: undefined };
-      this.#env.send(node, accessMessage({ ...own, definition }), "foreground");
+      const isSent = this.#env.send(node, accessMessage({ ...own, definition }), "foreground");
+      if (isSent && stored !== undefined) stored.isTold = true;
     }
+  }
+
+  /** Standings are repeated regularly, and hundreds of scopes would be most of an idle page's traffic. */
+  #scopesFor(node: NodeId, stored: Stored | undefined) {
+    if (stored === undefined || this.#node.versionWith(node) < USERS_SINCE) return {};
+    const { version, digest, isTold } = stored;
+    return { stored: { version, digest }, ...(isTold && { scopes: [], isAbridged: true as const }) };
   }
 
   /** An older guest would reject a standing whose role has an unknown limit. The limit applies to it all the same. */
@@ -130,19 +181,34 @@ export class GuestSessions {
   #decide(session: Session): void {
     if (!this.#lists.isCompared || session.state === "refused") return;
     const { node, pass } = session;
-    const verdict = this.#verdictOn(session);
+    const user = pass.issuedAt === undefined ? undefined : this.#users.of(pass.person);
+    const record = user?.record ?? NO_RECORD;
+    const verdict = hasEnded(record, pass.issuedAt ?? 0) ? this.#endedVerdictOn(session) : this.#verdictOn(session);
+    if (typeof verdict !== "string" && session.state === "waiting" && mustWait(user, pass, verdict)) return;
+    const before = session.state === "admitted" ? session.stored : undefined;
     if (typeof verdict === "string")
       this.#sessions.set(node, { node, pass, state: "refused", why: verdict, at: this.#env.now });
-    else if (session.state === "admitted" && session.entry === verdict) return;
+    else if (session.state === "admitted" && session.entry === verdict && (before?.record ?? NO_RECORD) === record)
+      return;
     else {
-      const { person, role, scopes } = pass;
-      const rights = new Rights({ person, role, scopes, definition: verdict.role });
-      this.#sessions.set(node, { node, pass, state: "admitted", rights, entry: verdict });
+      const { person, role } = pass;
+      const scopes = [...new Set([...pass.scopes, ...scopesOf(record)])].slice(0, STANDING_SCOPES_MAX);
+      const digest = hash52(scopes.join("/"));
+      const isTold = before?.digest === digest && before.isTold;
+      const stored = record === NO_RECORD ? undefined : { record, version: versionOf(record), digest, isTold };
+      const own = stored === undefined ? { scopes: pass.scopes } : { scopes, grantScopes: pass.scopes };
+      const rights = new Rights({ person, role, ...own, definition: verdict.role });
+      this.#sessions.set(node, { node, pass, state: "admitted", rights, entry: verdict, stored });
     }
     this.#env.note({ what: "guest", peer: node, verdict: typeof verdict === "string" ? verdict : "admitted" });
     if (session.state === "waiting") return this.#node.link(node, session.protocol);
     this.sendStanding(node);
     this.#node.changed(node, this.admitted(node)?.rights);
+  }
+
+  /** "expired" makes a page of any release call its login and keep its unsent writes. A revocation says more. */
+  #endedVerdictOn(session: Session): GuestRefusal {
+    return this.#verdictOn(session) === "revoked" ? "revoked" : "expired";
   }
 
   #verdictOn({ state, pass }: Session): RoleEntry | GuestRefusal {
@@ -159,4 +225,13 @@ export class GuestSessions {
   #timeLeft({ pass }: Session): Millis {
     return expiryOfGrant(pass.grant) - this.#node.wall();
   }
+}
+
+/**
+ * A guest that is admitted without its scopes would see empty lists, and its outbox would be refused. So while no
+ * holder of the record replies, only guests that can do without it are admitted, and the others stay offline.
+ */
+function mustWait(user: LinkedUser | undefined, { scopes }: GuestPass, { role }: RoleEntry): boolean {
+  if (user?.state !== "unavailable") return user?.state === "reading";
+  return scopes.length === 0 && JSON.stringify(role).includes("{scope}");
 }

@@ -8,7 +8,7 @@ import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { AccessMessage } from "../protocol/message.ts";
 import { parseJson, standingShape } from "./access-message.ts";
-import type { GuestStanding } from "./guest-protocol.ts";
+import { type GuestStanding, STANDING_REQUEST } from "./guest-protocol.ts";
 
 /** The delay before redialling a member that has refused this guest. */
 const REDIAL_MS: Millis = 3_000;
@@ -35,19 +35,33 @@ export class OwnStanding {
   }
 
   onMessage(from: NodeId, { text }: AccessMessage): void {
-    const told = parseJson(standingShape, text);
+    const parsed = parseJson(standingShape, text);
+    const told = parsed?.type === "admitted" && parsed.isAbridged ? this.#completed(from, parsed) : parsed;
     if (told === undefined) return;
     const { now } = this.#env;
     this.#admitting.delete(from);
     if (told.type === "admitted") this.#admitting.set(from, { standing: told, at: now });
     const newest = [...this.#admitting.values()].sort((a, b) => a.standing.version - b.standing.version).at(-1);
+    // A member can have the newest role without the newest scopes. A grant's own scopes are the same at all of them.
+    const [latest] = [...this.#admitting.values()]
+      .filter(({ standing }) => standing.stored !== undefined)
+      .sort((a, b) => b.standing.stored!.version - a.standing.stored!.version || b.at - a.at);
+    const scopes = latest && { scopes: latest.standing.scopes, grantScopes: latest.standing.grantScopes };
     const isOlder = (node: NodeId) => (this.#detector.readsOf(node) ?? SPELLINGS_SINCE) < SPELLINGS_SINCE;
     const matching = [...this.#admitting.keys()].some(isOlder) ? { isExact: true as const } : {};
     this.standing = newest
-      ? { ...newest.standing, ...matching, expiresInMs: newest.standing.expiresInMs - (now - newest.at) }
+      ? { ...newest.standing, ...scopes, ...matching, expiresInMs: newest.standing.expiresInMs - (now - newest.at) }
       : told;
     this.#env.note({ what: "guest", peer: from, verdict: told.type === "admitted" ? "admitted" : told.why });
     if (told.type === "refused") this.#detector.turnAway(from, REDIAL_MS);
+  }
+
+  /** Returns undefined, and asks for the scopes, if the standing that had them was lost. */
+  #completed(from: NodeId, { isAbridged: _, ...told }: Admitted): Admitted | undefined {
+    const known = this.#admitting.get(from)?.standing;
+    if (known !== undefined && known.stored?.digest === told.stored?.digest) return { ...told, scopes: known.scopes };
+    this.#env.send(from, { kind: "access-message", text: STANDING_REQUEST }, "foreground");
+    return undefined;
   }
 
   onPeerDown(peer: NodeId): void {

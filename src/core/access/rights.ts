@@ -30,7 +30,10 @@ export interface GuestTerms {
   readonly person: Person;
   /** The role's name. */
   readonly role: string;
+  /** Those of the grant, and those that are stored for its user. */
   readonly scopes: readonly string[];
+  /** The grant's own scopes. Omitted if they are all. */
+  readonly grantScopes?: readonly string[] | undefined;
   readonly definition: Role;
   /** Set by a guest that is linked to a member of protocol 4, which matches only one Unicode spelling of a name. */
   readonly isExact?: true | undefined;
@@ -44,6 +47,8 @@ export class Rights {
   readonly limits: RoleLimits;
   readonly keyRequestCost: number;
   readonly #patterns: Readonly<Record<AccessAction, readonly string[]>>;
+  /** A user can have thousands of scopes, so they are indexed at the first use. */
+  #scopes: ReadonlySet<string> | undefined;
 
   constructor(terms: GuestTerms) {
     const { read = [], write = [], channels, tables, documents, presence = [] } = terms.definition;
@@ -80,9 +85,9 @@ export class Rights {
     );
   }
 
-  /** The patterns that allow this action, with the guest's person and scopes filled in. For error messages. */
-  allowed(action: AccessAction): string[] {
-    const { person, scopes } = this.terms;
+  /** The patterns that allow this action, with the guest's person and first `scopesMax` scopes filled in. */
+  allowed(action: AccessAction, scopesMax = Infinity): string[] {
+    const [{ person }, scopes] = [this.terms, this.terms.scopes.slice(0, scopesMax)];
     const filled = this.#patterns[action]
       .map((pattern) => pattern.replaceAll("{self}", person))
       .flatMap((pattern) =>
@@ -93,6 +98,11 @@ export class Rights {
 
   #spelled(name: string): string {
     return this.terms.isExact ? name : composed(name);
+  }
+
+  #hasScope(segment: string): boolean {
+    this.#scopes ??= new Set(this.terms.scopes.map((scope) => this.#spelled(scope)));
+    return this.#scopes.has(segment);
   }
 
   /** The files whose content this action would read or change. */
@@ -114,10 +124,7 @@ export class Rights {
     return wanted.every((part, i) => {
       const segment = segments[i]!;
       if (part === "{self}") return segment === this.terms.person;
-      if (part === "{scope}")
-        return (
-          this.terms.scopes.includes(segment) || this.terms.scopes.some((scope) => this.#spelled(scope) === segment)
-        );
+      if (part === "{scope}") return this.#hasScope(segment);
       return part === "*" || part === segment;
     });
   }

@@ -30,6 +30,7 @@
  *       more than N servers that keep data share the partitions
  *       coordinators and gates lend actors; clocks may exceed 65,536 entries
  *       log replicas of tables
+ *       dated grants; stored scopes in a guest's standing, which may be abridged
  *
  * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
  * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added

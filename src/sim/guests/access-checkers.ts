@@ -10,10 +10,12 @@ import { AuthorChecker } from "./author-checker.ts";
 import { DeliveryChecker, type GuestLink } from "./delivery-checker.ts";
 import { ListChecker } from "./list-checker.ts";
 import { QuotaChecker } from "./quota-checker.ts";
+import { UserChecker } from "./user-checker.ts";
 
 export class AccessCheckers {
   readonly lists: ListChecker;
   readonly admissions: AdmissionChecker;
+  readonly users: UserChecker;
   readonly quotas: QuotaChecker;
   readonly #deliveries: DeliveryChecker;
   readonly #authors: AuthorChecker;
@@ -23,7 +25,8 @@ export class AccessCheckers {
   constructor(world: Simulator, count: (what: string) => void) {
     this.#world = world;
     this.lists = new ListChecker(world, count);
-    this.admissions = new AdmissionChecker(world, count);
+    this.users = new UserChecker(world);
+    this.admissions = new AdmissionChecker(world, this.users, count);
     this.quotas = new QuotaChecker(world);
     this.#deliveries = new DeliveryChecker(world, count);
     this.#authors = new AuthorChecker(world, count);
@@ -42,6 +45,7 @@ export class AccessCheckers {
     else {
       this.lists.checkList(node);
       this.admissions.endStep(node);
+      this.users.endStep(node);
     }
   }
 

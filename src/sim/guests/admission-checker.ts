@@ -15,6 +15,7 @@ import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type Terms, isClosedTo, termsUnder } from "./rights-model.ts";
+import type { UserChecker } from "./user-checker.ts";
 
 /** A member waits one second before it closes a link. The rest allows for late timers and slow clocks. */
 const CLOSED_WITHIN_MS: Millis = 4_000;
@@ -27,13 +28,15 @@ interface Link {
 
 export class AdmissionChecker {
   readonly #world: Simulator;
+  readonly #users: UserChecker;
   readonly #count: (what: string) => void;
   /** The latest link of each guest, by member. */
   readonly #links = new Map<NodeId, Map<NodeId, Link>>();
   /** Each member's list before its current step, followed by the result of each merge during that step. */
   readonly #lists = new Map<NodeId, AccessList[]>();
 
-  constructor(world: Simulator, count: (what: string) => void) {
+  constructor(world: Simulator, users: UserChecker, count: (what: string) => void) {
+    this.#users = users;
     this.#world = world;
     this.#count = count;
   }
@@ -42,7 +45,8 @@ export class AdmissionChecker {
   termsAt(member: NodeId, guest: NodeId): (Terms | undefined)[] {
     const link = this.#links.get(member)?.get(guest);
     if (link?.wasAdmitted !== true) return [undefined];
-    return this.#listsOf(member).map((list) => termsUnder(list, link.pass, this.#world.wallAt(member)));
+    const [passes, wall] = [this.#users.passesAt(member, link.pass), this.#world.wallAt(member)];
+    return this.#listsOf(member).flatMap((list) => passes.map((pass) => pass && termsUnder(list, pass, wall)));
   }
 
   /** Call this for each step of a member. */
@@ -88,10 +92,14 @@ export class AdmissionChecker {
     const lists = this.#listsOf(member);
     const admits = (list: AccessList): boolean =>
       termsUnder(list, pass, world.wallAt(member)) !== undefined && (wasAdmitted || !isClosedTo(list, pass));
+    const passes = this.#users.passesAt(member, pass);
     const decision = `${world.nameOf(member)} decided "${verdict}" for ${world.nameOf(peer)}`;
     this.#count(`guest ${verdict}${wasAdmitted ? " while linked" : ""}`);
     if (lists[0]!.closedGrants.includes(pass.grant)) this.#count(`guest ${verdict} with a closed grant`);
     if (verdict === "admitted") {
+      if (passes.every((each) => each === undefined))
+        throw new InvariantViolation("revocation", `${decision}, although it knows that the session has ended`);
+      if (!wasAdmitted) this.#users.onAdmitted(member, pass);
       if (!lists.some(admits)) throw new InvariantViolation("revocation", `${decision}, against its list or its clock`);
       link.wasAdmitted = true;
       return;
@@ -100,7 +108,7 @@ export class AdmissionChecker {
     const hasOtherTabs = [...this.#links.get(member)!.values()].some(
       (other) => other !== link && other.wasAdmitted && other.pass.person === pass.person,
     );
-    if (verdict === "too-many-links" ? !hasOtherTabs : lists.every(admits))
+    if (verdict === "too-many-links" ? !hasOtherTabs : lists.every(admits) && !passes.includes(undefined))
       throw new InvariantViolation("guest-served", `${decision} without a reason`);
   }
 }

@@ -11,7 +11,9 @@ export const guestPoints: readonly string[] = [
   ...["rights", "value-bytes", "claim"].map((why) => `guest denied for ${why}`),
   ...["follow-page", "follow-news", "channel-message", "table-message"].map((kind) => `guest received ${kind}`),
   ...["read", "written", "changes", "failed"].map((outcome) => `guest table ${outcome}`),
-  ...["set-role", "revoke-person", "revoke-grant"].map((kind) => `operator did ${kind}`),
+  ...["set-role", "revoke-person", "revoke-grant", "add-scopes", "remove-scopes", "end-sessions"].map(
+    (kind) => `operator did ${kind}`,
+  ),
   ...messageKinds.map((kind) => `rogue forged ${kind}`),
   ...CLAIM_NAMES.map((claim) => `rogue claimed ${claim}`),
   "rogue replayed a message",

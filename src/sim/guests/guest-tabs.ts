@@ -21,27 +21,32 @@ export class GuestTabs {
   readonly #world: Simulator;
   readonly #config: Config;
   readonly #prng: Prng;
-  readonly #grants = new Map<Attendee, { readonly id: GrantId; isShared: boolean }>();
+  readonly #areUsers: boolean;
+  readonly #grants = new Map<Attendee, { readonly id: GrantId; isShared: boolean; readonly issuedAt?: Millis }>();
   readonly #attendees = new Map<NodeId, Attendee>();
 
-  constructor(world: Simulator, { honest, rogue }: Classroom, config: Config, prng: Prng) {
+  /** If `areUsers`, all grants are personal and dated, and the scopes are stored in the cluster instead. */
+  constructor(world: Simulator, { honest, rogue }: Classroom, config: Config, prng: Prng, areUsers: boolean) {
+    this.#areUsers = areUsers;
     this.#world = world;
     this.#config = config;
     this.#prng = prng;
     const classLink = grantId(prng.hex(6), WALL_START + 90 * DAY_MS);
     for (const who of [...honest, rogue])
-      if (prng.chance(0.6)) this.#grants.set(who, { id: classLink, isShared: true });
+      if (prng.chance(0.6) && !areUsers) this.#grants.set(who, { id: classLink, isShared: true });
       else this.logIn(who, prng.chance(0.6) ? prng.between(6_000, 16_000) : undefined);
   }
 
   /** Issues a personal grant, as an application's login does. New links present it. */
   logIn(who: Attendee, validMs: Millis = 90 * DAY_MS): void {
-    this.#grants.set(who, { id: grantId(this.#prng.hex(6), WALL_START + this.#world.now + validMs), isShared: false });
+    const now = WALL_START + this.#world.now;
+    this.#grants.set(who, { id: grantId(this.#prng.hex(6), now + validMs), isShared: false, issuedAt: now + 1 });
   }
 
   passOf(who: Attendee): GuestPass {
     const { person, role, scopes } = who;
-    const { id, isShared } = this.#grants.get(who)!;
+    const { id, isShared, issuedAt } = this.#grants.get(who)!;
+    if (this.#areUsers) return { person, role, scopes: [], grant: id, personalGrant: undefined, issuedAt };
     return { person, role, scopes, grant: id, personalGrant: isShared ? `${id} for ${person}` : undefined };
   }
 

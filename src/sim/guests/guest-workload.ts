@@ -19,6 +19,7 @@ import { checkNoForgeryTookEffect } from "./forged-messages.ts";
 import { GuestTabs } from "./guest-tabs.ts";
 import { type GuestWorld, HonestCallers } from "./honest-callers.ts";
 import { Rogue } from "./rogue.ts";
+import { UserOperator } from "./user-operator.ts";
 
 const SETTLE_MS_MAX: Millis = 180_000;
 
@@ -35,6 +36,8 @@ export class GuestWorkload implements Workload {
   readonly #access: AccessCheckers;
   readonly #callers: HonestCallers;
   readonly #operator: AccessOperator;
+  /** Undefined unless the guests are users. */
+  readonly #users: UserOperator | undefined;
   readonly #rogue: Rogue;
   readonly #service: FinalRequests;
 
@@ -44,7 +47,9 @@ export class GuestWorkload implements Workload {
     const classroom = new Classroom(prng.fork());
     ledger.isContested = (key) => classroom.isContested(key);
     for (const key of classroom.keys) history.of(key);
-    const tabs = new GuestTabs(simulator, classroom, testbed.plan.cluster.config, prng.fork());
+    // Older members do not admit users with a record.
+    const areUsers = [4, 6].includes(testbed.seed % 9) && !testbed.plan.versions.isMixed;
+    const tabs = new GuestTabs(simulator, classroom, testbed.plan.cluster.config, prng.fork(), areUsers);
     const { hasTables } = plan;
     this.#testbed = testbed;
     this.#plan = plan;
@@ -54,6 +59,7 @@ export class GuestWorkload implements Workload {
     this.#operator = new AccessOperator(this.#world, prng.fork());
     this.#rogue = new Rogue(this.#world, prng.fork());
     this.#service = new FinalRequests(this.#world, this.#callers, prng.fork());
+    this.#users = areUsers ? new UserOperator(this.#world, this.#callers, prng.fork()) : undefined;
   }
 
   get shape(): readonly string[] {
@@ -69,6 +75,7 @@ export class GuestWorkload implements Workload {
     const { classroom, tabs } = this.#world;
     yield plan.cluster.workloadFrom / 2;
     this.#setUp();
+    this.#users?.setUp();
     // The last honest guest arrives later or never, perhaps after its link has been closed.
     for (const who of classroom.honest.slice(0, -1)) this.#callers.follow(tabs.open(who), who);
     tabs.open(classroom.rogue);
@@ -78,6 +85,7 @@ export class GuestWorkload implements Workload {
     this.#repeat(500, () => callAt(prng.pick(simulator.running)));
     this.#repeat(200, () => callAt(prng.pick(classroom.honest.flatMap((who) => tabs.of(who)))));
     this.#repeat(1_500, () => this.#operator.act());
+    if (this.#users !== undefined) this.#repeat(700, () => this.#users!.act());
     this.#repeat(2_500, () => tabs.disturb(prng.pick([...classroom.honest, classroom.rogue])!));
     this.#repeat(2_000, () => this.#checkMembers());
     this.#rogue.isActive = !leavesOut("rogue");
@@ -104,6 +112,10 @@ export class GuestWorkload implements Workload {
     // A recovery may have lost the tables.
     this.#setUp();
     yield* waitFor(simulator, "convergence", SETTLE_MS_MAX, () => this.#operator.outstanding ?? this.outstanding);
+    if (this.#users !== undefined) {
+      yield* waitFor(simulator, "convergence", SETTLE_MS_MAX, () => ledger.convergence.unsettled());
+      yield* this.#users.check(this.#access.users);
+    }
     const { persons: revoked } = simulator.accessListOf(simulator.founder)!;
     yield* this.#service.check(classroom.honest.flatMap((who) => (revoked.includes(who.person) ? [] : tabs.of(who))));
     yield* waitFor(

@@ -91,9 +91,9 @@ export class HonestCallers {
   }
 
   /** Adds a put that replaces `read` to the history. */
-  prepare(node: NodeId, key: Key, read: DvvSet, isDelete = false): Put {
+  prepare(node: NodeId, key: Key, read: DvvSet, isDelete = false, bytes?: Uint8Array): Put {
     const { simulator, history, tabs } = this.#world;
-    const value = isDelete ? null : utf8Encode(`v${++this.#values}`);
+    const value = isDelete ? null : (bytes ?? utf8Encode(`v${++this.#values}`));
     const operation = this.operationAt(node);
     // The gate may lower a guest's context. Its put may then replace what it has seen, but is not required to.
     const context = tabs.attendeeAt(node) === undefined ? read.clock : [];

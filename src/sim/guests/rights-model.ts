@@ -8,6 +8,7 @@
 import type { AccessList } from "../../core/access/access-list.ts";
 import type { GuestPass } from "../../core/access/guest-protocol.ts";
 import type { Role } from "../../core/access/role.ts";
+import type { UserRecord } from "../../core/access/user-record.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 
 const EXPRESSIONS_MAX = 4_096;
@@ -33,6 +34,21 @@ export function termsUnder(list: AccessList, pass: GuestPass, wall: Millis): Ter
   if (hasExpired || list.persons.includes(person) || list.grants.includes(grant)) return undefined;
   const role = list.roles.find(({ name }) => name === pass.role)?.role;
   return role && { person, scopes, role };
+}
+
+/** The pass with its user's stored scopes, or undefined if its session has ended. */
+export function passUnder({ added, endedAt }: UserRecord, pass: GuestPass): GuestPass | undefined {
+  if (endedAt !== 0 && pass.issuedAt! <= endedAt) return undefined;
+  return { ...pass, scopes: [...pass.scopes, ...added.map(({ scope }) => scope)] };
+}
+
+/** The scopes that some version has added later than any has removed them. Seeds never drop old removals. */
+export function scopesIn(versions: readonly UserRecord[]): string[] {
+  const removed = versions.flatMap((version) => version.removed);
+  const standing = versions
+    .flatMap(({ added }) => added)
+    .filter(({ scope, at }) => !removed.some((removal) => removal.scope === scope && removal.at >= at));
+  return [...new Set(standing.map(({ scope }) => scope))].sort();
 }
 
 /** Whether a new link must be refused because it presents a shared grant that has been closed. */

@@ -187,7 +187,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "host.wall()",
     },
   },
-  "store/access/member-calls.ts": {
+  "store/access/certain-time.ts": {
     "grant-is-dated-by-the-jump": {
       trap: "A grant for a day lasts a year.",
       bug: "A grant is dated by the system's clock, although that has jumped ahead.",

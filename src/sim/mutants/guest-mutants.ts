@@ -314,8 +314,8 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "Scopes are matched as patterns.",
       caughtBy: ["no-leak", "guest-rights"],
       guestSeed: 17,
-      find: "this.terms.scopes.includes(segment)",
-      replace: 'this.terms.scopes.some((scope) => scope === "*" || scope === segment)',
+      find: "this.#scopes.has(segment)",
+      replace: 'this.#scopes.has("*") || this.#scopes.has(segment)',
     },
     "wildcard-reaches-reserved-names": {
       trap: "A read-only link shows every document.",

@@ -27,6 +27,7 @@ import { streamMutants } from "./stream-mutants.ts";
 import { itemMutants } from "./item-mutants.ts";
 import { lendingMutants } from "./lending-mutants.ts";
 import { limitMutants } from "./limit-mutants.ts";
+import { userMutants } from "./user-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
 import type { SeedsReport } from "./run-to-failure.ts";
@@ -69,6 +70,7 @@ export const mutants = [
   ...guestMutants,
   ...lendingMutants,
   ...limitMutants,
+  ...userMutants,
   ...splitMutants,
   ...slowBackgroundMutants,
   ...combinedMutants,

@@ -135,6 +135,10 @@ export class ScenarioChecks {
         const standing = this.#world.standingOf(node);
         return standing?.type === "refused" ? standing.why : (standing?.type ?? "none");
       }
+      case "scopes": {
+        const standing = this.#world.standingOf(node);
+        return (standing?.type === "admitted" && standing.scopes.join()) || "nothing";
+      }
       case "bucket": {
         const entry = bucketNamed(view?.buckets ?? [], word ?? "");
         return entry === undefined ? "nothing" : formatBucket(entry.properties);

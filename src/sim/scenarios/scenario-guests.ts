@@ -1,12 +1,14 @@
-/** Implements the scenario commands for guests: `guest`, `role`, `revoke` and `forge`. `README.md` explains them. */
+/** The scenario commands for guests: `guest`, `role`, `revoke`, `user` and `forge`. `README.md` explains them. */
 
 import { Prng } from "../../base/prng.ts";
 import type { AccessChange, GrantId, GuestPass } from "../../core/access/guest-protocol.ts";
 import { guestId, isGuestId } from "../../core/access/person.ts";
+import { userIn, userKey, withScopes } from "../../core/access/user-record.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
 import type { ClientResult } from "../../core/protocol/message.ts";
+import { EMPTY } from "../../core/replica/dvvset.ts";
 import { grantId } from "../guests/classroom.ts";
 import { CLAIM_NAMES, FALSE_CLAIMS } from "../guests/false-claims.ts";
 import { RawLinks } from "../guests/raw-links.ts";
@@ -39,6 +41,7 @@ export class ScenarioGuests {
     if (first === "guest") this.#open(words);
     else if (verb === "role") this.#setRole(first, rest);
     else if (verb === "revoke") this.#revoke(first, rest);
+    else if (verb === "user") this.#changeUser(first, rest);
     else if (verb === "forge") this.#forge(first, rest);
     else return false;
     return true;
@@ -50,12 +53,14 @@ export class ScenarioGuests {
     this.#grants.set(role, grant);
     const person = personNamed(name);
     const id = guestId(person, "0000");
+    const asUser = numbersOf(rest).has("user") && { personalGrant: undefined, issuedAt: WALL_START };
     const pass = (): GuestPass => ({
       person,
       role,
       scopes: [],
       grant,
       personalGrant: this.#admitted.has(id) ? undefined : name,
+      ...asUser,
     });
     this.#cluster.light([name, ...rest], { id, pass });
   }
@@ -68,6 +73,16 @@ export class ScenarioGuests {
     const storedBytes = numbersOf(rest).get("stored");
     const role = { read, write, tables: { write: tables }, limits: { requestsPerSecond, bytesPerSecond, storedBytes } };
     this.#change(member, { kind: "set-role", name, role: { ...role, checked } });
+  }
+
+  #changeUser(member: string, [name = "", ...rest]: readonly string[]): void {
+    const [node, key] = [this.#cluster.node(member), userKey(personNamed(name))];
+    const [add = [], remove = []] = ["add", "remove"].map((change) => optionIn(rest, change)?.split(","));
+    const wall = Math.floor(this.#cluster.simulator.wallAt(node));
+    const record = withScopes(userIn(this.#clients.get(node, key, rest) ?? EMPTY), { add, remove }, wall);
+    const endedAt = numbersOf(rest).has("end") ? wall : record.endedAt;
+    // The put has no context, so every version stays as a sibling, which is the hardest case for the merge.
+    this.#clients.request(member, ["put", key, JSON.stringify({ ...record, user: name, endedAt }), ...rest]);
   }
 
   #revoke(member: string, [what, name = "", how]: readonly string[]): void {

@@ -11,6 +11,7 @@ import { Prng } from "../../base/prng.ts";
 import type { AccessList } from "../../core/access/access-list.ts";
 import type { AccessChange, AccessChangeResult, GuestStanding } from "../../core/access/guest-protocol.ts";
 import { isGuestId } from "../../core/access/person.ts";
+import type { LinkedUser } from "../../core/access/linked-users.ts";
 import type { UsageLedger } from "../../core/access/usage-ledger.ts";
 import type { BucketProperties } from "../../core/membership/buckets.ts";
 import type { AnswerOf, BucketRefusal } from "../../core/protocol/answer.ts";
@@ -206,6 +207,12 @@ export class Simulator extends EventQueue {
   accessListOf(node: NodeId): AccessList | undefined {
     const access = this.#host(node).node?.access;
     return access !== undefined && "list" in access && this.#supportsGuests(node) ? access.list : undefined;
+  }
+
+  /** What a member knows of a user that is linked to it. */
+  userAt(node: NodeId, person: string): LinkedUser | undefined {
+    const access = this.#host(node).node?.access;
+    return access !== undefined && "users" in access ? access.users.of(person) : undefined;
   }
 
   ledgerOf(node: NodeId): UsageLedger | undefined {

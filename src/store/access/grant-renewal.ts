@@ -13,7 +13,7 @@ import { type ParsedGrant, parseGrant } from "./credentials.ts";
 
 const BACKOFF_MS: Millis = 1_000;
 const BACKOFF_MAX_MS: Millis = 60_000;
-const CALL_TIMEOUT_MS: Millis = 30_000;
+export const CALL_TIMEOUT_MS: Millis = 30_000;
 /** A grant is renewed this long before it expires, or after half of its time if that is later. */
 const MARGIN_MS: Millis = 300_000;
 

@@ -25,6 +25,10 @@ export interface GuestHost {
   readonly lacksOutbox: boolean;
   /** Why members would refuse this action: `ended`, the rights or the size. Unknown rights refuse nothing. */
   refusal(action: AccessAction, target: string, bytes?: number): AccessError | undefined;
+  /** Returns a refusal that the application is about to get, and asks the login whether it has a wider grant. */
+  reported<Refusal extends Error | undefined>(refusal: Refusal): Refusal;
+  /** See `Store.renewGrant`. Undefined if there is no login. */
+  renewGrant(): Promise<void> | undefined;
   /** Whether this tab may show an outbox entry, which another link of its person may have written. */
   mayShow(entry: { readonly key: string; readonly origin?: { readonly terms: string } }): boolean;
   /** Maps an operation id to one that this guest may use. Deterministic and idempotent; keeps the SINGLE_USE suffix. */

@@ -8,7 +8,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import type { GuestStatus, StoreStatus } from "../../api.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
-import { AccessError } from "../../base/errors.ts";
+import { AccessError, NotReadyError } from "../../base/errors.ts";
 import { refusalError, rightsError, sizeError } from "../../core/access/access-errors.ts";
 import { type GuestRefusal, type GuestStanding, expiryOfGrant } from "../../core/access/guest-protocol.ts";
 import { type Person, guestId, operationPrefix } from "../../core/access/person.ts";
@@ -21,7 +21,7 @@ import { GuestBuckets } from "../buckets/guest-buckets.ts";
 import { Listeners } from "../listeners.ts";
 import type { RunningStore, StoreGuest } from "../parts.ts";
 import type { Credentials } from "./credentials.ts";
-import { GrantRenewal, type LoginOutcome, outcomeOf } from "./grant-renewal.ts";
+import { CALL_TIMEOUT_MS, GrantRenewal, type LoginOutcome, outcomeOf } from "./grant-renewal.ts";
 import { guardedBucket } from "./guarded-bucket.ts";
 import type { GuestHost, LoginAnswer } from "./guest-host.ts";
 import { withGuestStatus } from "./guest-status.ts";
@@ -32,6 +32,9 @@ import { LoginDoubt } from "./login-doubt.ts";
 const REDIALS_MAX = 3;
 const REDIAL_MS = 3_000;
 const CONNECTING_MS = 5_000;
+/** Refused requests make the store call its login at most this often. */
+const RECHECK_MS = 10_000;
+const REOPEN = "Open the store again.";
 const OTHER_USER = "another user has signed in";
 
 export class Guest implements StoreGuest {
@@ -60,6 +63,9 @@ export class Guest implements StoreGuest {
   #endConnecting: (() => void) | undefined;
   #notified = "";
   #usedBytes: number | undefined;
+  #recheckAt = -Infinity;
+  /** The calls of `renewGrant` that wait for a decision. */
+  readonly #renewing = new Set<() => void>();
 
   constructor(credentials: Credentials) {
     this.person = credentials.person;
@@ -132,6 +138,7 @@ export class Guest implements StoreGuest {
     this.#onRenewed();
     this.#endConnecting?.();
     this.#cancelRedial();
+    for (const check of this.#renewing) check();
     return this.credentials.flush();
   }
 
@@ -139,7 +146,7 @@ export class Guest implements StoreGuest {
   get verdict(): Error | undefined {
     const access = this.#access;
     if (access === "pending" || access === "admitted") return this.#store?.refusals.otherParameters;
-    return access === "invalid-grant" ? this.#invalidGrant : refusalError(access, this.grant.role);
+    return this.#refusalNow;
   }
 
   get ended(): AccessError | undefined {
@@ -153,6 +160,50 @@ export class Guest implements StoreGuest {
     if (ended !== undefined || rights === undefined) return ended;
     if (!rights.can(action, target)) return rightsError(rights, action, target);
     return bytes > rights.limits.valueBytes ? sizeError(rights, action, target, bytes) : undefined;
+  }
+
+  reported<Refusal extends Error | undefined>(refusal: Refusal): Refusal {
+    const now = this.#store?.host.parts().clock.now() ?? -Infinity;
+    if (refusal instanceof AccessError && refusal.reason === "rights" && this.#isOnline && now > this.#recheckAt) {
+      this.#recheckAt = now + RECHECK_MS;
+      void this.checkLogin();
+    }
+    return refusal;
+  }
+
+  renewGrant(): Promise<void> | undefined {
+    const { login } = this.credentials;
+    if (login === undefined) return undefined;
+    const { host } = this.#lastStore;
+    return new Promise((resolve, reject) => {
+      const end = (error?: Error): void => {
+        this.#renewing.delete(check);
+        cancel();
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+      const fail = (what: string, remedy = "Retry later."): void =>
+        end(new NotReadyError(`The grant was not renewed, because ${what}. Unsent writes are safe. ${remedy}`));
+      let hasGrant = false;
+      const check = (): void => {
+        if (this.#store === undefined) fail("the store has closed", REOPEN);
+        else if (hasGrant && this.#decision === "admitted") end();
+        else if (hasGrant && this.#isRefused) end(this.#refusalNow);
+      };
+      const cancel = host
+        .parts()
+        .clock.after(CALL_TIMEOUT_MS, () => fail(hasGrant ? "no member has replied" : "the login has not replied"));
+      this.#renewing.add(check);
+      void outcomeOf(login).then((outcome) => {
+        if (!this.#renewing.has(check)) return;
+        if ("failure" in outcome) fail(`the login failed (${outcome.failure})`);
+        else if (outcome.grant === null) fail("the user has signed out", REOPEN);
+        else if (!this.credentials.isOwn(outcome.grant)) fail(OTHER_USER, REOPEN);
+        this.#onLogin(outcome);
+        hasGrant = true;
+        check();
+      });
+    });
   }
 
   mayShow({ key, origin }: Parameters<GuestHost["mayShow"]>[0]): boolean {
@@ -175,7 +226,9 @@ export class Guest implements StoreGuest {
   /** Extends the status of a light client. */
   status(base: StoreStatus, backlog: { waiting: number; refused: number }, whyClosed?: string): StoreStatus {
     const { grant, isRemembered: remembered, loginFailure } = this.credentials;
-    const { role, scopes, id } = grant;
+    const { role, id } = grant;
+    // Between a new grant and its admission, the stored scopes stay, so that a page's groups do not flicker.
+    const { scopes } = this.rights?.terms.grantScopes === undefined ? grant : this.rights.terms;
     const isOnline = (this.#isOnline = this.#decision === "admitted" && base.reachable > 0);
     // A guest that loses its connection soon after it has made it is offline too.
     if (isOnline) this.#endConnecting?.();
@@ -236,6 +289,13 @@ export class Guest implements StoreGuest {
     }
   }
 
+  /** The members' refusal of the current grant, even if the login may still replace it. */
+  get #refusalNow(): Error | undefined {
+    const why = this.#decision;
+    if (why === undefined || why === "admitted") return undefined;
+    return why === "invalid-grant" ? this.#invalidGrant : refusalError(why, this.grant.role);
+  }
+
   get #isRefused(): boolean {
     return this.#decision !== undefined && this.#decision !== "admitted";
   }
@@ -252,8 +312,15 @@ export class Guest implements StoreGuest {
   #onAdmitted(standing: GuestStanding & { type: "admitted" }): void {
     const { credentials } = this;
     const { entry } = credentials;
-    const { person, role, scopes, definition, isExact, personalGrant = entry.personalGrant } = standing;
-    const terms = { person, role, scopes, definition, ...(isExact && { isExact }) };
+    const { person, role, scopes, grantScopes, definition, isExact, personalGrant = entry.personalGrant } = standing;
+    const terms = {
+      person,
+      role,
+      scopes,
+      ...(grantScopes && { grantScopes }),
+      definition,
+      ...(isExact && { isExact }),
+    };
     const isSame = JSON.stringify(terms) === JSON.stringify(this.rights?.terms);
     this.#renewal?.onAdmitted(credentials.grant.text, standing.expiresInMs);
     this.#store?.refusals.clear();
@@ -354,6 +421,7 @@ export class Guest implements StoreGuest {
 
   #changed(): void {
     this.#store?.host.statusChanged();
+    for (const check of this.#renewing) check();
     const state = JSON.stringify([this.rights?.terms, this.ended?.reason]);
     if (state !== this.#notified) queueMicrotask(() => this.#listeners.tell("change", undefined));
     this.#notified = state;

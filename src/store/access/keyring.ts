@@ -48,9 +48,12 @@ export function withEntry(record: KeyringRecord, change: KeyringEntry): KeyringR
   return { ...record, entries: [{ ...entryNamed(record, change.name), ...change }, ...others].slice(0, ENTRIES_MAX) };
 }
 
-/** Names a role with its scopes. Outbox entries store this text. */
-export function termsText({ role, scopes }: Pick<GuestTerms, "role" | "scopes">): string {
-  return JSON.stringify([role, [...scopes].sort()]);
+/**
+ * Names a grant's role with its scopes. Outbox entries store this text. A user's stored scopes are no part of it,
+ * because they are the same for all its tabs, and members check them when a write arrives.
+ */
+export function termsText({ role, scopes, grantScopes }: Pick<GuestTerms, "role" | "scopes" | "grantScopes">): string {
+  return JSON.stringify([role, [...(grantScopes ?? scopes)].sort()]);
 }
 
 export function withPerson(record: KeyringRecord, person: Person): KeyringRecord {

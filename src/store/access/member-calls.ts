@@ -1,48 +1,25 @@
 /** A member's calls for roles, grants and revocations. Each validates its arguments, then asks the node. */
 
-import type { AccessChangeReport, Grant, GrantOptions, NamedRole, Role } from "../../api.ts";
+import type { AccessChangeReport, Grant, NamedRole, Role } from "../../api.ts";
 import { unreachable } from "../../base/assert.ts";
-import { toHex } from "../../base/bytes.ts";
 import { AccessError, NotReadyError, OverloadedError, StorageError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { spellingsOf } from "../../base/spellings.ts";
 import { type AccessList, REVOCATIONS_MAX, ROLES_MAX } from "../../core/access/access-list.ts";
-import { type AccessChange, expiryOfGrant } from "../../core/access/guest-protocol.ts";
+import { type AccessChange, USERS_SINCE } from "../../core/access/guest-protocol.ts";
 import { isPerson } from "../../core/access/person.ts";
 import { roleFault } from "../../core/access/role.ts";
 import { unrequiredChecks } from "../../core/access/value-checks.ts";
-import {
-  ANY,
-  FLAG,
-  InvalidArgumentError,
-  type Kinds,
-  TEXT,
-  kind,
-  parseArgument,
-  parseOptions,
-  rejectOptions,
-} from "../../driver/arguments.ts";
-import { distanceOf, serverAdvice } from "../../driver/guarded-clock.ts";
+import { FLAG, InvalidArgumentError, type Kinds, kind, parseOptions, rejectOptions } from "../../driver/arguments.ts";
+import { GRANT, NO_GRANT, USER, assertGrantOptions, newGrant } from "../../open/new-grant.ts";
 import { parseSecret } from "../../open/secret.ts";
-import { type GrantIssuer, issueGrant, personOfUser, readGrant, scopesFault } from "../../wire/grant.ts";
+import { type GrantIssuer, personOfUser, readGrant } from "../../wire/grant.ts";
 import type { StoreHost } from "../parts.ts";
+import { certainTime } from "./certain-time.ts";
+import { type UserHost, recordForGrant } from "./user-calls.ts";
 
 const NOTHING = "Nothing was changed.";
-const NO_GRANT = "No grant was issued.";
-const USER_LENGTH_MAX = 1_024;
-/** A grant stores its expiry as 32 bits of seconds, which end in the year 2106. */
-const EXPIRY_SECONDS_MAX = 2 ** 32 - 1;
-/** Anything longer is most likely a date, such as `Date.now() + HOUR_MS`, which would give access for decades. */
-const LIFETIME_MAX_MS = 20 * 366 * 86_400_000;
 
-export const USER = kind(
-  `a string of 1 to ${USER_LENGTH_MAX} characters`,
-  (given) => typeof given === "string" && given !== "" && given.length <= USER_LENGTH_MAX,
-);
-const LIFETIME = kind(
-  "a duration in milliseconds, from 1,000 to 20 years",
-  (given) => typeof given === "number" && given >= 1_000 && given <= LIFETIME_MAX_MS,
-);
 export const PERSON = kind(
   "20 hexadecimal digits, such as an `author` or the result of `personOf`",
   (given) => typeof given === "string" && isPerson(given),
@@ -51,7 +28,6 @@ const GRANT_OR_ID = kind(
   "a grant or its `id`",
   (given) => typeof given === "string" && (/^[0-9a-f]{20}$/.test(given) || readGrant(given) !== undefined),
 );
-const GRANT: Kinds<GrantOptions> = { role: TEXT, expiresMs: LIFETIME, user: USER, scope: ANY };
 const REVOKE: Kinds<{ person?: string; user?: string; grant?: string; keepGuests?: boolean }> = {
   person: PERSON,
   user: USER,
@@ -68,7 +44,7 @@ function rejectExtra(call: string, extra: unknown): void {
     throw new InvalidArgumentError(`${call} got an extra argument. ${NOTHING} Pass all its options in one object.`);
 }
 
-export function setRole(host: StoreHost, name: unknown, role: unknown, extra: unknown): Promise<AccessChangeReport> {
+export function setRole({ host }: UserHost, name: unknown, role: unknown, extra: unknown): Promise<AccessChangeReport> {
   rejectExtra("setRole", extra);
   const fault = roleFault(name, role);
   if (fault !== undefined) throw new InvalidArgumentError(`The role cannot be set: ${fault}. ${NOTHING}`);
@@ -81,48 +57,27 @@ export function setRole(host: StoreHost, name: unknown, role: unknown, extra: un
   return apply(host, { kind: "set-role", name: name as string, role: role as Role });
 }
 
-export async function roles(host: StoreHost, options: unknown): Promise<NamedRole[]> {
+export async function roles({ host }: UserHost, options: unknown): Promise<NamedRole[]> {
   rejectOptions("roles", options);
   return (await currentList(host)).roles.map(({ name, role }) => ({ name, role: plainCopy(role) }));
 }
 
-export async function grant(host: StoreHost, given: unknown, extra: unknown): Promise<Grant> {
+export async function grant(at: UserHost, given: unknown, extra: unknown): Promise<Grant> {
   rejectExtra("grant", extra);
-  const { role, expiresMs, user, scope: scopes = [] } = grantOptions(given);
+  const options = parseOptions("grant", given, GRANT, NO_GRANT, "refused");
+  assertGrantOptions("grant", given, options);
+  const [{ host }, { role, user }] = [at, options];
   const list = await currentList(host);
   const { cluster, invite, secretBytes, random } = host.parts();
-  const person = user === undefined ? undefined : personOfUser(cluster, user);
   assertGrantable(list, role, user === undefined ? [] : personsOf(cluster, user));
-  const seconds = Math.min(EXPIRY_SECONDS_MAX, Math.ceil((certainTime(host) + expiresMs) / 1_000));
-  const id = toHex(random(6)) + seconds.toString(16).padStart(8, "0");
+  const record = user === undefined ? undefined : await recordForGrant(at, user);
+  const wall = certainTime(host, NO_GRANT);
+  // Older members cannot verify a dated grant. They must not serve a user with a record, which they would ignore.
+  const isDated = record !== undefined || at.store.status.protocol >= USERS_SINCE;
+  // The grant must be valid although another member, whose clock is ahead, has just ended the user's sessions.
+  const issuedAt = isDated ? Math.max(wall, (record?.endedAt ?? 0) + 1) : undefined;
   if (!issuers.has(host)) issuers.set(host, { cluster, secret: secretBytes ?? parseSecret(invite!.secret)! });
-  const text = issueGrant(issuers.get(host)!, { id, role, scopes, person });
-  const seeds = [...(invite?.seeds ?? [])];
-  return { cluster, seeds, grant: text, id, expiresAt: expiryOfGrant(id), ...(person && { person }) };
-}
-
-/** A grant that is dated by the wrong one of two times would either last far too long, or never be valid. */
-function certainTime(host: StoreHost): number {
-  const wall = host.wall();
-  const { jump } = host.parts().clock;
-  if (jump === undefined || jump.doubtMs === 0) return wall;
-  const [whose, advice] =
-    host.parts().tableArchive === undefined
-      ? ["this page's", "If the clock is wrong, correct it. If it is right, reload the page."]
-      : ["the server's", serverAdvice(wall + Math.max(0, jump.byMs))];
-  throw new NotReadyError(`The system clock is ${distanceOf(jump.byMs)} ${whose} own time. ${NO_GRANT} ${advice}`);
-}
-
-function grantOptions(given: unknown): GrantOptions {
-  const options = parseOptions("grant", given, GRANT, NO_GRANT, "refused");
-  parseArgument("The option `role` of grant", options.role, TEXT, NO_GRANT);
-  parseArgument("The option `expiresMs` of grant", options.expiresMs, LIFETIME, NO_GRANT);
-  // Otherwise `user: session?.user` would issue a working grant to a visitor who has not signed in.
-  if ("user" in (given as object)) parseArgument("The option `user` of grant", options.user, USER, NO_GRANT);
-  const scope = options.scope ?? [];
-  const fault = scopesFault(scope);
-  if (fault !== undefined) throw new InvalidArgumentError(`The option ${fault}. ${NO_GRANT}`);
-  return { ...options, scope };
+  return newGrant(issuers.get(host)!, options, { seeds: invite?.seeds ?? [], wall, issuedAt, random });
 }
 
 /** Stored keys contain persons, so each spelling of a user's id keeps its own. A revocation covers them all. */
@@ -145,7 +100,7 @@ function assertGrantable(list: AccessList, role: string, persons: readonly strin
     );
 }
 
-export function revoke(host: StoreHost, given: unknown, extra: unknown): Promise<AccessChangeReport> {
+export function revoke({ host }: UserHost, given: unknown, extra: unknown): Promise<AccessChangeReport> {
   rejectExtra("revoke", extra);
   const { keepGuests = false, ...whom } = parseOptions("revoke", given, REVOKE, NOTHING, "refused");
   if (Object.keys(whom).length !== 1)

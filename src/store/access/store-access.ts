@@ -4,15 +4,19 @@ import type { AccessAction, Person, Store } from "../../api.ts";
 import { AccessError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { personIn } from "../../core/access/person.ts";
-import { TEXT, oneOf, parseArgument } from "../../driver/arguments.ts";
+import { InvalidArgumentError, TEXT, oneOf, parseArgument } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import type { StoreHost } from "../parts.ts";
 
 type MemberCall = "setRole" | "roles" | "grant" | "revoke";
+type UserCall = "scopes" | "setScopes" | "addScopes" | "removeScopes" | "endSessions";
+type AccessCalls = Pick<Store, MemberCall | UserCall | "usage" | "reclaim" | "guests" | "can" | "renewGrant">;
 
 export const loadMemberCalls = onDemand("roles and grants", () => import("./member-calls.ts"));
 
 const loadUsageCalls = onDemand("usage reports", () => import("./usage-calls.ts"));
+
+const loadUserCalls = onDemand("scopes and sessions", () => import("./user-calls.ts"));
 
 const NOTHING = "Nothing was changed.";
 const ACTION = oneOf(
@@ -59,10 +63,10 @@ export function assertAdmitted(host: StoreHost): void {
 
 export function assertAllowed(host: StoreHost, action: AccessAction, target: string, bytes?: number): void {
   const refusal = host.guest()?.refusal(action, target, bytes);
-  if (refusal !== undefined) throw refusal;
+  if (refusal !== undefined) throw host.guest()!.reported(refusal);
 }
 
-export function accessCalls(host: StoreHost): Pick<Store, MemberCall | "usage" | "reclaim" | "guests" | "can"> {
+export function accessCalls(host: StoreHost, store: Pick<Store, "bucket" | "status">): AccessCalls {
   const assertMember = (call: string): void => {
     if (host.parts().light === true) throw membersOnly(host, call);
   };
@@ -72,7 +76,7 @@ export function accessCalls(host: StoreHost): Pick<Store, MemberCall | "usage" |
       assertMember(call);
       host.assertOpen();
       const [first, second, third] = plainCopy(given);
-      return (await loadMemberCalls())[call](host, first, second, third) as never;
+      return (await loadMemberCalls())[call]({ host, store }, first, second, third) as never;
     };
   const withSecret = (call: "usage" | "reclaim") => async (options: unknown) => {
     assertNotGuest(host, call);
@@ -80,7 +84,26 @@ export function accessCalls(host: StoreHost): Pick<Store, MemberCall | "usage" |
     const given = plainCopy(options);
     return (await loadUsageCalls())[call](host, given) as never;
   };
+  const ofUser = (call: UserCall) => async (user: unknown, scopes?: unknown) => {
+    assertNotGuest(host, call);
+    host.assertOpen();
+    const given = plainCopy(scopes);
+    return (await loadUserCalls())[call]({ host, store }, user, given) as never;
+  };
   return {
+    scopes: ofUser("scopes"),
+    setScopes: ofUser("setScopes"),
+    addScopes: ofUser("addScopes"),
+    removeScopes: ofUser("removeScopes"),
+    endSessions: ofUser("endSessions"),
+    async renewGrant() {
+      host.assertOpen();
+      const renewing = host.guest()?.renewGrant();
+      if (renewing !== undefined) return renewing;
+      throw new InvalidArgumentError(
+        `renewGrant needs a login. ${NOTHING} Open the store with a function as \`grant\`.`,
+      );
+    },
     usage: withSecret("usage"),
     reclaim: withSecret("reclaim"),
     setRole: lazy("setRole"),

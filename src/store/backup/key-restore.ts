@@ -15,6 +15,7 @@ import type { StoreHost } from "../parts.ts";
 import { WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
 import { DOCUMENTS, planDocument } from "./restored-document.ts";
 import { planRestore } from "./restored-key.ts";
+import { keepingEndedSessions, targetIn } from "./restored-user.ts";
 import { actorFor, overwrite } from "./rewritten-versions.ts";
 
 const SKIPPED_MAX = 10_000;
@@ -123,18 +124,16 @@ export class KeyRestore {
     return records;
   }
 
-  async #restoreKey(
-    { key, target, set: archived }: Target,
-    options: RestoreOptions,
-    signal: AbortSignal,
-  ): Promise<Outcome> {
+  async #restoreKey(record: Target, options: RestoreOptions, signal: AbortSignal): Promise<Outcome> {
+    const [host, { key, set }] = [this.#host, record];
+    const target = targetIn(host.parts().cluster, record, record.target);
     if (!isClientKey(target)) return "too-long";
-    const host = this.#host;
     const isSameKey = this.#archive.cluster === host.parts().cluster && target === key;
     const restoredId = ({ operation }: Sibling) => restoredOperation(this.#archive.id, target, operation);
     try {
       const { set: present, first } = await host.driver().get(target, undefined, undefined, signal);
       const wall = host.wall();
+      const archived = options.existing === "replace" ? keepingEndedSessions(target, set, present) : set;
       const plan = planRestore({ ...options, archived, present, wall, isSameKey, restoredId });
       if (!("versions" in plan)) return plan.outcome;
       // History is ordered by timestamps. With the archived ones, a rewind could not find the replaced versions.

@@ -63,6 +63,7 @@ export class FollowedPrefixes {
     if (same !== undefined) return same;
     const guest = this.#host.guest();
     const refusal = guest?.followRefusal(wanted) ?? guest?.makeRoom(wanted.prefix, this.#all.values());
+    guest?.onRefused(refusal);
     const keys: FollowedKeys = new FollowedKeys(this.#host, wanted, refusal, () => {
       this.#all.delete(name);
       this.#lists.delete(keys);

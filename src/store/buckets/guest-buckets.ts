@@ -52,7 +52,7 @@ export class GuestBuckets implements GuestSupport {
 
   assertAllowed(action: "read" | "write", key: Key): void {
     const refusal = this.#guest.refusal(action, key);
-    if (refusal !== undefined) throw refusal;
+    if (refusal !== undefined) throw this.#guest.reported(refusal);
   }
 
   allowedForms(action: "read" | "write", forms: KeyForms): KeyForms {
@@ -112,6 +112,10 @@ export class GuestBuckets implements GuestSupport {
 
   followRefusal({ prefix, isOneKey }: Pick<WantedKeys, "prefix" | "isOneKey">): Error | undefined {
     return this.#guest.refusal(isOneKey ? "read" : "list", prefix) ?? this.#lockout;
+  }
+
+  onRefused(refusal: Error | undefined): void {
+    this.#guest.reported(refusal);
   }
 
   makeRoom(target: string, windows: Iterable<CountedWindow>): AccessError | undefined {

@@ -33,6 +33,8 @@ export interface GuestSupport {
   allowedForms(action: "read" | "write", forms: KeyForms): KeyForms;
   /** Why these keys may not be followed, apart from the limit on their number. */
   followRefusal(wanted: Pick<WantedKeys, "prefix" | "isOneKey">): Error | undefined;
+  /** A new window has been refused, unless `refusal` is undefined. */
+  onRefused(refusal: Error | undefined): void;
   /** Stops unwatched windows to make room for another. Returns the error if the role's limit is still reached. */
   makeRoom(target: string, windows: Iterable<CountedWindow>): Error | undefined;
 }

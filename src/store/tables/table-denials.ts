@@ -1,5 +1,6 @@
 /** Explains to a guest why a table request was refused, by its own store or by a member. */
 
+import { LISTED_SCOPES_MAX } from "../../core/access/access-errors.ts";
 import { AccessError } from "../../base/errors.ts";
 import { checkError } from "../../core/access/check-issues.ts";
 import { guardedItems } from "../../core/tables/guests/guarded-items.ts";
@@ -45,7 +46,7 @@ export function denialError(guest: GuestHost, request: TableRequest, denial: Tab
     new AccessError(
       `A member refused the role "${role}" access to the table ${JSON.stringify(target)}. ${NOTHING} ` +
         "The member may have a different version of the role. Retry in a moment.",
-      { reason: "rights", role, action, target, allowed: guest.rights?.allowed(action) },
+      { reason: "rights", role, action, target, allowed: guest.rights?.allowed(action, LISTED_SCOPES_MAX) },
     )
   );
 }

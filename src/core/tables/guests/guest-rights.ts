@@ -58,7 +58,8 @@ function ifReadable(request: TableRequest, rights: Rights, target: string): Tabl
 
 /** A guest without any right to a table must not even learn whether the table exists. */
 function coversPartOf(rights: Rights, action: TableAction, table: string): boolean {
-  return rights.allowed(action).some((pattern) => rights.can(action, pattern.replace(/^[^/]*/, table)));
+  // The table replaces the first segment, and in any other segment one scope is as good as the next.
+  return rights.allowed(action, 1).some((pattern) => rights.can(action, pattern.replace(/^[^/]*/, table)));
 }
 
 function guardOf(rights: Rights, action: TableAction, table: string, item: Item): string[] {

@@ -1,0 +1,26 @@
+/** How a restore treats the records of users (`core/access/user-record.ts`). Otherwise they are ordinary keys. */
+
+import { crc32 } from "../../base/crc32.ts";
+import { USERS_BUCKET, decodeUser, encodeUser, userIn, userKey } from "../../core/access/user-record.ts";
+import type { DvvSet } from "../../core/replica/dvvset.ts";
+import type { ArchiveRecord } from "../../wire/archive.ts";
+import { personOfUser } from "../../wire/grant.ts";
+
+const isUserKey = (key: string): boolean => key.startsWith(`${USERS_BUCKET}/`);
+
+/** In another cluster, a user is another person. */
+export function targetIn(cluster: string, { set }: ArchiveRecord, target: string): string {
+  const user = isUserKey(target) ? userIn(set).user : "";
+  return user === "" ? target : userKey(personOfUser(cluster, user));
+}
+
+/** The versions with which to replace `present`. Like a revocation, the end of a user's sessions is never undone. */
+export function keepingEndedSessions(target: string, archived: DvvSet, present: DvvSet): DvvSet {
+  const endedAt = isUserKey(target) ? userIn(present).endedAt : 0;
+  if (endedAt === 0 || endedAt <= userIn(archived).endedAt) return archived;
+  const siblings = archived.siblings.map((sibling) => {
+    const value = sibling.value && encodeUser({ ...decodeUser(sibling.value), endedAt });
+    return value === null ? sibling : { ...sibling, value, checksum: crc32(value) };
+  });
+  return { ...archived, siblings };
+}
