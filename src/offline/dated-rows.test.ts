@@ -1,6 +1,7 @@
 /** Counters, sets and records on whole stores, while the cluster drops their old writers. */
 
 import { describe, expect, onTestFinished, test } from "vitest";
+import { utf8Encode } from "../base/bytes.ts";
 import { actors } from "../bindings/page-actors.ts";
 import { add, counter, excluding, including, record, setOf } from "../crdt.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
@@ -234,4 +235,16 @@ test("a set-aside counter that is older than the key's line is not restored sile
   const entry = (await during(server.store.setAside())).find(({ key }) => key === "likes/a")!;
   await expect(during(entry.restore())).rejects.toThrow(/cannot be merged. Nothing was restored/);
   expect(await shown()).toEqual(aged(0));
+});
+
+test("a counter from a cluster whose clock was ahead goes on counting, online and offline", async () => {
+  const { cluster, server, tab, during, shown } = await world();
+  const { context } = await during(server.store.get("likes/a"));
+  await during(server.store.put("likes/a", utf8Encode('["counter/1",[["~",[4000000000,100]]]]'), { context }));
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  await cluster.setOffline(tab, true);
+  await cluster.reload(tab);
+  await during(bucketsOf(tab).likes.update("a", add(10)));
+  await cluster.setOffline(tab, false, 40_000);
+  expect([(await shown())[0], backlog(tab)]).toEqual([111, [0, 0]]);
 });

@@ -45,12 +45,19 @@ export function birthOf(actor: string): number {
 }
 
 /**
- * The actor that takes over the steps after `step` in this generation, or in a cluster that does not forget if that is
- * 0. The name is derived, so that two tabs that redate one write agree on it.
+ * The birth of a new actor in a value with this line. A value from another cluster may have a line beyond this
+ * cluster's generation, and would ignore an actor of that birth.
+ */
+export const birthFor = (generation: number, line: number): number =>
+  generation > 0 && generation < line ? Infinity : generation;
+
+/**
+ * The actor that takes over the steps after `step` in this generation. It has no birth if that is 0 or Infinity.
+ * The name is derived, so that two tabs that redate one write agree on it.
  */
 export function successorOf(actor: string, step: number, generation: number): string {
   const id = `${DATED.exec(actor)![3]}${step > 0 ? `-${step}` : ""}`;
-  return generation > 0 ? datedActor(generation, id) : id;
+  return generation > 0 && generation < Infinity ? datedActor(generation, id) : id;
 }
 
 export const lineOf = (seen: Seen): number => seen.get(LINE) ?? 0;

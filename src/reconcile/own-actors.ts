@@ -18,7 +18,7 @@
  */
 
 import { LatestMap } from "../base/bounded-map.ts";
-import { type Era, birthOf, datedActor, dueLineOf, lineOf, successorOf } from "./actor-ages.ts";
+import { type Era, birthFor, birthOf, datedActor, dueLineOf, lineOf, successorOf } from "./actor-ages.ts";
 import type { OwnSteps } from "./redating.ts";
 
 const ACTORS_MAX = 10_000;
@@ -73,8 +73,7 @@ export class OwnActors {
     if (outer?.loan !== undefined && ++outer.lentSteps < STEPS_PER_LOAN)
       return [lentActor(seen, outer.loan), outer.loan.counter * STEPS_PER_LOAN + outer.lentSteps];
     const running = outer?.isFirstStep === true ? outer : undefined;
-    // Another tab may have cached a value whose line is beyond the generation that this page knows.
-    const birth = era === undefined ? Infinity : era.generation < lineOf(vector) ? 0 : era.generation;
+    const birth = birthFor(era?.generation ?? Infinity, lineOf(vector));
     const isCurrent = (actor: string) => birthOf(actor) === birth || outer?.steps.some((own) => own.actor === actor);
     const [actor, step] = this.#repeated(vector, running?.from, era) ??
       seen.find(([actor, step]) => this.#latest.get(actor) === step && isCurrent(actor)) ?? [

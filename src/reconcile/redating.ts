@@ -3,7 +3,7 @@
  * ones by now (`actor-ages.ts`). It works on the stored JSON, since the outbox delivers writes without their buckets.
  */
 
-import { CLOSED, birthOf, successorOf } from "./actor-ages.ts";
+import { CLOSED, LINE, birthFor, birthOf, successorOf } from "./actor-ages.ts";
 
 /** The changes of one actor that a write adds to the value. */
 export interface OwnSteps {
@@ -22,10 +22,12 @@ type Stored =
 /** Changes `json` in place. Returns the new actor, or undefined if the value has none of these steps. */
 export function redate(json: unknown, { actor, after, sum }: OwnSteps, generation: number): string | undefined {
   const stored = (Array.isArray(json) ? json : (json as { $tabring?: unknown } | null)?.$tabring) as Stored | undefined;
-  const successor = successorOf(actor, after, generation);
+  if (stored?.[0] !== "counter/1" && stored?.[0] !== "set/1" && stored?.[0] !== "record/1") return undefined;
+  const [line = 0] = [stored[1].find(([name]) => name === LINE)?.[1] ?? []].flat();
+  const successor = successorOf(actor, after, birthFor(generation, line));
   // Any other actor keeps an entry that cancels the steps, in case a copy of the write has them under the old name.
   const isRenamed = birthOf(actor) === 0 && after === 0;
-  if (stored?.[0] === "counter/1") {
+  if (stored[0] === "counter/1") {
     const entry = stored[1].find(([name, [step]]) => name === actor && step > after && step < CLOSED / 2);
     if (entry === undefined) return undefined;
     const moved: typeof entry = [successor, [entry[1][0], entry[1][1] - sum]];
@@ -33,7 +35,6 @@ export function redate(json: unknown, { actor, after, sum }: OwnSteps, generatio
     Object.assign(entry, moved);
     return successor;
   }
-  if (stored?.[0] !== "set/1" && stored?.[0] !== "record/1") return undefined;
   let isChanged = false;
   for (const [place, entry] of [...stored[1].entries()]) {
     const [name, last] = entry;

@@ -132,7 +132,9 @@ test("each role loads only its own code, within its limit, and no archives or ta
   const ofDynamoDb = /dynamodb\/(?!engine\.load)|big\.js/;
   const withTables = loadedWith(chunks, ...ROLES.member, "table-start.lazy.js", "table-calls.lazy.js");
   expect(withTables.flatMap(({ moduleIds }) => moduleIds).filter((id) => ofDynamoDb.test(id))).toEqual([]);
-  expect(all.filter((id) => ofOtherEntries.test(id))).toEqual([]);
+  // The outbox delivers changes to counters, sets and records even if the page opens no such bucket.
+  const ofOutbox = /\/reconcile\/(actor-ages|redating|canonical-json|stored-writers)\./;
+  expect(all.filter((id) => ofOtherEntries.test(id) && !ofOutbox.test(id))).toEqual([]);
   expect(groups).toHaveLength(1);
   for (const name of Object.keys(parts) as (keyof typeof parts)[])
     expect(bytesOf(parts[name]), name).toBeLessThanOrEqual(BYTES_MAX[name]);
