@@ -8,6 +8,7 @@ import { describe, expect, expectTypeOf, onTestFinished, test, vi } from "vitest
 import { z } from "zod";
 import type { Role, Store } from "../../api.ts";
 import { conflictsOf, record, resolving } from "../../crdt.ts";
+import { newSealKey } from "../../index.ts";
 import { denied, guestRoom } from "../../store/buckets/testing/guest-room.ts";
 import { tabringCollectionOptions } from "../../tanstack-db.ts";
 import {
@@ -234,6 +235,18 @@ describe.each(KINDS)("writes of %s", (_, config) => {
   });
 });
 
+test("two offline tabs share the rows of a sealed bucket", async () => {
+  const { ada, member, cluster, grant, disconnect, reconnect } = await guestRoom(OPEN);
+  const config = { options: { ...record<Expense>(), seal: newSealKey() } };
+  const tabs = [await loaded(ada, config), await loaded(await cluster.add({ grant, sameBrowserAs: 1 }), config)];
+  await disconnect();
+  await saved(tabs[0]!.insert([expense("a/1"), expense("a/2")]));
+  await cluster.pass(1_000);
+  await saved(tabs[1]!.update("a/1", (draft) => void (draft.amount = 2)));
+  await reconnect();
+  for (const each of [...tabs, await loaded(member, config)]) expect(amounts(each)).toEqual({ "a/1": 2, "a/2": 1 });
+});
+
 describe("conflicts", () => {
   async function editApart(config: Config, theirs: Partial<Expense>) {
     const { ada, member, disconnect, reconnect } = await guestRoom(OPEN);
@@ -402,6 +415,24 @@ describe("access", () => {
     await put(member, "g198/2");
     await reconnect(30_000);
     expect([reloaded.size, reloaded.utils.status.current.state]).toEqual([203, "live"]);
+  });
+
+  test("a function chooses the prefixes again after a change of rights, and the live one after `refresh`", async () => {
+    const { ada, member, cluster, setRole } = await guestRoom({ write: ["expenses/a/"] });
+    await put(member, "a/1", "b/1");
+    const groups = ["a/", "b/"];
+    const prefix = (store: Store) => groups.filter((group) => store.can("write", `expenses/${group}1`));
+    const expenses = await loaded(ada, { prefix, followsMax: 1 });
+    const keysAfter = async (change: Promise<unknown>) => {
+      await change.then(() => cluster.pass(500));
+      return Object.keys(amounts(expenses));
+    };
+    expect(await keysAfter(setRole(OPEN))).toEqual(["a/1", "b/1"]);
+    groups.reverse();
+    await expenses.utils.refresh();
+    expect(await keysAfter(put(member, "a/2", "b/2"))).toEqual(["a/1", "b/1", "b/2"]);
+    expect(await keysAfter(setRole({ write: ["expenses/a/"] }))).toEqual(["a/1", "a/2"]);
+    expect(expenses.utils.status.current).toEqual({ state: "live", errors: [], unreadable: [] });
   });
 
   test("a sign-out empties the collection, and `refresh` loads the next user's rows", async () => {
