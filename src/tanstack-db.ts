@@ -141,7 +141,7 @@ const KINDS: Kinds<Given> = {
  *
  * const getKey = (todo: { id: string; text: string }) => todo.id;
  * const todos = createCollection(tabringCollectionOptions({ store, bucket: "todos", getKey }));
- * await todos.insert({ id: crypto.randomUUID(), text: "Buy tea" }).isPersisted.promise;
+ * await todos.insert({ id: crypto.randomUUID(), text: "Buy tea" }).when("settled");
  * ```
  */
 export function tabringCollectionOptions<

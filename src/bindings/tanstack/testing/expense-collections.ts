@@ -50,7 +50,7 @@ export async function loaded(store: Store, config?: Config): Promise<Expenses> {
 export const amounts = (collection: Expenses): Record<string, number> =>
   Object.fromEntries([...collection.keys()].toSorted().map((key) => [key, collection.get(key)!.amount]));
 
-export const saved = (transaction: { isPersisted: { promise: Promise<unknown> } }) => transaction.isPersisted.promise;
+export const saved = (transaction: { when(state: "settled"): Promise<unknown> }) => transaction.when("settled");
 
 /** Records each different state that the collection's listeners can see. */
 export function statesOf(collection: Expenses): Record<string, number>[] {
