@@ -39,6 +39,7 @@ export const REST = [
   "signaling/storage/snapshot.test.ts",
   "signaling/table-history/point-in-time.test.ts",
   "src/bindings/checks/",
+  "src/bindings/tanstack/collection.test.ts",
   "src/bindings/yjs/yjs-guests.test.ts",
   "src/files/collection.test.ts",
   "src/files/device-first.test.ts",
