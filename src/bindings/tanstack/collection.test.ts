@@ -435,6 +435,17 @@ describe("access", () => {
     expect(expenses.utils.status.current).toEqual({ state: "live", errors: [], unreadable: [] });
   });
 
+  test("rows come and go within a second when a server changes the user's scopes", async () => {
+    const { member, cluster, issue } = await guestRoom(ROLE);
+    await put(member, "a/1", "b/1");
+    await member.addScopes("bob", ["a"]);
+    const expenses = await loaded(await cluster.add({ grant: await issue({ user: "bob" }) }), { prefix: ofScopes });
+    expect(amounts(expenses)).toEqual({ "a/1": 1 });
+    await member.setScopes("bob", ["b"]);
+    await cluster.pass(1_000);
+    expect([amounts(expenses), expenses.utils.status.current.errors]).toEqual([{ "b/1": 1 }, []]);
+  });
+
   test("a sign-out empties the collection, and `refresh` loads the next user's rows", async () => {
     const { member, cluster, issue, disconnect, reconnect } = await guestRoom(ROLE);
     await put(member, "a/1", "b/1");
