@@ -307,7 +307,7 @@ describe("rows", () => {
     await ada.put("expenses/b/bytes", Uint8Array.of(123));
     await stored(ada).putMany([
       ["a/2", "text"],
-      ["b/forged", expense("a/1", 99)],
+      ["b/forged", expense("a/9", 99)],
       ["b/1", { ...expense("b/1"), $author: "bob", $key: "a/1" }],
     ]);
     await cluster.pass(1_000);
