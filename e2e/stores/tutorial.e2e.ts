@@ -1,0 +1,111 @@
+/** Builds the tutorial's application from the repository's sources, and follows the steps that end the tutorial. */
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { type Page, expect, test } from "@playwright/test";
+import { build } from "vite";
+
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+const FOLDER = "e2e/support/tutorial";
+
+let server: ChildProcess | undefined;
+
+/** Resolves with the address that the server prints. */
+async function startServer(port: string): Promise<URL> {
+  const child = spawn(process.execPath, ["--import", "tsx", join(ROOT, FOLDER, "server.ts")], {
+    cwd: test.info().outputPath(),
+    env: { ...process.env, PORT: port, TSX_TSCONFIG_PATH: join(ROOT, "tsconfig.json") },
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  server = child;
+  for await (const line of createInterface(child.stdout)) if (line.startsWith("Open ")) return new URL(line.slice(5));
+  throw new Error("The tutorial's server exited without printing its address.");
+}
+
+async function stopServer(): Promise<void> {
+  if (server?.kill("SIGINT")) await once(server, "exit");
+}
+test.afterEach(stopServer);
+
+const press = (page: Page, name: string) => page.getByRole("button", { name }).first().click();
+const expectNotes = (page: Page, ...notes: string[]) =>
+  expect(page.locator("li")).toHaveText(notes.map((note) => `${note} Delete`));
+
+async function signIn(page: Page, user: string, password: string): Promise<void> {
+  await page.getByLabel("Name").fill(user);
+  await page.getByLabel("Password").fill(password);
+  await press(page, "Sign in");
+}
+
+async function add(page: Page, text: string): Promise<void> {
+  await page.getByLabel("Note").fill(text);
+  await press(page, "Add");
+}
+
+test("the tutorial shows every file of its application in full", () => {
+  const page = readFileSync(join(ROOT, "docs/tutorial.md"), "utf8");
+  for (const name of readdirSync(join(ROOT, FOLDER)))
+    expect(page).toContain(`file=${FOLDER}/${name}\n${readFileSync(join(ROOT, FOLDER, name), "utf8")}\`\`\``);
+});
+
+test("two users of the tutorial's application share a group, within its role and its check", async ({ browser }) => {
+  await build({
+    root: join(ROOT, FOLDER),
+    configFile: false,
+    logLevel: "error",
+    resolve: { alias: { tabring: join(ROOT, "src/index.ts") } },
+    build: { outDir: test.info().outputPath("dist") },
+  });
+  const { href, port } = await startServer("0");
+  await using ada = await browser.newPage();
+  await using bob = await browser.newPage();
+  for (const page of [ada, bob]) await page.goto(href);
+  await signIn(bob, "bob", "engine");
+  await expect(bob.getByText("Wrong name or password.")).toBeVisible();
+  await bob.goto(href);
+  expect(await (await bob.request.get(`${href}grant`)).json()).toBeNull();
+  expect((await bob.request.post(`${href}join?group=lobby`)).status()).toBe(403);
+  expect((await bob.request.get(`${href}.tabring/tabring.identity`)).status()).toBe(404);
+  await signIn(ada, "ada", "engine");
+  await signIn(bob, "bob", "bridge");
+
+  await press(ada, "Join lobby");
+  await add(ada, "Tea");
+  await expectNotes(ada, "ada: Tea");
+  await expect(ada.locator("#saved")).toHaveText("Saved.");
+  await expect(bob.locator("#status")).toHaveText("Online.");
+  await expectNotes(bob);
+  await press(bob, "Join lobby");
+  await add(bob, "Jam");
+  for (const page of [ada, bob]) await expectNotes(page, "ada: Tea", "bob: Jam");
+
+  await press(bob, "Delete");
+  await expect(bob.getByRole("alert")).toContainText("This is not your note.");
+  await expectNotes(bob, "ada: Tea", "bob: Jam");
+  await press(ada, "Delete");
+  await expectNotes(bob, "bob: Jam");
+  await press(bob, "Leave lobby");
+  await expectNotes(bob);
+
+  await stopServer();
+  await expect(ada.locator("#status")).toContainText("Offline");
+  await add(ada, "Milk");
+  await expect(ada.locator("#saved")).toHaveText("Saved on this device only.");
+  await press(ada, "Sign out");
+  await expect(ada.getByRole("alert")).not.toBeEmpty();
+  await expectNotes(ada, "bob: Jam", "ada: Milk");
+  await startServer(port);
+  await expect(ada.locator("#saved")).toHaveText("Saved.");
+
+  await ada.reload();
+  await signIn(ada, "ada", "engine");
+  await expectNotes(ada, "bob: Jam", "ada: Milk");
+  await Promise.all([ada.waitForResponse("**/sign-out"), press(ada, "Sign out")]);
+  await expectNotes(ada);
+  await expect(ada.getByLabel("Password")).toBeVisible();
+  expect(await (await ada.request.get(`${href}grant`)).json()).toBeNull();
+});
