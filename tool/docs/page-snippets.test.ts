@@ -30,8 +30,8 @@ function validateCommand(line: string): string | undefined {
     return file === undefined ? undefined : `there is no file ${file}`;
   }
   if (program !== "npm") return `only npm and npx can be checked, not ${program}`;
-  // The tests in e2e/package cover these two commands.
-  if (["install", "pack"].includes(rest[0] ?? "")) return undefined;
+  // The tests in e2e/package cover `install` and `pack`. The other two only write a package.json.
+  if (["install", "pack", "init", "pkg"].includes(rest[0] ?? "")) return undefined;
   const name = rest[0] === "run" ? rest[1] : rest[0];
   if (scripts[name ?? ""] === undefined) return `package.json has no script ${name}`;
   const given = rest.slice(rest[0] === "run" ? 2 : 1);

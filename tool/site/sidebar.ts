@@ -8,7 +8,7 @@ import { ROOT } from "./paths.ts";
 const docs = (...names: string[]): string[] => names.map((name) => `docs/${name}.md`);
 
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  Start: ["README.md", ...docs("tutorial", "applications")],
+  Start: ["README.md", ...docs("concepts", "tutorial", "applications")],
   Build: [
     ...docs("api", "concurrent-writes", "offline", "access", "groups", "files", "schemas", "checks", "channels"),
     ...docs("sealed", "queries", "frameworks", "playwright", "inspector"),

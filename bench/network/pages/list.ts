@@ -1,4 +1,4 @@
-/** The tutorial's page: it opens the store of its invite link and follows one list. */
+/** A minimal page: it opens the store of its invite link and follows one list. */
 
 import { type LiveList, type Store, openStore, parseInvite } from "tabring";
 import { startProbe } from "./probe.ts";
