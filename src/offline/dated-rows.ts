@@ -49,7 +49,7 @@ export function redated(row: Row, era: Era | undefined, isNew: boolean): Row | u
     return actor === undefined ? [] : [{ actor, after: own.after, sum: 0 }];
   });
   const value = json === undefined ? stored : withDeadline(utf8Encode(JSON.stringify(json)), deadlineOf(stored));
-  const next = { ...row, steps, write: { ...row.write!, value }, ...(isNew && { since: UNSENT }) };
+  const next = { ...row, steps, write: { ...row.write, value }, ...(isNew && { since: UNSENT }) };
   if (!row.isStored) return next;
   // This member's own replica has the former value under the entry's dot and id, so a new version must replace it.
   const operation = (row.operation.slice(0, -4) + halfId(row.operation, generation).slice(0, 4)) as OperationId;

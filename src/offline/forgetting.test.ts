@@ -361,7 +361,7 @@ test("a stored write is confirmed although its clock has entries that were forgo
   const spare = { actor: `${nodeId(9)}${"0".repeat(16)}` as Actor, counter: 1 };
   const row: Row = {
     key: "notes/a" as Key,
-    operation: siblings[0]!.operation as OperationId,
+    operation: siblings[0]!.operation,
     at: cluster.memory.clock.wall(),
     w: undefined,
     clock: joinClocks(clock, marked({ clock: [spare], siblings: [{ dots: clock, value: [] } as never] }, 1, 0).clock),
