@@ -74,9 +74,9 @@ let installation;
 /** Installs the package outside the repository and builds sample projects with it. Runs only once. */
 const installPackage = () => (installation ??= program(["e2e/package/run.ts"], BACKGROUND));
 
-async function boardTests() {
+async function starterTests() {
   await installPackage();
-  return program(["e2e/package/run-board.ts"]);
+  return program(["e2e/package/run-starter.ts"]);
 }
 
 async function unitTests(command) {
@@ -104,7 +104,7 @@ const FOREGROUND_STEPS = [
   ["both", "unit", "unit, property and contract tests", unitTests],
   ["both", "e2e", "build of the demo", demo],
   ["rest", "e2e", "build of the documentation site", () => program(["tool/site/build.ts"])],
-  ["rest", "e2e", "the board example's own tests, with the installed package", boardTests],
+  ["rest", "e2e", "the starter's own tests, with the installed package", starterTests],
   ["both", "e2e", "tests in real tabs", browserTests],
 ];
 

@@ -26,7 +26,7 @@ export function commonFlags(timeoutMs = TIMEOUT_MS): Flags {
 
 /** A command's own flags, followed by the common ones that apply to it and that it does not describe itself. */
 function flagsOf({ flags, isOffline, timeoutMs }: Command): Flags {
-  const omitted = [...Object.keys(flags), ...(isOffline === true ? ["link-file", "timeout"] : [])];
+  const omitted = [...Object.keys(flags), ...(isOffline === true ? ["link-file", "data", "timeout"] : [])];
   const common = Object.entries(commonFlags(timeoutMs)).filter(([name]) => !omitted.includes(name));
   return { ...flags, ...Object.fromEntries(common) };
 }

@@ -11,6 +11,7 @@ import { jsonLine } from "./printable.ts";
 import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
 
 const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
+  create: async () => (await import("./create.ts")).create,
   status: async () => (await import("./status.ts")).status,
   get: async () => (await import("./get.ts")).get,
   put: async () => (await import("./put.ts")).put,

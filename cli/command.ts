@@ -15,7 +15,7 @@ export interface Command {
   /** Paragraphs and examples for the command's own `--help`. */
   readonly details: string;
   readonly flags: Flags;
-  /** The command never connects, so it takes neither `--link-file` nor `--timeout`. */
+  /** The command never connects, so it lacks the common flags `--link-file`, `--data` and `--timeout`. */
   readonly isOffline?: boolean;
   /** The default of `--timeout`, if it is not the usual one. */
   readonly timeoutMs?: number;

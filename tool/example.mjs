@@ -1,4 +1,4 @@
-/** `npm run example NAME`: serves an application from `examples/` with Vite or its own server, passing on flags. */
+/** `npm run example NAME`: serves an application from `examples/` with Vite, passing on flags. */
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -11,6 +11,11 @@ requireNode();
 const examples = join(root, "examples");
 const names = readdirSync(examples).filter((name) => existsSync(join(examples, name, "index.html")));
 const [name, ...flags] = process.argv.slice(2);
+if (["login", "board", "starter"].includes(name)) {
+  console.error('The starter has replaced the examples "login" and "board". It runs in a folder of its own:');
+  console.error("  npm install\n  npx tabring create ../my-app");
+  process.exit(2);
+}
 if (!names.includes(name)) {
   console.error(`Name one of the examples: ${names.join(", ")}. For instance: npm run example todo -- --host`);
   for (const [flag, use] of Object.entries(FLAGS)) console.error(`  --${flag}  ${use}`);
@@ -21,11 +26,6 @@ await import("./package/build-package.mjs");
 
 // Run the server in this process, so that it receives Ctrl-C directly and only once.
 process.chdir(join(examples, name));
-const hasOwnServer = existsSync("server.ts");
-const program = hasOwnServer ? join(examples, name, "server.ts") : join(root, "node_modules", "vite", "bin", "vite.js");
-if (hasOwnServer) {
-  await (await import("vite")).build({ configFile: "../vite.config.ts", logLevel: "error" });
-  (await import("tsx/esm/api")).register();
-}
-process.argv = [process.execPath, program, ...(hasOwnServer ? [] : ["--config", "../vite.config.ts"]), ...flags];
+const program = join(root, "node_modules", "vite", "bin", "vite.js");
+process.argv = [process.execPath, program, "--config", "../vite.config.ts", ...flags];
 await import(pathToFileURL(program).href);

@@ -12,7 +12,7 @@ import { PLAIN_HTTP_FLAGS, overPlainHttp } from "../support/plain-http.ts";
 import { outside, USER_ENV } from "./folders.ts";
 
 interface Program {
-  /** The first invite link, or sign-in address, that the program printed. */
+  /** The first invite link that the program printed. */
   readonly invite: string;
 }
 
@@ -38,7 +38,7 @@ const withPrograms = base.extend<{
       return new Promise((resolve, reject) => {
         for (const stream of [child.stdout, child.stderr])
           stream.setEncoding("utf8").on("data", (text: string) => {
-            const invite = /(http\S+secret=\S+|(?<=Sign in at )\S+)\s/.exec((output += text))?.[1];
+            const invite = /(http\S+secret=\S+)\s/.exec((output += text))?.[1];
             if (invite !== undefined) resolve({ invite });
           });
         closed.then(() => reject(new Error(`npx ${args.join(" ")} exited with this output:\n${output}`)), reject);

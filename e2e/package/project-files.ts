@@ -144,10 +144,6 @@ export const BUNDLED_PROJECTS = {
       entryPoints: ["first.ts"], outdir: "site/esbuild", bundle: true, format: "esm", splitting: true, minify: true,
     });
     assert.deepEqual(warnings, []);
-    await esbuild.build({
-      entryPoints: ["examples/login/server.ts"], outfile: "login-server.js",
-      bundle: true, format: "esm", packages: "external",
-    });
 
     const stats = await promisify(webpack)({
       entry: "./first.js", output: { path: resolve("site/webpack") },

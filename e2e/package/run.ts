@@ -1,9 +1,11 @@
 /**
  * Installs the package as users do, from a tarball and from a git URL, into fresh folders outside the repository.
  * Checks the installed package, and builds the examples and one project for each bundler, which the Playwright project
- * "package" then runs. The folders remain until the next run; `--clean` removes them and does nothing else.
+ * "package" then runs, and the starter, which `run-starter.ts` tests. The folders remain until the next run; `--clean`
+ * removes them and does nothing else.
  *
- * All versions are pinned: the package's dependencies by the repository's lock file, the tools by that of `projects/`.
+ * All versions are pinned: the package's dependencies by the repository's lock file, the tools by that of `projects/`,
+ * and the starter's packages by its own.
  */
 
 import assert from "node:assert/strict";
@@ -166,6 +168,17 @@ await step("the types pass TypeScript 7 in strict mode, with nothing else instal
   node(fromGit, join(ROOT, "node_modules/@typescript/native/bin/tsc")),
 );
 await step("the types of every entry point pass in strict mode", () => node(fromTarball, "check-every.js"));
+await step("the installed command creates the starter, which installs, builds and passes the lint rules", () => {
+  const starter = outside("starter");
+  node(outside(), join(fromGit, "node_modules/tabring/dist/signaling/main.js"), "create", "starter");
+  const namesIn = (folder: string): string[] => readdirSync(folder).map((name) => name.replace(/^\./, ""));
+  assert.deepEqual(namesIn(starter).sort(), [...namesIn(join(ROOT, "starter")), basename(tarball())].sort());
+  run(starter, "npm", "install");
+  run(starter, "npm", "run", "build");
+  // The repository lacks the starter's packages, so its types are known only here.
+  cpSync(join(ROOT, ".oxlintrc.json"), join(starter, ".oxlintrc.json"));
+  run(starter, "npm", "exec", "--prefix", ROOT, "--no", "--", "oxlint", "--max-warnings", "0");
+});
 await step("the examples pass the type check", () =>
   node(
     join(fromTarball, "examples"),

@@ -86,6 +86,25 @@ test("a guest reads its files after an offline reload, and a page without `files
   expect([(await photos.versions("own")).length, phone.errors]).toEqual([1, []]);
 });
 
+test("an upload that is cancelled halfway leaves nothing, also after a reload", async ({ tabring }) => {
+  const ada = await tabring.device("ada");
+  await tabring.online();
+  await ada.page.addScriptTag({ url: "/files.js" });
+  const outcome = await ada.evaluate((store) => {
+    const abort = new AbortController();
+    const onProgress = ({ loaded }: filesModule.FileProgress) => loaded > 0 && abort.abort();
+    const blob = new Blob([new Uint8Array(10_000_000)]);
+    const put = bundle.files(store, "photos").put("huge", blob, { signal: abort.signal, onProgress });
+    return put.then(() => "stored", String);
+  });
+  expect(outcome).toContain("AbortError");
+  await ada.page.reload();
+  await ada.page.addScriptTag({ url: "/files.js" });
+  await tabring.converged();
+  expect(await ada.evaluate((store) => bundle.files(store, "photos").list())).toEqual([]);
+  expect(ada.errors).toEqual([]);
+});
+
 test("a file whose page reloads before it has read the Blob arrives whole", async ({ tabring }) => {
   const { store: server } = tabring.server;
   const limits = { valueBytes: 2 ** 19, bytesPerSecond: 2 ** 26 };

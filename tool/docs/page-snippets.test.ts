@@ -23,7 +23,7 @@ function validateCommand(line: string): string | undefined {
   const [program, ...rest] = words.filter((word) => word !== "" && !/^[A-Z_]+=/.test(word));
   if (program === undefined) return undefined;
   if (program === "npx") {
-    const [tool = "", ...given] = rest;
+    const [tool = "", ...given] = rest[0] === "--package" ? rest.slice(2) : rest;
     if (tool === "tabring") return validateCommand(["npm start --", ...given].join(" "));
     if (!existsSync(`${ROOT}node_modules/.bin/${tool}`)) return `there is no tool ${tool}`;
     const file = given.find((word) => word.includes("/") && !existsSync(ROOT + word));

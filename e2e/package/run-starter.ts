@@ -1,6 +1,6 @@
 /**
- * Runs the board example's own Playwright tests as a user would: in the project that `run.ts` has installed outside the
- * repository, with that project's Playwright. Only the path of the browser comes from here.
+ * Runs the starter's own Playwright tests as a user would: in the application that `run.ts` has created, installed and
+ * built outside the repository, with that application's Playwright. Only the path of the browser comes from here.
  */
 
 import { spawnSync } from "node:child_process";
@@ -9,10 +9,10 @@ import { chromium } from "@playwright/test";
 import { CHROMIUM_PATH, chromiumLaunch } from "../support/browser.ts";
 import { outside, ROOT, USER_ENV } from "./folders.ts";
 
-const output = join(ROOT, "test-results", "board");
-const command = ["node_modules/@playwright/test/cli.js", "test", "-c", "examples/board", "--forbid-only"];
+const output = join(ROOT, "test-results", "starter");
+const command = ["node_modules/@playwright/test/cli.js", "test", "--forbid-only"];
 const { status } = spawnSync(process.execPath, [...command, "--workers=2", "--reporter=list", `--output=${output}`], {
-  cwd: outside("tarball"),
+  cwd: outside("starter"),
   env: { ...USER_ENV, [CHROMIUM_PATH]: chromiumLaunch().executablePath ?? chromium.executablePath() },
   stdio: "inherit",
 });

@@ -1,0 +1,61 @@
+/** The server: it keeps all data, decides what users may do, and serves the page. The tests start it too. */
+
+import type { Server } from "node:http";
+import { fileURLToPath } from "node:url";
+import compression from "compression";
+import express, { type ErrorRequestHandler, type RequestHandler } from "express";
+import { check, startServer, type TabringServer } from "tabring/server";
+import { ZodError } from "zod";
+import { EXPENSES } from "../shared/data.ts";
+import { accountRoutes } from "./accounts.ts";
+import { groupRoutes } from "./groups.ts";
+
+const DIST = fileURLToPath(new URL("../dist", import.meta.url));
+
+interface Setup {
+  /** A server that is listening. */
+  readonly http: Server;
+  readonly dataFolder: string;
+  /** Serves the page. The default serves the result of `npm run build`. */
+  readonly pages?: RequestHandler | undefined;
+}
+
+export async function startApp({ http, dataFolder, pages = express.static(DIST) }: Setup): Promise<TabringServer> {
+  // A page can be altered, so the server applies the schema too, and checks the payer.
+  const expenses = check({
+    ...EXPENSES,
+    allow: ({ key, value, writer }) =>
+      value === undefined ||
+      (value.id === key && writer.isUser(value.payer)) ||
+      "You can enter only your own expenses.",
+  });
+  const options = { capacity: 1, checks: { expenses }, ownClusterOnly: true, onNotice: console.warn };
+  const server = await startServer({ http, dataFolder, ...options });
+  const { store } = server;
+  await store.ready();
+
+  // {scope} stands for each of the user's groups, and {self} for the user. Whatever is not listed is refused.
+  await store.setRole("user", {
+    read: ["groups/{scope}", "expenses/{scope}/", "receipts/*/{scope}/"],
+    write: ["expenses/{scope}/{self}/", "receipts/*/{scope}/{self}/"],
+    checked: ["expenses"],
+    limits: { storedBytes: 200_000_000, bytesPerSecond: 1_000_000 },
+  });
+
+  const app = express();
+  // Behind a proxy, the visitor's address and protocol come from the proxy's headers.
+  app.set("trust proxy", Number(process.env["PROXIES"]) || false);
+  app.use(compression(), express.json({ limit: "2kb" }));
+  app.use("/api", await accountRoutes(store), groupRoutes(store));
+  app.use(pages, answerError);
+  http.on("request", app);
+  return server;
+}
+
+const answerError: ErrorRequestHandler = (error: Error & { status?: number }, _request, response, _next) => {
+  if (error instanceof ZodError) return response.status(400).json({ error: error.issues[0]?.message });
+  // A Refusal has a status, and so have Express's own errors, such as for a body that is not JSON.
+  if (Number(error.status) < 500) return response.status(error.status!).json({ error: error.message });
+  console.error(error);
+  return response.status(500).json({ error: "The server failed. Please try again." });
+};

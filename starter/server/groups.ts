@@ -1,0 +1,76 @@
+/**
+ * Groups. A group's id is a scope of each of its members, and open pages gain or lose access when their scopes change.
+ *
+ * A user is listed before getting the scope, and loses the scope before being unlisted. So even after a crash, nobody
+ * has access who is not listed.
+ */
+
+import { Router } from "express";
+import type { Store } from "tabring";
+import { files } from "tabring/files";
+import { z } from "zod";
+import type { Group } from "../shared/data.ts";
+import { newToken, userOf } from "./accounts.ts";
+import { Refusal } from "./refusal.ts";
+
+/** The page follows the name of each group, and a role allows 64 live values by default. */
+const GROUPS_MAX = 50;
+const MEMBERS_MAX = 500;
+
+const Id = z.string().regex(/^[0-9a-f]{32}$/, "This link is incomplete. Ask for a new one.");
+const Name = z.string().trim().min(1, "A group needs a name.").max(60);
+
+export function groupRoutes(store: Store): Router {
+  const groups = store.bucket<Group>("groups");
+  const receipts = files(store, "receipts");
+  const routes = Router();
+
+  // Changes run one at a time, so that a removal cannot come between the two steps of a join.
+  let last: Promise<unknown> = Promise.resolve();
+  function route<Body>(path: string, Body: z.ZodType<Body>, change: (user: string, body: Body) => Promise<string>) {
+    routes.post(path, async (request, response) => {
+      const [user, body] = [await userOf(store, request), Body.parse(request.body)];
+      last = last.catch(() => undefined).then(() => change(user, body));
+      response.json({ id: await last });
+    });
+  }
+
+  async function admit(user: string, id: string, group: Group): Promise<string> {
+    if ((await store.scopes(user)).length >= GROUPS_MAX) throw new Refusal(409, "You are in too many groups.");
+    if (group.members.length >= MEMBERS_MAX) throw new Refusal(409, "This group is full.");
+    await groups.put(id, { ...group, members: [...new Set([...group.members, user])] });
+    await store.addScopes(user, [id]);
+    return id;
+  }
+
+  route("/groups/create", z.object({ name: Name }), (user, { name }) =>
+    admit(user, newToken(), { name, members: [], invitation: newToken() }),
+  );
+
+  route("/groups/join", z.object({ id: Id, invitation: Id }), async (user, { id, invitation }) => {
+    const { value: group } = await groups.get(id);
+    if (group?.invitation !== invitation) throw new Refusal(403, "This invitation has ended. Ask for a new one.");
+    return admit(user, id, group);
+  });
+
+  route("/groups/remove", z.object({ id: Id, member: z.string() }), async (user, { id, member }) => {
+    const { value: group } = await groups.get(id);
+    if (!group?.members.includes(member) || (user !== member && user !== group.members[0]))
+      throw new Refusal(403, "You cannot remove this member.");
+    await store.removeScopes(member, [id]);
+    const members = group.members.filter((other) => other !== member);
+    // A removed member knows the invitation, and could return with it.
+    const invitation = user === member ? group.invitation : newToken();
+    if (members.length > 0) await groups.put(id, { ...group, members, invitation });
+    else await deleteGroup(id);
+    return id;
+  });
+
+  async function deleteGroup(id: string): Promise<void> {
+    await groups.delete(id);
+    await store.bucket("expenses").clear({ prefix: `${id}/` });
+    for (const { name } of await receipts.list({ prefix: `${id}/` })) await receipts.delete(name);
+  }
+
+  return routes;
+}

@@ -1,0 +1,31 @@
+/** The application's data, as both the page and the server see it. */
+
+import { record } from "tabring/crdt";
+import { z } from "zod";
+
+/** The bucket "groups" has one of these for each group's id. Only the server writes it. */
+export interface Group {
+  readonly name: string;
+  /** In the order in which they joined. The first one may remove the others. */
+  readonly members: readonly string[];
+  /** Whoever has this code can join. */
+  readonly invitation: string;
+}
+
+export const Expense = z.object({
+  /** The expense's key, `group/person/random`, and also the name of its receipt. */
+  id: z.string(),
+  title: z.string().trim().min(1).max(100),
+  cents: z.int().min(1).max(100_000_000),
+  payer: z.string(),
+  at: z.int(),
+});
+export type Expense = z.infer<typeof Expense>;
+
+/** The options of the bucket "expenses". A record merges by field, so a new title does not undo a new amount. */
+export const EXPENSES = { ...record<Expense>(), schema: Expense };
+
+/** Returns a cookie's value from `document.cookie` or a Cookie header. */
+export function cookieOf(cookies: string | undefined, name: string): string | undefined {
+  return new RegExp(`(?:^|; )${name}=([^;]+)`).exec(cookies ?? "")?.[1];
+}

@@ -1,0 +1,86 @@
+/** Opens the store for the signed-in user. */
+
+import { useState } from "react";
+import { UnsentWritesError } from "tabring";
+import { TabringProvider, useStore } from "tabring/react";
+import { useRegisterSW } from "virtual:pwa-register/react";
+import { useAction } from "./action.tsx";
+import { Groups } from "./Groups.tsx";
+import { endSession, fetchGrant, readAccount } from "./session.ts";
+import { SignIn } from "./SignIn.tsx";
+import { Status } from "./Status.tsx";
+
+export function App() {
+  const [account, setAccount] = useState(readAccount);
+  const signIn = <SignIn onSignedIn={() => setAccount(readAccount())} />;
+  return (
+    <>
+      <NewVersion />
+      {account === undefined ? (
+        signIn
+      ) : (
+        <TabringProvider
+          key={account.cookie}
+          user={account.user}
+          options={{
+            cluster: account.cluster,
+            seeds: [`${location.origin.replace("http", "ws")}/signal`],
+            grant: () => fetchGrant(account.user),
+          }}
+          fallback={<p>Opening …</p>}
+          signedOut={signIn}
+        >
+          <header className="row">
+            <h1>Expenses</h1>
+            <SignOut user={account.user} />
+          </header>
+          <Status>
+            <Groups user={account.user} />
+          </Status>
+        </TabringProvider>
+      )}
+    </>
+  );
+}
+
+function SignOut({ user }: { user: string }) {
+  const store = useStore();
+  const { run, isBusy, alert } = useAction();
+
+  /** Deletes the user's data from this browser, and signs out in all its tabs. */
+  async function signOut() {
+    // The page looks signed out as soon as the store closes, so the session must not wait for the deletion.
+    const stop = store.on("status", ({ signedOut }) => signedOut && endSession());
+    try {
+      await store.signOut();
+    } catch (error) {
+      if (!(error instanceof UnsentWritesError)) throw error;
+      if (!confirm("Some changes are only on this device. Sign out and lose them?")) return;
+      await store.signOut({ discardUnsent: true });
+    } finally {
+      stop();
+    }
+  }
+
+  return (
+    <>
+      <small>{user}</small>
+      <button disabled={isBusy} onClick={() => run(signOut)}>
+        Sign out
+      </button>
+      {alert}
+    </>
+  );
+}
+
+/** Registers the service worker, and offers a new build once it has been downloaded. */
+function NewVersion() {
+  const { needRefresh, updateServiceWorker } = useRegisterSW();
+  if (!needRefresh[0]) return null;
+  return (
+    <aside className="card row">
+      <span>A new version is ready.</span>
+      <button onClick={() => void updateServiceWorker()}>Reload</button>
+    </aside>
+  );
+}

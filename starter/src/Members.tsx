@@ -1,0 +1,36 @@
+import type { Group } from "../shared/data.ts";
+import { useAction } from "./action.tsx";
+import { post } from "./session.ts";
+
+export function Members({ id, group, user }: { id: string; group: Group; user: string }) {
+  const { run, isBusy, alert } = useAction();
+
+  function remove(member: string) {
+    const question = member === user ? `Leave ${group.name}?` : `Remove ${member}? The invitation link will change.`;
+    const warning = group.members.length === 1 ? " You are its last member, so its expenses will be deleted." : "";
+    if (confirm(question + warning)) run(() => post("groups/remove", { id, member }));
+  }
+
+  return (
+    <section>
+      <h3>Members</h3>
+      <ul aria-label="Members">
+        {group.members.map((member) => (
+          <li key={member} className="row">
+            <span>{member}</span>
+            {(member === user || user === group.members[0]) && (
+              <button disabled={isBusy} onClick={() => remove(member)}>
+                {member === user ? "Leave" : "Remove"}
+              </button>
+            )}
+          </li>
+        ))}
+      </ul>
+      {alert}
+      <label>
+        Invitation link
+        <input readOnly value={`${location.origin}/#${id}.${group.invitation}`} onFocus={(e) => e.target.select()} />
+      </label>
+    </section>
+  );
+}

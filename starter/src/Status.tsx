@@ -1,0 +1,64 @@
+/** Says whether the user's changes have reached the server, and shows those that were not saved. */
+
+import { createContext, type ReactNode, use, useEffect, useState } from "react";
+import type { RefusedWrite } from "tabring";
+import { useLive, useStatus, useStore } from "tabring/react";
+import { Expense } from "../shared/data.ts";
+import { useAction } from "./action.tsx";
+import { describe } from "./money.ts";
+
+type Watch = (what: string, write: Promise<unknown> | undefined) => void;
+
+const WatchContext = createContext<Watch>(() => undefined);
+
+/** Returns a function that reports a write if it fails, even after the component that made it has gone. */
+export const useWatch = (): Watch => use(WatchContext);
+
+export function Status({ children }: { children: ReactNode }) {
+  const store = useStore();
+  const { reason } = useStatus();
+  // A write that is refused while its call waits makes the call reject. One that is refused later is listed here.
+  const refused = useLive(store.refusedWrites);
+  const [failures, setFailures] = useState<readonly string[]>([]);
+  const isSaved = useLive(store.unspread) + refused.length + failures.length === 0;
+
+  const report = (text: string) => setFailures((earlier) => [...earlier, text]);
+  const watch: Watch = (what, write) =>
+    void write?.catch((error: Error) => report(`${what} was not saved. ${error.message}`));
+  useEffect(() => store.on("undeliverable", ({ error }) => report(error.message)), [store]);
+
+  return (
+    <main>
+      <p role="status">
+        {reason} {isSaved && "All changes are saved."}
+      </p>
+      {failures.map((text, i) => (
+        <p key={i} role="alert">
+          {text}
+        </p>
+      ))}
+      {failures.length > 0 && <button onClick={() => setFailures([])}>Dismiss</button>}
+      {refused.map((write) => (
+        <Refused key={`${write.key} ${write.at}`} write={write} />
+      ))}
+      <WatchContext value={watch}>{children}</WatchContext>
+    </main>
+  );
+}
+
+function Refused({ write }: { write: RefusedWrite }) {
+  const { run, alert } = useAction();
+  const { data: expense } = Expense.safeParse(write.value);
+  const other = write.deleted ? "A deletion" : write.key.startsWith("receipts/") ? "A receipt" : "A change";
+  return (
+    <section className="card" aria-label="Refused change">
+      <strong>{expense ? describe(expense) : other} was not saved.</strong>
+      <small>{write.error.message}</small>
+      {alert}
+      <div className="row">
+        <button onClick={() => run(() => write.retry())}>Try again</button>
+        <button onClick={() => run(() => write.discard())}>Discard</button>
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,22 @@
+/** Runs what a button or form does, and shows why it failed. */
+
+import { type SubmitEvent, useState } from "react";
+
+export function useAction() {
+  const [problem, setProblem] = useState<string>();
+  const [isBusy, setBusy] = useState(false);
+  const run = (action: () => Promise<unknown>) => {
+    setProblem(undefined);
+    setBusy(true);
+    action()
+      .catch((error: Error) => setProblem(error.message))
+      .finally(() => setBusy(false));
+  };
+  return { run, isBusy, alert: problem && <p role="alert">{problem}</p> };
+}
+
+/** Keeps the browser from sending the form, and returns its fields together with the button that was pressed. */
+export function fieldsOf<Fields>(event: SubmitEvent<HTMLFormElement>): Fields {
+  event.preventDefault();
+  return Object.fromEntries(new FormData(event.currentTarget, event.nativeEvent.submitter)) as Fields;
+}
