@@ -35,6 +35,8 @@ export class GuestOutbox implements GuestDelivery {
   readonly #requests: RequestHost;
   readonly #device: Device;
   readonly #disputed = new WeakMap<Row, number>();
+  /** The entries that have failed a check when this tab sent them. A check sees the sender's role and scopes. */
+  readonly #invalid = new WeakSet<Row>();
   #progressAt: Millis = 0;
 
   constructor(store: StoreHost, requests: RequestHost, device: Device) {
@@ -62,7 +64,7 @@ export class GuestOutbox implements GuestDelivery {
   deferralOf(row: Row): Millis {
     const [own, { origin = own }] = [this.origin, row];
     const isOwn = origin.terms === own.terms && (!this.hasEnded || origin.grant === own.grant);
-    if (isOwn || this.refusalOf(row) === undefined) return 0;
+    if (isOwn || (this.refusalOf(row) === undefined && !this.#invalid.has(row))) return 0;
     if (origin.grant !== undefined || own.grant !== undefined) return Infinity;
     const quietSince = Math.max(this.#progressAt, this.#device.contact.changedAt);
     return Math.max(0, quietSince + ORPHANED_MS - this.#requests.now());
@@ -90,7 +92,9 @@ export class GuestOutbox implements GuestDelivery {
     const dot = loanIn(error);
     // The record of a file's upload names the dot of its manifest, so that dot must stay.
     if (dot !== undefined && !row.isStored && row.file === undefined) return this.#borrow(row, dot);
-    if (!(error instanceof AccessError) || !this.#isFinal(row, error)) return false;
+    if (!(error instanceof AccessError)) return false;
+    if (error.reason === "invalid") this.#invalid.add(row);
+    if (!this.#isFinal(row, error)) return false;
     const hasArrived = row.isStored || (await this.#hasArrived(row));
     if (hasArrived === undefined) return this.#throttle();
     const { outbox } = this.#device;

@@ -98,6 +98,8 @@ export class CollectionSync {
 
   /** A write that was made before the cleanup still goes ahead after it. */
   includes(key: string): boolean {
+    // The event "status" comes a moment after the status has changed, so a new group may not have its list yet.
+    if (this.lists.listOf(key) === undefined) this.choosePrefixes();
     return this.#isStopped || this.lists.listOf(key) !== undefined;
   }
 

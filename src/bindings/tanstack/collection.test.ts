@@ -446,6 +446,16 @@ describe("access", () => {
     expect([amounts(expenses), expenses.utils.status.current.errors]).toEqual([{ "b/1": 1 }, []]);
   });
 
+  test("a row can be inserted into a new group as soon as the grant has been renewed", async () => {
+    const { member, cluster, issue } = await guestRoom(ROLE);
+    const page = await cluster.add({ grant: () => issue({ user: "bob" }) });
+    const expenses = await loaded(page, { prefix: ofScopes });
+    await member.addScopes("bob", ["a"]);
+    await page.renewGrant();
+    await saved(expenses.insert(expense("a/1")));
+    expect(amounts(expenses)).toEqual({ "a/1": 1 });
+  });
+
   test("a sign-out empties the collection, and `refresh` loads the next user's rows", async () => {
     const { member, cluster, issue, disconnect, reconnect } = await guestRoom(ROLE);
     await put(member, "a/1", "b/1");

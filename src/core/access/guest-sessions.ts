@@ -233,5 +233,7 @@ export class GuestSessions {
  */
 function mustWait(user: LinkedUser | undefined, { scopes }: GuestPass, { role }: RoleEntry): boolean {
   if (user?.state !== "unavailable") return user?.state === "reading";
+  // A check may decide by the writer's scopes, and its refusal is final.
+  if ((role.checked?.length ?? 0) > 0) return true;
   return scopes.length === 0 && JSON.stringify(role).includes("{scope}");
 }
