@@ -68,7 +68,7 @@ export default function Expenses({
       </section>
       <div className="row">
         <select aria-label="Paid by" value={payer} onChange={(event) => setPayer(event.target.value)}>
-          <option value="">Paid by anybody</option>
+          <option value="">All payers</option>
           {[...new Set([...members, payer])].filter(Boolean).map((member) => (
             <option key={member}>{member}</option>
           ))}
