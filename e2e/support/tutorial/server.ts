@@ -32,7 +32,7 @@ async function answer(request: IncomingMessage, response: ServerResponse) {
   }
   if (route === "POST /join" || route === "POST /leave") {
     const group = url.searchParams.get("group") ?? "";
-    if (!user || !/^\w{1,30}$/.test(group)) return response.writeHead(403).end();
+    if (!user || !/^[\w-]{1,40}$/.test(group)) return response.writeHead(403).end();
     await (route === "POST /join" ? store.addScopes(user, [group]) : store.removeScopes(user, [group]));
     return response.end();
   }
