@@ -18,17 +18,6 @@ export interface TabringOptions extends Omit<
   /**
    * Starts your application's server instead of the fixture's. It is called in the test's process, for each test and
    * each restart. Devices then open their page without the secret. It excludes the options of `startServer`.
-   *
-   * ```ts
-   * test.use({
-   *   tabringOptions: {
-   *     async app({ http, dataFolder }) {
-   *       http.on("request", (_, response) => response.end("Your pages and routes"));
-   *       return startServer({ http, dataFolder, capacity: 1 });
-   *     },
-   *   },
-   * });
-   * ```
    */
   readonly app?: StartApp;
   /** Signs a new device in, once its first tab has loaded. `user` is {@link DeviceOptions.user}. */
