@@ -41,7 +41,8 @@ export function rightsError(rights: Rights, asked: AccessAction, name: string, e
   const { role, scopes, grantScopes } = rights.terms;
   const allowed = rights.allowed(action, LISTED_SCOPES_MAX);
   const more = scopes.length > LISTED_SCOPES_MAX ? ` (showing ${LISTED_SCOPES_MAX} of ${scopes.length} scopes)` : "";
-  const calls = grantScopes === undefined ? "`setRole`" : "`setRole` or `addScopes`";
+  const awaitsScope = scopes.length === 0 && JSON.stringify(rights.terms.definition).includes("{scope}");
+  const calls = grantScopes !== undefined || awaitsScope ? "`setRole` or `addScopes`" : "`setRole`";
   const instead = allowed.length === 0 ? `no ${noun}` : allowed.map((each) => JSON.stringify(each)).join(", ");
   return new AccessError(
     `The role "${role}" may not ${verb} the ${noun} ${JSON.stringify(target)}. ${effect} ` +

@@ -46,7 +46,7 @@ export function checkError(subject: Subject, json: string | undefined): AccessEr
   const shown = issues.slice(0, 3).map(({ message, path }) => (path.length > 0 ? `${path.join(".")}: ` : "") + message);
   return new AccessError(
     `The server's check refused the write to ${target} (${shown.join("; ")}). Nothing was changed. ` +
-      "Correct the value, and write it again.",
+      "Make a change that the check allows.",
     { reason: "invalid", issues, ...subject },
   );
 }
