@@ -34,7 +34,7 @@ export function assertGrantOptions(call: string, given: unknown, options: GrantO
   if (fault !== undefined) throw new InvalidArgumentError(`The option ${fault}. ${NO_GRANT}`);
 }
 
-export interface Issue {
+interface Issue {
   readonly seeds: readonly string[];
   readonly wall: Millis;
   /** The date of a user's grant. Undefined for a grant that members of protocol 4 must be able to verify. */

@@ -46,6 +46,15 @@ export const userMutants = mutantsIn<Mutant>({
       replace: "known.find(({ isIn }) => isIn) ?? known.reduce(later)",
     },
   },
+  "core/access/guest-follows.ts": {
+    "ended-lease-goes-unnoticed": {
+      trap: "A list misses changes for twenty seconds after its scope was removed and added again.",
+      bug: "A user is not told that a lease has ended.",
+      ...GROUPS,
+      find: "if (stale.length === 0) return;",
+      replace: "if (stale.length >= 0) return;",
+    },
+  },
   "core/access/own-standing.ts": {
     "lost-scopes-stay-lost": {
       trap: "A page never learns of a group that it has joined.",

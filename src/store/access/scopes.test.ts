@@ -73,19 +73,6 @@ test("channels, presence, documents, files and tables follow the scopes", async 
   expect(await round("3")).toEqual(["13", "321", 1, "fulfilled", "fulfilled"]);
 });
 
-test("a list stays live if its scope is removed and added again before the page hears of either", async () => {
-  const { cluster, server, signIn } = await groups();
-  await server.addScopes("ada", ["trip"]);
-  const { page, index } = await signIn();
-  const list = subscribed(notes(page).live({ prefix: "trip/" }));
-  await cluster.pass(500);
-  cluster.throttle(index, { latencyMs: 300 });
-  await Promise.all([server.removeScopes("ada", ["trip"]), server.addScopes("ada", ["trip"])]);
-  await notes(server).put("trip/a", "hotel");
-  await cluster.pass(2_500);
-  expect(list.current).toHaveLength(1);
-});
-
 test("concurrent calls all take effect, at one member and at several", async () => {
   const { cluster, server } = await groups(3);
   await server.addScopes("ada", ["old"]);
