@@ -3,7 +3,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import { actors } from "../bindings/page-actors.ts";
-import { add, counter, excluding, including, record, setOf } from "../crdt.ts";
+import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../crdt.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { nodeId } from "../memory-cluster.ts";
 import { birthOf, lineOf } from "../reconcile/actor-ages.ts";
@@ -247,4 +247,82 @@ test("a counter from a cluster whose clock was ahead goes on counting, online an
   await during(bucketsOf(tab).likes.update("a", add(10)));
   await cluster.setOffline(tab, false, 40_000);
   expect([(await shown())[0], backlog(tab)]).toEqual([111, [0, 0]]);
+});
+
+describe.each([true, false])("a record shown before the first link (forgetting: %s)", (forgets) => {
+  async function shownOffline() {
+    const cluster = await (forgets ? OfflineCluster.withServers(1) : OfflineCluster.of(1));
+    const tab = await cluster.light();
+    await cluster.setOffline(tab, true);
+    await cluster.reload(tab);
+    const [{ cards }, others] = [bucketsOf(tab), bucketsOf(cluster.tabs[0]!).cards];
+    await cluster.during(cards.put("a", { title: "first", note: "first" }));
+    const shown = (await cluster.during(cards.get("a"))).value!;
+    await cluster.setOffline(tab, false, 40_000);
+    return { during: cluster.during, cards, others, shown };
+  }
+
+  test("is replaced by its form", async () => {
+    const { during, cards, shown } = await shownOffline();
+    const { value } = await during(cards.update("a", edited(shown, { title: "second" })));
+    expect([value, conflictsOf(value)]).toEqual([{ title: "second" }, {}]);
+  });
+
+  test("is put without undoing a change that the page has not seen", async () => {
+    const { during, cards, others, shown } = await shownOffline();
+    await during(others.update("a", (card) => ({ ...card, note: "theirs" })));
+    await during(cards.put("a", { ...shown, title: "second" }));
+    const { value } = await during(others.get("a"));
+    expect([value, conflictsOf(value)]).toEqual([{ title: "second", note: "theirs" }, {}]);
+  });
+});
+
+test("a change that has arrived is not sent as new after a purge, however soon", async () => {
+  const { cluster, server, tab, during, purge, loseNextAcknowledgement } = await world();
+  await cluster.setOffline(tab, true);
+  await during(bucketsOf(tab).tags.update("a", including("late")));
+  loseNextAcknowledgement();
+  await cluster.setOffline(tab, false, 0);
+  while (!tab.isOffline) await cluster.pass(100);
+  await cluster.pass(15_000);
+  await during(bucketsOf(server).tags.delete("a"));
+  await purge().then(purge);
+  await cluster.setOffline(tab, false, 40_000);
+  expect([(await during(bucketsOf(server).tags.get("a"))).value, backlog(tab)]).toEqual([undefined, [0, 1]]);
+});
+
+test("a change that only a member's own replica has is not lost under a later one", async () => {
+  const { cluster, tab, during, age, shown } = await world("member");
+  await cluster.setOffline(tab, true, 0);
+  // The member has not noticed yet that its link is dead, so this change counts as sent.
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  await cluster.pass(20_000);
+  await during(bucketsOf(tab).likes.update("a", add(10)));
+  await age();
+  await cluster.setOffline(tab, false, 40_000);
+  for (const refused of tab.store.refusedWrites.current) await during(refused.retry());
+  await cluster.pass(5_000);
+  expect([await shown(), backlog(tab)]).toEqual([aged(11), [0, 0]]);
+});
+
+test.each(["provisional", "old"])("a crashed draft counts once the change below it (%s actor)", async (kind) => {
+  const { cluster, server, tab, during, age, shown } = await world();
+  await cluster.setOffline(tab, true);
+  if (kind === "provisional") await cluster.reload(tab);
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  await age();
+  actors.forget();
+  await cluster.reload(tab);
+  const { likes } = bucketsOf(tab);
+  likes.update("a", add(10)).catch(() => undefined);
+  await cluster.pass(300);
+  await cluster.crash(tab);
+  // The first change is delivered while the crashed page's lease still holds the draft.
+  await cluster.setOffline(tab, false, 0);
+  while ((await shown())[0] === aged(0)[0]) await cluster.pass(100);
+  // The draft must merge with the first change in one case, and replace it in the other.
+  const others = kind === "provisional" ? 100 : 0;
+  if (others > 0) await during(bucketsOf(server).likes.update("a", add(others)));
+  await cluster.pass(40_000);
+  expect([await shown(), backlog(tab)]).toEqual([aged(11 + others), [0, 0]]);
 });

@@ -22,8 +22,8 @@ export function inherit(row: Row, earlier: readonly Row[]): void {
   if (!row.write?.value) return;
   for (const old of earlier) {
     if (old.steps === undefined || old.operation === row.operation || !descends(row.clock, old.clock)) continue;
-    // The write has reached another node, which passes it on.
-    if (old.isStored && old.since !== UNSENT) continue;
+    // Any other node that has stored the write may be away for as long as this device.
+    if (old.isOnServer === true) continue;
     const all = [...old.steps, ...(row.steps ?? [])].sort((a, b) => a.after - b.after);
     row.steps = all.filter((one, i) => all.findIndex(({ actor }) => actor === one.actor) === i);
     if (old.since !== UNSENT) row.since = Math.min(row.since ?? UNSENT, old.since ?? 0);

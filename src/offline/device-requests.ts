@@ -179,10 +179,9 @@ export class DeviceRequests {
     const sending = request.catch((error: unknown) => {
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;
-      if (!isNew || sent.steps === undefined || !(error instanceof WriteTooOldError)) return unlessAbsence(error);
       // The floor has passed the write's actors. The outbox sends it with new ones.
-      sent.since = UNSENT;
-      return undefined;
+      if (sent.steps !== undefined && sent.since === UNSENT && error instanceof WriteTooOldError) return undefined;
+      return unlessAbsence(error);
     });
     const result = await (outlasts ? unlessLate(sending, endsAt) : sending);
     if (result === undefined) {

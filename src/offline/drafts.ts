@@ -13,6 +13,7 @@ import type { ClientWrite } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks } from "../core/replica/dvvset.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
+import { hasOldActors, inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Draft, Planner } from "./draft.ts";
 import { HELD_MS_MAX } from "./holds.ts";
@@ -260,7 +261,13 @@ export class Drafts {
       const isRepeat = base.set.siblings.some(({ operation }) => operation === write.operation);
       if (isRepeat || (write.operation !== former?.operation && device.outbox.has(rowOf(key, write)))) return undefined;
       draft.basis = write.context;
-      return this.#rowOf(key, this.#withDot(key, write), plan.options.conditions ?? {});
+      const row = this.#rowOf(key, this.#withDot(key, write), plan.options.conditions ?? {});
+      // If this tab crashes, an entry below the draft may get new actors and be delivered first. The draft then needs
+      // the same ones. Before the first link, any actor may turn out to be old.
+      const era = device.stamps.era ?? { generation: Infinity, floor: Infinity };
+      const below = [...device.rowsToRead(key), ...earlier.slice(-1)].filter((old) => hasOldActors(old, era));
+      inherit(row, below);
+      return row;
     } catch {
       // The error may come from planning on an unknown or outdated value. If it does not, the call meets it again.
       this.#count(draft);

@@ -132,7 +132,7 @@ export class OutboxDelivery {
     // A keeping server had the write, so it has been replaced or deleted.
     if (row.isOnServer === true) outbox.remove(row);
     // The only attempt had actors that have become too old, and the next one gets new ones.
-    else if (row.steps !== undefined && this.#isNew(row)) outbox.amend(row, { ...row, since: UNSENT });
+    else if (row.steps !== undefined && row.since === UNSENT) outbox.amend(row, { ...row });
     // Later edits of a Yjs document depend on this piece. Applying it twice is harmless, and it cannot bring a deleted
     // document back, because the marker of the deletion is a value, which is never forgotten.
     else if (row.key.startsWith("$yjs/") && row.write !== undefined)

@@ -141,7 +141,7 @@ export class Outbox {
   /** Adds or updates an entry whose write a node has stored. Nothing is lost if the device cannot save the entry. */
   track(row: Row): void {
     if (!this.#makeRoom(row)) return this.remove(row);
-    if (row.since === UNSENT) inherit(row, this.#replacedBy(row));
+    inherit(row, this.#replacedBy(row));
     this.#save(row, true);
     this.#replace(row.key, this.#replacedBy(row), row);
     // The disk must not keep the value of an entry that may no longer be sent.
@@ -164,12 +164,12 @@ export class Outbox {
     return this.#writer.flush(true).catch(() => undefined);
   }
 
-  /** A `Restamped` for this entry. */
+  /** A `Restamped` for this entry, whose only attempt was refused. */
   restamp(row: Row, since: Generation): boolean {
-    // Actors that are too old cannot get a later stamp.
-    if (row.steps?.some(({ actor }) => birthOf(actor) < since) === true) return false;
-    void this.stamp(row, since);
-    return true;
+    // Actors that are too old cannot get a later stamp. The entry counts as unsent again, and so gets new ones.
+    const isOld = row.steps?.some(({ actor }) => birthOf(actor) < since) === true;
+    void this.stamp(row, isOld ? UNSENT : since);
+    return !isOld;
   }
 
   /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */

@@ -72,6 +72,16 @@ export function hasSeen(seen: Seen, [actor, step]: readonly [string, number]): b
   return step <= (seen.get(actor) ?? 0) || isBelow(actor, lineOf(seen));
 }
 
+/** The part of its name that an actor shares with its successors. */
+export const lineageOf = (actor: string): string => actor.replace(DATED, "$1$3").replace(/(-\d+)+$/, "");
+
+/** Like `hasSeen`, for a value that may have been shown before its writes got new actors. They keep their steps. */
+export function hasShown(seen: Seen, [actor, step]: readonly [string, number]): boolean {
+  if (hasSeen(seen, [actor, step])) return true;
+  const lineage = lineageOf(actor);
+  return [...seen].some(([name, last]) => step <= last && last < CLOSED && lineageOf(name) === lineage);
+}
+
 /** The line that the value may have in this era, given a complete read. */
 export function dueLineOf(seen: Seen, { floor }: Era): number {
   let line = lineOf(seen);

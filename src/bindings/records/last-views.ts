@@ -5,7 +5,7 @@
  */
 
 import { LatestMap } from "../../base/bounded-map.ts";
-import { type Seen, isBelow, lineOf } from "../../reconcile/actor-ages.ts";
+import { type Seen, isBelow, lineOf, lineageOf } from "../../reconcile/actor-ages.ts";
 import type { FieldRecord } from "../../reconcile/field-record.ts";
 import { isWriter } from "./record-upgrade.ts";
 import { type View, viewOf } from "./record-values.ts";
@@ -65,8 +65,9 @@ export class LastViews {
           const before = this.#byAddress.get(name);
           this.#calls.set(name, [...callsOf(), (own = { before, ifFailed: before })]);
         }
+        const lineages = new Set([...record.seen.keys()].map(lineageOf));
         const isRelated = [...(own.before?.seen.keys() ?? [])].some(
-          (actor) => isWriter(actor) && (record.seen.has(actor) || isBelow(actor, lineOf(record.seen))),
+          (actor) => isWriter(actor) && (lineages.has(lineageOf(actor)) || isBelow(actor, lineOf(record.seen))),
         );
         return isRelated ? withoutFailedWrites(own.before!.view, earlier, record) : undefined;
       },

@@ -1,7 +1,7 @@
 /** Converts between records and the plain objects that callers see, and finds the fields that a caller has changed. */
 
 import { InvalidArgumentError, isPlain, kind, parseArgument } from "../../driver/arguments.ts";
-import { type Seen, hasSeen } from "../../reconcile/actor-ages.ts";
+import { type Seen, hasShown } from "../../reconcile/actor-ages.ts";
 import { type FieldChange, type FieldRecord, changed } from "../../reconcile/field-record.ts";
 import { HISTORY_FIELD, digestOf, laterThan } from "../../reconcile/record-format.ts";
 import { exactJson, isJson } from "../../store/json.ts";
@@ -98,7 +98,7 @@ export function written(
     replaces: ({ step, text }) =>
       // Replacing an equal value loses nothing, and keeps repeated saves from accumulating.
       text === texts.get(name) ||
-      (view.seen !== undefined && hasSeen(view.seen, step)) ||
+      (view.seen !== undefined && hasShown(view.seen, step)) ||
       // A write of this page gets a new step when its change runs again, so it is recognized by its value too.
       ((view.seen === undefined || view.own?.has(name) === true || actors.owns(step)) &&
         digestOf(text) === view.digests.get(name)),
