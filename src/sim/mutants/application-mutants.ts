@@ -58,6 +58,15 @@ export const applicationMutants = mutantsIn<Mutant>({
       find: "this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });",
     },
   },
+  "reconcile/redating.ts": {
+    "redated-counter-keeps-its-old-entry": {
+      trap: "A like that was given before the first link counts twice.",
+      bug: "A counter's changes are copied to their new actor instead of being moved.",
+      ...by(7, "once"),
+      find: "Object.assign(entry, moved);",
+      replace: "stored[1].push(moved);",
+    },
+  },
   "store/buckets/update.ts": {
     "unknown-key-counts-as-empty": {
       trap: "A phone that never read a list hides its items.",
