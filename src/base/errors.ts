@@ -448,10 +448,12 @@ export class UnsentWritesError extends TabringError {
   /** The number of writes that members refused, as in `refusedWrites`. */
   readonly refused: number;
   constructor(unsent: number, refused: number) {
+    // A refused write is never sent again by itself, so waiting would not help.
+    const remedy = refused > 0 ? "Retry or discard each of `refusedWrites`" : "Sign out when they have been sent";
     super(
       "unsent-writes",
       `Signing out would lose writes that are on this device: ${unsent} unsent and ${refused} refused. Nothing was ` +
-        "changed. Sign out when they have been sent, or pass `discardUnsent: true` to delete them.",
+        `changed. ${remedy}, or pass \`discardUnsent: true\` to delete them.`,
     );
     this.unsent = unsent;
     this.refused = refused;

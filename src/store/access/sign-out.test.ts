@@ -79,6 +79,7 @@ test("signOut refuses while a write is refused, and discardUnsent removes it fro
   await setRole(READER);
   await reconnect();
   await expect(ada.signOut()).rejects.toMatchObject(unsentWrites(0, 1));
+  await expect(ada.signOut()).rejects.toThrow("Retry or discard each of `refusedWrites`, or pass");
   let heard = -1;
   second.refusedWrites.subscribe(({ length }) => (heard = length));
   await ada.signOut({ discardUnsent: true });
