@@ -98,8 +98,15 @@ test("two users of the tutorial's application share a group, within its role and
   await press(ada, "Sign out");
   await expect(ada.getByRole("alert")).not.toBeEmpty();
   await expectNotes(ada, "bob: Jam", "ada: Milk");
+  await press(ada, "Delete");
+  await expectNotes(ada, "ada: Milk");
   await startServer(port);
   await expect(ada.locator("#saved")).toHaveText("Saved.");
+  await expect(ada.getByRole("alert")).toContainText("This is not your note.");
+  await expectNotes(ada, "bob: Jam", "ada: Milk");
+  // Until it is discarded, the refused delete would prevent the sign-out below.
+  await press(ada, "Discard refused changes");
+  await expect(ada.locator("#discard")).toBeHidden();
 
   await ada.reload();
   await signIn(ada, "ada", "engine");

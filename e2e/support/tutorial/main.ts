@@ -30,7 +30,14 @@ function showNotes(store: Store, user: string) {
     await notes.put(`${group}/${Date.now()}-${Math.random()}`, note);
   };
   store.unspread.subscribe((count) => ($("#saved").textContent = count ? "Saved on this device only." : "Saved."));
-  store.refusedWrites.subscribe((writes) => writes.forEach(({ error }) => showError(error)));
+  store.refusedWrites.subscribe((writes) => {
+    for (const { error } of writes) showError(error);
+    $("#discard").hidden = writes.length === 0;
+    $("#discard").onclick = async () => {
+      $("#error").textContent = "";
+      for (const write of writes) await write.discard();
+    };
+  });
 
   const showStatus = ({ guest, reason, signedOut }: Store["status"]) => {
     const joined = guest?.scopes.includes(group);
