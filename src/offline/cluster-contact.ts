@@ -20,6 +20,7 @@ export class ClusterContact {
   readonly #host: StoreHost;
   #reachable = 0;
   #reachesOthers = false;
+  #reachesServer = false;
   #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
 
   constructor(store: Pick<Store, "preferenceList">, host: StoreHost) {
@@ -86,6 +87,8 @@ export class ClusterContact {
     const nodes = this.#store.preferenceList("any").filter((node) => node.reachable);
     const reachable = nodes.length;
     this.#reachesOthers = nodes.some(({ node }) => node !== this.#host.parts().node);
+    const servers = this.view?.members.filter(isKeeper) ?? [];
+    this.#reachesServer = servers.some((server) => nodes.some(({ node }) => node === server.node));
     if (reachable !== this.#reachable) this.changedAt = this.#host.parts().clock.now();
     return (this.#reachable = reachable);
   }
@@ -119,6 +122,11 @@ export class ClusterContact {
   /** Whether the ring has continued without a keeping server, which will return with data that the ring lacks. */
   get missesServer(): boolean {
     return this.view?.members.some((member) => isDormant(member) && isKeeper(member)) === true;
+  }
+
+  /** Whether a write may spread among tabs that cannot reach a keeping server. This is as old as the last `count`. */
+  get isWithoutServer(): boolean {
+    return this.missesServer || (!this.isLight && this.#reachesOthers && !this.#reachesServer);
   }
 
   /** Whether a request can reach a node beyond this one, or no such node is expected. */

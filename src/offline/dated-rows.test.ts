@@ -30,8 +30,8 @@ function change(tab: Tab, name: string) {
 }
 
 /** The values have a writer for each of VISITS page loads, and the names "kept" and "gone". */
-async function world(kind: "light client" | "member" = "light client") {
-  const cluster = await OfflineCluster.withServers(1, kind === "member" ? 1 : 0);
+async function world(kind: "light client" | "member" = "light client", members = kind === "member" ? 1 : 0) {
+  const cluster = await OfflineCluster.withServers(1, members);
   const server = cluster.tabs[0]!;
   const tab = cluster.tabs[1] ?? (await cluster.light());
   const { during, pass } = cluster;
@@ -325,4 +325,23 @@ test.each(["provisional", "old"])("a crashed draft counts once the change below 
   if (others > 0) await during(bucketsOf(server).likes.update("a", add(others)));
   await cluster.pass(40_000);
   expect([await shown(), backlog(tab)]).toEqual([aged(11 + others), [0, 0]]);
+});
+
+test("a change that only absent members had counts, although one of them has replaced it", async () => {
+  const { cluster, server, tab, during, age, shown } = await world("member", 2);
+  const other = cluster.tabs[2]!;
+  const { hub } = cluster.memory;
+  for (const member of [tab, other])
+    for (const rest of cluster.tabs)
+      if (rest !== tab && rest !== other) hub.cut(nodeId(member.node), nodeId(rest.node));
+  await cluster.pass(600_000);
+  await during(bucketsOf(other).likes.update("a", add(1)));
+  await cluster.pass(5_000);
+  other.isOffline = true;
+  await cluster.setOffline(tab, true);
+  actors.forget();
+  await during(bucketsOf(tab).likes.update("a", add(10)));
+  await age();
+  await cluster.setOffline(tab, false, 40_000);
+  expect(await shown(server)).toEqual(aged(11));
 });

@@ -15,6 +15,7 @@ import {
   compareTexts,
   mergeRecords,
   shownFirst,
+  withActors,
 } from "../../reconcile/field-record.ts";
 import type { Step } from "../../reconcile/own-actors.ts";
 import { digestOf } from "../../reconcile/record-format.ts";
@@ -104,7 +105,7 @@ export function mergeUpgraded(siblings: readonly FieldRecord[]): FieldRecord {
     if (kept !== undefined) fields.set(name, distinct(all.filter(isKept)));
     else if (siblings.every((sibling) => sibling.fields.has(name))) fields.set(name, distinct(all));
   }
-  return { seen: merged.seen, fields };
+  return withActors(fields, merged.seen);
 }
 
 function derived(name: string, text: string, sources: readonly FieldWrite[]): FieldWrite {

@@ -148,6 +148,8 @@ export class Update<Value> {
     const { host, versions } = this.#steps;
     const { era } = host.device.stamps;
     if (versions.seal !== undefined || this.#runs.steps === undefined || era?.generation === 0) return undefined;
+    // Tabs that go on without the server pass their changes to each other, and cannot all give them new actors later.
+    if (host.device.contact.isWithoutServer) return undefined;
     const isComplete = got?.reached === true && host.device.contact.hasServersCopy(got.report);
     return era === undefined ? { generation: 0, floor: 0 } : { ...era, isComplete };
   }
