@@ -8,7 +8,7 @@ import globals from "globals";
 import tseslint from "typescript-eslint";
 
 export default defineConfig(
-  globalIgnores(["**/*.{js,mjs,ts}", "**/dist/", "**/.svelte-check/", "test-results/"]),
+  globalIgnores(["**/*.{js,mjs,ts}", "**/dist/", "**/.svelte-check/", "test-results/", "starter/"]),
   { linterOptions: { reportUnusedDisableDirectives: "error" } },
   js.configs.recommended,
   tseslint.configs.recommendedTypeChecked,

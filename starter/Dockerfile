@@ -3,7 +3,8 @@ WORKDIR /app
 COPY package.json package-lock.json tabring-*.tgz ./
 RUN npm ci
 COPY . .
-RUN npm run build && npm prune --omit=dev
+# `--omit=dev` would keep Vite and Playwright, because Tabring names them as optional peers.
+RUN npm run build && npm pkg delete devDependencies && npm prune --legacy-peer-deps
 
 FROM node:22-slim
 WORKDIR /app

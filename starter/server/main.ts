@@ -12,7 +12,7 @@ const { HOST = "127.0.0.1", PORT = isDev ? "5173" : "8787", DATA_FOLDER = ".tabr
 const notYet: RequestListener = (_, response) => response.writeHead(503).end("The server is starting.");
 const http = createServer(notYet);
 const vite = isDev
-  ? await (await import("vite")).createServer({ server: { middlewareMode: true, hmr: { server: http } } })
+  ? await (await import("vite")).createServer({ server: { middlewareMode: true, ws: { server: http } } })
   : undefined;
 await once(http.listen(Number(PORT), HOST), "listening");
 
