@@ -142,7 +142,7 @@ function bodyOf(request: IncomingMessage, count: (bytes: number) => void): Promi
       request.off("data", onData).off("end", settle).off("close", onClose);
       const all = chunks.splice(0);
       if (error === undefined) resolve(Buffer.concat(all));
-      else reject(error);
+      else reject(error as Error);
     };
     const onData = (chunk: Buffer): void => {
       try {
