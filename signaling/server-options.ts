@@ -145,7 +145,7 @@ export interface ServerOptions {
   /** As for `openStore`: the named merge functions that `store` needs to read buckets with the policy `merge:NAME`. */
   readonly merges?: OpenStoreOptions["merges"];
   /**
-   * What guests may store, by the name of a bucket or table; see {@link check}. The server applies each check to all
+   * What guests may store, by the name of a bucket or table; see `check`. The server applies each check to all
    * guests from its first request on, and never to members. List the names in each role's `checked` too, so that
    * members without the check refuse those writes.
    */
