@@ -47,8 +47,9 @@ export class GuestWorkload implements Workload {
     const classroom = new Classroom(prng.fork());
     ledger.isContested = (key) => classroom.isContested(key);
     for (const key of classroom.keys) history.of(key);
-    // Older members do not admit users with a record.
-    const areUsers = [4, 6].includes(testbed.seed % 9) && !testbed.plan.versions.isMixed;
+    // An older member rejects a dated grant in the handshake, which the simulator does not run.
+    const { isMixed, older, recorded } = testbed.plan.versions;
+    const areUsers = [4, 6].includes(testbed.seed % 9) && !isMixed && ![...older, ...recorded].includes(true);
     const tabs = new GuestTabs(simulator, classroom, testbed.plan.cluster.config, prng.fork(), areUsers);
     const { hasTables } = plan;
     this.#testbed = testbed;
