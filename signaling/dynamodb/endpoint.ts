@@ -138,18 +138,18 @@ export class Endpoint {
 function bodyOf(request: IncomingMessage, count: (bytes: number) => void): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
-    const settle = (error?: unknown): void => {
+    const settle = (error?: Error): void => {
       request.off("data", onData).off("end", settle).off("close", onClose);
       const all = chunks.splice(0);
       if (error === undefined) resolve(Buffer.concat(all));
-      else reject(error as Error);
+      else reject(error);
     };
     const onData = (chunk: Buffer): void => {
       try {
         count(chunk.length);
         chunks.push(chunk);
       } catch (error) {
-        settle(error);
+        settle(error as Error);
       }
     };
     const onClose = (): void => settle(new Error("The connection was closed before the end of the body."));
