@@ -7,7 +7,7 @@ import { Misfit, type Shape, integer, list, object, or, text, where } from "../p
  * What the guests of a role may do. Anything that is not listed is refused.
  *
  * A pattern names one key or, with a final `/`, everything below it. The segment `*` matches any one segment, `{self}`
- * the guest's person, and `{scope}` each scope of its grant. The pattern `/` matches everything.
+ * the guest's person, and `{scope}` each of its scopes. The pattern `/` matches everything.
  *
  * Patterns are not filters: a list must lie within one pattern that ends in `/`. A scan, or a query of an index with
  * another partition key, needs the right to read the whole table. Patterns and scopes match every Unicode spelling of a
