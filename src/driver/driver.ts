@@ -76,8 +76,8 @@ const tableCode = onDemand("tables", () => import("./table-start.ts"));
 const accessCode = onDemand("roles and guests", () => import("./access-start.ts"));
 
 /**
- * How many table messages are queued while the table code loads. On overflow the oldest is dropped, which is safe
- * because senders retry the messages that matter.
+ * How many table messages are queued while the node starts and the table code loads. On overflow the oldest is dropped,
+ * which is safe because senders retry the messages that matter.
  */
 const TABLE_MESSAGES_MAX = 32;
 const LOAD_AGAIN_MS = 5_000;
@@ -183,7 +183,11 @@ export class Driver {
   tables: TablesWatch | undefined;
   /** Whether stored rows or a peer have shown that tables concern this node, even if their code is still loading. */
   wantsTables = false;
-  readonly #tableMessages: (Happening & { kind: "message-received" })[] = [];
+  /**
+   * Undefined once the node takes table messages. A starting node would drop them, and a peer sends its status only
+   * once per link, so a node that has lost its tables would not learn of them.
+   */
+  #tableMessages: (Happening & { kind: "message-received" })[] | undefined = [];
   #accessStart: Promise<void> | undefined;
   #accessRetryAt: Millis = -Infinity;
   #denialError: AskedNode["denialError"];
@@ -529,13 +533,19 @@ export class Driver {
         (watch) => {
           this.tables = watch;
           this.#step({ kind: "wake" });
-          for (const message of this.#tableMessages.splice(0)) if (this.#links.has(message.from)) this.#step(message);
+          void this.started.then(() => this.#passTableMessages());
         },
         (error: unknown) => {
           this.#tablesStart = undefined;
           if (!this.#closed) throw error;
         },
       ));
+  }
+
+  #passTableMessages(): void {
+    const messages = this.#tableMessages ?? [];
+    this.#tableMessages = undefined;
+    for (const message of messages) if (this.#links.has(message.from)) this.#step(message);
   }
 
   /** Starts the tables in the background, and retries until that succeeds. Buckets keep working in the meantime. */
@@ -655,7 +665,7 @@ export class Driver {
     // A member that only forwards a table message does not need to load the table code.
     const { kind } = message.kind === "routed" && message.to === this.#options.id ? message.message : message;
     if (kind === "access-message" && this.#lacksAccess()) this.#wantAccess();
-    if (kind === "table-message" && this.tables === undefined) {
+    if (kind === "table-message" && this.#tableMessages !== undefined) {
       if (this.#tableMessages.push(received) > TABLE_MESSAGES_MAX) this.#tableMessages.shift();
       if (!this.wantsTables) this.#wantTables();
     } else if (!this.#input.give(received, bytes.length)) this.#options.transport.disconnect(peer);

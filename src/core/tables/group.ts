@@ -491,7 +491,8 @@ export class Group {
   #broadcastStatus(): void {
     const host = this.#host;
     this.#isStatusDue = false;
-    if (this.replica.era === "") return;
+    // A node that has lost its state has no era either. Its peers reply to an earlier era with their own status.
+    if (this.replica.era === "" && !this.replica.isDoubtful) return;
     for (const node of [...host.members().map((member) => member.node), ...votersOf(this.replica.knownSeats)]) {
       if (node === host.self || this.#statusSentTo.has(node) || !host.reachable(node)) continue;
       this.#statusSentTo.add(node);
