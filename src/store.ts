@@ -293,8 +293,9 @@ export class TabringStore implements Store {
     this.#assertOpen();
     const { prefer, signal, isCallersId = false } = options;
     const put = { key, write, prefer, timeoutMs: this.#timeLimit(options), signal };
-    return this.#buckets.operations.send(put, isCallersId, (sent) =>
-      this.#buckets.device.stamps.send(key, write, options.restamped, (stamped) =>
+    const { device, operations } = this.#buckets;
+    return operations.send(put, isCallersId, (sent) =>
+      device.stamps.send(key, device.withNamedDot(key, write), options.restamped, (stamped) =>
         this.#driver.put(key, stamped, sent.prefer, sent.timeoutMs, signal),
       ),
     );

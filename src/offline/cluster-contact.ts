@@ -4,9 +4,9 @@
 
 import type { Store } from "../api.ts";
 import { Prng } from "../base/prng.ts";
-import { floorOf } from "../core/forgetting/horizon.ts";
+import { floorOf, horizonOf } from "../core/forgetting/horizon.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
-import { isDormant, isGone, isKeeper, presentMembers } from "../core/membership/membership.ts";
+import { isDormant, isGone, isKeeper, presentMembers, remainingMembers } from "../core/membership/membership.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { OperationDots } from "../core/replica/operation-dots.ts";
@@ -127,6 +127,14 @@ export class ClusterContact {
   /** Whether a write may spread among tabs that cannot reach a keeping server. This is as old as the last `count`. */
   get isWithoutServer(): boolean {
     return this.missesServer || (!this.isLight && this.#reachesOthers && !this.#reachesServer);
+  }
+
+  /** Whether this is a member without a link, in a cluster that forgets meanwhile. As old as the last `count`. */
+  get isLeftBehind(): boolean {
+    const { view } = this;
+    if (this.isLight || this.#reachesOthers || horizonOf(view) === undefined) return false;
+    const servers = remainingMembers(view!).filter(isKeeper);
+    return servers.length > 0 && servers.every(({ node }) => node !== this.#host.parts().node);
   }
 
   /** Whether a request can reach a node beyond this one, or no such node is expected. */

@@ -3,89 +3,13 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import { actors } from "../bindings/page-actors.ts";
-import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../crdt.ts";
+import { add, conflictsOf, edited, including } from "../crdt.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { nodeId } from "../memory-cluster.ts";
-import { birthOf, lineOf } from "../reconcile/actor-ages.ts";
+import { birthOf } from "../reconcile/actor-ages.ts";
 import { writersIn } from "../reconcile/stored-writers.ts";
-import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
-
-const KEYS = ["likes/a", "tags/a", "cards/a"];
-const VISITS = 20;
-
-const bucketsOf = ({ store }: Tab) => ({
-  likes: store.bucket("likes", counter()),
-  tags: store.bucket("tags", setOf<string>()),
-  cards: store.bucket("cards", record<Record<string, string>>()),
-});
-
-/** Adds 1, an item and a field. */
-function change(tab: Tab, name: string) {
-  const { likes, tags, cards } = bucketsOf(tab);
-  return Promise.all([
-    likes.update("a", add(1)),
-    tags.update("a", including(name)),
-    cards.update("a", (card) => ({ ...card, [name]: `${card?.[name]}x` })),
-  ]);
-}
-
-/** The values have a writer for each of VISITS page loads, and the names "kept" and "gone". */
-async function world(kind: "light client" | "member" = "light client", members = kind === "member" ? 1 : 0) {
-  const cluster = await OfflineCluster.withServers(1, members);
-  const server = cluster.tabs[0]!;
-  const tab = cluster.tabs[1] ?? (await cluster.light());
-  const { during, pass } = cluster;
-  const visitor = await cluster.light();
-  const visit = (name: string) => (actors.forget(), during(change(visitor, name)));
-  const shown = async (at = server) => {
-    const { likes, tags, cards } = bucketsOf(at);
-    const [count, set, card] = await during(Promise.all([likes.get("a"), tags.get("a"), cards.get("a")]));
-    return [count.value!.total, [...set.value!], Object.keys(card.value!)];
-  };
-  const writers = () =>
-    Promise.all(KEYS.map(async (key) => writersIn((await during(server.store.get(key))).values[0]!)!));
-  const purge = () => during(server.store.purge()).then(() => pass(2_000));
-  await visit("gone");
-  for (let n = 1; n < VISITS; n++) await visit("kept");
-  await shown(tab);
-  await pass(1_000);
-  return {
-    cluster,
-    server,
-    tab,
-    during,
-    shown,
-    writers,
-    purge,
-    /** Removes "gone", adds 2, and drops all writers so far. */
-    age: async (): Promise<void> => {
-      await during(bucketsOf(server).tags.update("a", excluding("gone")));
-      await during(bucketsOf(server).cards.update("a", ({ gone: _, ...card } = {}) => card));
-      for (const name of ["one", "two"])
-        await purge()
-          .then(purge)
-          .then(() => pass(10_000))
-          .then(() => visit(name));
-      for (const seen of await writers()) expect(lineOf(seen)).toBeGreaterThan(0);
-    },
-    loseNextAcknowledgement: (): void => {
-      const stop = server.store.on("trace", ({ note }) => {
-        if (note.what !== "minted") return;
-        stop();
-        tab.isOffline = true;
-        cluster.memory.hub.cut(nodeId(server.node), nodeId(tab.node));
-      });
-    },
-  };
-}
-
-/** What `shown` returns after `age`, with this many further additions and these further names. */
-function aged(more: number, ...names: string[]) {
-  const all = ["kept", "one", "two", ...names].sort();
-  return [VISITS + 2 + more, all, all];
-}
-
-const backlog = ({ store }: Tab) => [store.unspread.current, store.refusedWrites.current.length];
+import { VISITS, aged, backlog, bucketsOf, change, world } from "./testing/aging-values.ts";
+import { OfflineCluster } from "./testing/offline-cluster.ts";
 
 test("old writers are dropped, and the values stay", async () => {
   const { age, shown, writers } = await world();
@@ -223,13 +147,11 @@ test.each([true, false])("changes before the first link add one writer (forgetti
   expect([births[0]! > 0, Number.isFinite(births[0])]).toEqual([true, forgets]);
 });
 
-test("a set-aside counter that is older than the key's line is not restored silently", async () => {
+test("a lone member's counter that is older than the key's line is set aside, and not restored silently", async () => {
   const { cluster, server, tab, during, age, shown } = await world("member");
   await cluster.setOffline(tab, true);
-  await during(bucketsOf(tab).likes.update("a", add(1)));
-  // Only the member's replica has the write now.
-  tab.device = new MemoryDevice();
-  await cluster.reload(tab);
+  // With a quorum of its own, the write bypasses the outbox, and only the member's replica has it.
+  await during(bucketsOf(tab).likes.update("a", add(1), { r: 1, w: 1 }));
   await age();
   await cluster.setOffline(tab, false, 40_000);
   const entry = (await during(server.store.setAside())).find(({ key }) => key === "likes/a")!;
@@ -317,7 +239,7 @@ test.each(["provisional", "old"])("a crashed draft counts once the change below 
   likes.update("a", add(10)).catch(() => undefined);
   await cluster.pass(300);
   await cluster.crash(tab);
-  // The first change is delivered while the crashed page's lease still holds the draft.
+  // The link is up while the crashed page's lease still holds the draft.
   await cluster.setOffline(tab, false, 0);
   while ((await shown())[0] === aged(0)[0]) await cluster.pass(100);
   // The draft must merge with the first change in one case, and replace it in the other.
@@ -345,3 +267,30 @@ test("a change that only absent members had counts, although one of them has rep
   await cluster.setOffline(tab, false, 40_000);
   expect(await shown(server)).toEqual(aged(11));
 });
+
+test.each(["crashes", "is closed"])(
+  "a page that %s before its first read counts an earlier change once",
+  async (how) => {
+    const { cluster, server, tab, during, shown, purge } = await world();
+    await cluster.setOffline(tab, true);
+    await cluster.reload(tab);
+    await during(bucketsOf(tab).likes.update("a", add(1)));
+    actors.forget();
+    await cluster.reload(tab);
+    bucketsOf(tab)
+      .likes.update("a", add(10))
+      .catch(() => undefined);
+    await cluster.pass(300);
+    await (how === "crashes" ? cluster.crash(tab) : cluster.reload(tab));
+    // This visit is shorter than the lease of the crashed page.
+    await cluster.setOffline(tab, false, 2_000);
+    await cluster.setOffline(tab, true, 0);
+    await during(bucketsOf(server).likes.update("a", add(100)));
+    await purge();
+    await cluster.reload(tab);
+    await cluster.setOffline(tab, false, 40_000);
+    for (const refused of tab.store.refusedWrites.current) await during(refused.retry());
+    await cluster.pass(5_000);
+    expect([(await shown())[0], backlog(tab)]).toEqual([VISITS + 111, [0, 0]]);
+  },
+);

@@ -5,14 +5,12 @@
  */
 
 import { utf8Encode } from "../base/bytes.ts";
-import type { OperationId } from "../core/protocol/identifiers.ts";
 import { deadlineOf, withDeadline, withoutDeadline } from "../core/replica/deadline.ts";
 import { descends } from "../core/replica/dvvset.ts";
 import { type Era, birthOf } from "../reconcile/actor-ages.ts";
 import { decodeJson } from "../reconcile/canonical-json.ts";
 import { type OwnSteps, redate } from "../reconcile/redating.ts";
-import { halfId } from "../store/buckets/versions.ts";
-import { type Row, UNSENT, needsRead, withNewDot } from "./outbox-row.ts";
+import { type Row, UNSENT, needsRead } from "./outbox-row.ts";
 
 /**
  * Makes an entry answer for the changes of the earlier entries that it includes, because it replaces them. If one of
@@ -28,6 +26,11 @@ export function inherit(row: Row, earlier: readonly Row[]): void {
     row.steps = all.filter((one, i) => all.findIndex(({ actor }) => actor === one.actor) === i);
     if (old.since !== UNSENT) row.since = Math.min(row.since ?? UNSENT, old.since ?? 0);
   }
+}
+
+/** Whether `part` has changes that have never been sent, and that `whole` includes. */
+export function isUnsentPartOf(part: Row, whole: Row): boolean {
+  return part.steps !== undefined && part.since === UNSENT && descends(whole.clock, part.clock);
 }
 
 /** Whether the entry has actors that must not enter the cluster under their names. `era` is the store's. */
@@ -49,9 +52,5 @@ export function redated(row: Row, era: Era | undefined, isNew: boolean): Row | u
     return actor === undefined ? [] : [{ actor, after: own.after, sum: 0 }];
   });
   const value = json === undefined ? stored : withDeadline(utf8Encode(JSON.stringify(json)), deadlineOf(stored));
-  const next = { ...row, steps, write: { ...row.write, value }, ...(isNew && { since: UNSENT }) };
-  if (!row.isStored) return next;
-  // This member's own replica has the former value under the entry's dot and id, so a new version must replace it.
-  const operation = (row.operation.slice(0, -4) + halfId(row.operation, generation).slice(0, 4)) as OperationId;
-  return withNewDot({ ...next, operation, isStored: false, write: { ...next.write, context: row.clock } });
+  return { ...row, steps, write: { ...row.write, value }, ...(isNew && { since: UNSENT }) };
 }

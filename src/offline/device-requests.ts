@@ -26,6 +26,7 @@ import { loanIn } from "../driver/request-errors.ts";
 import { type Deadline, within } from "../driver/time-limit.ts";
 import type { StoreHost } from "../store/parts.ts";
 import { encodeContext } from "../wire/context.ts";
+import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Base, Draft } from "./draft.ts";
@@ -163,8 +164,9 @@ export class DeviceRequests {
     const { outbox, stamps } = device;
     const isOwn = outbox.holds.isOwn(row) || (draft.row === undefined && !outbox.has(row));
     const isNew = isOwn && !stamps.isInDoubt(key, row.operation);
-    const mustWait = isUnchecked || hasOldActors(row, stamps.era) || delivery.isWaiting(key);
-    if (device.contact.isCutOff || mustWait || this.#isReplaced(row))
+    const hasOldBase = row.since === UNSENT && options.isChecked !== true && hasBirthBelow(write, stamps.floor);
+    const mustWait = isUnchecked || hasOldBase || hasOldActors(row, stamps.era) || delivery.isWaiting(key);
+    if (device.contact.isCutOff || device.keepsFromReplica(write) || mustWait || this.#isReplaced(row))
       return this.#queue(isNew ? { ...row, since: UNSENT } : row, draft, options.endsAt, false);
     const sent = this.#drafts.markSent(draft, row);
     if (sent.since === UNSENT && device.contact.isLinked)
@@ -179,8 +181,9 @@ export class DeviceRequests {
     const sending = request.catch((error: unknown) => {
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;
-      // The floor has passed the write's actors. The outbox sends it with new ones.
-      if (sent.steps !== undefined && sent.since === UNSENT && error instanceof WriteTooOldError) return undefined;
+      // The floor has passed the write's actors, so `Outbox.restamp` has left it to the outbox.
+      if (sent.since === UNSENT && hasBirthBelow(write, Infinity) && error instanceof WriteTooOldError)
+        return undefined;
       return unlessAbsence(error);
     });
     const result = await (outlasts ? unlessLate(sending, endsAt) : sending);

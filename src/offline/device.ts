@@ -9,6 +9,7 @@ import type { GetOptions, PutOptions } from "../api.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import { pruned } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import type { ClientWrite } from "../core/protocol/message.ts";
 import { type DvvSet, EMPTY, covers, equal, isDeleted, sync } from "../core/replica/dvvset.ts";
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
@@ -16,7 +17,8 @@ import { within } from "../driver/time-limit.ts";
 import { isCommon } from "../store/buckets/versions.ts";
 import { CacheReader, LOADING_MS } from "./cache-reader.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
-import { hasOldActors, inherit, redated } from "./dated-rows.ts";
+import { hasBirthBelow } from "./dated-bases.ts";
+import { hasOldActors, inherit, isUnsentPartOf, redated } from "./dated-rows.ts";
 import { type DeviceFile, DeviceFiles } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import type { Base } from "./draft.ts";
@@ -265,8 +267,26 @@ export class Device {
     for (const row of rows) inherit(row, rows);
     for (const row of rows) {
       const next = redated(row, stamps.era, isNew(row));
-      if (next !== undefined && outbox.rowsOf(key).includes(row)) outbox.amend(row, next);
+      if (next === undefined || !outbox.rowsOf(key).includes(row)) continue;
+      // An included entry may have got its new actors in another generation, and its changes would then count twice.
+      const included = outbox.rowsOf(key).filter((old) => old !== row && isUnsentPartOf(old, row));
+      outbox.amend(row, next);
+      for (const old of included) if (!outbox.holds.isInCall(old)) outbox.remove(old);
     }
+  }
+
+  /** Whether this member must keep the write out of its own replica for now; see `dated-bases.ts`. */
+  keepsFromReplica(write: Pick<ClientWrite, "value"> | undefined): boolean {
+    return this.contact.isLeftBehind && hasBirthBelow(write, Infinity);
+  }
+
+  /**
+   * A write that bypasses the outbox cannot be kept from the replica, and cannot get new actors. A named dot makes the
+   * member set it aside after a long absence, instead of delivering it as one that has never left.
+   */
+  withNamedDot(key: Key, write: ClientWrite): ClientWrite {
+    if (write.actor !== undefined || !this.keepsFromReplica(write)) return write;
+    return this.contact.dots().assign(key, write, this.contact.lastWinsPolicy(key, write));
   }
 
   /**

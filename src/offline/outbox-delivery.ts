@@ -17,10 +17,13 @@ import { AccessError, OperationReusedError, OverloadedError, WriteTooOldError } 
 import { PACED_MAX, UNPACED_MAX } from "../store/buckets/guest-support.ts";
 import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
+import type { Generation } from "../core/forgetting/horizon.ts";
 import { pruned, withoutMarkers } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, descends } from "../core/replica/dvvset.ts";
 import { within } from "../driver/time-limit.ts";
+import { hasBirthBelow, replacingOnly } from "./dated-bases.ts";
+import { hasOldActors, isUnsentPartOf } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
 import { type Row, UNSENT, asStored, isUnsentFile, needsRead, recordOf, stampOf, withNewDot } from "./outbox-row.ts";
@@ -53,6 +56,8 @@ export class OutboxDelivery {
   readonly #refused = new WeakSet<Row>();
   /** When this tab gave an entry its first stamp, by the wall clock, which also advances during sleep. */
   readonly #stampedAt = new WeakMap<Row, Millis>();
+  /** The generation in which an entry's context was last compared with the cluster's record. */
+  readonly #checkedIn = new WeakMap<Row, Generation>();
   /** The keys to check in the next pass. Entries that need more nodes are skipped until the status changes. */
   readonly #keys = new Set<Key>();
   /** The operation ids of the entries that are held back. */
@@ -131,8 +136,8 @@ export class OutboxDelivery {
     if (!outbox.rowsOf(row.key).includes(row)) return false;
     // A keeping server had the write, so it has been replaced or deleted.
     if (row.isOnServer === true) outbox.remove(row);
-    // The only attempt had actors that have become too old, and the next one gets new ones.
-    else if (row.steps !== undefined && row.since === UNSENT) outbox.amend(row, { ...row });
+    // The only attempt had actors that have become too old; see `Outbox.restamp`.
+    else if (row.since === UNSENT && hasBirthBelow(row.write, Infinity)) outbox.amend(row, { ...row });
     // Later edits of a Yjs document depend on this piece. Applying it twice is harmless, and it cannot bring a deleted
     // document back, because the marker of the deletion is a value, which is never forgotten.
     else if (row.key.startsWith("$yjs/") && row.write !== undefined)
@@ -186,14 +191,19 @@ export class OutboxDelivery {
 
   /** The time until the entry is due. Infinity while too few nodes are reachable to make progress. */
   #waitOf(row: Row, reachable: number): Millis {
-    const { outbox, contact } = this.#device;
+    const { outbox, contact, stamps } = this.#device;
     const guest = this.#host.guest()?.outbox;
     if (isUnsentFile(row) || (outbox.holds.isOwn(row) && outbox.holds.isInCall(row))) return Infinity;
     if (this.#inTransit.has(row.operation)) return Infinity;
     if (guest?.hasEnded !== true) {
       if (this.#copiesPossible(reachable) < (row.isStored ? contact.writersOf(row.key, row.w) : 1)) return Infinity;
       if (needsRead(row) && !contact.reachesRing) return Infinity;
+      if (!row.isStored && this.#device.keepsFromReplica(row.write)) return Infinity;
     }
+    // A draft that includes this entry's changes under their old actors could later give them other new ones.
+    const isAwaited = (draft: Row) => outbox.holds.isInCall(draft) && hasOldActors(draft, stamps.era);
+    const draft = outbox.rowsOf(row.key).find((each) => isAwaited(each) && isUnsentPartOf(row, each));
+    if (draft !== undefined) return outbox.holds.heldElsewhereMs(draft) || Infinity;
     const retryAt = Math.max(this.#failures.get(row)?.retryAt ?? 0, guest?.resumesAt ?? 0);
     return Math.max(outbox.holds.heldElsewhereMs(row), retryAt - this.#host.now(), guest?.deferralOf(row) ?? 0);
   }
@@ -269,6 +279,26 @@ export class OutboxDelivery {
     }
   }
 
+  #needsContextCheck(row: Row): boolean {
+    const { floor, generation } = this.#device.stamps;
+    return hasBirthBelow(row.write, floor) && this.#checkedIn.get(row) !== generation;
+  }
+
+  /** Lowers the entry's context to what the cluster has; see `dated-bases.ts`. */
+  async #checkContext(row: Row): Promise<void> {
+    const { outbox, stamps } = this.#device;
+    // A read that began before this node knew of the floor may include the node's own outdated replica.
+    const { generation } = stamps;
+    const { set } = await keptGet(this.#host, row.key, {}).catch((error: unknown) => {
+      // A guest may be allowed to write a key that it cannot read.
+      if (error instanceof AccessError && !isAbsence(error)) return { set: EMPTY };
+      throw error;
+    });
+    const checked = replacingOnly(row, set.clock);
+    this.#checkedIn.set(checked, generation);
+    if (checked !== row && outbox.rowsOf(row.key).includes(row)) outbox.amend(row, checked);
+  }
+
   async #send(row: Row, reachable: number): Promise<void> {
     const { outbox, contact } = this.#device;
     const { key, operation, at, pw, dw, reapAfterMs, sentAt } = row;
@@ -276,8 +306,13 @@ export class OutboxDelivery {
       if (sentAt === undefined) return outbox.amend(row, { ...row, sentAt: this.#host.wall() });
       if (this.#host.wall() - sentAt >= reapAfterMs) return outbox.track(asStored(row));
     }
-    this.#device.redate(key, (each) => each.since === UNSENT || this.#isNew(each));
+    const isUnsent = (each: Row) => each.since === UNSENT || this.#isNew(each);
+    this.#device.redate(key, isUnsent);
     if (row.steps !== undefined && !outbox.rowsOf(key).includes(row)) return;
+    while (isUnsent(row) && this.#needsContextCheck(row)) {
+      await this.#checkContext(row);
+      if (!outbox.rowsOf(key).includes(row)) return;
+    }
     if (row.since === UNSENT || (this.#isNew(row) && row.since !== this.#device.stamps.generation)) {
       await this.#stamp(row);
       if (!outbox.rowsOf(key).includes(row)) return;

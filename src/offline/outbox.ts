@@ -16,8 +16,8 @@ import type { Generation } from "../core/forgetting/horizon.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, clocksEqual, descends, sync } from "../core/replica/dvvset.ts";
 import type { DeviceEntry } from "../driver/device-disk.ts";
-import { birthOf } from "../reconcile/actor-ages.ts";
 import { LiveSource } from "../store/live.ts";
+import { hasBirthBelow } from "./dated-bases.ts";
 import { inherit } from "./dated-rows.ts";
 import { DeferredDrafts } from "./deferred-drafts.ts";
 import type { DeviceWriter } from "./device-writer.ts";
@@ -166,8 +166,8 @@ export class Outbox {
 
   /** A `Restamped` for this entry, whose only attempt was refused. */
   restamp(row: Row, since: Generation): boolean {
-    // Actors that are too old cannot get a later stamp. The entry counts as unsent again, and so gets new ones.
-    const isOld = row.steps?.some(({ actor }) => birthOf(actor) < since) === true;
+    // The entry counts as unsent again, so that its own old actors are replaced, and its context is checked.
+    const isOld = hasBirthBelow(row.write, since);
     void this.stamp(row, isOld ? UNSENT : since);
     return !isOld;
   }
