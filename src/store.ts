@@ -41,6 +41,7 @@ import {
   loadMemberCalls,
   personOf,
 } from "./store/access/store-access.ts";
+import { withCheckedContext } from "./offline/context-checks.ts";
 import { makeBucket } from "./store/buckets/bucket.ts";
 import { bucketHost } from "./store/buckets/bucket-host.ts";
 import type {
@@ -259,14 +260,9 @@ export class TabringStore implements Store {
     const { write, prefer } = this.#prepare(key, value, options, terms);
     assertAdmitted(this.#host);
     const isCallersId = options.operation !== undefined && options.isCallersId === true;
-    const { timeoutMs, endsAt, signal } = options;
-    const { clock, siblings, report } = await this.#send(key, write, {
-      prefer,
-      timeoutMs,
-      endsAt,
-      signal,
-      isCallersId,
-    });
+    const { timeoutMs, endsAt, signal, isChecked } = options;
+    const asked = { prefer, timeoutMs, endsAt, signal, isCallersId, isChecked };
+    const { clock, siblings, report } = await this.#send(key, write, asked);
     return { context: encodeContext({ key, clock, first: report.coordinator }), siblings, report };
   }
 
@@ -294,11 +290,15 @@ export class TabringStore implements Store {
     const { prefer, signal, isCallersId = false } = options;
     const put = { key, write, prefer, timeoutMs: this.#timeLimit(options), signal };
     const { device, operations } = this.#buckets;
-    return operations.send(put, isCallersId, (sent) =>
-      device.stamps.send(key, device.withNamedDot(key, write), options.restamped, (stamped) =>
-        this.#driver.put(key, stamped, sent.prefer, sent.timeoutMs, signal),
-      ),
-    );
+    return operations.send(put, isCallersId, (sent) => {
+      const attempt = (final: ClientWrite) => this.#driver.put(key, final, sent.prefer, sent.timeoutMs, signal);
+      return device.stamps.send(
+        key,
+        device.withNamedDot(key, write),
+        options.restamped,
+        (stamped) => withCheckedContext(this.#buckets, key, stamped, options)?.then(attempt) ?? attempt(stamped),
+      );
+    });
   }
 
   #timeLimit({ timeoutMs, endsAt }: SendOptions): Deadline | number | undefined {

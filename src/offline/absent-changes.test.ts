@@ -76,3 +76,39 @@ test("an offline change on top of what the server had leaves no sibling, and set
   expect([(await shown())[0], backlog(tab), await during(server.store.setAside())]).toEqual([VISITS + 11, [0, 0], []]);
   expect((await during(server.store.get("likes/a"))).values).toHaveLength(1);
 });
+
+test("a page that writes as soon as it is back does not replace the change either", async () => {
+  const { cluster, first, light, during, shown, setAside, age } = await island();
+  await age();
+  await cluster.setOffline(light, false, 0);
+  await cluster.reload(light);
+  await during(bucketsOf(light).tags.update("a", excluding("kept")));
+  await cluster.setOffline(first, false, 40_000);
+  expect([(await shown())[1], await setAside(), backlog(light)]).toEqual([["one", "two"], EARLY, [0, 0]]);
+});
+
+describe.each([
+  ["through the outbox", {}],
+  ["with its own quorum", { w: 1 }],
+])("a put %s", (_, quorum) => {
+  test("of the value that a page read before it left does not replace the change", async () => {
+    const { cluster, first, light, during, setAside, age } = await island();
+    const { tags } = bucketsOf(light);
+    const { value, context } = await during(tags.get("a"));
+    await age();
+    await cluster.setOffline(light, false, 40_000);
+    await during(tags.put("a", value!, { context, ...quorum }));
+    await cluster.setOffline(first, false, 40_000);
+    expect([await setAside(), backlog(light)]).toEqual([EARLY, [0, 0]]);
+  });
+
+  test("of a value with old writers that the page has just read is acknowledged, and replaces it", async () => {
+    const { server, tab, during, purge } = await world();
+    await purge().then(purge);
+    const { cards } = bucketsOf(tab);
+    const { value } = await during(cards.get("a"));
+    for (const title of ["first", "second"])
+      expect(await during(cards.put("a", { ...value, title }, quorum))).toMatchObject({ reached: true, siblings: 1 });
+    expect((await during(bucketsOf(server).cards.get("a"))).value).toMatchObject({ title: "second" });
+  });
+});

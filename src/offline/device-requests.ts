@@ -164,7 +164,9 @@ export class DeviceRequests {
     const { outbox, stamps } = device;
     const isOwn = outbox.holds.isOwn(row) || (draft.row === undefined && !outbox.has(row));
     const isNew = isOwn && !stamps.isInDoubt(key, row.operation);
-    const hasOldBase = row.since === UNSENT && options.isChecked !== true && hasBirthBelow(write, stamps.floor);
+    // The outbox checks the context of such a write; see `dated-bases.ts`.
+    const hasOldBase =
+      options.isChecked !== true && !device.isCurrent(key, draft.basis ?? []) && hasBirthBelow(write, stamps.floor);
     const mustWait = isUnchecked || hasOldBase || hasOldActors(row, stamps.era) || delivery.isWaiting(key);
     if (device.contact.isCutOff || device.keepsFromReplica(write) || mustWait || this.#isReplaced(row))
       return this.#queue(isNew ? { ...row, since: UNSENT } : row, draft, options.endsAt, false);

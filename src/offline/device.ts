@@ -10,7 +10,7 @@ import type { Generation } from "../core/forgetting/horizon.ts";
 import { pruned } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
-import { type DvvSet, EMPTY, covers, equal, isDeleted, sync } from "../core/replica/dvvset.ts";
+import { type DvvSet, EMPTY, covers, descends, equal, isDeleted, sync } from "../core/replica/dvvset.ts";
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 import { within } from "../driver/time-limit.ts";
@@ -273,6 +273,11 @@ export class Device {
       outbox.amend(row, next);
       for (const old of included) if (!outbox.holds.isInCall(old)) outbox.remove(old);
     }
+  }
+
+  /** Whether nodes have shown this device all that the clock covers, and have done so since the floor. */
+  isCurrent(key: Key, clock: DvvSet["clock"]): boolean {
+    return clock.length === 0 || (!this.cache.isOutdated(key) && descends(this.cache.get(key).clock, clock));
   }
 
   /** Whether this member must keep the write out of its own replica for now; see `dated-bases.ts`. */

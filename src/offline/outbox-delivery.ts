@@ -17,12 +17,12 @@ import { AccessError, OperationReusedError, OverloadedError, WriteTooOldError } 
 import { PACED_MAX, UNPACED_MAX } from "../store/buckets/guest-support.ts";
 import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
-import type { Generation } from "../core/forgetting/horizon.ts";
 import { pruned, withoutMarkers } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, descends } from "../core/replica/dvvset.ts";
 import { within } from "../driver/time-limit.ts";
-import { hasBirthBelow, replacingOnly } from "./dated-bases.ts";
+import { ContextChecks } from "./context-checks.ts";
+import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors, isUnsentPartOf } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
@@ -52,12 +52,11 @@ export class OutboxDelivery {
   readonly #host: DeliveryHost;
   readonly #device: Device;
   readonly #guesses: Guesses;
+  readonly #contexts: ContextChecks;
   #failures = new WeakMap<Row, { readonly retryAt: Millis; readonly waitMs: Millis }>();
   readonly #refused = new WeakSet<Row>();
   /** When this tab gave an entry its first stamp, by the wall clock, which also advances during sleep. */
   readonly #stampedAt = new WeakMap<Row, Millis>();
-  /** The generation in which an entry's context was last compared with the cluster's record. */
-  readonly #checkedIn = new WeakMap<Row, Generation>();
   /** The keys to check in the next pass. Entries that need more nodes are skipped until the status changes. */
   readonly #keys = new Set<Key>();
   /** The operation ids of the entries that are held back. */
@@ -71,6 +70,7 @@ export class OutboxDelivery {
     this.#guesses = guesses;
     this.#host = host;
     this.#device = device;
+    this.#contexts = new ContextChecks(host, device);
     device.watch((keys) => this.#wake(keys));
     host.closed.addEventListener("abort", () => this.#timer?.cancel());
   }
@@ -279,26 +279,6 @@ export class OutboxDelivery {
     }
   }
 
-  #needsContextCheck(row: Row): boolean {
-    const { floor, generation } = this.#device.stamps;
-    return hasBirthBelow(row.write, floor) && this.#checkedIn.get(row) !== generation;
-  }
-
-  /** Lowers the entry's context to what the cluster has; see `dated-bases.ts`. */
-  async #checkContext(row: Row): Promise<void> {
-    const { outbox, stamps } = this.#device;
-    // A read that began before this node knew of the floor may include the node's own outdated replica.
-    const { generation } = stamps;
-    const { set } = await keptGet(this.#host, row.key, {}).catch((error: unknown) => {
-      // A guest may be allowed to write a key that it cannot read.
-      if (error instanceof AccessError && !isAbsence(error)) return { set: EMPTY };
-      throw error;
-    });
-    const checked = replacingOnly(row, set.clock);
-    this.#checkedIn.set(checked, generation);
-    if (checked !== row && outbox.rowsOf(row.key).includes(row)) outbox.amend(row, checked);
-  }
-
   async #send(row: Row, reachable: number): Promise<void> {
     const { outbox, contact } = this.#device;
     const { key, operation, at, pw, dw, reapAfterMs, sentAt } = row;
@@ -309,8 +289,8 @@ export class OutboxDelivery {
     const isUnsent = (each: Row) => each.since === UNSENT || this.#isNew(each);
     this.#device.redate(key, isUnsent);
     if (row.steps !== undefined && !outbox.rowsOf(key).includes(row)) return;
-    while (isUnsent(row) && this.#needsContextCheck(row)) {
-      await this.#checkContext(row);
+    while (isUnsent(row) && this.#contexts.isDue(row)) {
+      await this.#contexts.check(row);
       if (!outbox.rowsOf(key).includes(row)) return;
     }
     if (row.since === UNSENT || (this.#isNew(row) && row.since !== this.#device.stamps.generation)) {

@@ -18,7 +18,7 @@
  */
 
 import { LatestMap } from "../base/bounded-map.ts";
-import { type Era, birthFor, birthOf, datedActor, dueLineOf, lineOf, successorOf } from "./actor-ages.ts";
+import { type Era, type Seen, birthFor, birthOf, datedActor, dueLineOf, lineOf, successorOf } from "./actor-ages.ts";
 import type { OwnSteps } from "./redating.ts";
 
 const ACTORS_MAX = 10_000;
@@ -68,22 +68,15 @@ export class OwnActors {
    * sum in a counter.
    */
   next(seen: readonly Step[], sumOf?: (actor: string) => number): Step {
-    const [outer, era, vector] = [this.#running, this.era, new Map(seen)];
-    if (era !== undefined && era.isComplete !== true) outer!.wantsRead = dueLineOf(vector, era) > lineOf(vector);
-    if (outer?.loan !== undefined && ++outer.lentSteps < STEPS_PER_LOAN)
-      return [lentActor(seen, outer.loan), outer.loan.counter * STEPS_PER_LOAN + outer.lentSteps];
-    const running = outer?.isFirstStep === true ? outer : undefined;
-    const birth = birthFor(era?.generation ?? Infinity, lineOf(vector));
-    const isCurrent = (actor: string) => birthOf(actor) === birth || outer?.steps.some((own) => own.actor === actor);
-    const [actor, step] = this.#repeated(vector, running?.from, era) ??
-      seen.find(([actor, step]) => this.#latest.get(actor) === step && isCurrent(actor)) ?? [
-        birth === Infinity ? this.#generateId() : datedActor(birth, this.#generateId()),
-        0,
-      ];
-    if (running !== undefined) [running.from, running.isFirstStep] = [[actor, step], false];
-    if (outer !== undefined && step === 0) outer.joined = seen.length;
-    if (birthOf(actor) < Infinity && outer?.steps.every((own) => own.actor !== actor) === true)
-      outer.steps.push({ actor, after: step, sum: sumOf?.(actor) ?? 0 });
+    const run = this.#running;
+    const vector = new Map(seen);
+    if (run?.era !== undefined && run.era.isComplete !== true)
+      run.wantsRead = dueLineOf(vector, run.era) > lineOf(vector);
+    if (run?.loan !== undefined && ++run.lentSteps < STEPS_PER_LOAN)
+      return [lentActor(seen, run.loan), run.loan.counter * STEPS_PER_LOAN + run.lentSteps];
+    const from = this.#stepToFollow(vector);
+    const [actor] = from;
+    if (run !== undefined) noteStep(run, from, seen.length, sumOf);
     const next = (this.#latest.get(actor) ?? 0) + 1;
     this.#latest.set(actor, next);
     return [actor, next];
@@ -118,11 +111,22 @@ export class OwnActors {
     });
   };
 
+  /** The actor of the next change, and its step in the value: a discarded run's, a current one, or a new one. */
+  #stepToFollow(seen: Seen): Step {
+    const run = this.#running;
+    const repeated = run?.isFirstStep === true ? this.#repeated(seen, run.from, run.era) : undefined;
+    if (repeated !== undefined) return repeated;
+    const birth = birthFor(run?.era?.generation ?? Infinity, lineOf(seen));
+    const isCurrent = (actor: string) => birthOf(actor) === birth || run?.steps.some((own) => own.actor === actor);
+    for (const [actor, step] of seen) if (this.#latest.get(actor) === step && isCurrent(actor)) return [actor, step];
+    return [birth === Infinity ? this.#generateId() : datedActor(birth, this.#generateId()), 0];
+  }
+
   /**
    * Returns `from` if the value has exactly those steps of its actor that the discarded run started from. An actor that
    * has become too old is replaced with the one that another tab would give the discarded result before sending it.
    */
-  #repeated(seen: ReadonlyMap<string, number>, from: Step | undefined, era: Era | undefined): Step | undefined {
+  #repeated(seen: Seen, from: Step | undefined, era: Era | undefined): Step | undefined {
     if (from === undefined || !this.owns(from)) return undefined;
     const [actor, step] = from;
     const birth = birthOf(actor);
@@ -135,6 +139,16 @@ export class OwnActors {
     this.#latest.set(successor, Math.max(this.#latest.get(actor)!, this.#latest.get(successor) ?? 0));
     return [successor, 0];
   }
+}
+
+/** Records that the run makes a change after the step `from`, in a value with this many actors. */
+function noteStep(run: Running, from: Step, actors: number, sumOf?: (actor: string) => number): void {
+  const [actor, after] = from;
+  if (run.isFirstStep) run.from = from;
+  run.isFirstStep = false;
+  if (after === 0) run.joined = actors;
+  if (birthOf(actor) < Infinity && run.steps.every((own) => own.actor !== actor))
+    run.steps.push({ actor, after, sum: sumOf?.(actor) ?? 0 });
 }
 
 function newRun(loan: Loan | undefined, era: Era | undefined): Omit<Running, "from"> {

@@ -50,11 +50,11 @@ export interface WriteOptions extends PlanOptions, Timed {
   /** A lent actor, whose earlier dots the context covers; see `borrowed-dots.ts`. */
   readonly actor?: ClientWrite["actor"];
   readonly finds?: DeleteFinds | undefined;
-  /** The members have just said that they do not know the key, so a guess needs no further read before it is sent. */
-  readonly isChecked?: boolean;
+  /** The write follows a quorum's answer, so neither a guess nor an old context needs another read first. */
+  readonly isChecked?: boolean | undefined;
 }
 
-export interface SendOptions extends Timed, Pick<WriteOptions, "isCallersId"> {
+export interface SendOptions extends Timed, Pick<WriteOptions, "isCallersId" | "isChecked"> {
   readonly timeoutMs?: Millis | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The node that should coordinate. */
