@@ -294,3 +294,24 @@ test.each(["crashes", "is closed"])(
     expect([(await shown())[0], backlog(tab)]).toEqual([VISITS + 111, [0, 0]]);
   },
 );
+
+test("a crashed draft takes the place of a change below it that has got new actors already", async () => {
+  const { cluster, server, tab, during, shown } = await world();
+  await cluster.setOffline(tab, true);
+  await cluster.reload(tab);
+  await during(bucketsOf(tab).likes.update("a", add(1)));
+  actors.forget();
+  await cluster.reload(tab);
+  bucketsOf(tab)
+    .likes.update("a", add(10))
+    .catch(() => undefined);
+  await cluster.pass(300);
+  await cluster.crash(tab);
+  await cluster.setOffline(tab, false, 1_000);
+  await during(bucketsOf(tab).likes.get("a"));
+  // Two writes could have got their actors in different generations, and a merge would then count the first twice.
+  let writes = 0;
+  onTestFinished(server.store.on("trace", ({ note }) => void (writes += Number(note.what === "minted"))));
+  await cluster.pass(40_000);
+  expect([(await shown())[0], writes, backlog(tab)]).toEqual([VISITS + 11, 1, [0, 0]]);
+});
