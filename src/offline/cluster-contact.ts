@@ -129,12 +129,13 @@ export class ClusterContact {
     return this.missesServer || (!this.isLight && this.#reachesOthers && !this.#reachesServer);
   }
 
-  /** Whether this is a member without a link, in a cluster that forgets meanwhile. As old as the last `count`. */
+  /** Whether this is a member without a link, in a cluster that may forget meanwhile. As old as the last `count`. */
   get isLeftBehind(): boolean {
     const { view } = this;
     if (this.isLight || this.#reachesOthers || horizonOf(view) === undefined) return false;
-    const servers = remainingMembers(view!).filter(isKeeper);
-    return servers.length > 0 && servers.every(({ node }) => node !== this.#host.parts().node);
+    // Even if no server is left, one may join the other members.
+    const members = remainingMembers(view!);
+    return members.length > 1 && !members.some((one) => isKeeper(one) && one.node === this.#host.parts().node);
   }
 
   /** Whether a request can reach a node beyond this one, or no such node is expected. */
