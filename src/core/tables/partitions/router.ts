@@ -8,6 +8,7 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
+import { settingsAddress } from "../plain/item.ts";
 import {
   type WritesRequest,
   isPage,
@@ -178,6 +179,9 @@ export class Router {
     if (request.kind === "get" && request.keys.length === 0)
       return (yield* callAll(host, [MAIN, ...routes.all].map(probeOf), deadline))[0]!;
     const tables = touchedBy(request).flatMap(({ table }) => listed(routes.catalog, table) ?? []);
+    // A recovery from a corrupt copy may have lost a table's settings, but not its place in the catalog.
+    const lost = tables.find(({ name }) => routes.view.at(settingsAddress(name)) === undefined);
+    if (lost !== undefined) return isFresh ? failed({ code: "no-table", table: lost.name }) : ELSEWHERE;
     if (tables.some(({ partitions, isDropped }) => isDropped || partitions.length === 0)) return ELSEWHERE;
     if (tables.length > 0) {
       const spelled = yield* withStoredKeys(host, request, routes, deadline);

@@ -10,7 +10,7 @@
 
 import type { Millis } from "../../protocol/identifiers.ts";
 import { batchesOf, rowWeight } from "../rows/entry.ts";
-import { settingsOf } from "../plain/item.ts";
+import { settingsAddress, settingsOf } from "../plain/item.ts";
 import type { PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import { PAGE_WEIGHT } from "../rows/rows.ts";
@@ -107,6 +107,8 @@ export class Splitter {
     const { log, host, group } = this.#replica;
     const [descriptor, routes] = [partitionIn(log.rows), this.#agreed];
     if (descriptor?.isSealed !== false || routes?.all.some((each) => each.group === group) !== true) return undefined;
+    // A recovery from a corrupt copy may have lost the settings. The items wait for the table to be defined again.
+    if (log.rows.get(settingsAddress(descriptor.table)) === undefined) return undefined;
     const { splitAtBytes, splitAtWrites, max } = this.#limits(descriptor);
     const point = this.sampler.takePoint(splitAtWrites);
     if (descriptor.count >= max || host.now < this.#nextSplitAt) return undefined;

@@ -19,9 +19,12 @@ const RETRY_MS = 250;
 
 export function* manageTables(replica: Replica, pending: PendingEntries, tasks: Tasks): Task {
   const busy = new Set<string>();
+  // The settings may have been lost in a recovery. The first group then waits until they are defined again.
+  const isDefined = (name: string) => replica.log.rows.get(settingsAddress(name)) !== undefined;
   const due = () =>
     CATALOG.in(replica.log.rows)?.tables.find(
-      ({ name, partitions, isDropped }) => (isDropped || partitions.length === 0) && !busy.has(name),
+      ({ name, partitions, isDropped }) =>
+        (isDropped || (partitions.length === 0 && isDefined(name))) && !busy.has(name),
     );
   function* attempt(name: string, work: Task): Task {
     yield* work;
