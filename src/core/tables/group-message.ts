@@ -194,6 +194,8 @@ export type Body =
       readonly last?: (LogPosition & { readonly wall: Millis }) | undefined;
       /** Protocol 5: the position after which a log replica has entries. */
       readonly logBase?: LogPosition | undefined;
+      /** Protocol 5: `seats` lists the sender, but its own log does not, so it never campaigns. */
+      readonly isOutsider?: boolean | undefined;
       readonly seats: IndexedConfiguration;
       readonly promised?: NodeId | undefined;
     };
@@ -628,6 +630,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     hasServed: flag,
     last: maybe(object({ index: count, term: count, wall: finite })),
     logBase: maybe(logPosition),
+    isOutsider: maybe(flag),
     seats: knownSeats,
     promised: maybe(node),
   },

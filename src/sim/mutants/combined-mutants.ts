@@ -14,6 +14,13 @@ export const combinedMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/recovery/recovery.ts": {
+    "outsider-can-lead": {
+      trap: "The tables stay unavailable after a restore, and the plan says that they need no recovery.",
+      bug: "A copy counts as a possible leader although its own log gives it no vote.",
+      caughtBy: ["scenario"],
+      scenario: "table-restored-follower-needs-a-recovery",
+      find: " && isOutsider !== true",
+    },
     "voter-without-a-log-can-lead": {
       trap: "A partition stays unavailable after a restore, and the plan says that it needs no recovery.",
       bug: "Any copy counts as a possible leader, even one without a vote.",

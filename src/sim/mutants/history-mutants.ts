@@ -51,6 +51,12 @@ export const historyMutants = mutantsIn<Mutant>({
       find: "branch.isDoubtful || items > branch.items",
       replace: "true",
     },
+    "winner-waits-for-a-rival-vote": {
+      trap: "The tables stop after a restored leader has yielded.",
+      bug: "The winning branch waits for an election that needs the vote of the losing branch.",
+      ...by("restored-follower-blocks-the-vote"),
+      find: " && !this.#refusesVote(node)",
+    },
     "forgotten-tab-always-wins": {
       trap: "A tab that returns undoes all that was written since a restore.",
       bug: "The leader yields to any other branch.",

@@ -109,7 +109,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
       bug: "A plan counts the vote of a log replica whose log no copy can continue.",
       caughtBy: ["scenario"],
       scenario: "table-log-replica-has-a-gap",
-      find: " && !hasGap(reply)",
+      find: " && !isAhead(reply)",
     },
   },
 });

@@ -35,8 +35,8 @@ export class Divergence {
   readonly #replica: Replica;
   /** What peers have reported about their logs since the last comparison. Only a leader can evaluate it. */
   readonly #statuses = new Map<NodeId, { era: string; history: History; committed: number }>();
-  /** The leader to which this node has reported its branch. */
-  #challenged: { readonly leader: NodeId; readonly era: string } | undefined;
+  /** The leader to which this node has reported its branch, and whether it has yielded. */
+  #challenged: { readonly leader: NodeId; readonly era: string; readonly hasConceded?: true } | undefined;
   #isRolledBack = false;
   /** Whether this node has met a replica of another branch since it started. */
   #hasMetBranch = false;
@@ -109,12 +109,24 @@ export class Divergence {
 
   /** Returns true if this node should begin a new era: the leader has conceded, and no quorum exists without it. */
   onStatus(from: NodeId, { era, history, committed = 0, concedes }: MessageOf<"news">): boolean {
-    const { log, isDoubtful } = this.#replica;
+    const { log, isDoubtful, reachesLeader } = this.#replica;
     if (history === undefined) this.#statuses.delete(from);
     else this.#statuses.set(from, { era, history, committed });
-    if (concedes !== true || this.#challenged?.leader !== from || this.#challenged.era !== era) return false;
+    if (this.#challenged?.era !== era) return false;
+    const { leader: loser, hasConceded } = this.#challenged;
+    if (concedes === true && from === loser) this.#challenged = { leader: loser, era, hasConceded: true };
+    // The loser's followers may report only after it has conceded.
+    else if (hasConceded !== true || reachesLeader) return false;
     // If a quorum does exist, it elects a leader for this branch, and the loser joins as an untrusted follower.
-    return log.hasRows && !isDoubtful && !isQuorum(log.config, (node) => node !== from);
+    return log.hasRows && !isDoubtful && !isQuorum(log.config, (node) => node !== loser && !this.#refusesVote(node));
+  }
+
+  /** Whether the node is on another branch that may look newer than this one, so that it cannot be counted on to vote. */
+  #refusesVote(node: NodeId): boolean {
+    const { log, era } = this.#replica;
+    const status = this.#statuses.get(node);
+    if (status?.era !== era || !hasDiverged(status.history, status.committed, log.history)) return false;
+    return (status.history.starts.at(-1)?.[1] ?? 0) >= log.last.term;
   }
 
   onPeerLost(node: NodeId): void {
@@ -126,6 +138,7 @@ export class Divergence {
   /** Makes the leader probe each peer whose status contradicts the leader's log. */
   compareStatuses(leader: Leader): void {
     const { log, era } = this.#replica;
+    this.#challenged = undefined;
     for (const [node, status] of this.#statuses)
       if (status.era === era && hasDiverged(status.history, status.committed, log.history)) {
         this.#hasMetBranch = true;

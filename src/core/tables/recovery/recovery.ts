@@ -52,7 +52,7 @@ export class Recovery {
   }
 
   onSurvey(from: NodeId, request: RequestId): void {
-    const { log, leads, isDoubtful, served, term, knownSeats: seats } = this.#replica;
+    const { log, leads, isDoubtful, served, term, knownSeats: seats, isVoter, host } = this.#replica;
     // A founder that waits for a rival reports that rival, because the planning node may not have heard of it.
     const promised = this.#bootstrap.missingFounders[0] ?? this.#replica.promised;
     // Report the time of the last committed entry. A leader that wakes up late may have appended its last entry after
@@ -60,7 +60,8 @@ export class Recovery {
     const last = log.hasRows ? { ...log.last, wall: log.entry(log.commitIndex)?.wall ?? 0 } : undefined;
     const hasServed = served > 0 && served === term;
     const facts = { leads, isDoubtful, hasServed, last, seats, promised, ...(log.isLogOnly && { logBase: log.base }) };
-    this.#replica.send(from, { type: "survey-reply", request, ...facts });
+    const isOutsider = log.hasRows && !isVoter && votersOf(seats).includes(host.self);
+    this.#replica.send(from, { type: "survey-reply", request, ...facts, ...(isOutsider && { isOutsider }) });
   }
 
   onReply(from: NodeId, reply: Reply): void {
@@ -95,13 +96,16 @@ export class Recovery {
     const source = first && others.reduce((best, reply) => (isBetter(reply, best) ? reply : best), first);
     // Use the source's configuration, because an older log may end with one that was never committed.
     const seats = source?.seats ?? knownSeats;
-    // A log replica neither votes for a copy that ends before its own log begins, nor can it fill that gap.
-    const candidates = sound.filter(({ node }) => votersOf(seats).includes(node));
-    const hasGap = ({ logBase }: Reply): boolean =>
-      logBase !== undefined && candidates.length > 0 && candidates.every(({ last }) => isNewer(logBase, last!));
+    const candidates = sound.filter(({ node, isOutsider }) => votersOf(seats).includes(node) && isOutsider !== true);
+    // A node does not vote for a log that ends before its own. A log replica can pass its entries on, but cannot fill a
+    // gap before them.
+    const isAhead = (reply: Reply): boolean => {
+      const own = reply.logBase ?? reply.last;
+      return own !== undefined && candidates.length > 0 && candidates.every(({ last }) => isNewer(own, last!));
+    };
     const logReplicas = replies.flatMap(({ node, logBase }) => (logBase && votersOf(seats).includes(node) ? node : []));
     const canVote = (node: NodeId): boolean =>
-      replies.some((reply) => reply.node === node && !reply.isDoubtful && !hasGap(reply));
+      replies.some((reply) => reply.node === node && !reply.isDoubtful && !isAhead(reply));
     const count = era === "" ? this.#bootstrap.count : weakestCount(seats, canVote);
     // A voter that was restored from before the group existed answers surveys, but has no log with which it could lead.
     const hasCandidate = candidates.length > 0;
