@@ -5,11 +5,11 @@
  * A peer chooses replicas by its own ring. If this node has a different ring, the reply lists the quorum members in
  * this node's view, so that every coordinator learns of all of them.
  *
- * Limits: this class keeps no state; the replica tracks the work in flight.
+ * Limits: this class keeps no state for a request; the replica tracks the work in flight.
  */
 
 import { type DvvSet, EMPTY } from "./dvvset.ts";
-import type { Durability, Epoch, Key, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { Durability, Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import { LARGE_BYTES } from "../load/silence.ts";
 import { recordBytes } from "./record-size.ts";
@@ -39,6 +39,8 @@ export class ReplicaServer {
   readonly #replica: Pick<Replica, "merge" | "keepHint" | "read" | "readRecord" | "isIdle">;
   readonly #membership: Pick<LocalMembership, "unopened" | "remembers">;
   readonly #node: ReplicaServerActions;
+  /** When another coordinator last sent a client's large write, which may still be on its way to the other replicas. */
+  largeWriteAt: Millis = -Infinity;
 
   constructor(
     env: Environment,
@@ -82,6 +84,7 @@ export class ReplicaServer {
       }
       return;
     }
+    if (purpose === "write" && recordBytes(set) > LARGE_BYTES) this.largeWriteAt = this.#env.now;
     this.#replica.merge(key, set, purpose, origin, durability);
     // A sender with a different ring may not know the joining nodes, which may have copied this key's page before the
     // write arrived. Pass the write on to them.

@@ -88,7 +88,7 @@ export class GetCoordinator {
   readonly #env: Environment;
   readonly #hedging: Hedging;
   readonly #replica: Pick<Replica, "merge" | "peek">;
-  readonly #server: Pick<ReplicaServer, "readOwn">;
+  readonly #server: Pick<ReplicaServer, "readOwn" | "largeWriteAt">;
   readonly #clients: Pick<ClientRequests, "onAnswer" | "onProgress">;
   readonly #served: (key: Key) => void;
   readonly #gets = new Map<RequestId, Get>();
@@ -99,7 +99,7 @@ export class GetCoordinator {
     env: Environment,
     hedging: Hedging,
     replica: Pick<Replica, "merge" | "peek">,
-    server: Pick<ReplicaServer, "readOwn">,
+    server: Pick<ReplicaServer, "readOwn" | "largeWriteAt">,
     clients: Pick<ClientRequests, "onAnswer" | "onProgress">,
     served: (key: Key) => void,
   ) {
@@ -558,7 +558,12 @@ export class GetCoordinator {
       if (!get.counted.has(node) || equal(set, get.merged)) continue;
       // The backlog may be this very record, from its put or an earlier repair. If not, anti-entropy delivers it.
       const isBacklogged = this.#env.now - this.#env.progressAt(node) < pauseMsMax(this.#env);
-      if (isBacklogged && recordBytes(get.merged) > BULK_ABOVE_BYTES) continue;
+      // Another coordinator's backlog is not visible here. A node that has failed to read its copy is repaired anyway.
+      const isSpreading =
+        node !== this.#env.self &&
+        get.tally.was(node) === "answered" &&
+        this.#env.now - this.#server.largeWriteAt < this.#env.config.requestTimeoutMs;
+      if ((isBacklogged || isSpreading) && recordBytes(get.merged) > BULK_ABOVE_BYTES) continue;
       this.#env.note({ what: "read-repair", key: get.key, to: node });
       if (node === this.#env.self) this.#replica.merge(get.key, get.merged, "repair", { kind: "nobody" });
       else if (this.#env.ring !== undefined) {

@@ -145,7 +145,7 @@ export class CoordinatorFixture {
       onAnswer: (_request: RequestId, result: ClientResult) => this.answers.push(result),
       onProgress: () => undefined,
     };
-    const server = { readOwn: () => this.#ownReads++ };
+    const server = { readOwn: () => this.#ownReads++, largeWriteAt: -Infinity };
     const served = (): void => undefined;
     this.puts = new PutCoordinator(this.env, this.hedging, replica, clients, served);
     this.gets = new GetCoordinator(this.env, this.hedging, replica, server, clients, served);

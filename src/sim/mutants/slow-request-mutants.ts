@@ -118,6 +118,12 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: "isUnread: known === undefined && list.counted.includes(self),",
       replace: "isUnread: false,",
     },
+    "repair-races-the-put": {
+      trap: "A large value crosses a slow line twice if a second member reads it at once.",
+      bug: "A read repair is sent although the put's coordinator is still sending the record.",
+      ...by("slow-line-repair-waits-for-the-put"),
+      find: " || isSpreading",
+    },
     "large-record-from-every-holder": {
       trap: "A member that lacks a large value downloads it from every other holder.",
       bug: "All holders that have held back a record are asked for it at once.",
