@@ -1,5 +1,6 @@
 /** Sends arbitrary messages over a guest's links, past the guest's own node. */
 
+import { AssertionError } from "../../base/assert.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Prng } from "../../base/prng.ts";
 import { isGuestId, operationPrefix, personIn } from "../../core/access/person.ts";
@@ -47,7 +48,7 @@ export class RawLinks {
    */
   send(guest: NodeId, member: NodeId, forged: Message): void {
     const { protocolMax } = this.#world.configOf(member);
-    if (!reads(protocolMax, forged.kind)) return;
+    if (!reads(protocolMax, forged.kind) || isTooNew(forged, protocolMax)) return;
     const { epoch, message } = decodeMessage(encodeMessage(forged, this.epochOf(member, guest), protocolMax));
     this.#world.network.send(guest, member, epoch, "foreground", message, olderProtocol(protocolMax).protocol);
   }
@@ -68,5 +69,18 @@ export class RawLinks {
   /** What all disks together hold of the key. No guarantee may rely on a guest's ignorance. */
   recordOf(key: Key): DvvSet {
     return this.#world.nodes.flatMap((node) => setsOnDisk(this.#world.diskOf(node), key)).reduce(sync, EMPTY);
+  }
+}
+
+/** Whether only a newer version can carry the message, such as one that was overheard between two newer members. */
+function isTooNew(message: Message, protocol: number): boolean {
+  try {
+    encodeMessage(message, 0, protocol);
+    return false;
+  } catch (error) {
+    if (!(error instanceof AssertionError)) throw error;
+    // This throws if no version can carry it, which is a fault of the forger.
+    encodeMessage(message, 0);
+    return true;
   }
 }
