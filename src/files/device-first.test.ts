@@ -522,3 +522,28 @@ test("with one keeping server, a file that the server has is reached", async () 
     expect(store.unspread.current).toBe(0);
   }
 });
+
+test.each([
+  ["while its Blob is read", -1],
+  ["halfway", 2 * CHUNK],
+])("a put that is cancelled %s rejects only once a reload would not send it", async (_, bytes) => {
+  await open("light client");
+  const disk = diskOf(cluster.stores[WRITER]!);
+  const write = disk.write.bind(disk);
+  const cancel = new AbortController();
+  vi.spyOn(disk, "write").mockImplementation(async (entries, isStrict) => {
+    const isWithdrawal = entries.some(([name, value]) => name.startsWith("outbox-file/") && value === undefined);
+    if (isWithdrawal) await cluster.pass(1_000);
+    return write(entries, isStrict);
+  });
+  const blob = LONG.slice();
+  if (bytes < 0) vi.spyOn(blob, "slice").mockReturnValue({ arrayBuffer: () => new Promise(ignore) } as Blob);
+  const onProgress = ({ loaded }: FileProgress) => loaded === bytes && cancel.abort();
+  const put = at(WRITER).put("x", blob, { signal: cancel.signal, onProgress });
+  const outcome = put.catch(async ({ name }: Error) => [name, await disk.read("outbox-file/")]);
+  if (bytes < 0) {
+    await vi.waitUntil(async () => (await disk.read("outbox-file/")).length > 0);
+    cancel.abort();
+  }
+  expect(await outcome).toEqual(["AbortError", []]);
+});

@@ -8,6 +8,7 @@
 import type { Context } from "../api.ts";
 import { withoutDeadline } from "../core/replica/deadline.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY, descends, joinClocks, sync } from "../core/replica/dvvset.ts";
+import { within } from "../driver/time-limit.ts";
 import type { FileSending } from "../offline/file-sending.ts";
 import { CLEARS_NOTHING, released } from "../offline/outbox-row.ts";
 import { fastForward } from "../store/fast-forward.ts";
@@ -29,6 +30,8 @@ const NO_ROOM = new Set<unknown>(["storage", "outbox-full", "file-too-large"]);
 const SMALL_BYTES = 2 ** 20;
 /** The Blobs that are copied to the disk at one time. The device would have no room for the chunks of more. */
 const UNCUT_BYTES_MAX = 256 * 2 ** 20;
+/** How long a cancelled put waits for a disk that does not answer. */
+const WITHDRAWING_MS = 10_000;
 
 /** What a write starts from. */
 interface Start {
@@ -45,6 +48,8 @@ interface Put extends Turn, TransferOptions {
   readonly at: number;
   /** Whether the call itself counts in `unspread`. */
   readonly count: (isCounted: boolean) => void;
+  /** The work that takes a cancelled put off the device's disk. */
+  readonly withdrawals: Promise<unknown>[];
 }
 
 interface Written extends Pick<FilePutResult, "reached" | "resumedBytes" | "local"> {
@@ -78,9 +83,10 @@ export class FileWrites {
 
   put(name: string, blob: Blob, options: TransferOptions): Promise<FilePutResult> {
     const bucket = this.#bucket;
-    return this.#counted(name, options.signal, async (turn, count) => {
+    const withdrawals: Put["withdrawals"] = [];
+    const putting = this.#counted(name, options.signal, async (turn, count) => {
       const source = new ChunkSource(bucket, name, blob, options);
-      const put = { ...options, ...turn, source, blob, at: Math.round(bucket.host.wall()), count };
+      const put = { ...options, ...turn, source, blob, at: Math.round(bucket.host.wall()), count, withdrawals };
       const queued = this.#isServed(name) ? await this.#putQueued(put) : undefined;
       const { manifest, replaced, ...outcome } = queued ?? (await this.#putDirectly(put));
       source.report(blob.size);
@@ -91,6 +97,12 @@ export class FileWrites {
       await this.#retire(name, replaced, manifest.id, outcome.local);
       const conflict = (after?.versions.length ?? 0) > 1;
       return { ...infoOf(name, manifest, { author: bucket.host.guest()?.person, conflict }), ...outcome };
+    });
+    // A page that reloads after the rejection must not find the file in its outbox, and send it.
+    return putting.catch(async (error: unknown) => {
+      const endsAt = bucket.host.now() + WITHDRAWING_MS;
+      await within(bucket.host, endsAt, Promise.allSettled(withdrawals), "the device's disk").catch(() => undefined);
+      throw error;
     });
   }
 
@@ -256,7 +268,7 @@ export class FileWrites {
   /** Runs `saveChunks`, while the file's uncut entry counts for the call. Withdraws that entry if the call fails. */
   async #whileUncut<Result>(put: Put, sending: FileSending, saveChunks: () => Promise<Result>): Promise<Result> {
     const delivery = this.#bucket.host.files();
-    const withdraw = (): void => void sending.withdrawUncut();
+    const withdraw = (): void => void put.withdrawals.push(sending.withdrawUncut());
     this.#uncutBytes += put.blob.size;
     put.count(false);
     put.signal?.addEventListener("abort", withdraw);
@@ -306,10 +318,14 @@ export class FileWrites {
     const earlier = device.outbox.rowsOf(key).filter((row) => !device.outbox.holds.isInCall(row));
     const resumedBytes = kind === "resumed" ? Math.min(upload.size, sending.sent * upload.chunkBytes) : 0;
     signal?.throwIfAborted();
-    await sending.save(bytesOf(true), known.clock, (dot) =>
-      kind === "queued" ? records.queued(upload, dot, cipher) : undefined,
-    );
-    const displaced = earlier.filter((row) => !device.outbox.has(row));
+    const recordOf = (dot: Dot) => (kind === "queued" ? records.queued(upload, dot, cipher) : undefined);
+    const saving = sending.save(bytesOf(true), known.clock, recordOf).then(async () => {
+      const rows = earlier.filter((row) => !device.outbox.has(row));
+      if (signal?.aborted === true) await sending.withdraw(rows);
+      return rows;
+    });
+    put.withdrawals.push(saving);
+    const displaced = await saving;
     await chunksSaved?.catch(async (error: unknown) => {
       // A closed store has left the file to the next visit.
       if (device.isUsable) await sending.withdraw(displaced);
@@ -320,7 +336,7 @@ export class FileWrites {
     let replaced = this.#versionsOf(name, known, cipher);
     let isFinal = false;
     // A cancelled file must leave the outbox at once, or a reload would send it.
-    const withdraw = (): void => void (isFinal || sending.withdraw(displaced));
+    const withdraw = (): void => void (isFinal || put.withdrawals.push(sending.withdraw(displaced)));
     if (signal?.aborted === true) withdraw();
     signal?.addEventListener("abort", withdraw);
 
