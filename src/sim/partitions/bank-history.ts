@@ -71,11 +71,12 @@ export class BankHistory {
   }
 }
 
-export function stateOf(account: Account, { text = "{}", version }: FoundItem): AccountState {
+export function stateOf(account: Account, { text = "{}", version }: FoundItem, mayRepeat = false): AccountState {
   const item = JSON.parse(text) as Item;
   const transfers = Object.keys(item).filter((name) => name.startsWith("T"));
   const repeated = transfers.find((name) => item[name] !== 1);
-  if (repeated !== undefined) throw new InvariantViolation("once", `${repeated} was applied to ${account} twice`);
+  if (repeated !== undefined && !mayRepeat)
+    throw new InvariantViolation("once", `${repeated} was applied to ${account} twice`);
   return { account, transfers, cents: Number(item["cents"] ?? 0), version };
 }
 

@@ -75,13 +75,16 @@ export class BankLosses {
 
   /** A group that no operator has recovered must have every write, or every write from before a restored backup. */
   check(): void {
-    const { simulator, firstEra, count } = this.#bank;
+    const { simulator, firstEra, count, plan } = this.#bank;
+    // The manual admits that a retry can be applied twice after a restore, or while the old voters still serve.
+    const isRash = plan.recovery?.kind === "cut-off" || plan.hasRashOperator;
+    const mayRepeat = this.#hasRestore || (this.#hasRecovery && isRash);
     const leaders = leadersIn(simulator);
     const partitions = [...leaders.values()].filter(({ group }) => group !== 0);
     const find = (account: Account) => {
       const address = addressOfAccount(account);
       const { era, log } = partitions.find((each) => covers(partitionIn(each.log.rows)!, address)) ?? leaders.get(0)!;
-      return { era, transfers: stateOf(account, foundIn(log.rows.get(address))).transfers };
+      return { era, transfers: stateOf(account, foundIn(log.rows.get(address)), mayRepeat).transfers };
     };
     const due = this.#hasRestore ? this.#readBeforeBackup! : this.#acknowledged();
     for (const [account, name] of due.filter(([each]) => tableOf(each) !== TRIALS)) {

@@ -55,6 +55,8 @@ export interface SplitPlan {
   readonly paddingBytes: number;
   readonly callers: number;
   readonly thinkMsMax: Millis;
+  /** Whether another workload's operator recovers even during a network partition. */
+  readonly hasRashOperator: boolean;
   /** Half of the members lose their disks or are cut off, and an operator recovers without them. */
   readonly recovery: { readonly at: Millis; readonly kind: "wiped" | "cut-off" } | undefined;
 }
@@ -148,6 +150,7 @@ export function sampleSplitSeed(
     // A transfer of large items exceeds what a guest may send.
     hasTeller: workloads.includes("guests") && paddingBytes === 0,
     mayLoseVotes: tables?.classes.has("damaged-table-rows") === true,
+    hasRashOperator: tables?.hasRashOperator === true,
     owners: prng.pick([4, 6, 10])!,
     paddingBytes,
     callers: Math.min(callersMax ?? Infinity, prng.between(3, 6)),
