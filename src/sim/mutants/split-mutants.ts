@@ -147,6 +147,15 @@ export const splitMutants = mutantsIn<Mutant>({
       replace: "    ...page,\n    outcomes: [],\n    digests: [],\n",
     },
   },
+  "core/tables/partitions/descriptor.ts": {
+    "abandoned-group-deleted-unread": {
+      trap: "A restored server makes every node delete a partition that has served.",
+      bug: "A group whose split was given up is deleted, whatever it has.",
+      caughtBy: ["scenario"],
+      scenario: "split-catalog-restored-to-a-reservation",
+      find: " && !(hasServed && isAbandoned(catalog, group))",
+    },
+  },
   "core/tables/partitions/catalog.ts": {
     "abandoned-split-kept": {
       trap: "An interrupted split leaves a group behind.",

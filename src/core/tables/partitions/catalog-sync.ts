@@ -8,7 +8,7 @@ import { changedAfter, leftPages } from "../recovery/left-behind.ts";
 import type { PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import { groupsOf, ownerOf, withReport } from "./catalog.ts";
-import { DESCRIPTOR, partitionIn } from "./descriptor.ts";
+import { DESCRIPTOR, isRetired, partitionIn } from "./descriptor.ts";
 import { orderOf } from "./founding.ts";
 import type { OpenTransactions } from "./open-transactions.ts";
 import type { PartitionStep, SplitReport } from "./partition-request.ts";
@@ -66,7 +66,7 @@ export class CatalogSync {
     // Children are listed in the order of their splits, which is the order in which the catalog can accept them.
     const range = { table, from, slot, tabs, children: children.reverse(), count: targets.length };
     const rows = [
-      DESCRIPTOR.row({ ...range, ...route, isSealed, era }, index),
+      DESCRIPTOR.row({ ...range, ...route, isSealed, wasListed: true, era }, index),
       ...copiedAddresses(table).map((address): Row => [address, routes.view.at(address)?.[1] ?? null, index, 0]),
     ].filter(([address, text]) => (log.rows.get(address)?.[1] ?? null) !== text);
     if (partitionIn(log.rows)?.era !== era)
@@ -74,10 +74,10 @@ export class CatalogSync {
     if (rows.length > 0) this.#pending.append({ rows });
   }
 
-  /** A recovery of group 0 has lost this group. If its parent does not report it again, its items are left behind. */
+  /** A recovery or a restore of group 0 has lost this group. If its parent does not report it again, its items are left behind. */
   *#giveUp(routes: Routes): Task<boolean> {
     const { host, log, era, group } = this.#replica;
-    if (routes.catalog.retired.includes(group)) return true;
+    if (isRetired(routes.catalog, group, log.rows)) return true;
     const descriptor = partitionIn(log.rows);
     if (descriptor !== undefined) {
       const owner = ownerOf(routes.of(descriptor.table), descriptor.from);

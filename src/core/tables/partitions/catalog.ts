@@ -1,6 +1,6 @@
 /** The catalog: a row of group 0 that lists the partitioned tables and their groups. */
 
-import { list, object, text } from "../../protocol/shapes.ts";
+import { list, object, or, text } from "../../protocol/shapes.ts";
 import type { Row } from "../rows/entry.ts";
 import { anyText, count, flag, partition } from "../group-message.ts";
 import { Refused } from "../rows/refused.ts";
@@ -10,6 +10,7 @@ import { GROUPS_MAX, type Partition, type SplitReport } from "./partition-reques
 
 /** A node that returns after more retirements than this keeps the rows of its retired groups on disk. */
 const RETIRED_MAX = 1_024;
+const ABANDONED_MAX = 32;
 /** A recovery can bring back more groups than the limits would admit. */
 const LISTED_MAX = 8 * GROUPS_MAX;
 
@@ -31,6 +32,11 @@ export interface Catalog {
   readonly tables: readonly ListedTable[];
   /** The groups that every node may delete. */
   readonly retired: readonly number[];
+  /**
+   * The latest of `retired` that were only reserved, with the report that gave each up. A catalog that was restored from
+   * a backup gives up splits that were in fact finished, so a group that has served is not deleted while it is here.
+   */
+  readonly abandoned?: readonly Pick<Reservation, "group" | "order">[] | undefined;
   /** The index at which a partitioned table was last dropped, and its operation ids were lost. */
   readonly droppedAt: number;
   /** The highest log index of any dropped table, above which the versions of a new table begin. */
@@ -47,6 +53,7 @@ export const CATALOG = new JsonRow<Catalog>(
   object({
     tables: list(LISTED_MAX, listedTable),
     retired: list(RETIRED_MAX, count),
+    abandoned: or(undefined, list(ABANDONED_MAX, object({ group: count, order: anyText }))),
     droppedAt: count,
     highest: count,
   }),
@@ -66,8 +73,20 @@ export const ownerOf = <Each extends Partition>(partitions: readonly Each[], has
 export const hasRoom = ({ tables }: Catalog): boolean =>
   tables.reduce((sum, table) => sum + Math.max(1, groupsOf(table).length), 0) < GROUPS_MAX;
 
-export function withRetired(catalog: Catalog, groups: readonly number[]): Catalog {
-  return { ...catalog, retired: [...new Set([...catalog.retired, ...groups])].slice(-RETIRED_MAX) };
+export const isAbandoned = ({ abandoned = [] }: Catalog, group: number): boolean =>
+  abandoned.some((each) => each.group === group);
+
+/** Retires the groups for good, unless `order` names a report that has abandoned them. */
+export function withRetired(catalog: Catalog, groups: readonly number[], order?: string): Catalog {
+  const { retired, abandoned = [] } = withoutRetired(catalog, groups);
+  const all = [...abandoned, ...(order === undefined ? [] : groups.map((group) => ({ group, order })))];
+  const latest = all.length > 0 ? all.slice(-ABANDONED_MAX) : undefined;
+  return { ...catalog, retired: [...retired, ...groups].slice(-RETIRED_MAX), abandoned: latest };
+}
+
+function withoutRetired(catalog: Catalog, groups: readonly number[]): Catalog {
+  const retired = catalog.retired.filter((group) => !groups.includes(group));
+  return { ...catalog, retired, abandoned: catalog.abandoned?.filter(({ group }) => !groups.includes(group)) };
 }
 
 function withTable(catalog: Catalog, table: ListedTable): Catalog {
@@ -98,8 +117,10 @@ export function withReport(catalog: Catalog, { table: name, parent, order, child
   const table = listed(catalog, name);
   if (table === undefined || (parent !== 0 && table.partitions.every(({ group }) => group !== parent))) return catalog;
   const partitions = [...table.partitions];
-  const isNew = (group: number): boolean =>
-    !catalog.retired.includes(group) && partitions.every((each) => each.group !== group);
+  // A later leader than the one that abandoned a split can report it only if that one came from a restored disk.
+  const isRetired = (group: number): boolean =>
+    catalog.retired.includes(group) && !catalog.abandoned?.some((each) => each.group === group && each.order < order);
+  const isNew = (group: number): boolean => !isRetired(group) && partitions.every((each) => each.group !== group);
   for (const child of children) {
     const owner = ownerOf(partitions, child.from);
     // After a recovery, another history may have given this range to a different group.
@@ -110,7 +131,12 @@ export function withReport(catalog: Catalog, { table: name, parent, order, child
   const abandoned = open.filter((each) => each.parent === parent && each.order < order);
   const kept = open.filter((each) => !abandoned.includes(each));
   const retired = abandoned.map(({ group }) => group);
-  const next = withRetired(withTable(catalog, { ...table, partitions, reserved: kept }), retired);
+  const inUse = partitions.map(({ group }) => group);
+  const next = withRetired(
+    withoutRetired(withTable(catalog, { ...table, partitions, reserved: kept }), inUse),
+    retired,
+    order,
+  );
   const isFree = wanted !== undefined && isNew(wanted.group) && kept.every((each) => each.parent !== parent);
   if (!isFree || partitions.length + kept.length >= wanted.max || (parent !== 0 && !hasRoom(next)))
     return partitions.length > table.partitions.length || abandoned.length > 0 ? next : catalog;

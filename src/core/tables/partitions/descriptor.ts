@@ -1,12 +1,13 @@
 /** The descriptor: the row in which the group of a partition records what it serves. */
 
 import { MEMBERS_MAX, type NodeId } from "../../protocol/identifiers.ts";
-import { type Shape, list, node, object } from "../../protocol/shapes.ts";
+import { type Shape, list, node, object, or } from "../../protocol/shapes.ts";
 import { END, hashIn, tablePrefix } from "../rows/address.ts";
 import type { Row } from "../rows/entry.ts";
 import { anyText, count, era, flag, partition } from "../group-message.ts";
 import type { Rows } from "../rows/rows.ts";
 import type { TableRequest } from "../table-request.ts";
+import { type Catalog, isAbandoned } from "./catalog.ts";
 import { JsonRow } from "./json-row.ts";
 import { GROUPS_MAX, type Partition } from "./partition-request.ts";
 
@@ -24,6 +25,8 @@ export interface Descriptor {
   readonly count: number;
   /** The table is being dropped, or the catalog has lost this group. */
   readonly isSealed: boolean;
+  /** The group has found itself among the catalog's partitions, so it may have the only copy of its items. */
+  readonly wasListed?: boolean | undefined;
   /** The era in which the range was last compared with the catalog. A recovery may have undone a split. */
   readonly era: string;
 }
@@ -38,6 +41,7 @@ export const descriptorShape: Shape<Descriptor> = object({
   version: count,
   count,
   isSealed: flag,
+  wasListed: or(undefined, flag),
   era,
 });
 
@@ -45,6 +49,12 @@ export const DESCRIPTOR = new JsonRow("partition", descriptorShape);
 
 /** Undefined in group 0. */
 export const partitionIn = (rows: Rows): Descriptor | undefined => DESCRIPTOR.in(rows);
+
+/** Whether a replica with these rows may be deleted. One that has served must first hand in its items. */
+export function isRetired(catalog: Catalog, group: number, rows: Rows | undefined): boolean {
+  const hasServed = rows !== undefined && partitionIn(rows)?.wasListed === true;
+  return catalog.retired.includes(group) && !(hasServed && isAbandoned(catalog, group));
+}
 
 export function covers({ table, from, to }: Pick<Descriptor, "table" | "from" | "to">, address: string): boolean {
   return address.startsWith(tablePrefix(table)) && hashIn(address) >= from && hashIn(address) < to;

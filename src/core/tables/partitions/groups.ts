@@ -12,6 +12,7 @@ import { Group } from "../group.ts";
 import type { SavedTables } from "../raft/replica.ts";
 import type { TableResult } from "../table-request.ts";
 import { NO_CATALOG, groupsOf } from "./catalog.ts";
+import { isRetired } from "./descriptor.ts";
 import { needsRouter } from "./needs-router.ts";
 import { GROUPS_MAX } from "./partition-request.ts";
 import { Router } from "./router.ts";
@@ -151,7 +152,7 @@ export class Groups {
   }
 
   #isRetired(number: number): boolean {
-    return this.#hasCurrentRoutes && this.routes!.catalog.retired.includes(number);
+    return this.#hasCurrentRoutes && isRetired(this.routes!.catalog, number, this.all.get(number)?.replica.log.rows);
   }
 
   #routerNow(): Router {

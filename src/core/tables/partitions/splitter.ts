@@ -145,7 +145,7 @@ export class Splitter {
     yield { at: host.now + DRAIN_MS, until: () => this.#open.intents === 0 };
     if (this.#open.intents > 0) return false;
     const count = parent.count + 1;
-    const upper = { ...parent, from, slot, tabs: tabsFor(slot, host), children: [], count };
+    const upper = { ...parent, from, slot, tabs: tabsFor(slot, host), children: [], count, wasListed: undefined };
     const plan = { group, era: replica.era, founder: host.self, child: upper };
     const bornAt = this.#pending.append({ rows: [planRow(plan)] });
     yield* committed(replica);
