@@ -547,3 +547,26 @@ test.each([
   }
   expect(await outcome).toEqual(["AbortError", []]);
 });
+
+test.each([
+  ["a put", () => at(WRITER).put("x", NEW)],
+  ["a delete", () => at(WRITER).delete("x")],
+])("an unsent file that %s replaces loses its chunks only after its outbox entry", async (_, replace) => {
+  await open("light client");
+  await goOffline();
+  await at(WRITER).put("x", OLD);
+  const disk = diskOf(cluster.stores[WRITER]!);
+  const prefixes = async () =>
+    (await disk.read("outbox-file/")).map(([, row]) => (row as { file: { prefix: string } }).file.prefix);
+  const [replaced] = await prefixes();
+  const write = disk.write.bind(disk);
+  const leftByCrash: string[][] = [];
+  vi.spyOn(disk, "write").mockImplementation(async (entries, isStrict) => {
+    await write(entries, isStrict);
+    if (entries.some(([name, value]) => name.includes(`${replaced}0`) && value === undefined))
+      leftByCrash.push(await prefixes());
+  });
+  await replace();
+  await until(() => leftByCrash.length > 0);
+  expect(leftByCrash[0]).not.toContain(replaced);
+});

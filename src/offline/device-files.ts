@@ -62,16 +62,18 @@ type Saved = DeviceFile & { readonly usedAt: Millis; readonly since?: Generation
 const nameOf = (kind: string, { prefix }: DeviceFile, index: number | "" = ""): string => `${kind}${prefix}${index}\0`;
 const blobNameOf = ({ prefix }: DeviceFile): string => CHUNK + prefix + BLOB;
 
+type IsInOutbox = (file: DeviceFile, mayFlush: boolean) => Promise<boolean>;
+
 export class DeviceFiles {
   readonly #wall: () => Millis;
   readonly #generation: () => Generation;
-  readonly #isInOutbox: (file: DeviceFile) => Promise<boolean>;
+  readonly #isInOutbox: IsInOutbox;
   #disk: DeviceDisk | undefined;
   #admitting: Promise<unknown> = Promise.resolve();
   #makingRoom: Promise<undefined> | undefined;
   #fullAt = -Infinity;
 
-  constructor(wall: () => Millis, generation: () => Generation, isInOutbox: (file: DeviceFile) => Promise<boolean>) {
+  constructor(wall: () => Millis, generation: () => Generation, isInOutbox: IsInOutbox) {
     this.#wall = wall;
     this.#generation = generation;
     this.#isInOutbox = isInOutbox;
@@ -204,7 +206,9 @@ export class DeviceFiles {
   }
 
   async #isUnsent(file: DeviceFile): Promise<boolean> {
-    return this.claimantOf(await this.progressOf(file), SAVING_MS) !== undefined || this.#isInOutbox(file);
+    if (this.claimantOf(await this.progressOf(file), SAVING_MS) !== undefined) return true;
+    // A flush would wait for the room that is being made.
+    return this.#isInOutbox(file, this.#makingRoom === undefined);
   }
 
   async #files(prefix: string): Promise<Saved[]> {

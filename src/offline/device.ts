@@ -92,8 +92,7 @@ export class Device {
     this.files = new DeviceFiles(
       () => clock.wall(),
       () => this.stamps.generation,
-      // A tab that acts as a separate device does not learn of the other tabs' entries.
-      (file) => this.refresh(file.key).then(() => contact.playsDevice || this.hasEntryFor(file)),
+      (file, mayFlush) => this.#needsChunks(file, mayFlush),
     );
   }
 
@@ -318,6 +317,21 @@ export class Device {
   /** Whether the outbox has this file's manifest, even as a refused entry. */
   hasEntryFor({ key, prefix }: DeviceFile): boolean {
     return [...this.outbox.rowsOf(key), ...this.outbox.refused].some(({ file }) => file?.prefix === prefix);
+  }
+
+  /** Whether this tab, another one, or the next visit after a crash may still send the file. */
+  async #needsChunks(file: DeviceFile, mayFlush: boolean): Promise<boolean> {
+    await this.refresh(file.key);
+    // A tab that acts as a separate device does not learn of the other tabs' entries.
+    if (this.contact.playsDevice || this.hasEntryFor(file)) return true;
+    const isOnDisk = async (): Promise<boolean> => {
+      const entries = (await this.#disk?.read(fileRowsPrefix(file.key))) ?? [];
+      return entries.some(([, row]) => (row as Pick<Row, "file">).file?.prefix === file.prefix);
+    };
+    // A replaced entry leaves the disk only with the next flush, and could never be sent without its chunks.
+    if (!(await isOnDisk())) return false;
+    if (mayFlush) await this.flush();
+    return isOnDisk();
   }
 
   knows(key: Key): boolean {
