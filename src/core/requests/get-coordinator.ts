@@ -44,6 +44,8 @@ interface Get {
   isUnread: boolean;
   /** This node has read its copy and found none. The record may be on its way here, so one more copy is enough. */
   isLacking: boolean;
+  /** This node's copy is large, and no digest can confirm it. Only the copies that the quorum needs are fetched. */
+  isIncomparable: boolean;
   /** "same" and "large" replies that are held back until this node has read its version from its disk. */
   readonly held: [from: NodeId, reply: ReplicaGetReply][];
   /** The one node that is asked for a large record first. Other "large" replies are held back until it has replied. */
@@ -154,6 +156,7 @@ export class GetCoordinator {
       had: comparable(known),
       isUnread: known === undefined && list.counted.includes(self),
       isLacking: false,
+      isIncomparable: isIncomparable(known?.set),
       held: [],
       fetch: undefined,
       r,
@@ -206,6 +209,7 @@ export class GetCoordinator {
 
   /** Processes the held replies. If the disk returned a different version, their senders are asked again. */
   #release(get: Get, set: DvvSet): void {
+    get.isIncomparable ||= isIncomparable(set);
     if (get.isUnread) {
       get.isUnread = false;
       get.isLacking = set === EMPTY;
@@ -245,10 +249,11 @@ export class GetCoordinator {
   }
 
   onReply(from: NodeId, reply: ReplicaGetReply): void {
-    const { request, outcome, owner, set, counted } = reply;
+    const { request, owner, set, counted } = reply;
     const get = this.#bySent.get(request);
     const sent = get?.sent.get(request);
     if (get === undefined || sent?.node !== from) return;
+    const outcome = reply.outcome === "same" && get.isIncomparable ? "large" : reply.outcome;
     const isEvicted = get.had !== undefined && get.had.set === undefined;
     const awaitsDisk = get.ownReads > 0 && (outcome === "same" ? isEvicted : outcome === "large" && get.isUnread);
     if (awaitsDisk || (outcome === "large" && get.fetch?.isOver === false && get.fetch.node !== from)) {
@@ -260,7 +265,10 @@ export class GetCoordinator {
     this.#bySent.delete(request);
     // The replica may name quorum members that this node does not know.
     if (!get.answered) this.#extend(get, counted);
-    if (outcome === "large") {
+    if (outcome === "large" && get.isIncomparable && get.answered) {
+      get.tally.answer(from);
+      this.#evaluate(get);
+    } else if (outcome === "large") {
       // A request without a digest must not get this reply, so a faulty node cannot keep the get asking.
       if (sent.has !== undefined && this.#askForLarge(get, from, sent.has)) return;
       this.#take(get, from, "failed", owner, EMPTY);
@@ -413,7 +421,7 @@ export class GetCoordinator {
       this.#server.readOwn(get.key, get.request);
       return true;
     }
-    const holdsBack = get.isUnread || get.isLacking;
+    const holdsBack = get.isUnread || get.isLacking || get.isIncomparable;
     return this.#askWith(
       get,
       node,
@@ -618,6 +626,10 @@ export class GetCoordinator {
 /** A digest does not cover values, so a "same" reply would hide a fork of a guest's version. */
 function comparable(version: KnownVersion | undefined): KnownVersion | undefined {
   return version?.set !== undefined && mayBeForked(version.set) ? undefined : version;
+}
+
+function isIncomparable(set: DvvSet | undefined): boolean {
+  return set !== undefined && mayBeForked(set) && recordBytes(set) > LARGE_BYTES;
 }
 
 /** The nodes that can replace a quorum member. Joining owners come last, as they may have only recent writes. */

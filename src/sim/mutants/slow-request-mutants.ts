@@ -118,6 +118,13 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: "isUnread: known === undefined && list.counted.includes(self),",
       replace: "isUnread: false,",
     },
+    "guests-value-from-every-holder": {
+      trap: "Each get of a guest's large value downloads it from every other holder.",
+      bug: "A get that has its quorum goes on fetching copies that no digest can confirm.",
+      ...by("slow-line-get-of-a-guests-value"),
+      find: "get.isIncomparable && get.answered",
+      replace: "false",
+    },
     "repair-races-the-put": {
       trap: "A large value crosses a slow line twice if a second member reads it at once.",
       bug: "A read repair is sent although the put's coordinator is still sending the record.",
