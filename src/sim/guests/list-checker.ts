@@ -40,7 +40,8 @@ export class ListChecker {
     const list = this.#world.accessListOf(node);
     if (list === undefined) return void this.#wereOlder.add(node);
     if (event.kind === "started") {
-      this.#lists.set(node, this.#onDisk(node));
+      const isOlder = this.#world.configOf(node).protocolMax < QUOTAS_SINCE;
+      this.#lists.set(node, isOlder ? olderList(this.#onDisk(node)) : this.#onDisk(node));
       if (revocationsIn(list).length > 0) this.#count("member restarted with a revocation");
     } else if (event.kind === "change-access") this.#onChange(node, event.request, event.change);
     for (const effect of effects)

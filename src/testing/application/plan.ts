@@ -85,7 +85,9 @@ export function samplePlan(
 
 /** Members and second servers have the most to get wrong about forgetting, so these seeds have more of them. */
 export function withForgetting(prng: Prng, plan: Plan, without: readonly string[]): Plan {
-  const { browsers, keys } = plan;
+  const { keys } = plan;
+  // A write of 0.3.0 is judged by its device's clock. The manual admits what follows if that clock is ahead.
+  const browsers = plan.browsers.map((each) => (each.startsOld && each.aheadMs > 0 ? { ...each, aheadMs: 0 } : each));
   const hasMember = browsers.some(({ type }) => type === "member");
   const addsMember = prng.chance(1 / 3) && !hasMember && !without.includes("member");
   const member = { name: "D", type: "member", startsOld: false, hasOneLink: false, hasLocks: true } as const;
