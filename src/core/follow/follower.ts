@@ -482,9 +482,9 @@ export class Follower {
     if (!this.#send(node, { kind: "follow-request", ...asked, ...omission })) this.#forgetRequest(source);
   }
 
-  #mustQueue({ sources, isOneKey }: Following, node: NodeId, { log, after }: Source): boolean {
+  #mustQueue({ sources }: Following, node: NodeId, { log, after }: Source): boolean {
     const { self, now } = this.#env;
-    if (node === self || isOneKey || log !== undefined) return false;
+    if (node === self || log !== undefined) return false;
     if (after !== "") {
       const others = [...this.#pending.values()].flatMap((other) => other.sources.get(node) ?? []);
       return new Set(others.filter((other) => other.asked !== undefined && other.after !== "")).size >= LATER_PAGES_MAX;
@@ -577,7 +577,7 @@ export class Follower {
     if (following === undefined || source?.asked !== page.request) return;
     this.#forgetRequest(source);
     this.#take(following, from, source, page);
-    if (!following.isOneKey) this.#requestQueued(following, from);
+    if (!following.isOneKey || from === this.#env.self) this.#requestQueued(following, from);
     this.#notifyCaller(following);
   }
 

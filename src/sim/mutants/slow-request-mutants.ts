@@ -138,6 +138,15 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: ' || (outcome === "large" && get.fetch?.isOver === false && get.fetch.node !== from)',
     },
   },
+  "core/follow/follower.ts": {
+    "one-key-from-every-holder": {
+      trap: "A member downloads a live value from every other holder, although its disk has it.",
+      bug: "The other holders of one key are asked before this node has read its own copy.",
+      ...by("slow-line-holder-follows-its-own-copy"),
+      find: "if (node === self || log !== undefined) return false;",
+      replace: "if (node === self || log !== undefined || after === '') return false;",
+    },
+  },
   "core/node-parts.ts": {
     "get-ignores-progress": {
       trap: "A member on a slow line can never read a large value.",
