@@ -109,6 +109,13 @@ export const splitMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/partitions/descriptor.ts": {
+    "abandoned-group-deleted-unread": {
+      trap: "A restored server makes every node delete a partition that has served.",
+      bug: "A group whose split was given up is deleted, whatever it has.",
+      caughtBy: ["scenario"],
+      scenario: "split-catalog-restored-to-a-reservation",
+      find: " && !(hasServed && isAbandoned(catalog, group))",
+    },
     "outdated-route-served": {
       trap: "An item is read from a group that no longer has it.",
       bug: "A group does not compare the route with its range.",
@@ -145,15 +152,6 @@ export const splitMutants = mutantsIn<Mutant>({
       scenario: "split-passes-on-operation-ids",
       find: "    ...page,\n",
       replace: "    ...page,\n    outcomes: [],\n    digests: [],\n",
-    },
-  },
-  "core/tables/partitions/descriptor.ts": {
-    "abandoned-group-deleted-unread": {
-      trap: "A restored server makes every node delete a partition that has served.",
-      bug: "A group whose split was given up is deleted, whatever it has.",
-      caughtBy: ["scenario"],
-      scenario: "split-catalog-restored-to-a-reservation",
-      find: " && !(hasServed && isAbandoned(catalog, group))",
     },
   },
   "core/tables/partitions/catalog.ts": {
