@@ -109,13 +109,6 @@ export const splitMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/partitions/descriptor.ts": {
-    "abandoned-group-deleted-unread": {
-      trap: "A restored server makes every node delete a partition that has served.",
-      bug: "A group whose split was given up is deleted, whatever it has.",
-      caughtBy: ["scenario"],
-      scenario: "split-catalog-restored-to-a-reservation",
-      find: " && !(hasServed && isAbandoned(catalog, group))",
-    },
     "outdated-route-served": {
       trap: "An item is read from a group that no longer has it.",
       bug: "A group does not compare the route with its range.",
@@ -155,6 +148,13 @@ export const splitMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/partitions/catalog.ts": {
+    "abandoned-group-deleted-unread": {
+      trap: "A restored server makes every node delete a partition that has served.",
+      bug: "A group whose split was given up is deleted, whatever it has.",
+      caughtBy: ["scenario"],
+      scenario: "split-catalog-restored-to-a-reservation",
+      find: " && !(hasServed && abandoned.some((each) => each.group === group))",
+    },
     "abandoned-split-kept": {
       trap: "An interrupted split leaves a group behind.",
       bug: "Reservations are never retired.",

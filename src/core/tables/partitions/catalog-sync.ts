@@ -7,8 +7,8 @@ import type { Row } from "../rows/entry.ts";
 import { changedAfter, leftPages } from "../recovery/left-behind.ts";
 import type { PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
-import { groupsOf, ownerOf, withReport } from "./catalog.ts";
-import { DESCRIPTOR, isRetired, partitionIn } from "./descriptor.ts";
+import { groupsOf, isRetired, ownerOf, withReport } from "./catalog.ts";
+import { DESCRIPTOR, partitionIn } from "./descriptor.ts";
 import { orderOf } from "./founding.ts";
 import type { OpenTransactions } from "./open-transactions.ts";
 import type { PartitionStep, SplitReport } from "./partition-request.ts";
@@ -74,11 +74,11 @@ export class CatalogSync {
     if (rows.length > 0) this.#pending.append({ rows });
   }
 
-  /** A recovery or a restore of group 0 has lost this group. If its parent does not report it again, its items are left behind. */
+  /** The catalog has lost this group. If its parent does not report it again, its items are left behind. */
   *#giveUp(routes: Routes): Task<boolean> {
     const { host, log, era, group } = this.#replica;
-    if (isRetired(routes.catalog, group, log.rows)) return true;
     const descriptor = partitionIn(log.rows);
+    if (isRetired(routes.catalog, group, descriptor?.wasListed === true)) return true;
     if (descriptor !== undefined) {
       const owner = ownerOf(routes.of(descriptor.table), descriptor.from);
       if (owner !== undefined && isFailed(yield* call(host, ...probeOf(owner)))) return false;

@@ -33,8 +33,8 @@ export interface Catalog {
   /** The groups that every node may delete. */
   readonly retired: readonly number[];
   /**
-   * The latest of `retired` that were only reserved, with the report that gave each up. A catalog that was restored from
-   * a backup gives up splits that were in fact finished, so a group that has served is not deleted while it is here.
+   * The latest of `retired` that were only reserved, with the report that gave each up. A restored catalog gives up
+   * splits that were in fact finished, so a group that has served is not deleted while it is listed here.
    */
   readonly abandoned?: readonly Pick<Reservation, "group" | "order">[] | undefined;
   /** The index at which a partitioned table was last dropped, and its operation ids were lost. */
@@ -73,8 +73,10 @@ export const ownerOf = <Each extends Partition>(partitions: readonly Each[], has
 export const hasRoom = ({ tables }: Catalog): boolean =>
   tables.reduce((sum, table) => sum + Math.max(1, groupsOf(table).length), 0) < GROUPS_MAX;
 
-export const isAbandoned = ({ abandoned = [] }: Catalog, group: number): boolean =>
-  abandoned.some((each) => each.group === group);
+/** Whether a replica of the group may be deleted. One that has served must first hand in its items. */
+export function isRetired({ retired, abandoned = [] }: Catalog, group: number, hasServed: boolean): boolean {
+  return retired.includes(group) && !(hasServed && abandoned.some((each) => each.group === group));
+}
 
 /** Retires the groups for good, unless `order` names a report that has abandoned them. */
 export function withRetired(catalog: Catalog, groups: readonly number[], order?: string): Catalog {
@@ -118,9 +120,9 @@ export function withReport(catalog: Catalog, { table: name, parent, order, child
   if (table === undefined || (parent !== 0 && table.partitions.every(({ group }) => group !== parent))) return catalog;
   const partitions = [...table.partitions];
   // A later leader than the one that abandoned a split can report it only if that one came from a restored disk.
-  const isRetired = (group: number): boolean =>
+  const staysRetired = (group: number): boolean =>
     catalog.retired.includes(group) && !catalog.abandoned?.some((each) => each.group === group && each.order < order);
-  const isNew = (group: number): boolean => !isRetired(group) && partitions.every((each) => each.group !== group);
+  const isNew = (group: number): boolean => !staysRetired(group) && partitions.every((each) => each.group !== group);
   for (const child of children) {
     const owner = ownerOf(partitions, child.from);
     // After a recovery, another history may have given this range to a different group.

@@ -7,7 +7,6 @@ import type { Row } from "../rows/entry.ts";
 import { anyText, count, era, flag, partition } from "../group-message.ts";
 import type { Rows } from "../rows/rows.ts";
 import type { TableRequest } from "../table-request.ts";
-import { type Catalog, isAbandoned } from "./catalog.ts";
 import { JsonRow } from "./json-row.ts";
 import { GROUPS_MAX, type Partition } from "./partition-request.ts";
 
@@ -49,12 +48,6 @@ export const DESCRIPTOR = new JsonRow("partition", descriptorShape);
 
 /** Undefined in group 0. */
 export const partitionIn = (rows: Rows): Descriptor | undefined => DESCRIPTOR.in(rows);
-
-/** Whether a replica with these rows may be deleted. One that has served must first hand in its items. */
-export function isRetired(catalog: Catalog, group: number, rows: Rows | undefined): boolean {
-  const hasServed = rows !== undefined && partitionIn(rows)?.wasListed === true;
-  return catalog.retired.includes(group) && !(hasServed && isAbandoned(catalog, group));
-}
 
 export function covers({ table, from, to }: Pick<Descriptor, "table" | "from" | "to">, address: string): boolean {
   return address.startsWith(tablePrefix(table)) && hashIn(address) >= from && hashIn(address) < to;

@@ -11,8 +11,8 @@ import type { GroupMessage } from "../group-message.ts";
 import { Group } from "../group.ts";
 import type { SavedTables } from "../raft/replica.ts";
 import type { TableResult } from "../table-request.ts";
-import { NO_CATALOG, groupsOf } from "./catalog.ts";
-import { isRetired } from "./descriptor.ts";
+import { NO_CATALOG, groupsOf, isRetired } from "./catalog.ts";
+import { partitionIn } from "./descriptor.ts";
 import { needsRouter } from "./needs-router.ts";
 import { GROUPS_MAX } from "./partition-request.ts";
 import { Router } from "./router.ts";
@@ -152,7 +152,9 @@ export class Groups {
   }
 
   #isRetired(number: number): boolean {
-    return this.#hasCurrentRoutes && isRetired(this.routes!.catalog, number, this.all.get(number)?.replica.log.rows);
+    const rows = this.all.get(number)?.replica.log.rows;
+    const hasServed = rows !== undefined && partitionIn(rows)?.wasListed === true;
+    return this.#hasCurrentRoutes && isRetired(this.routes!.catalog, number, hasServed);
   }
 
   #routerNow(): Router {

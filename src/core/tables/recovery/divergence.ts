@@ -121,7 +121,7 @@ export class Divergence {
     return log.hasRows && !isDoubtful && !isQuorum(log.config, (node) => node !== loser && !this.#refusesVote(node));
   }
 
-  /** Whether the node is on another branch that may look newer than this one, so that it cannot be counted on to vote. */
+  /** Whether the node is on another branch that may look newer than this one, so that it may refuse its vote. */
   #refusesVote(node: NodeId): boolean {
     const { log, era } = this.#replica;
     const status = this.#statuses.get(node);
