@@ -6,6 +6,7 @@
 
 import { setMaxListeners } from "node:events";
 import { Prng } from "../../base/prng.ts";
+import { actors } from "../../bindings/page-actors.ts";
 import { SLOWEST_KBITS } from "../../sim/lines/line-rates.ts";
 import type { SeedOrder, SeedReport } from "../../sim/seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../sim/swarm.ts";
@@ -55,6 +56,8 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
     : forgets
       ? withForgetting(prng.fork(), usual, without)
       : usual;
+  // The pages of all seeds share this module, and a seed that runs twice generates the same actors again.
+  actors.forget();
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());
