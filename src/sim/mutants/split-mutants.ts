@@ -40,6 +40,13 @@ export const splitMutants = mutantsIn<Mutant>({
       scenario: "commit-lost-by-a-recovery",
       find: "if (isAudit === true) return [AUDIT.row({}, index)];",
     },
+    "late-audit-sees-nothing": {
+      trap: "A half-applied transaction is not listed if its other partition is recovered much later.",
+      bug: "A recovered group does not record which indexes it has lost.",
+      caughtBy: ["scenario"],
+      scenario: "commit-lost-before-a-late-audit",
+      find: "this.#recordGap();",
+    },
   },
   "core/tables/partitions/gate.ts": {
     "split-freezes-nothing": {

@@ -6,7 +6,7 @@
  *
  * Both requests are optional fields of the step "tick", which a leader of protocol 4 answers without doing anything.
  *
- * Limits: RECEIPTS_WEIGHT_MAX of receipts in each group.
+ * Limits: RECEIPTS_WEIGHT_MAX of receipts and GAPS_MAX gaps in each group.
  */
 
 import { list, object } from "../../protocol/shapes.ts";
@@ -31,11 +31,17 @@ import { RECEIPTS, operationOf } from "./transaction-rows.ts";
 const RECEIPTS_WEIGHT_MAX = 512 * 1_024;
 /** Lets the other groups settle their own histories first. */
 const PAUSE_MS = 1_000;
+const GAPS_MAX = 8;
 
 type Tick = Extract<PartitionStep, { type: "tick" }>;
 
 /** The last era for which this group has asked all groups for an audit. */
 const ANNOUNCED = new JsonRow("announced", shapes.era);
+/**
+ * For the latest recoveries, the indexes between the last operation that survived and the start of the new era. A step
+ * with such an index is lost, which this row still shows after the surviving operation ids have been forgotten.
+ */
+const GAPS = new JsonRow("gaps", list(GAPS_MAX, object({ era: shapes.era, after: shapes.count, upTo: shapes.count })));
 /** Present while this group owes an audit. */
 export const AUDIT = new JsonRow("audit", object({}));
 const positions = list(BATCH_ITEMS_MAX, shapes.count);
@@ -70,6 +76,7 @@ export class Receipts {
     const { rows } = this.#replica.log;
     // A home that had lost its decision for a while may have told this participant to abort.
     if (isPrepare && (rows.outcomeOf(operationOf(operation, "finish"))?.[2] ?? WRITTEN) !== WRITTEN) return true;
+    if (GAPS.in(rows, this.#pending.rows)?.some(({ after, upTo }) => index > after && index <= upTo)) return true;
     return index > rows.forgottenUpTo && this.#pending.indexOf(operation) !== index;
   }
 
@@ -101,11 +108,21 @@ export class Receipts {
     }
   }
 
+  /** The first leader of an era runs this before it commits any request. */
+  #recordGap(): void {
+    const { log, era } = this.#replica;
+    const gaps = GAPS.in(log.rows, this.#pending.rows) ?? [];
+    if (firstIndexOf(era) === 0 || gaps.at(-1)?.era === era) return;
+    const gap = { era, after: log.rows.lastOperationIndex, upTo: log.commitIndex };
+    this.#pending.append({ rows: [GAPS.row([...gaps, gap].slice(-GAPS_MAX), log.last.index + 1)] });
+  }
+
   *#announce(): Task {
     const { host, log, era } = this.#replica;
     // A partition that has lost everything, even its era, looks like a new one as soon as it has its range again.
     if (this.#replica.group !== 0 && partitionIn(log.rows) === undefined)
       this.#pending.append({ rows: [ANNOUNCED.row("", log.last.index + 1)] });
+    this.#recordGap();
     const announced = ANNOUNCED.in(log.rows, this.#pending.rows);
     if (announced === undefined ? firstIndexOf(era) === 0 : announced === era) return;
     for (const asked = new Set<number>(); ;) {

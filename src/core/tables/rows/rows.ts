@@ -68,6 +68,11 @@ export class Rows {
     return this.#outcomes.size < this.#outcomesMax ? 0 : this.#oldest - 1;
   }
 
+  /** The index of the latest entry that had an operation id, or 0. */
+  get lastOperationIndex(): number {
+    return [...this.#outcomes.values()].reduce((last, { outcome }) => Math.max(last, outcome[1]), 0);
+  }
+
   get size(): number {
     return this.#rows.size;
   }
