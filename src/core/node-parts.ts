@@ -349,11 +349,13 @@ export class NodeParts {
       declare: (verdicts) => this.membership.declareDormant(verdicts, Math.round(host.wall())),
     });
     const corrected: LeafCorrected = (leaf, digest) => this.#correct(leaf, digest);
+    const isSending = (key: Key, peer: NodeId): boolean => this.puts.isSending(key, peer, Infinity);
     this.exchange = new TreeExchange(env, this.forest, this.replica, {
       corrected,
+      isSending,
       ended: (end) => this.#onExchanged(end),
     });
-    this.treeServer = new TreeExchangeServer(env, this.forest, this.replica, corrected);
+    this.treeServer = new TreeExchangeServer(env, this.forest, this.replica, { corrected, isSending });
     const caughtUp = options.meta?.caughtUp ?? [];
     this.recentWrites = new RecentWrites(env, this.forest, this.writeLog, this.replica, this.exchange, caughtUp, {
       advanced: () => this.membership.onCaughtUp(),

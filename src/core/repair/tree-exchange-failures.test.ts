@@ -217,4 +217,49 @@ describe("an exchange under faults", () => {
       expect(sides.here.exchange.size).toBe(0);
     }
   });
+
+  test.each([
+    ["anti-entropy", 1],
+    ["transfer", 17],
+  ] as const)("for %s, a large record that the peer keeps refusing is sent %i times", (kind, times) => {
+    let sent = 0;
+    const large = new Map([[first, freshWrite(undefined, 0, new Uint8Array(20_000))]]);
+    const passes = (_: unknown, message: Message) => ((sent += message.kind === "replica-put" ? 1 : 0), true);
+    const { pair, here, there } = pairWith(large, new Map(), { passes });
+    there.fateOf = () => "lost";
+    here.exchange.start(there.id, EVERYTHING, "push", { kind });
+    for (let passed = 0; here.ended.length === 0 && passed < 40; passed++) {
+      pair.run();
+      pair.pass(300);
+    }
+    expect(here.ended).toMatchObject([{ outcome: "failed" }]);
+    expect(sent).toBe(times);
+  });
+});
+
+describe("a record whose write is still on its way to the peer", () => {
+  const only = (bytes: number) => new Map([[first, freshWrite(undefined, 0, new Uint8Array(bytes))]]);
+
+  test.each([
+    [20_000, { kind: "pass", serial: 1 }, "failed"],
+    [100, { kind: "pass", serial: 1 }, "settled"],
+    [20_000, { kind: "hand-over", round: 1 }, "settled"],
+  ] as const)("with %i bytes, a push for %o ends as %s", (bytes, purpose, outcome) => {
+    const { pair, here, there } = pairWith(only(bytes), new Map());
+    here.sending.add(first);
+    here.exchange.start(there.id, EVERYTHING, "push", purpose);
+    pair.run();
+    expect(here.ended).toMatchObject([{ outcome }]);
+    expect(there.disk.get(first) !== undefined).toBe(outcome === "settled");
+  });
+
+  test("if it is large, is withheld from the first fetch but not from the next", () => {
+    const { pair, here, there } = pairWith(new Map(), only(20_000));
+    there.sending.add(first);
+    pair.exchange("pull");
+    expect(here.disk.get(first)).toBeUndefined();
+    pair.exchange("pull");
+    expect(here.disk.get(first)).toBeDefined();
+    expect(here.ended).toMatchObject([{ outcome: "failed" }, { outcome: "settled" }]);
+  });
 });

@@ -13,8 +13,8 @@
 
 import { partitionOf, partitionRange, positionOf, rangeFrom } from "../ring/address.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
-import type { Epoch, Key, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
-import { type LeafCorrected, checkLeaf, listedRecords } from "./leaf-check.ts";
+import type { Epoch, Key, Millis, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
+import { checkLeaf, listedRecords } from "./leaf-check.ts";
 import { holds, memberOf } from "../membership/membership.ts";
 import { FANOUT, LEAVES_PER_PARTITION, partitionOfLeaf } from "./merkle-forest.ts";
 import type { Digest, MerkleForest, Observation } from "./merkle-forest.ts";
@@ -23,6 +23,9 @@ import { type Completion, type Environment, scan } from "../protocol/environment
 import { contentHash } from "../replica/forks.ts";
 import type { Replica } from "../replica/replica.ts";
 import { recordBytes } from "../replica/record-size.ts";
+import { LARGE_BYTES } from "../load/silence.ts";
+import type { DvvSet } from "../replica/dvvset.ts";
+import type { ExchangeActions } from "./tree-exchange.ts";
 
 const SCANS_MAX = 64;
 const FETCHES_MAX = 64;
@@ -57,21 +60,22 @@ export class TreeExchangeServer {
   readonly #env: Environment;
   readonly #forest: MerkleForest;
   readonly #replica: Pick<Replica, "readRecord" | "repairCorrupt">;
-  readonly #corrected: LeafCorrected;
+  readonly #node: Omit<ExchangeActions, "ended">;
   readonly #listings = new Map<Ticket, Listing>();
   readonly #fetches = new Map<Ticket, Fetch>();
   #waiting: Waiting[] = [];
+  #withheldAt: Millis = -Infinity;
 
   constructor(
     env: Environment,
     forest: MerkleForest,
     replica: Pick<Replica, "readRecord" | "repairCorrupt">,
-    corrected: LeafCorrected,
+    actions: Omit<ExchangeActions, "ended">,
   ) {
     this.#env = env;
     this.#forest = forest;
     this.#replica = replica;
-    this.#corrected = corrected;
+    this.#node = actions;
   }
 
   get size(): number {
@@ -84,7 +88,7 @@ export class TreeExchangeServer {
   }
 
   get memory(): unknown {
-    return { listings: this.#listings, fetches: this.#fetches, waiting: this.#waiting };
+    return { listings: this.#listings, fetches: this.#fetches, waiting: this.#waiting, withheldAt: this.#withheldAt };
   }
 
   onTreeRequest(from: NodeId, { request, level, nodes }: TreeRequest): void {
@@ -135,7 +139,7 @@ export class TreeExchangeServer {
     const { to, epoch, asked, observation } = listing;
     const records = listedRecords(entries);
     if (records !== undefined && done && asked.after === "")
-      checkLeaf(this.#forest, asked.leaf, records, observation, this.#replica, this.#corrected);
+      checkLeaf(this.#forest, asked.leaf, records, observation, this.#replica, this.#node.corrected);
     this.#take(ticket);
     if (records === undefined) {
       this.#refuse(to, asked, epoch);
@@ -196,7 +200,7 @@ export class TreeExchangeServer {
     for (const key of keys) {
       const set = found.get(key);
       const isKnown = set && known && known.hashes[asked.keys.indexOf(key)] === contentHash(set, known.salt);
-      if (set !== undefined && isKnown !== true) {
+      if (set !== undefined && isKnown !== true && (known !== undefined || !this.#withholds(key, set, to))) {
         const size = 64 + recordBytes(set);
         if (records.length > 0 && bytes + size > this.#env.config.transferPageBytesMax) break;
         bytes += size;
@@ -205,6 +209,18 @@ export class TreeExchangeServer {
       answered++;
     }
     this.#env.send(to, { kind: "fetch-reply", request: asked.request, records, answered }, "background", epoch);
+  }
+
+  /**
+   * Whether to omit a large record whose write is still on its way to the peer. The peer's exchange then fails, and is
+   * repeated later. This happens only once in a while, so that a stream of writes cannot keep a peer from finishing.
+   */
+  #withholds(key: Key, set: DvvSet, to: NodeId): boolean {
+    const { now, config } = this.#env;
+    if (now - this.#withheldAt < config.antiEntropyMs) return false;
+    if (recordBytes(set) <= LARGE_BYTES || !this.#node.isSending(key, to)) return false;
+    this.#withheldAt = now;
+    return true;
   }
 
   #take(ticket: Ticket): Listing | undefined {

@@ -62,8 +62,12 @@ export interface ExchangeEnd {
   readonly differing: number;
 }
 
+/** Whether this node has sent a client's write of the key to the peer, and still waits for the acknowledgement. */
+export type IsSending = (key: Key, peer: NodeId) => boolean;
+
 export interface ExchangeActions {
   corrected: LeafCorrected;
+  isSending: IsSending;
   ended(end: ExchangeEnd): void;
 }
 
@@ -342,7 +346,8 @@ export class TreeExchange {
     if (exchange === undefined || sent === undefined) return;
     exchange.sent.delete(request);
     if (outcome === "stored") exchange.refusals = 0;
-    else if (++exchange.refusals > REFUSALS_MAX) {
+    else if (++exchange.refusals > REFUSALS_MAX || (isRoutine(exchange) && sent.bytes > LARGE_BYTES)) {
+      // Routine repair does not resend a large record: a peer that is releasing the partition refuses it every time.
       this.#end(exchange, "failed");
       return;
     } else {
@@ -581,6 +586,9 @@ export class TreeExchange {
       const bytes = recordBytes(set);
       // The link may be slow without having shown it yet, so the peer is left to pull a large record.
       if (isRoutine(exchange) && bytes > PULLED_ABOVE_BYTES) return this.#advance(exchange);
+      // The record differs only because its write is still on the line. A later exchange will check that it arrived.
+      if (exchange.puts === "repair" && bytes > LARGE_BYTES && this.#node.isSending(key, exchange.peer))
+        return this.#end(exchange, "failed");
       exchange.sendsLarge = bytes > PUSHED_BYTES_MAX / 4;
       if (unacknowledgedBytes(exchange) >= PUSHED_BYTES_MAX) return void exchange.toSend.set(key, theirs);
       const request = this.#env.nextRequest();

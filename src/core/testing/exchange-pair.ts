@@ -168,6 +168,8 @@ export class Side {
   advanced = 0;
   /** The results of the tree exchanges that this side started. */
   readonly ended: ExchangeEnd[] = [];
+  /** The keys whose writes count as being on their way to the other side. */
+  readonly sending = new Set<Key>();
   /** Decides the outcome of the next store. */
   fateOf: (store: Store) => StoreFate = () => "stored";
   /** Whether the next read fails. */
@@ -196,8 +198,10 @@ export class Side {
       this.env.store(ticket, [{ store: "leaves", leaf, change: "set", digest }], "relaxed");
       this.replica.reread(leaf);
     };
+    const isSending = (key: Key): boolean => this.sending.has(key);
     this.exchange = new TreeExchange(this.env, this.forest, this.replica, {
       corrected,
+      isSending,
       ended: (end) => this.#onEnded(end),
     });
     this.recent = new RecentWrites(this.env, this.forest, this.log, this.replica, this.exchange, caughtUp, {
@@ -205,7 +209,7 @@ export class Side {
       served: () => undefined,
       ended: (_, outcome) => this.caughtUp.push(outcome),
     });
-    this.source = new TreeExchangeServer(this.env, this.forest, this.replica, corrected);
+    this.source = new TreeExchangeServer(this.env, this.forest, this.replica, { corrected, isSending });
     for (const { leaf, digest } of this.sums()) {
       this.forest.set(leaf, digest);
       disk.leaves.set(leaf, digest);

@@ -506,7 +506,10 @@ test("despite random failures only complete and durable partitions are announced
             theirs.fill(records);
             const trees = new MerkleForest();
             for (const [key] of records) trees.add(leafOf(positionOf(key), PARTITIONS), 1);
-            const treeServer = new TreeExchangeServer(own, trees, replica, () => undefined);
+            const treeServer = new TreeExchangeServer(own, trees, replica, {
+              corrected: () => undefined,
+              isSending: () => false,
+            });
             return [node, { env: own, disk: theirs, source: new TransferServer(own), treeServer }];
           }),
         );

@@ -298,11 +298,12 @@ class Side implements Environment {
       },
       repairCorrupt: () => undefined,
     };
+    const actions = { corrected: () => undefined, isSending: () => false };
     this.exchange = new TreeExchange(this, this.#forest, replica, {
-      corrected: () => undefined,
+      ...actions,
       ended: ({ outcome }) => (this.outcome = outcome),
     });
-    this.source = new TreeExchangeServer(this, this.#forest, replica, () => undefined);
+    this.source = new TreeExchangeServer(this, this.#forest, replica, actions);
   }
 
   merge(key: Key, set: DvvSet): void {
