@@ -7,7 +7,7 @@
 import type { BucketPutResult, GetResult } from "../api.ts";
 import { crc32 } from "../base/crc32.ts";
 import { OperationReusedError, TimedOutError, TooManySiblingsError, WriteTooOldError } from "../base/errors.ts";
-import { type Kept, endOf, isAbsence, keptGet, keptPut, pause } from "../store/buckets/kept-requests.ts";
+import { type Kept, endOf, isAbsence, keptGet, keptPut, pause, pauseWhile } from "../store/buckets/kept-requests.ts";
 import type {
   Acknowledged,
   ReadOptions,
@@ -32,10 +32,10 @@ import type { Device } from "./device.ts";
 import type { Base, Draft } from "./draft.ts";
 import type { Committed, Drafts } from "./drafts.ts";
 import type { Guesses } from "./guesses.ts";
+import { HELD_MS_MAX } from "./holds.ts";
 import type { OutboxDelivery } from "./outbox-delivery.ts";
 import { type Row, UNSENT, asStored, dotOf, needsRead, rowOf, stampOf } from "./outbox-row.ts";
 
-const LINK_PAUSE_MS: Millis = 20;
 const READ_RETRY_MS: Millis = 250;
 /** A quarter of a write's time limit, up to this maximum, is reserved for saving it to the device's disk. */
 const SAVING_MS: Millis = 1_000;
@@ -100,7 +100,7 @@ export class DeviceRequests {
       const { stored } = overlaid;
       const isAnswer = got !== undefined && this.#guesses.isAnswer(got);
       if (isAnswer) this.#guesses.settle(key, stored);
-      const base = given.isBase && device.baseOf(key, stored);
+      const base = given.isBase && device.baseOf(key, stored, undefined, given.isRemoval);
       const set = base ? base.set : device.outbox.over(key, stored, device.rowsToRead(key));
       const isLocal = got === undefined || overlaid.isCached || !equal(set, stored);
       const isNew = base && base.standing === "unknown" && reached && device.contact.trustsAbsence;
@@ -160,6 +160,10 @@ export class DeviceRequests {
   async #send(draft: Draft, committed: Committed, options: WriteOptions & { readonly endsAt: Deadline }) {
     const [host, device, delivery, { key }] = [this.#host, this.#device, this.#delivery, draft];
     const { write, row, coversLater } = committed;
+    // Members lower a guest's context to the dots that they know, so this write must not overtake one that it replaces.
+    const overtakes = () => device.callsElsewhere(key).some((old) => old.write && covers(write.context, dotOf(old)));
+    if (host.guest() !== undefined && !device.contact.isCutOff && overtakes())
+      await pauseWhile(host, overtakes, Math.min(HELD_MS_MAX, options.endsAt.leftMs / 2), options.signal);
     const isUnchecked = needsRead(row) && options.isChecked !== true;
     const { outbox, stamps } = device;
     const isOwn = outbox.holds.isOwn(row) || (draft.row === undefined && !outbox.has(row));
@@ -221,11 +225,10 @@ export class DeviceRequests {
   }
 
   /** Waits for a newly opened node's first link, for at most half of the call's remaining time. */
-  async #firstLink({ endsAt, signal }: ReadOptions & { readonly endsAt: Deadline }): Promise<void> {
-    const [host, device] = [this.#host, this.#device];
-    const until = host.now() + Math.min(device.patienceMs(true), endsAt.leftMs / 2);
-    while (device.contact.isCutOff && host.now() < until && signal?.aborted !== true)
-      await pause(host, Math.min(LINK_PAUSE_MS, until - host.now()), signal);
+  #firstLink({ endsAt, signal }: ReadOptions & { readonly endsAt: Deadline }): Promise<void> {
+    const device = this.#device;
+    const msMax = Math.min(device.patienceMs(true), endsAt.leftMs / 2);
+    return pauseWhile(this.#host, () => device.contact.isCutOff, msMax, signal);
   }
 
   async #queue(row: Row, draft: Draft, endsAt: Deadline, wasSent: boolean): Promise<BucketPutResult> {

@@ -210,7 +210,10 @@ export class Device {
     const isOmitted = isListed && contact.isLight && received === EMPTY && isDeleted(cached) && !isOutdated;
     const replaces = since !== undefined && !isNewer && !isOmitted && contact.trustsAbsence;
     const supersedes = isOutdated && isAnswered && generation >= floor && contact.knowsPast(key);
-    const known = replaces || supersedes ? received : sync(received, cached);
+    // A reply that includes all that is cached needs no merge. It can have a version that the cache counts as replaced,
+    // if a guest's write has overtaken that version, because members lower a guest's context to the dots they know.
+    const includesCached = received !== EMPTY && descends(received.clock, cached.clock);
+    const known = replaces || supersedes || includesCached ? received : sync(received, cached);
     // An incomplete reply must not overwrite a record that it could not be merged with.
     const isKept = replaces || !cache.unread.has(key);
     // A member caches the tombstones of other holders, or it would download them again at its next visit.
@@ -239,14 +242,19 @@ export class Device {
    * Returns what a write of the key builds on: the `stored` record, the finished writes in the outbox, and the entries
    * of this tab's `earlier` calls. The entry of any other call in flight is left out, because that call may run its
    * change again, which would then be applied twice.
+   *
+   * A removal from a set also builds on the calls of other tabs. The page shows their items, so it must be able to
+   * remove them, and a set counts a repeated change once.
    */
-  baseOf(key: Key, stored: DvvSet, earlier?: ReadonlySet<Row>): Base {
+  baseOf(key: Key, stored: DvvSet, earlier?: ReadonlySet<Row>, isRemoval = false): Base {
     const { outbox, stamps } = this;
     this.redate(key);
+    const elsewhere = isRemoval ? this.callsElsewhere(key) : [];
     const rows = outbox.rowsOf(key).filter((row) => {
-      if (row.write === undefined || (outbox.holds.isInCall(row) && earlier?.has(row) !== true)) return false;
+      const isIncluded = earlier?.has(row) === true || elsewhere.includes(row);
+      if (row.write === undefined || (outbox.holds.isInCall(row) && !isIncluded)) return false;
       // A merge may ignore the entry's changes. A write that was built on it would then replace it without them.
-      if (earlier?.has(row) !== true && !needsRead(row) && hasOldActors(row, stamps.era)) return false;
+      if (!isIncluded && !needsRead(row) && hasOldActors(row, stamps.era)) return false;
       // A guess that lies beside the real value is a conflict. Building on it would drop it before anybody saw it.
       return row.guess === undefined || !hasUnseenValue(stored, row);
     });
@@ -255,6 +263,12 @@ export class Device {
       set: outbox.over(key, stored, rows),
       standing: isKnown ? "known" : rows.length > 0 ? "guessed" : "unknown",
     };
+  }
+
+  /** The key's entries whose calls are in flight in other tabs, or were when those tabs crashed a moment ago. */
+  callsElsewhere(key: Key): Row[] {
+    const { holds } = this.outbox;
+    return this.outbox.rowsOf(key).filter((row) => holds.isInCall(row) && !holds.isOwn(row));
   }
 
   /** Gives new actors to the key's entries that need them; see `dated-rows.ts`. `isNew` means never sent. */

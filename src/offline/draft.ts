@@ -26,10 +26,11 @@ export interface PlanOptions extends PutOptions {
  * Plans a call's write on this base. `pending` covers the writes of this tab's earlier calls that are still in flight.
  * Returns undefined, or throws, if the call would not write. The value is null for a delete.
  */
-export type Planner = (
-  base: Base,
-  pending: Clock,
-) => { readonly value: Uint8Array | null; readonly options: PlanOptions } | undefined;
+export interface Planner {
+  (base: Base, pending: Clock): { readonly value: Uint8Array | null; readonly options: PlanOptions } | undefined;
+  /** The call removes items from a set; see `Device.baseOf`. */
+  readonly isRemoval?: boolean | undefined;
+}
 
 /** The state of one call. */
 export interface Draft {

@@ -3,6 +3,7 @@
 import { describe, expect, test, vi } from "vitest";
 import type { Bucket, Store } from "../api.ts";
 import { add, conflictsOf, counter, excluding, including, record, setOf } from "../crdt.ts";
+import { MemoryDevice } from "../driver/device-disk.ts";
 import { newSealKey } from "../open/secret.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
@@ -406,3 +407,31 @@ test("signOut deletes an entry that a server has, although it still waits for it
   await cluster.during(phone.store.signOut());
   expect([...phone.device!.values.keys()]).toEqual([]);
 });
+
+describe.each(["after", "before"])(
+  "an addition that a page made %s its first link, and just before a crash",
+  (when) => {
+    test.each(["ends", "is cut off by a reload", "finds a newer value"])(
+      "is undone by a removal that %s",
+      async (how) => {
+        const { cluster, during, server, phone } = await setUp("light client");
+        await during(tags(phone.store).update("a", including("sun")));
+        await cluster.setOffline(phone, true, 0);
+        if (when === "before") await cluster.reload(phone);
+        void Promise.allSettled([tags(phone.store).update("a", including("sea"))]);
+        await cluster.pass(1);
+        // Closing the first page would take so long that its lease runs out, so it just stays offline.
+        const left = new MemoryDevice();
+        for (const [name, value] of phone.device!.values) left.values.set(name, value);
+        const next = await cluster.light(left);
+        expect(await during(tags(next.store).list())).toMatchObject([{ value: new Set(["sun", "sea"]) }]);
+        if (how === "finds a newer value") await during(tags(server.store).update("a", including("sun")));
+        const removing = tags(next.store).update("a", excluding("sea"));
+        await (how.includes("reload") ? Promise.allSettled([removing, cluster.reload(next)]) : during(removing));
+        await cluster.pass(20_000);
+        expect((await during(tags(server.store).get("a"))).value).toEqual(new Set(["sun"]));
+        expect(next.store.unspread.current).toBe(0);
+      },
+    );
+  },
+);

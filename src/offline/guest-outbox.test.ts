@@ -187,3 +187,29 @@ test("a write in flight that another tab has shown and deleted does not come bac
   await reconnect();
   expect([await valuesAt(member), backlog(ada)]).toEqual([[], NONE]);
 });
+
+/** One tab's put takes 700 ms to arrive. Meanwhile another tab shows the value, and deletes it without delay. */
+async function deleteWhileSending(options: { readonly timeoutMs?: number }) {
+  const { ada, member, cluster, grant } = await guestRoom();
+  const other = await cluster.add({ grant, sameBrowserAs: 1 });
+  // A bucket that reconciles shows a value that is concurrent with a delete.
+  const live = subscribed(other.bucket<string>("notes", { reconcile: (values) => values.join() }).live("a"));
+  await notes(ada).put("a", "old");
+  await cluster.pass(1_000);
+  cluster.throttle(1, { latencyMs: 1_400 });
+  const sending = notes(ada).put("a", "tea");
+  await cluster.pass(200);
+  expect(live.current).toBe("tea");
+  cluster.throttle(1, null);
+  await Promise.all([sending, notes(other).delete("a", options)]);
+  await cluster.pass(20_000);
+  return { stored: await valuesAt(member), shown: live.current };
+}
+
+test("a delete waits for the put of another tab that it replaces", async () => {
+  expect(await deleteWhileSending({})).toEqual({ stored: [], shown: undefined });
+});
+
+test("if a delete has no time to wait for the put that it replaces, the tab shows that the value has stayed", async () => {
+  expect(await deleteWhileSending({ timeoutMs: 400 })).toEqual({ stored: ["tea"], shown: "tea" });
+});

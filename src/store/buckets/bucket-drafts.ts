@@ -38,10 +38,11 @@ export class BucketDrafts {
       return undefined;
     const address = (all.length > 1 ? all.find((form) => device.knows(form)) : undefined) ?? fresh;
     const planner = plannerOf(address);
-    return drafts.begin(address, (...known) => {
+    const withDefaults: Planner = (...known) => {
       const plan = planner(...known);
       return plan && { value: plan.value, options: { ...defaults, ...plan.options } };
-    });
+    };
+    return drafts.begin(address, Object.assign(withDefaults, { isRemoval: planner.isRemoval }));
   }
 
   /** Runs a call, and ends its draft afterwards. */

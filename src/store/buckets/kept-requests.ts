@@ -27,6 +27,7 @@ const QUORUM_MS: Millis = 2_000;
 /** The default timeout of a call. A new node needs several seconds to join its cluster. */
 export const REQUEST_MS: Millis = 15_000;
 const NOT_READY_PAUSE_MS: Millis = 50;
+const POLL_MS: Millis = 20;
 export const OVERLOADED_PAUSE_MS: Millis = 250;
 
 /** `reached` is false if fewer nodes replied than the quorum requires. */
@@ -56,6 +57,18 @@ export function pause(host: Pick<RequestHost, "after">, ms: Millis, signal?: Abo
     const cancel = host.after(ms, end);
     signal?.addEventListener("abort", end);
   });
+}
+
+/** Waits while the condition holds, but for at most `msMax`. */
+export async function pauseWhile(
+  host: Pick<RequestHost, "after" | "now">,
+  condition: () => boolean,
+  msMax: Millis,
+  signal?: AbortSignal,
+): Promise<void> {
+  const until = host.now() + msMax;
+  while (condition() && host.now() < until && signal?.aborted !== true)
+    await pause(host, Math.min(POLL_MS, until - host.now()), signal);
 }
 
 /** The pause before the next attempt of a request that met an overload. */

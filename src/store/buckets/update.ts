@@ -56,13 +56,14 @@ export class Update<Value> {
 
   plannerOf(address: Key): Planner {
     let named: NamedUpdate<Value> | undefined;
-    return (base) => {
+    const planner: Planner = (base) => {
       const found = this.#steps.drafts.found(address, base);
       named ??= this.#named(address);
       if (named?.isRepeatedIn(found) === true) return undefined;
       const { bytes, options } = this.#attemptOn(address, found, named);
       return { value: bytes, options };
     };
+    return Object.assign(planner, { isRemoval: this.#change[CHANGE_REMOVES] });
   }
 
   /** Makes the read of the first attempt now, and returns the value that the attempt would write. */
@@ -127,7 +128,7 @@ export class Update<Value> {
 
   async #read(address: Key, options: ReadOptions) {
     const onReached = this.#steps.host.drafts.reading(address);
-    const got = await this.#steps.read(address, options);
+    const got = await this.#steps.read(address, { ...options, isRemoval: this.#change[CHANGE_REMOVES] });
     if (got.reached) onReached();
     return got;
   }
