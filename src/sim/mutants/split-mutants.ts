@@ -114,6 +114,13 @@ export const splitMutants = mutantsIn<Mutant>({
       find: "[...this.all.keys(), ...this.routes!",
       replace: "[...this.inUse.map(({ replica }) => replica.group), ...this.routes!",
     },
+    "abandoned-group-ignores-surveys": {
+      trap: "A plan asks for a recovery that is always refused, and the items of a lost split are never listed.",
+      bug: "A voter that has deleted an abandoned group does not tell the other copies that it no longer leads.",
+      caughtBy: ["scenario"],
+      scenario: "split-abandoned-by-its-only-voter",
+      find: 'if (message.type === "survey" && !this.all.has(message.group)) this.#denyLeading(message);',
+    },
   },
   "core/tables/partitions/descriptor.ts": {
     "outdated-route-served": {

@@ -41,7 +41,8 @@ export interface AccountState {
   readonly account: Account;
   readonly transfers: readonly string[];
   readonly cents: number;
-  readonly version: number;
+  /** Undefined if it may have been read from an entry that a failing disk could not store; see `stalled-locks.ts`. */
+  readonly version: number | undefined;
 }
 
 /** The states of some accounts at one moment of the interval. An eventual read starts at 0. */

@@ -35,14 +35,18 @@ export function judgeBank(history: BankHistory, isComplete: boolean): void {
 
 function ordersOf(states: readonly AccountState[]): Orders {
   const latest = new Map<Account, AccountState>();
+  const versions = new Map<Account, readonly [version: number, transfers: number]>();
   for (const state of [...states].sort((a, b) => a.transfers.length - b.transfers.length)) {
     const { account, transfers, version } = state;
     const before = latest.get(account) ?? state;
     const lost = before.transfers.find((name, i) => transfers[i] !== name);
     if (lost !== undefined) fail("no-lost-write", `${account} had ${lost}, but its version ${version} does not`);
-    if (Math.sign(version - before.version) !== Math.sign(transfers.length - before.transfers.length))
-      fail("linearizable", `the version of ${account} went from ${before.version} to ${version}`);
     latest.set(account, state);
+    if (version === undefined) continue;
+    const [earlier, count] = versions.get(account) ?? [version, transfers.length];
+    if (Math.sign(version - earlier) !== Math.sign(transfers.length - count))
+      fail("linearizable", `the version of ${account} went from ${earlier} to ${version}`);
+    versions.set(account, [version, transfers.length]);
   }
   return new Map([...latest].map(([account, { transfers }]) => [account, transfers]));
 }

@@ -1,11 +1,15 @@
 /** The bank's reads. Each records what it saw for `bank-judge.ts`, and returns whether it was served. */
 
+import { INTENTS, intentIn } from "../../core/tables/partitions/transaction-rows.ts";
 import { parseAddress } from "../../core/tables/rows/address.ts";
+import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { FoundItem, Item, TableRequest, TableReport, TableResult } from "../../core/tables/table-request.ts";
 import { type Invariant, InvariantViolation } from "../checkers/invariant.ts";
 import { outcomeOf } from "../tables/table-transcript.ts";
+import type { Simulator } from "../world/simulator.ts";
 import { type Account, type Feed, stateOf, tableOf } from "./bank-history.ts";
-import { type Bank, CASH, type Caller, INDEX, accountOf, keyOf } from "./bank.ts";
+import { type Bank, CASH, type Caller, INDEX, accountOf, addressOfAccount, keyOf } from "./bank.ts";
+import { leadersIn } from "./groups-at-rest.ts";
 
 const KEYS_MAX = 32;
 const PAGES_MAX = 200;
@@ -20,13 +24,27 @@ function check(bank: Bank, holds: boolean, invariant: Invariant, message: string
   if (!holds && bank.isJudged) throw new InvariantViolation(invariant, message);
 }
 
+/** Whether the account is locked at a leader whose disk fails. The manual admits that its version may change. */
+function isStalled(simulator: Simulator, account: Account): boolean {
+  const address = addressOfAccount(account);
+  return [...leadersIn(simulator).values()].some(
+    ({ disk, log }) =>
+      disk.isFailing &&
+      [...viewOf(log.rows).within(INTENTS)].some((row) =>
+        intentIn(row)?.items.some((item) => item.address === address),
+      ),
+  );
+}
+
 /** Records one moment of these accounts. Those that were not found count as absent. */
 function record(bank: Bank, what: string, startedAt: number, accounts: readonly Account[], found: Found): void {
   const { history, simulator } = bank;
   const items = new Map(found);
   check(bank, items.size === found.length, "pages", `${what} returned an item twice`);
   if (!bank.isJudged) return;
-  const states = accounts.map((account) => stateOf(account, items.get(account) ?? { version: 0 }));
+  const states = accounts
+    .map((account) => stateOf(account, items.get(account) ?? { version: 0 }))
+    .map((state) => (isStalled(simulator, state.account) ? { ...state, version: undefined } : state));
   const name = `${what} ${history.readings.length} (at ${Math.floor(simulator.now)} ms)`;
   history.readings.push({ name, startedAt, endedAt: history.tick(), states });
   bank.count(`${what} checked`);

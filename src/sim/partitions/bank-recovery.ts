@@ -8,8 +8,8 @@ import type { LeftItem } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type Account, TRIALS, stateOf, tableOf } from "./bank-history.ts";
 import { judgeBank } from "./bank-judge.ts";
-import { type Bank, type Caller, keyOf } from "./bank.ts";
-import { leadersIn } from "./groups-at-rest.ts";
+import { type Bank, type Caller, addressOfAccount } from "./bank.ts";
+import { holderOfAbandoned, leadersIn } from "./groups-at-rest.ts";
 
 /** The founder stays, because the nodes that have not joined yet know no other way into the cluster. */
 export function loseHalf(bank: Bank): void {
@@ -22,16 +22,16 @@ export function loseHalf(bank: Bank): void {
 
 /** Returns true if no group needs a recovery. */
 export function* recoverIfNeeded(bank: Bank): Caller<boolean> {
-  const planned = yield* bank.ask({ kind: "plan-recovery" });
+  // As the manual says, only the plan of a node with a copy shows a group that a restored catalog has given up.
+  const at = holderOfAbandoned(bank.simulator);
+  const planned = yield* bank.ask({ kind: "plan-recovery" }, at);
   if (planned?.outcome !== "plan") return false;
   const { plan } = planned;
   if (!plan.isNeeded) return true;
-  if ((yield* bank.ask({ kind: "recover", plan }))?.outcome === "written")
+  if ((yield* bank.ask({ kind: "recover", plan }, at))?.outcome === "written")
     for (const { group } of plan.groups ?? []) bank.count(group === 0 ? "catalog recovered" : "partition recovered");
   return false;
 }
-
-const addressOfAccount = (account: Account): string => addressOf(tableOf(account), Object.values(keyOf(account)));
 
 /** A transfer that an account is known to have. */
 type Entry = readonly [account: Account, transfer: string];

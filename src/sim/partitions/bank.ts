@@ -3,6 +3,7 @@
 import type { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { writesItems } from "../../core/tables/request-kinds.ts";
+import { addressOf } from "../../core/tables/rows/address.ts";
 import type { Item, TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { formatAsk, formatTableResult, outcomeOf } from "../tables/table-transcript.ts";
@@ -31,6 +32,9 @@ export function keyOf(account: Account): { readonly owner: string; readonly numb
 
 export const accountOf = (table: string, { owner, number }: Item): Account =>
   `${table}/${owner as string}/${number as number}`;
+
+export const addressOfAccount = (account: Account): string =>
+  addressOf(tableOf(account), Object.values(keyOf(account)));
 
 export class Bank {
   readonly history = new BankHistory();
@@ -105,9 +109,9 @@ export class Bank {
    * Asks a random node. The result is undefined if that node stops first. A throttled caller waits as long as it is
    * told to, and then repeats a read, because a long scan would otherwise never end.
    */
-  *ask(request: TableRequest): Caller<TableResult | undefined> {
+  *ask(request: TableRequest, at?: NodeId): Caller<TableResult | undefined> {
     for (;;) {
-      const result = yield* this.#askOnce(request);
+      const result = yield* this.#askOnce(request, at);
       if (result?.outcome !== "failed" || result.failure.code !== "throttled") return result;
       const { retryAfterMs } = result.failure;
       yield (resume) => this.simulator.after(retryAfterMs + this.prng.below(100), resume);
@@ -115,13 +119,13 @@ export class Bank {
     }
   }
 
-  *#askOnce(request: TableRequest): Caller<TableResult | undefined> {
+  *#askOnce(request: TableRequest, at: NodeId | undefined): Caller<TableResult | undefined> {
     const { simulator, prng } = this;
     const timeoutMs =
       this.hasFaults && !request.kind.includes("recover") ? prng.pick([150, 1_000, 3_000, 5_000]) : PATIENT_MS;
     // Without this pause, callers would spend an outage on requests that no node receives.
     while (simulator.running.length === 0) yield* this.pause(500);
-    const node = this.#nodeFor(request);
+    const node = at ?? this.#nodeFor(request);
     let result = undefined as TableResult | undefined;
     yield (resume) =>
       simulator.table(node, request, timeoutMs, (given) => {

@@ -1,5 +1,6 @@
 /** Inspects the groups of all members after the faults and the requests have ended. */
 
+import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { END } from "../../core/tables/rows/address.ts";
 import { CATALOG, type Catalog, NO_CATALOG } from "../../core/tables/partitions/catalog.ts";
 import { covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
@@ -13,6 +14,18 @@ export function leadersIn(simulator: Simulator): Map<number, Replica> {
 }
 
 export const catalogOf = ({ log }: Replica): Catalog => CATALOG.in(log.rows) ?? NO_CATALOG;
+
+/** A node that keeps a served copy of a group that the catalog has abandoned, and that has no leader. */
+export function holderOfAbandoned(simulator: Simulator): NodeId | undefined {
+  const leaders = leadersIn(simulator);
+  const abandoned = leaders.has(0) ? (catalogOf(leaders.get(0)!).abandoned ?? []) : [];
+  return simulator.running.find((node) =>
+    abandoned.some(({ group }) => {
+      const rows = simulator.tablesOf(node)?.groups.get(group)?.replica.log.rows;
+      return !leaders.has(group) && rows !== undefined && partitionIn(rows)?.wasListed === true;
+    }),
+  );
+}
 
 /** Describes what is unfinished, misplaced or left over; undefined if nothing is. */
 export function unrestIn(simulator: Simulator): string | undefined {

@@ -9,6 +9,7 @@ import type { Millis, NodeId, RequestId, Ticket } from "../../protocol/identifie
 import type { GroupHost, GroupSeed, PartitionsHost } from "../group-host.ts";
 import type { GroupMessage } from "../group-message.ts";
 import { Group } from "../group.ts";
+import { NO_CONFIG } from "../raft/log.ts";
 import type { SavedTables } from "../raft/replica.ts";
 import type { TableResult } from "../table-request.ts";
 import { NO_CATALOG, groupsOf, isRetired } from "./catalog.ts";
@@ -115,6 +116,7 @@ export class Groups {
 
   onMessage(from: NodeId, message: GroupMessage): void {
     this.#touch(message.group)?.onMessage(from, message);
+    if (message.type === "survey" && !this.all.has(message.group)) this.#denyLeading(message);
     if (message.group === 0 && message.type === "news" && message.leads)
       this.#onAnnounced(message.era, message.catalog);
   }
@@ -142,6 +144,18 @@ export class Groups {
       if (replica.role === "leading") this.#onAnnounced(replica.era, replica.catalog);
       this.#router?.tasks.advance(now);
     }
+  }
+
+  /**
+   * Peers keep a served copy of an abandoned group until it has handed in its items. They would refuse the recovery
+   * that this needs for as long as they believe that this node, which has deleted its copy, leads the group.
+   */
+  #denyLeading({ group, era, term }: GroupMessage): void {
+    const host = this.#node;
+    const status = { type: "news", leads: false, isHolding: false, seats: NO_CONFIG, group, era, term } as const;
+    for (const { node } of host.members())
+      if (node !== host.self && host.reachable(node) && !host.isOlder(node))
+        host.send(node, { ...status, incarnation: host.incarnationOf(node) });
   }
 
   #onAnnounced(era: string, catalog: number | undefined): void {
