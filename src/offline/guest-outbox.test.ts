@@ -210,6 +210,6 @@ test("a delete waits for the put of another tab that it replaces", async () => {
   expect(await deleteWhileSending({})).toEqual({ stored: [], shown: undefined });
 });
 
-test("if a delete has no time to wait for the put that it replaces, the tab shows that the value has stayed", async () => {
+test("a tab shows that a value has stayed if its delete had no time to wait for the put", async () => {
   expect(await deleteWhileSending({ timeoutMs: 400 })).toEqual({ stored: ["tea"], shown: "tea" });
 });
