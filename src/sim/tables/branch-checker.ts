@@ -50,15 +50,18 @@ export class BranchChecker {
   readonly #ofEntry = new WeakMap<Entry, Link>();
   readonly #seen = new Map<NodeId, Seen>();
 
-  /** `hasBegunEra` means that the replica bootstrapped or recovered its era in this step. */
-  onStep(node: NodeId, name: string, replica: Replica, hasBegunEra: boolean): void {
+  /**
+   * `hasBegunEra` means that the replica bootstrapped or recovered its era in this step. `heard` returns the eras of
+   * the step's messages, because a batch of them can lead the replica through one era into another.
+   */
+  onStep(node: NodeId, name: string, replica: Replica, hasBegunEra: boolean, heard: () => string[]): void {
     const { era, log } = replica;
     const seen = this.#seen.get(node)?.replica === replica ? this.#seen.get(node) : undefined;
     if (hasBegunEra) this.#at(era, log.base).push({ index: log.base.index, before: seen?.last, entry: undefined });
     // Skip a replica that started from corrupt rows, which prove nothing.
     const isChecked = log.hasRows && (!replica.isDoubtful || seen !== undefined);
     const last = isChecked ? this.#read(name, replica) : undefined;
-    if (seen !== undefined && seen.rows !== log.rows) this.#checkDrop(name, seen, last);
+    if (seen !== undefined && seen.rows !== log.rows) this.#checkDrop(name, seen, last, heard());
     if (last === undefined) this.#seen.delete(node);
     else this.#seen.set(node, { replica, era, rows: log.rows, last, committed: log.commitIndex });
   }
@@ -81,10 +84,17 @@ export class BranchChecker {
     return before;
   }
 
-  #checkDrop(name: string, { replica, era, last, committed }: Seen, now: Link | undefined): void {
+  #checkDrop(
+    name: string,
+    { replica, era, last, committed }: Seen,
+    now: Link | undefined,
+    heard: readonly string[],
+  ): void {
     const { log } = replica;
     const left = leftItemsOf(replica);
-    const followed = now ? [now] : era === replica.era ? this.#at(era, log.base) : this.#beginningsOf(replica.era);
+    const current = now ? [now] : era === replica.era ? this.#at(era, log.base) : this.#beginningsOf(replica.era);
+    const passed = heard.filter((each) => each > era && each < replica.era);
+    const followed = [...current, ...passed.flatMap((each) => this.#beginningsOf(each))];
     const isLeft = (row: Row): boolean => left.some((item) => standsFor(item, row));
     const isKept = (link: Link): boolean => followed.some((each) => momentAt(each, link.index) === link);
     const checked = new Set<string>();

@@ -149,7 +149,8 @@ export class GroupChecker {
     // The node's memory already reflects the whole batch, so check only after the batch's last event.
     if (this.#batched-- > 0) return void this.#effects.push(...own);
     const effects = this.#effects.length === 0 ? own : [...this.#effects.splice(0), ...own];
-    this.#logReplicas.onStep(node, this.#events.splice(0), effects, this.mayBranch());
+    const events = this.#events.splice(0);
+    this.#logReplicas.onStep(node, events, effects, this.mayBranch());
     if (event.kind === "started") this.#forgetUnstored(node);
     const replica = simulator.tablesOf(node)?.group?.replica;
     if (replica !== undefined) {
@@ -163,7 +164,8 @@ export class GroupChecker {
       const hasBegunEra = effects.some(
         (effect) => effect.kind === "note" && effect.note.what === "table" && BEGINNINGS.includes(effect.note.change),
       );
-      if (!this.#hasOlderBuild) this.#branches.onStep(node, this.#name(node), replica, hasBegunEra);
+      if (!this.#hasOlderBuild)
+        this.#branches.onStep(node, this.#name(node), replica, hasBegunEra, () => events.flatMap(eraOfMain));
     }
     for (const effect of effects)
       if (effect.kind === "note" && effect.note.what === "table") this.#onNote(node, replica!, effect.note);
@@ -503,4 +505,11 @@ const isNoteOfPartition = (effect: Effect): boolean =>
 function expiryOf(state: ModelState, found: ModelItem | undefined): Millis {
   const at = found?.item?.[state.tables.get(found.table)?.expires ?? ""];
   return typeof at === "number" ? at * (isTyped(found!.table) ? 1_000 : 1) : Infinity;
+}
+
+/** The era of a message of group 0, if the event is one. */
+function eraOfMain(event: NodeEvent): string[] {
+  if (event.kind !== "message-received" || event.message.kind !== "table-message") return [];
+  const { group, era } = JSON.parse(event.message.text) as GroupMessage;
+  return group === 0 ? [era] : [];
 }
