@@ -32,6 +32,7 @@ const SMALL_BYTES = 2 ** 20;
 const UNCUT_BYTES_MAX = 256 * 2 ** 20;
 /** How long a cancelled put waits for a disk that does not answer. */
 const WITHDRAWING_MS = 10_000;
+const MEET_MS = 20;
 
 /** What a write starts from. */
 interface Start {
@@ -89,6 +90,7 @@ export class FileWrites {
       const put = { ...options, ...turn, source, blob, at: Math.round(bucket.host.wall()), count, withdrawals };
       const queued = this.#isServed(name) ? await this.#putQueued(put) : undefined;
       const { manifest, replaced, ...outcome } = queued ?? (await this.#putDirectly(put));
+      turn.pass();
       source.report(blob.size);
       // The file is stored. What follows only helps collectors, so it must not fail the put.
       const after = outcome.local ? undefined : await bucket.current(name, "keep").catch(() => undefined);
@@ -172,15 +174,31 @@ export class FileWrites {
     signal: AbortSignal | undefined,
     work: (turn: Turn, count: Put["count"]) => Promise<Result>,
   ): Promise<Result> {
-    const { outbox } = this.#bucket.host.files().device;
+    const { device } = this.#bucket.host.files();
+    const { outbox } = device;
     let uncount = outbox.countCall();
     const count = (isCounted: boolean): void => {
       const before = uncount;
       if (isCounted && signal?.aborted !== true) uncount = outbox.countCall();
       before();
     };
-    const run = () => this.#turns.run(name, signal, (turn) => work(turn, count));
+    const inTurn = (turn: Turn) =>
+      device.isOpen && !device.isUsable ? this.#meet(name, signal).then(() => work(turn, count)) : work(turn, count);
+    const run = () => this.#turns.run(name, signal, inTurn);
     return (this.#bucket.host.guest()?.doubt?.hold({ signal }, run) ?? run()).finally(() => count(false));
+  }
+
+  /**
+   * On a first visit, waits until the device has met the cluster and can keep the write. A direct upload would keep the
+   * name's later calls off the device until it ends. The read supplies the error if the cluster cannot be met.
+   */
+  async #meet(name: string, signal: AbortSignal | undefined): Promise<void> {
+    const { device } = this.#bucket.host.files();
+    const ended = new AbortController();
+    const reading = this.#readForWrite(name, signal).finally(() => ended.abort());
+    reading.catch(() => undefined);
+    while (!ended.signal.aborted && device.isOpen && !device.isUsable) await this.#bucket.pause(MEET_MS, ended.signal);
+    if (!device.isUsable) await reading;
   }
 
   #isServed(name: string): boolean {
