@@ -8,8 +8,13 @@ import type { Replica } from "../../core/tables/raft/replica.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
 import type { Simulator } from "../world/simulator.ts";
 
+/** Empty for a recorded build from before partitions. */
+function groupsAt(simulator: Simulator, node: NodeId): ReadonlyMap<number, { readonly replica: Replica }> {
+  return simulator.tablesOf(node)?.groups ?? new Map();
+}
+
 export function leadersIn(simulator: Simulator): Map<number, Replica> {
-  const groups = simulator.running.flatMap((node) => [...(simulator.tablesOf(node)?.groups.values() ?? [])]);
+  const groups = simulator.running.flatMap((node) => [...groupsAt(simulator, node).values()]);
   return new Map(groups.flatMap(({ replica }) => (replica.role === "leading" ? [[replica.group, replica]] : [])));
 }
 
@@ -21,7 +26,7 @@ export function holderOfAbandoned(simulator: Simulator): NodeId | undefined {
   const abandoned = leaders.has(0) ? (catalogOf(leaders.get(0)!).abandoned ?? []) : [];
   return simulator.running.find((node) =>
     abandoned.some(({ group }) => {
-      const rows = simulator.tablesOf(node)?.groups.get(group)?.replica.log.rows;
+      const rows = groupsAt(simulator, node).get(group)?.replica.log.rows;
       return !leaders.has(group) && rows !== undefined && partitionIn(rows)?.wasListed === true;
     }),
   );
