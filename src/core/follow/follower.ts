@@ -36,6 +36,7 @@ import type {
 import { recordDigest } from "../repair/merkle-forest.ts";
 import type { LogPosition } from "../repair/write-log.ts";
 import { EMPTY, descends } from "../replica/dvvset.ts";
+import type { PreferenceList } from "../ring/ring.ts";
 import { WrittenValues } from "./echoes.ts";
 import { lackingHolders, membersFor, partitionsOf, valueSenders } from "./follow-sources.ts";
 import { type Followed, type KeyedRecord, RENEWED_MAX, type WantedKeys, isBeyond } from "./followed.ts";
@@ -515,8 +516,9 @@ export class Follower {
   /** The records that the source probably has too. A relay has the whole window, and a member its own partitions. */
   #knownAt(following: Following, node: NodeId): KnownRecords | undefined {
     if (!this.#comparesRanges(node)) return undefined;
-    const isHeld = ({ key }: KeyedRecord) => this.#isLight || this.#env.listOf(key)?.counted.includes(node) === true;
-    const records = following.expected().filter(isHeld);
+    // An owner that is still joining may have copied the record by the time the request arrives.
+    const mayHold = (list: PreferenceList | undefined) => list?.counted.includes(node) || list?.owners.includes(node);
+    const records = following.expected().filter(({ key }) => this.#isLight || mayHold(this.#env.listOf(key)));
     if (records.length === 0) return undefined;
     return new KnownRecords(following, records, this.#isLight ? RANGES_MAX : MEMBER_RANGES_MAX);
   }

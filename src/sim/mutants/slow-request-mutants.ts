@@ -146,6 +146,12 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: "if (node === self || log !== undefined) return false;",
       replace: "if (node === self || log !== undefined || after === '') return false;",
     },
+    "newcomer-returns-the-list": {
+      trap: "Each member with a live list downloads it again from every newcomer.",
+      bug: "A request to an owner that is still joining does not name the records that the follower has.",
+      ...by("slow-line-newcomer-returns-nothing"),
+      find: " || list?.owners.includes(node)",
+    },
   },
   "core/node-parts.ts": {
     "get-ignores-progress": {
