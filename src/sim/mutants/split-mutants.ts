@@ -4,6 +4,14 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 
 export const splitMutants = mutantsIn<Mutant>({
   "core/tables/partitions/catalog-sync.ts": {
+    "narrowed-range-drops-writes": {
+      trap: "After both sides of a network partition have recovered, acknowledged writes are neither kept nor listed.",
+      bug: "A group deletes the items that another history's split has taken from it, without handing them in.",
+      caughtBy: ["scenario", "recovery"],
+      scenario: "split-on-the-other-side",
+      find: "if (before !== undefined && route.to < before.to) {",
+      replace: "if (before !== undefined && route.to < before.from) {",
+    },
     "recovered-home-accepts-retries": {
       trap: "A retry after a recovery is applied twice in the other groups.",
       bug: "A recovered partition takes an operation that it has lost for a new one.",

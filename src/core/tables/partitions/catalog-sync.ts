@@ -3,19 +3,30 @@
  * its table's settings from the catalog.
  */
 
+import { count } from "../group-message.ts";
+import { firstIndexOf } from "../raft/era.ts";
+import { END } from "../rows/address.ts";
 import type { Row } from "../rows/entry.ts";
 import { changedAfter, leftPages } from "../recovery/left-behind.ts";
 import type { PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
+import type { LeftItem } from "../table-request.ts";
 import { groupsOf, isRetired, ownerOf, withReport } from "./catalog.ts";
 import { DESCRIPTOR, partitionIn } from "./descriptor.ts";
 import { orderOf } from "./founding.ts";
+import { JsonRow } from "./json-row.ts";
 import type { OpenTransactions } from "./open-transactions.ts";
 import type { PartitionStep, SplitReport } from "./partition-request.ts";
 import { Routes, copiedAddresses, probeOf } from "./routes.ts";
 import { STAMPS, afterRecovery } from "./stamps.ts";
 import { committed } from "./table-lifecycle.ts";
 import { type Task, call, isFailed, randomId } from "./tasks.ts";
+
+/**
+ * Present while the group has items that a split in another history has taken from its range. Those that changed after
+ * this index are not in the new group.
+ */
+const UNMOVED = new JsonRow("unmoved", count);
 
 export class CatalogSync {
   readonly #replica: Replica;
@@ -71,7 +82,34 @@ export class CatalogSync {
     ].filter(([address, text]) => (log.rows.get(address)?.[1] ?? null) !== text);
     if (partitionIn(log.rows)?.era !== era)
       rows.push(STAMPS.row(afterRecovery(STAMPS.in(log.rows, this.#pending.rows) ?? [], mainIndex), index));
+    const before = partitionIn(log.rows);
+    if (before !== undefined && route.to < before.to) {
+      const births = children.filter((child) => child.from < before.to).map(({ bornAt }) => bornAt);
+      rows.push(UNMOVED.row(Math.min(index, firstIndexOf(era) || index, ...births), index));
+    }
     if (rows.length > 0) this.#pending.append({ rows });
+  }
+
+  /** Whether `handInUnmoved` must succeed before the items beyond the range are deleted. */
+  get hasUnmoved(): boolean {
+    return UNMOVED.in(this.#replica.log.rows, this.#pending.rows) !== undefined;
+  }
+
+  *handInUnmoved(): Task<boolean> {
+    const { log, era } = this.#replica;
+    yield* committed(this.#replica);
+    const own = partitionIn(log.rows)!;
+    const items = changedAfter(log, era, UNMOVED.in(log.rows)!, { ...own, from: own.to, to: END });
+    if (!(yield* this.#handIn(items))) return false;
+    if (items.length > 0) this.#replica.note("left-behind");
+    this.#pending.append({ rows: [[UNMOVED.address, null, log.last.index + 1, 0]] });
+    return true;
+  }
+
+  *#handIn(all: readonly LeftItem[]): Task<boolean> {
+    for (const items of leftPages(all))
+      if (isFailed(yield* call(this.#replica.host, 0, { kind: "hand-in", items }))) return false;
+    return true;
   }
 
   /** The catalog has lost this group. If its parent does not report it again, its items are left behind. */
@@ -86,8 +124,7 @@ export class CatalogSync {
         this.#pending.append({ rows: [DESCRIPTOR.row({ ...descriptor, isSealed: true }, log.last.index + 1)] });
       yield* committed(this.#replica);
       if (this.#open.intents + this.#open.decisions > 0) return false;
-      for (const items of leftPages(changedAfter(log, era, 0)))
-        if (isFailed(yield* call(host, 0, { kind: "hand-in", items }))) return false;
+      if (!(yield* this.#handIn(changedAfter(log, era, 0)))) return false;
       this.#replica.note("left-behind");
     }
     return yield* this.#tell({ type: "retire", group });

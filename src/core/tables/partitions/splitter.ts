@@ -161,7 +161,9 @@ export class Splitter {
 
   /** Deletes the items beyond the range, and waits until that and any change of the descriptor is committed. */
   *#trim(): Task {
-    const { log } = this.#replica;
+    const { host, log } = this.#replica;
+    if (this.#sync.hasUnmoved) this.#trimmedUpTo = Infinity;
+    while (this.#sync.hasUnmoved && !(yield* this.#sync.handInUnmoved())) yield { at: host.now + SYNC_RETRY_MS };
     const descriptor = DESCRIPTOR.in(log.rows, this.#pending.rows);
     const moved = descriptor === undefined ? [] : [...itemsFrom(log.rows, descriptor.table, descriptor.to)];
     for (const run of batchesOf(moved, ([address]) => rowWeight([address, null, 0, 0]), PAGE_WEIGHT))

@@ -24,7 +24,7 @@ import { settingsAddress } from "../plain/item.ts";
 import { versionAt } from "./item-versions.ts";
 import { typesAddress } from "../plain/key-checker.ts";
 import type { Log } from "../raft/log.ts";
-import { DESCRIPTOR, covers } from "../partitions/descriptor.ts";
+import { DESCRIPTOR, type Descriptor, covers } from "../partitions/descriptor.ts";
 import { INTENTS, finishRows } from "../partitions/transaction-rows.ts";
 import { historyAddress, historyIn } from "../point-in-time/history-setting.ts";
 import { isRestoreMarker } from "../point-in-time/restore-marker.ts";
@@ -41,8 +41,11 @@ type RowAt = (address: string) => Row | undefined;
 const isOfApplication = (table: string): boolean =>
   table === SETTINGS || TABLE_NAME.test(table) || table.startsWith(TYPED);
 
-/** The last state of each item that changed after this index, committed or not. A table's settings count as an item. */
-export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
+/**
+ * The last state of each item that changed after this index, committed or not. A table's settings count as an item. A
+ * partition lists only the items in its own range, or in `within`.
+ */
+export function changedAfter(log: Log, era: string, after: number, within?: Descriptor): LeftItem[] {
   const rows = new Map<string, Row>(log.rows.all().map((row) => [row[0], row]));
   for (let index = log.base.index + 1; index <= log.last.index; index++)
     for (const row of log.entry(index)!.rows) if (row[2] === index) rows.set(row[0], row);
@@ -53,7 +56,7 @@ export function changedAfter(log: Log, era: string, after: number): LeftItem[] {
     for (const row of finishRows(address.slice(INTENTS.length), true, version, { at: rowAt })) rows.set(row[0], row);
   }
   const redefined = new Set<string>();
-  const range = DESCRIPTOR.in(rows);
+  const range = within ?? DESCRIPTOR.in(rows);
   const items = [...rows.values()].flatMap(([address, text, version]): LeftItem | LeftItem[] => {
     if (version <= after) return [];
     // A partition's other rows are copies of settings, or items that a split has moved.
