@@ -360,6 +360,7 @@ export class SeedRun {
     const lateMsMax = faults.network.lateProbability > 0 ? faults.network.lateMsMax : 0;
     const from = simulator.now;
     let waitsFor: string | undefined;
+    let extraMs: Millis | undefined;
     for (;;) {
       if (this.#injector.removeLost()) for (const workload of workloads) workload.onMembersRemoved?.();
       for (const workload of workloads) workload.repair?.();
@@ -375,12 +376,20 @@ export class SeedRun {
         this.#settledMs = simulator.now - rest.sinceMs - from;
         return;
       }
-      if (simulator.now - from > allowedMs)
+      if (simulator.now - from >= allowedMs) extraMs ??= this.#lostViewMs(missing);
+      if (simulator.now - from > allowedMs + (extraMs ?? 0))
         throw new InvariantViolation(
           "convergence",
           `${allowedMs} ms after the last fault, ${missing ?? "the cluster has not settled"}`,
         );
     }
+  }
+
+  /** A light client drops entries that the members have lost only after a poll of each member (`view-refresh.ts`). */
+  #lostViewMs(missing: string | undefined): Millis {
+    const { simulator } = this;
+    const light = simulator.lights.find((each) => missing?.startsWith(`${simulator.nameOf(each)}, a light client`));
+    return light === undefined ? 0 : simulator.running.length * simulator.configOf(light).viewRefreshMs;
   }
 
   // The outcome
