@@ -194,7 +194,7 @@ export type Body =
       readonly last?: (LogPosition & { readonly wall: Millis }) | undefined;
       /** Protocol 5: the position after which a log replica has entries. */
       readonly logBase?: LogPosition | undefined;
-      /** Protocol 5: `seats` lists the sender, but its own log does not, so it never campaigns. */
+      /** Protocol 5: `seats` lists the sender, but it cannot win under the older configuration in its own log. */
       readonly isOutsider?: boolean | undefined;
       readonly seats: IndexedConfiguration;
       readonly promised?: NodeId | undefined;

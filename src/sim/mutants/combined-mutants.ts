@@ -14,6 +14,13 @@ export const combinedMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/recovery/recovery.ts": {
+    "plan-ignores-the-logs-configuration": {
+      trap: "No leader is ever elected, and the plan says that the tables need no recovery.",
+      bug: "A copy counts as a possible leader although the configuration in its log has no quorum.",
+      caughtBy: ["scenario", "convergence"],
+      scenario: "table-voter-with-an-older-configuration",
+      find: " || lacksQuorum",
+    },
     "outsider-can-lead": {
       trap: "The tables stay unavailable after a restore, and the plan says that they need no recovery.",
       bug: "A copy counts as a possible leader although its own log gives it no vote.",

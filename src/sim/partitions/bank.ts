@@ -172,7 +172,10 @@ export class Bank {
     if (teller && (teller.owns(request) || (GUEST_READS.includes(kind) && this.prng.chance(TELLER_SHARE))))
       return this.prng.pick(teller.tabs)!;
     const { running, trustedLights: lights, nodes } = this.simulator;
-    const able = [...running, ...lights].filter((node) => kind === "write" || kind === "get" || !this.isOlder(node));
+    // A build of protocol 3 does not send `since`, so its retry would be applied again after the table's drop.
+    const suitsOlder =
+      kind === "get" || (request.kind === "write" && request.writes.every(({ table }) => table !== TRIALS));
+    const able = [...running, ...lights].filter((node) => suitsOlder || !this.isOlder(node));
     return this.prng.pick(able) ?? nodes[0]!;
   }
 }

@@ -18,7 +18,7 @@ import { JsonRow } from "./json-row.ts";
 import type { OpenTransactions } from "./open-transactions.ts";
 import type { PartitionStep, SplitReport } from "./partition-request.ts";
 import { Routes, copiedAddresses, probeOf } from "./routes.ts";
-import { STAMPS, afterRecovery } from "./stamps.ts";
+import { STAMPS, afterRecovery, firstStamps, localSince } from "./stamps.ts";
 import { committed } from "./table-lifecycle.ts";
 import { type Task, call, isFailed, randomId } from "./tasks.ts";
 
@@ -43,17 +43,22 @@ export class CatalogSync {
   /** Returns the catalog that the group now agrees with, or undefined after a failure. No split may be in progress. */
   *run(wanted?: SplitReport["wanted"]): Task<Routes | undefined> {
     const { host, log, group } = this.#replica;
-    const order = orderOf(this.#replica, this.#reports++);
+    const ownOrder = orderOf(this.#replica, this.#reports++);
     for (;;) {
+      const latestStamp = STAMPS.in(log.rows)?.at(-1)?.upTo ?? 0;
       const read = yield* call<"rows">(host, 0, { kind: "catalog", isEventual: false });
       if (isFailed(read)) return undefined;
       const routes = new Routes(read.rows);
       const table = routes.catalog.tables.find((each) => groupsOf(each).some((listed) => listed.group === group));
       if (table === undefined) return (yield* this.#giveUp(routes)) ? routes : undefined;
       const children = partitionIn(log.rows)?.children ?? [];
+      // A group that has lost everything may have a lesser era now, and must still give up the splits of the lost one.
+      const lost = partitionIn(log.rows) === undefined ? table.reserved.filter(({ parent }) => parent === group) : [];
+      const order = [ownOrder, ...lost.map((each) => `${each.order}+`)].sort().at(-1)!;
       const report = { table: table.name, parent: group, order, children, wanted };
       if (withReport(routes.catalog, report) === routes.catalog) {
         this.#adopt(routes, table.name, table.isDropped, read.report.index);
+        if (latestStamp > read.report.index) this.#dropLostStamps(read.report.index);
         return routes;
       }
       if (!(yield* this.#tell({ type: "report", ...report }))) return undefined;
@@ -88,6 +93,16 @@ export class CatalogSync {
       rows.push(UNMOVED.row(Math.min(index, firstIndexOf(era) || index, ...births), index));
     }
     if (rows.length > 0) this.#pending.append({ rows });
+  }
+
+  /**
+   * Group 0 was restored to an index below this group's latest stamp. New writes would share that stamp's old position,
+   * and once that is forgotten, all of them would be rejected until group 0 had caught up.
+   */
+  #dropLostStamps(mainIndex: number): void {
+    const { log } = this.#replica;
+    if (localSince(STAMPS.in(log.rows, this.#pending.rows) ?? [], mainIndex + 1) >= log.rows.forgottenUpTo) return;
+    this.#pending.append({ rows: [STAMPS.row(firstStamps(mainIndex + 1), log.last.index + 1)] });
   }
 
   /** Whether `handInUnmoved` must succeed before the items beyond the range are deleted. */

@@ -138,6 +138,13 @@ export class Gate {
     return this.#splitter === undefined || since === Infinity ? since : localSince(this.#stamps, since);
   }
 
+  /** A write with this stamp was rejected as forgotten. A later stamp may be from a history that group 0 has lost. */
+  onForgotten(stamp: number): void {
+    const latest = this.#stamps.at(-1);
+    if (this.#splitter === undefined || latest === undefined || stamp >= latest.upTo) return;
+    this.#splitter.isSyncDue ||= latest.after < this.#replica.log.rows.forgottenUpTo;
+  }
+
   /** Must precede the evaluation of a write, because it may append an entry. */
   recordStamp(request: TableRequest): void {
     const { log, host } = this.#replica;

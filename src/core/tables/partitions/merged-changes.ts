@@ -17,8 +17,8 @@ export type Positions = Map<number, string>;
 
 /** How long the result of a poll waits for the feed's next request. */
 const KEPT_MS = 5_000;
-/** Below the share that a leader waits, so that the reply reaches a light client in time. */
-const WAIT_SHARE = 0.7;
+/** Below the share that a leader waits, so that the reply reaches a light client in time even if its clock is fast. */
+const WAIT_SHARE = 0.6;
 const POSITION = /^(\d{1,16})=(?:([\d.a-f]*)(:\d{1,16}:\d{1,6}))?$/;
 
 /** Has the form `group=era:index:row,…`, without an era that equals the previous one. */

@@ -10,7 +10,7 @@ import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import { isNewer } from "../rows/entry.ts";
 import type { MessageOf } from "../group-message.ts";
-import { isEnough, votersOf, weakestCount } from "../raft/quorum.ts";
+import { isEnough, isQuorum, votersOf, weakestCount } from "../raft/quorum.ts";
 import type { Replica } from "../raft/replica.ts";
 import type { RecoveryPlan } from "../table-request.ts";
 
@@ -60,7 +60,9 @@ export class Recovery {
     const last = log.hasRows ? { ...log.last, wall: log.entry(log.commitIndex)?.wall ?? 0 } : undefined;
     const hasServed = served > 0 && served === term;
     const facts = { leads, isDoubtful, hasServed, last, seats, promised, ...(log.isLogOnly && { logBase: log.base }) };
-    const isOutsider = log.hasRows && !isVoter && votersOf(seats).includes(host.self);
+    // A campaign counts the votes of the log's own configuration, even if peers have reported a later one.
+    const lacksQuorum = log.config.index < seats.index && !isQuorum(log.config, (node) => this.#replica.canVote(node));
+    const isOutsider = log.hasRows && (!isVoter || lacksQuorum) && votersOf(seats).includes(host.self);
     this.#replica.send(from, { type: "survey-reply", request, ...facts, ...(isOutsider && { isOutsider }) });
   }
 

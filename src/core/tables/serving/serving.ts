@@ -302,6 +302,7 @@ export class Service {
     if (since === undefined || this.#knownIndexOf(request) !== undefined) return undefined;
     const mayBeForgotten = (this.#gate?.sinceOf(since) ?? since) < log.rows.forgottenUpTo;
     if (!mayBeForgotten) return undefined;
+    this.#gate?.onForgotten(since);
     return { outcome: "failed", failure: { code: "forgotten", mayTakeEffect: false, index: log.commitIndex } };
   }
 

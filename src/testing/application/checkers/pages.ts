@@ -43,10 +43,11 @@ export function checkShown(history: History, write: Write): void {
 
 function isRival(other: Write, write: Write): boolean {
   if (other.visit === write.visit) return false;
-  // An update does not build on another tab's call that may still fail, and a guess then ranks below that call's value.
+  // No write builds on another tab's call that may still fail, and a guess or a `create` ranks below that call's value.
   const isInCall = other.visit.browser === write.visit.browser && other.outcome === undefined;
   // Either of two writes of the same millisecond may count as the newer, and so does one from a clock that is ahead.
-  return dateOf(other) >= dateOf(write) || (isInCall && write.bases.length > 0 && write.bases[0] === undefined);
+  if (dateOf(other) >= dateOf(write)) return true;
+  return isInCall && (write.verb === "create" || (write.bases.length > 0 && write.bases[0] === undefined));
 }
 
 export function checkPrivacy(history: History, page: Visit, subject: Subject, tokens: Tokens): void {
