@@ -435,3 +435,13 @@ describe.each(["after", "before"])(
     );
   },
 );
+
+test("other tabs count a write that only the member's own node has as soon as it resolves", async () => {
+  const { cluster, during, phone } = await setUp("member");
+  const second = await cluster.light(phone.device);
+  await cluster.setOffline(second, true, 0);
+  await cluster.setOffline(phone, true);
+  expect(await during(notes(phone.store).put("a", "tea"))).toMatchObject({ reached: false });
+  await cluster.pass(1);
+  expect(second.store.unspread.current).toBe(1);
+});

@@ -264,3 +264,15 @@ describe("a record that the device does not know", () => {
     expect(reported.sort()).toEqual(kept.map((key) => `cards/${key} unseen-value`));
   });
 });
+
+test("a put that replaces a guess just as the link returns is not hidden by a second run of that guess", async () => {
+  const { cluster, during, server, phone } = await offlinePhone("light client", (tab) => lists(tab).put("a", LIST));
+  await during(append(phone, "jam"));
+  await cluster.setOffline(phone, false, 0);
+  while (phone.store.status.reachable === 0) await cluster.pass(1);
+  const reading = lists(phone).get("a");
+  await during(Promise.all([reading, lists(phone).put("a", ["fresh"])]));
+  await cluster.pass(20_000);
+  const { value, values } = await during(lists(server).get("a"));
+  expect([value, new Set(values)]).toEqual([["fresh"], new Set([["fresh"], LIST])]);
+});

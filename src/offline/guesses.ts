@@ -84,9 +84,14 @@ export class Guesses {
   settle(key: Key, real: DvvSet): void {
     const { outbox } = this.#device;
     const { holds } = outbox;
-    const due = outbox
-      .rowsOf(key)
-      .filter((row) => needsRead(row) && !holds.isInCall(row) && !holds.heldElsewhereMs(row));
+    const rows = outbox.rowsOf(key);
+    // A guess that ran again would be dated after the put that is about to replace it, and would hide that put.
+    const isBeingReplaced = (row: Row) =>
+      row.guess === "change" &&
+      rows.some((later) => holds.isInCall(later) && !needsRead(later) && covers(later.clock, dotOf(row)));
+    const due = rows.filter(
+      (row) => needsRead(row) && !holds.isInCall(row) && !holds.heldElsewhereMs(row) && !isBeingReplaced(row),
+    );
     for (const row of due) this.#settleRow(row, real);
     if (due.length > 0) this.#drafts.planAgain(key);
   }

@@ -142,6 +142,10 @@ export class Outbox {
   track(row: Row): void {
     if (!this.#makeRoom(row)) return this.remove(row);
     inherit(row, this.#replacedBy(row));
+    const draft = this.#rows.get(nameOf(row));
+    // The call is about to resolve. If this page then crashed, the other tabs would not count the write.
+    if (draft !== undefined && !this.isAnnounced(draft) && row.isOnServer !== true)
+      this.#writer.announce([[nameOf(row), toDisk(row)]]);
     this.#save(row, true);
     this.#replace(row.key, this.#replacedBy(row), row);
     // The disk must not keep the value of an entry that may no longer be sent.

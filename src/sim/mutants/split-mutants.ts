@@ -4,13 +4,6 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 
 export const splitMutants = mutantsIn<Mutant>({
   "core/tables/partitions/catalog-sync.ts": {
-    "lost-stamp-stays": {
-      trap: "Some time after a restore, a partition rejects every write as forgotten.",
-      bug: "A partition keeps a stamp that is above the index of the restored catalog.",
-      caughtBy: ["scenario", "served"],
-      scenario: "split-stamp-from-a-lost-catalog",
-      find: "if (latestStamp > read.report.index) this.#dropLostStamps(read.report.index);",
-    },
     "lost-reservation-stays": {
       trap: "A partition that was recovered from nothing never splits again.",
       bug: "Its reports rank below the reservations of its lost era.",

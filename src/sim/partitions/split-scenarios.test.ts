@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { TableResult } from "../../core/tables/table-request.ts";
+import type { TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import { outcomeOf } from "../tables/table-transcript.ts";
 import { CalmTables } from "./calm-tables.ts";
 import { unrestIn } from "./groups-at-rest.ts";
@@ -99,4 +99,21 @@ test("a light client whose slow write is also sent through an older member is no
   cluster.wait(15_000);
   simulator.diskOf(simulator.nodes[0]!).slow(1_000);
   expect(outcomeOf(cluster.ask(cluster.increment(["a"], [1]), light))).toBe("written");
+});
+
+test("a partition accepts writes after it has forgotten a stamp that a restored catalog does not reach", () => {
+  const cluster = new CalmTables(0, 0);
+  cluster.add({ tableOperationsMax: 4 });
+  cluster.wait(3_000);
+  cluster.define("a", "auto");
+  const write = (since: number) => cluster.ask({ ...cluster.increment(["a"], [1]), since } as TableRequest);
+  const early = Array.from({ length: 8 }, () => outcomeOf(write(1_000_000)));
+  expect([early[0], early.at(-1)]).toEqual(["written", "forgotten"]);
+  // A caller repeats its write with the index that the rejection names.
+  let reply = write(0);
+  for (let i = 0; i < 3 && reply.outcome === "failed" && reply.failure.code === "forgotten"; i++) {
+    cluster.wait(100);
+    reply = write(reply.failure.index);
+  }
+  expect(outcomeOf(reply)).toBe("written");
 });
