@@ -35,6 +35,8 @@ export interface Transfer extends Interval {
   endedAt: number;
   /** For each leg, whether the caller was told that it was applied. Undefined while that is in doubt. */
   applied: readonly boolean[] | undefined;
+  /** Whether a reply gave all written accounts one version, as a single group does. */
+  isOneEntry?: boolean;
 }
 
 export interface AccountState {

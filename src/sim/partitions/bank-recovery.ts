@@ -98,26 +98,17 @@ export class BankLosses {
     if (this.#hasRestore) return;
     const left = [...viewOf(leaders.get(0)!.log.rows).within(tablePrefix(LEFT_BEHIND))];
     const named = left.map(([, text]) => JSON.parse(text!) as LeftItem).map(({ table, key }) => addressOf(table, key));
-    for (const { name, legs, isBatch } of this.#bank.history.transfers.values()) {
+    for (const { name, legs, isBatch, isOneEntry } of this.#bank.history.transfers.values()) {
       const written = legs.filter(
         ({ account, cents }) => !isBatch && cents !== undefined && tableOf(account) !== TRIALS,
       );
       const lacking = written.filter(({ account }) => !find(account).transfers.includes(name));
-      if (lacking.length > 0 && plan.recovery?.kind !== "cut-off" && this.#wasOneEntry(name, written)) continue;
+      // One group needs no receipt. If its disk is lost, a later split may have saved a part, which the manual admits.
+      if (isOneEntry === true && plan.recovery?.kind !== "cut-off") continue;
       for (const { account } of lacking.length < written.length ? lacking : [])
         if (!named.includes(addressOfAccount(account)))
           throw new InvariantViolation("recovery", `${name} is half applied, but nothing names ${account}`);
     }
-  }
-
-  /**
-   * Whether one group committed the transfer, which then has no receipt. If that group's disk is lost, a later split
-   * may have saved a part of the transfer, which the manual admits.
-   */
-  #wasOneEntry(name: string, legs: readonly { readonly account: Account }[]): boolean {
-    const states = this.#bank.history.readings.find((each) => each.name === name)?.states ?? [];
-    const own = states.filter(({ account }) => legs.some((leg) => leg.account === account));
-    return own.length === legs.length && new Set(own.map(({ version }) => version)).size === 1;
   }
 
   #acknowledged(): Entry[] {

@@ -94,6 +94,8 @@ function* send(
       if (result?.outcome === "written") {
         if (sent.applied !== undefined) bank.count("retry after a reply");
         else if (isInDoubt) bank.count("retry resolved a doubt");
+        const written = result.items.filter((_, i) => legs[i]?.cents !== undefined);
+        sent.isOneEntry ||= new Set(written.map(({ version }) => version)).size === 1;
         if (bank.isJudged) onWritten(bank, sent, result);
         else isApplied = result.failed === undefined && (result.refused?.length ?? 0) === 0;
         break;
