@@ -46,7 +46,8 @@ interface Told {
   readonly at: Millis;
   /** Undefined if the request succeeded. */
   readonly failure: FailureCode | undefined;
-  readonly timedOut: boolean;
+  /** "maybe" if the request's first deadline had passed, but news of a slow link may have moved it. */
+  readonly timedOut: boolean | "maybe";
   readonly versions: number | undefined;
   /** Undefined if the request was rejected immediately. */
   readonly micros: number | undefined;
@@ -56,6 +57,8 @@ class Book {
   readonly open = new Map<RequestId, Asked>();
   readonly told: Told[] = [];
   abandoned = 0;
+  /** When the node last heard of progress on a slow link, which renews the deadlines of requests. */
+  progressAt: Millis = -Infinity;
   /** Whether the node has finished starting. Until then it answers no requests. */
   isAwake = false;
   /** The remaining rate-limit tokens, by peer and kind of work. */
@@ -91,6 +94,8 @@ export class StatisticsChecker {
     const book = this.#books.get(node);
     if (book === undefined) return;
     book.now = Math.max(book.now, event.at);
+    if (event.kind === "link-progress" || (event.kind === "message-received" && event.message.kind === "still-working"))
+      book.progressAt = book.now;
     if (event.kind === "client-get" || event.kind === "client-put") {
       const timeoutMs = event.timeoutMs ?? this.#simulator.configOf(node).requestTimeoutMs;
       const kind = event.kind === "client-get" ? "get" : "put";
@@ -165,11 +170,12 @@ export class StatisticsChecker {
       code === "operation-reused" || code === "denied" || code === "too-old" || code === "lent" ? undefined : code;
     const atOnce = (event.kind === "client-get" || event.kind === "client-put") && event.request === request;
     const turnedAway = atOnce && (failure === "not-ready" || failure === "overloaded");
+    const isLate = failure === "quorum" && book.now >= asked.at + asked.timeoutMs;
     book.told.push({
       kind: asked.kind,
       at: book.now,
       failure,
-      timedOut: failure === "quorum" && book.now >= asked.at + asked.timeoutMs,
+      timedOut: isLate && book.progressAt > asked.at ? "maybe" : isLate,
       versions: result.outcome === "got" ? result.set.siblings.length : undefined,
       micros: turnedAway ? undefined : Math.min(VALUE_MAX, Math.floor((book.now - asked.at) * 1_000)),
     });
@@ -265,7 +271,8 @@ export class StatisticsChecker {
     const failed = (code: FailureCode | undefined) => ended.filter(({ failure }) => failure === code).length;
     same(`${kind}s answered`, counted.answered, failed(undefined));
     for (const code of FAILURE_CODES) same(`${kind}s failed (${code})`, counted.failed[code], failed(code));
-    same(`${kind}s that timed out`, counted.timedOut, ended.filter(({ timedOut }) => timedOut).length);
+    const [least, maybe] = [true, "maybe"].map((each) => ended.filter(({ timedOut }) => timedOut === each).length);
+    same(`${kind}s that timed out`, counted.timedOut, Math.min(Math.max(counted.timedOut, least!), least! + maybe!));
     const micros = ended.flatMap((each) => each.micros ?? []);
     const latency = new Histogram().include(counted.latencyMicros);
     same(`latencies of ${kind}s`, latency.count, micros.length);
