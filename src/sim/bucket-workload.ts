@@ -156,6 +156,7 @@ export class BucketWorkload implements Workload {
   onOldDisk(): void {
     this.#checkers.placement.forgetPeace();
     this.#buckets?.forgetPromises();
+    this.#callers.onOldDisk();
   }
 
   onOver(): void {

@@ -7,8 +7,10 @@
  *   key until it learns of the others.
  *
  * A quorum that consists only of removed nodes guarantees nothing: while they are partitioned, they cannot learn of
- * their removal and keep answering from their own data. One other node in the quorum is enough to inform them. Limit:
- * only the latest PUTS_MAX puts of each key are checked.
+ * their removal and keep answering from their own data. One other node in the quorum is enough to inform them. The
+ * same holds for nodes that were restored from before the other quorum's nodes joined.
+ *
+ * Limit: only the latest PUTS_MAX puts of each key are checked.
  */
 
 import { ringOf } from "../../core/ring/ring.ts";
@@ -30,6 +32,8 @@ export interface Due {
 }
 
 export class QuorumChecker {
+  /** Whether any node has restarted from an older disk. */
+  hasOldDisks = false;
   readonly #simulator: Simulator;
   readonly #history: History;
   readonly #n: number;
@@ -77,6 +81,8 @@ export class QuorumChecker {
       const { acknowledged, copiesLost, forgiven, reaped } = put;
       if (forgiven || reaped || copiesLost > 0 || history.shows(result.set, put)) return false;
       const { strict, byOwners } = acknowledged ?? {};
+      const writers = this.hasOldDisks ? strict?.answered : undefined;
+      if (writers && (this.#areUnaware(writers, answered) || this.#areUnaware(answered, writers))) return false;
       const ofHolders =
         isStrict &&
         strict !== undefined &&
@@ -101,6 +107,14 @@ export class QuorumChecker {
       "strict-quorum",
       `${get}, ${ownersAnswered} of them owners, misses ${put}, acknowledged earlier ${by}`,
     );
+  }
+
+  /** Whether these nodes know none of the others, as after a rollback of their disks to before the others joined. */
+  #areUnaware(nodes: readonly NodeId[], others: readonly NodeId[]): boolean {
+    return nodes.every((node) => {
+      const view = this.#simulator.viewOf(node) ?? this.#simulator.diskOf(node).meta?.view;
+      return view !== undefined && others.every((other) => memberOf(view, other) === undefined);
+    });
   }
 
   /** Whether each of these nodes is marked as departed in at least one view. */

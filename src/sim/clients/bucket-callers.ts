@@ -151,6 +151,10 @@ export class Callers {
       this.#think({ home: undefined, read: new Map(), put: new Map() });
   }
 
+  onOldDisk(): void {
+    this.#strictQuorums.hasOldDisks = true;
+  }
+
   /** Starts no further requests; those in progress continue. */
   stop(): void {
     this.#stopped = true;
