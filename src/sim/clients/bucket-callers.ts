@@ -583,7 +583,11 @@ export class Callers {
       // A frozen node receives its requests only when it thaws.
       const isHeldUp = simulator.stateOf(node) === "frozen" || simulator.clockRateOf(node) < rate;
       // A request may wait for as long as a slow link makes progress, even a link further on.
-      const quietSince = Math.max(simulator.thawedAt(node), simulator.network.progressedAt);
+      const quietSince = Math.max(
+        simulator.thawedAt(node),
+        simulator.network.progressedAt,
+        simulator.toldToWaitAt(node),
+      );
       if (isHeldUp || simulator.now - quietSince <= patience) simulator.after(ANSWER_SLACK_MS, due);
       // A hidden tab notices a timeout only when the browser fires its timer.
       else if (simulator.isThrottled(node)) simulator.after(THROTTLE_MS_MAX, due);

@@ -97,6 +97,8 @@ export class Host {
   #backlog: Happening[] | undefined;
   #frozenUntil: Millis = 0;
   #thawedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When the last `still-working` arrived, which renews the deadlines of the node's requests. */
+  toldToWaitAt: Millis = Number.NEGATIVE_INFINITY;
   #steppedAt: Millis = -1;
   #stepsThen = 0;
 

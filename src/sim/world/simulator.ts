@@ -71,8 +71,10 @@ export class Simulator extends EventQueue {
         connected: (node, peer) =>
           this.#host(node).receive({ kind: "peer-connected", peer, ...this.#host(peer).greeting }),
         lost: (node, peer) => this.#host(node).receive({ kind: "peer-lost", peer }),
-        received: (node, from, epoch, message) =>
-          this.#host(node).receive({ kind: "message-received", from, epoch, message }),
+        received: (node, from, epoch, message) => {
+          if (message.kind === "still-working") this.#host(node).toldToWaitAt = this.now;
+          this.#host(node).receive({ kind: "message-received", from, epoch, message });
+        },
         progressed: (node, peer, progress) => this.#host(node).receive({ kind: "link-progress", peer, progress }),
         readsUpTo: (node) => this.configOf(node).protocolMax,
         unread: (node, from, kind) => options.observer?.unread?.(node, from, kind),
@@ -150,6 +152,10 @@ export class Simulator extends EventQueue {
 
   thawedAt(node: NodeId): Millis {
     return this.#host(node).thawedAt;
+  }
+
+  toldToWaitAt(node: NodeId): Millis {
+    return this.#host(node).toldToWaitAt;
   }
 
   isThrottled(node: NodeId): boolean {
