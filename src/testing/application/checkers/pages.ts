@@ -43,7 +43,7 @@ export function checkShown(history: History, write: Write): void {
 
 function isRival(other: Write, write: Write): boolean {
   if (other.visit === write.visit) return false;
-  // No write builds on another tab's call that may still fail, and a guess or a `create` ranks below that call's value.
+  // A guess or a `create` does not build on another tab's call that may still fail, and ranks below that call's value.
   const isInCall = other.visit.browser === write.visit.browser && other.outcome === undefined;
   // Either of two writes of the same millisecond may count as the newer, and so does one from a clock that is ahead.
   if (dateOf(other) >= dateOf(write)) return true;
