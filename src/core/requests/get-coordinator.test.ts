@@ -224,6 +224,23 @@ describe('when a replica replies "moved"', () => {
     expect(fixture.report).toMatchObject({ needed: 2, answered: nodesNamed(1, 2) });
   });
 
+  test("a get waits for a new holder while their link has a backlog, and fails after the timeout's silence", () => {
+    const fixture = new CoordinatorFixture({ ...heldBy(1, 2), nodes: 2 }).get().ownRead(one);
+    const { env } = fixture;
+    fixture.renewedUntil = () => env.now + 3_000;
+    const refuse = (times: number, isMoving: boolean) => {
+      for (let i = 0; i < times; i++) {
+        if (isMoving) env.progress.set(nodeNamed(2), env.now);
+        fixture.replyGet(2, moved).pass(500);
+      }
+    };
+    refuse(60, true);
+    refuse(6, false);
+    expect(fixture.answers).toEqual([]);
+    fixture.replyGet(2, moved).pass(3_000);
+    expect(fixture.answers).toMatchObject([failed]);
+  });
+
   test("a get does not wait when enough others answer", () => {
     const fixture = new CoordinatorFixture(three).get().replyGet(2, moved).ownRead(one);
     expect(fixture.answers).toEqual([]);

@@ -13,7 +13,15 @@ import { assert } from "../../base/assert.ts";
 import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
 import { mayBeForked, mergeCopies } from "../replica/forks.ts";
 import type { ClientRequests } from "./client-requests.ts";
-import { LARGE_BYTES, UNREAD_DIGEST, hasMoved, isInTransit, pauseMsMax } from "../load/silence.ts";
+import {
+  LARGE_BYTES,
+  UNREAD_DIGEST,
+  hasBacklog,
+  hasMoved,
+  isInTransit,
+  isSlowLink,
+  pauseMsMax,
+} from "../load/silence.ts";
 import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
@@ -28,7 +36,7 @@ import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Timer } from "../protocol/timers.ts";
 
-/** The retry interval and time limit for a holder that the get needs but that is not serving reads yet. */
+/** The retry interval for a needed holder that is not serving reads yet, and the time limit if its links are fast. */
 const NOT_YET_AGAIN_MS: Millis = 100;
 const NOT_YET_MS_MAX: Millis = 1_500;
 
@@ -543,7 +551,12 @@ export class GetCoordinator {
   /** Waits for a new holder to serve reads. Otherwise gets would fail whenever a one-node cluster gains a node. */
   #mayAskAgain(get: Get): boolean {
     const againAt = this.#env.now + NOT_YET_AGAIN_MS;
-    if (get.notYet.size === 0 || againAt >= Math.min(get.deadline, get.startedAt + NOT_YET_MS_MAX)) return false;
+    if (get.notYet.size === 0) return false;
+    // The new holder first compares its copy with the others, and those messages wait behind the link's backlog.
+    const slow = [...get.counted].filter((node) => isSlowLink(this.#env, node));
+    if (slow.some((node) => hasBacklog(this.#env, node)))
+      get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;
+    if (againAt >= Math.min(get.deadline, slow.length > 0 ? Infinity : get.startedAt + NOT_YET_MS_MAX)) return false;
     get.moved = true;
     get.askedAgain = true;
     this.#wake(get, "get-slow", againAt);

@@ -125,6 +125,8 @@ export class CoordinatorFixture {
   readonly merged: DvvSet[] = [];
   /** The version of the key that the local replica knows without reading the disk. */
   inMemory: KnownVersion | undefined;
+  /** The deadline that progress on a slow link gives a request. By default, it keeps the one that it has. */
+  renewedUntil: (() => number) | undefined;
   flushes = 0;
   readonly #sent: Sent[] = [];
   readonly #answered = new Set<RequestId>();
@@ -143,7 +145,7 @@ export class CoordinatorFixture {
     };
     const clients = {
       onAnswer: (_request: RequestId, result: ClientResult) => this.answers.push(result),
-      onProgress: () => undefined,
+      onProgress: () => this.renewedUntil?.(),
     };
     const server = { readOwn: () => this.#ownReads++, largeWriteAt: -Infinity };
     const served = (): void => undefined;
