@@ -219,22 +219,27 @@ describe("an exchange under faults", () => {
   });
 
   test.each([
-    ["anti-entropy", 1],
-    ["transfer", 17],
-  ] as const)("for %s, a large record that the peer keeps refusing is sent %i times", (kind, times) => {
-    let sent = 0;
-    const large = new Map([[first, freshWrite(undefined, 0, new Uint8Array(20_000))]]);
-    const passes = (_: unknown, message: Message) => ((sent += message.kind === "replica-put" ? 1 : 0), true);
-    const { pair, here, there } = pairWith(large, new Map(), { passes });
-    there.fateOf = () => "lost";
-    here.exchange.start(there.id, EVERYTHING, "push", { kind });
-    for (let passed = 0; here.ended.length === 0 && passed < 40; passed++) {
-      pair.run();
-      pair.pass(300);
-    }
-    expect(here.ended).toMatchObject([{ outcome: "failed" }]);
-    expect(sent).toBe(times);
-  });
+    ["anti-entropy", "fast", 1],
+    ["transfer", "fast", 17],
+    ["transfer", "slow", 1],
+  ] as const)(
+    "for %s on a %s link, a large record that the peer keeps refusing is sent %i times",
+    (kind, link, times) => {
+      let sent = 0;
+      const large = new Map([[first, freshWrite(undefined, 0, new Uint8Array(20_000))]]);
+      const passes = (_: unknown, message: Message) => ((sent += message.kind === "replica-put" ? 1 : 0), true);
+      const { pair, here, there } = pairWith(large, new Map(), { passes });
+      there.fateOf = () => "lost";
+      if (link === "slow") here.env.progress.set(there.id, here.env.now);
+      here.exchange.start(there.id, EVERYTHING, "push", { kind });
+      for (let passed = 0; here.ended.length === 0 && passed < 40; passed++) {
+        pair.run();
+        pair.pass(300);
+      }
+      expect(here.ended).toMatchObject([{ outcome: "failed" }]);
+      expect(sent).toBe(times);
+    },
+  );
 });
 
 describe("a record whose write is still on its way to the peer", () => {

@@ -345,9 +345,10 @@ export class TreeExchange {
     const sent = exchange?.sent.get(request);
     if (exchange === undefined || sent === undefined) return;
     exchange.sent.delete(request);
+    // A peer that is releasing the partition refuses a record every time, and the next exchange finds that out cheaply.
+    const isCostly = sent.bytes > LARGE_BYTES && (isRoutine(exchange) || isSlowLink(this.#env, from));
     if (outcome === "stored") exchange.refusals = 0;
-    else if (++exchange.refusals > REFUSALS_MAX || (isRoutine(exchange) && sent.bytes > LARGE_BYTES)) {
-      // Routine repair does not resend a large record: a peer that is releasing the partition refuses it every time.
+    else if (++exchange.refusals > REFUSALS_MAX || isCostly) {
       this.#end(exchange, "failed");
       return;
     } else {
