@@ -27,7 +27,7 @@ const MEETING_MS: Millis = 10_000;
 const CALL_BYTES = 8_192;
 /** By then, the nodes have noticed that a fault is over. */
 const AFTER_FAULTS_MS: Millis = 30_000;
-/** For this long after a start, the ring may still change. */
+/** For this long after a member has started or finished joining, the ring may still change. */
 const JOIN_MS: Millis = 10_000;
 const FLOWS_TOLD = 8;
 
@@ -68,12 +68,12 @@ export class TrafficChecker {
   readonly #rest = new Account();
   /** How many copies of which keys the gets, followers and exports have asked for. */
   readonly #readers: { readonly copies: number; readonly wants: (key: Key, writer: NodeId) => boolean }[] = [];
-  readonly #tableBytes = { written: 0, read: 0 };
+  readonly #tableBytes = { written: 0, read: 0, relayed: 0 };
   readonly #isAlone: boolean;
   /** Message loss and failing disks make nodes resend by right, and nobody can say how often. */
   readonly #isLossy: boolean;
   #starts = 0;
-  #startedAt: Millis = 0;
+  #joinedAt: Millis = 0;
   #calls = 0;
   #endsLost = 0;
   #healedAt: Millis = Infinity;
@@ -107,8 +107,9 @@ export class TrafficChecker {
     this.#isOver = true;
   }
 
-  onTableCall(what: "written" | "read", bytes: number): void {
+  onTableCall(node: NodeId, what: "written" | "read", bytes: number): void {
     this.#tableBytes[what] += bytes;
+    if (this.#simulator.isLight(node)) this.#tableBytes.relayed += what === "written" ? 2 * bytes : bytes;
   }
 
   onStep({ node, event, effects }: Step): void {
@@ -118,7 +119,7 @@ export class TrafficChecker {
     if (event.kind.startsWith("client-")) this.#calls++;
     if (event.kind === "started" && !simulator.isLight(node)) {
       this.#starts++;
-      this.#startedAt = simulator.now;
+      this.#joinedAt = simulator.now;
     } else if (event.kind === "peer-lost") this.#endsLost++;
     else if (event.kind === "client-get") {
       const copies = (event.r ?? r) + (simulator.isLight(node) ? 1 : 0);
@@ -142,6 +143,9 @@ export class TrafficChecker {
       if (event.key.startsWith("large/")) this.#values.set(event.write.value!.length, value);
     }
     for (const effect of effects) {
+      // On a slow line, a join takes much longer than JOIN_MS.
+      if (effect.kind === "note" && effect.note.what === "phase" && effect.note.phase === "member")
+        this.#joinedAt = simulator.now;
       const peer =
         effect.kind === "disconnect"
           ? effect.peer
@@ -164,15 +168,19 @@ export class TrafficChecker {
     const holders = Math.min(this.#plan.cluster.parameters.n, this.#simulator.nodes.length);
     const read = this.#readers.reduce((sum, { copies, wants }) => sum + (wants(key, writer) ? copies : 0), 0);
     // A node that has just given up the partition keeps the put as a hint for each owner.
-    const faults = this.#faults + (this.#startedAt > at - JOIN_MS && this.#simulator.nodes.length > holders ? 1 : 0);
+    const faults = this.#faults + (this.#joinedAt > at - JOIN_MS && this.#simulator.nodes.length > holders ? 1 : 0);
     return MULTIPLE * (holders + this.#starts - startsBefore + read) + holders * faults + this.#endsLost;
   }
 
-  /** An item moves to the leader and on to every other member, and returns as the result. A read moves it once. */
+  /**
+   * An item moves to the leader and on to every other member, and returns as the result. A read moves it once. A member
+   * relays a light client's request and its result.
+   */
   get #tablesAllowed(): number {
-    const { written, read } = this.#tableBytes;
+    const { written, read, relayed } = this.#tableBytes;
     const members = this.#simulator.nodes.length;
-    return MULTIPLE * (written * (members + 1) + read) + (written + read) * (members * this.#faults + this.#endsLost);
+    const needed = written * (members + 1) + read + relayed;
+    return MULTIPLE * needed + (written + read) * (members * this.#faults + this.#endsLost);
   }
 
   #onSent(from: NodeId, to: NodeId, message: Message, bytes: number): void {

@@ -128,7 +128,7 @@ export class LineCallers {
     if (size === undefined) return;
     const item = { id: String(size), text: "x".repeat(size) };
     const writes = [{ table: TABLE, kind: "put", item, condition: [] }] as const;
-    this.#traffic.onTableCall("written", size);
+    this.#traffic.onTableCall(node, "written", size);
     const write = { kind: "write", writes, operation: this.#prng.hex(16) } as const;
     this.#ask("a table write", node, write, () => this.#items.push(size));
   }
@@ -136,7 +136,7 @@ export class LineCallers {
   readItem(node: NodeId): void {
     const size = this.#prng.pick(this.#items);
     if (size === undefined) return;
-    this.#traffic.onTableCall("read", size);
+    this.#traffic.onTableCall(node, "read", size);
     const keys = [{ table: TABLE, key: { id: String(size) } }];
     this.#ask("a table read", node, { kind: "get", keys, isEventual: false });
   }
