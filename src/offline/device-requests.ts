@@ -100,7 +100,7 @@ export class DeviceRequests {
       const { stored } = overlaid;
       const isAnswer = got !== undefined && this.#guesses.isAnswer(got);
       if (isAnswer) this.#guesses.settle(key, stored);
-      const base = given.isBase && device.baseOf(key, stored, undefined, given.isRemoval);
+      const base = given.isBase && device.baseOf(key, stored, undefined, given.replacesShown);
       const set = base ? base.set : device.outbox.over(key, stored, device.rowsToRead(key));
       const isLocal = got === undefined || overlaid.isCached || !equal(set, stored);
       const isNew = base && base.standing === "unknown" && reached && device.contact.trustsAbsence;

@@ -243,13 +243,13 @@ export class Device {
    * of this tab's `earlier` calls. The entry of any other call in flight is left out, because that call may run its
    * change again, which would then be applied twice.
    *
-   * A removal from a set also builds on the calls of other tabs. The page shows their items, so it must be able to
-   * remove them, and a set counts a repeated change once.
+   * A removal from a set and an edit of a shown record also build on the calls of other tabs. The page shows their
+   * items and fields, so it must be able to remove them, and both types count a repeated change once.
    */
-  baseOf(key: Key, stored: DvvSet, earlier?: ReadonlySet<Row>, isRemoval = false): Base {
+  baseOf(key: Key, stored: DvvSet, earlier?: ReadonlySet<Row>, replacesShown = false): Base {
     const { outbox, stamps } = this;
     this.redate(key);
-    const elsewhere = isRemoval ? this.callsElsewhere(key) : [];
+    const elsewhere = replacesShown ? this.callsElsewhere(key) : [];
     const rows = outbox.rowsOf(key).filter((row) => {
       const isIncluded = earlier?.has(row) === true || elsewhere.includes(row);
       if (row.write === undefined || (outbox.holds.isInCall(row) && !isIncluded)) return false;

@@ -28,8 +28,8 @@ export interface PlanOptions extends PutOptions {
  */
 export interface Planner {
   (base: Base, pending: Clock): { readonly value: Uint8Array | null; readonly options: PlanOptions } | undefined;
-  /** The call removes items from a set; see `Device.baseOf`. */
-  readonly isRemoval?: boolean | undefined;
+  /** The call removes or replaces items or fields that the page has shown; see `Device.baseOf`. */
+  readonly replacesShown?: boolean | undefined;
 }
 
 /** The state of one call. */

@@ -2,7 +2,7 @@
 
 import { describe, expect, test, vi } from "vitest";
 import type { Bucket, Store } from "../api.ts";
-import { add, conflictsOf, counter, excluding, including, record, setOf } from "../crdt.ts";
+import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../crdt.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { newSealKey } from "../open/secret.ts";
 import { INTERNALS } from "../store/internals.ts";
@@ -445,3 +445,26 @@ test("other tabs count a write that only the member's own node has as soon as it
   await cluster.pass(1);
   expect(second.store.unspread.current).toBe(1);
 });
+
+test.each(["put", "putMany", "edited"])(
+  "%s replaces the fields of a record that a page wrote just before a crash",
+  async (how) => {
+    const { cluster, during, server, phone } = await setUp("light client");
+    await during(cards(phone.store).put("a", CARD));
+    await cluster.setOffline(phone, true, 0);
+    void Promise.allSettled([cards(phone.store).put("a", { ...CARD, title: "Tarp", note: "wet" })]);
+    await cluster.pass(1);
+    const left = new MemoryDevice();
+    for (const [name, value] of phone.device!.values) left.values.set(name, value);
+    const next = cards((await cluster.light(left)).store);
+    const shown = (await during(next.list()))[0]!.value;
+    expect(shown).toMatchObject({ title: "Tarp", note: "wet" });
+    const wanted = { ...CARD, title: "Stove" };
+    if (how === "put") await during(next.put("a", wanted));
+    else if (how === "putMany") await during(next.putMany([["a", wanted]]));
+    else await during(next.update("a", edited(shown, wanted)));
+    await cluster.pass(20_000);
+    const { value } = await during(cards(server.store).get("a"));
+    expect([value, conflictsOf(value!)]).toEqual([wanted, {}]);
+  },
+);

@@ -130,8 +130,8 @@ export class Drafts {
     const coversLater = this.#waiting(key).some(({ row }) => row !== undefined && covers(dotted.context, dotOf(row)));
     draft.basis = write.context;
     const row = this.#rowOf(key, dotted, conditions);
-    // A removal may include changes that another tab made before its first link, and must then get new actors for them.
-    if (draft.planner?.isRemoval === true) inherit(row, this.#device.callsElsewhere(key));
+    // The write may include changes that another tab made before its first link, and must then get new actors for them.
+    if (draft.planner?.replacesShown === true) inherit(row, this.#device.callsElsewhere(key));
     const isHeld = outbox.hold(row, held ?? earlier);
     if (!isHeld && held !== undefined) outbox.withdraw(held);
     draft.row = isHeld ? row : undefined;
@@ -253,7 +253,7 @@ export class Drafts {
     const { key, planner, at, row: former } = draft;
     const device = this.#device;
     if (planner === undefined) return undefined;
-    const base = device.baseOf(key, this.#storedOf(key), new Set(earlier), planner.isRemoval);
+    const base = device.baseOf(key, this.#storedOf(key), new Set(earlier), planner.replacesShown);
     const pending = earlier.reduce<Clock>((clock, row) => joinClocks(clock, row.clock), []);
     try {
       const plan = planner(base, pending);

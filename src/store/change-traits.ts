@@ -13,6 +13,9 @@ export const CHANGE_IS_BLIND = Symbol.for("tabring.change-is-blind");
 /** True on a change function that removes only what it sees, and so has no effect if it stays a guess. */
 export const CHANGE_REMOVES = Symbol.for("tabring.change-removes");
 
+/** True on a change function that removes or replaces parts of what the page has shown; see `Device.baseOf`. */
+export const CHANGE_REPLACES_SHOWN = Symbol.for("tabring.change-replaces-shown");
+
 /** The variant of a change function to run on an unknown key. Its result must rank below the real value in a merge. */
 export const CHANGE_AS_GUESS = Symbol.for("tabring.change-as-guess");
 

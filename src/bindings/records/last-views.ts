@@ -47,6 +47,10 @@ export class LastViews {
     this.#byAddress.set(address.normalize(), { view, seen });
   }
 
+  has(address: string): boolean {
+    return this.#byAddress.get(address.normalize()) !== undefined;
+  }
+
   hasCalls(address: string): boolean {
     return this.#calls.has(address.normalize());
   }

@@ -9,7 +9,7 @@ import { decodeJson } from "../../reconcile/canonical-json.ts";
 import { type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
 import { PUT_CHANGES, type PutChanges, entriesOf } from "../../store/buckets/bulk-calls.ts";
-import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CODEC_RUNS } from "../../store/change-traits.ts";
+import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REPLACES_SHOWN, CODEC_RUNS } from "../../store/change-traits.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json } from "../../store/json.ts";
 import { type SchemaValidator, type Validator, validatorIn } from "../../store/schema.ts";
@@ -185,8 +185,12 @@ export function recordBucket(
       call.wrote(next, { ...viewOfTexts(texts, view.seen), own });
       return showRecord(next);
     };
-    const change = Object.assign(apply, { [CHANGE_INTENT]: ["put", ...[...texts].flat()], [CHANGE_IS_BLIND]: true });
-    return { key, change, call };
+    const traits = {
+      [CHANGE_INTENT]: ["put", ...[...texts].flat()],
+      [CHANGE_IS_BLIND]: true,
+      [CHANGE_REPLACES_SHOWN]: views.has(address),
+    };
+    return { key, change: Object.assign(apply, traits), call };
   };
 
   /** What storing the shown value unchanged would write. It differs from the record where a default applies. */
@@ -231,6 +235,7 @@ export function recordBucket(
     const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
     const traits = {
       [CHANGE_INTENT]: intent,
+      [CHANGE_REPLACES_SHOWN]: change[FIELD_EDIT] !== undefined,
       [CHANGE_AS_GUESS]: (stored: Fields | undefined) => apply(stored, true),
     };
     return { key, change: Object.assign(apply, traits), call };

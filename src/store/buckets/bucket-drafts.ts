@@ -42,7 +42,7 @@ export class BucketDrafts {
       const plan = planner(...known);
       return plan && { value: plan.value, options: { ...defaults, ...plan.options } };
     };
-    return drafts.begin(address, Object.assign(withDefaults, { isRemoval: planner.isRemoval }));
+    return drafts.begin(address, Object.assign(withDefaults, { replacesShown: planner.replacesShown }));
   }
 
   /** Runs a call, and ends its draft afterwards. */

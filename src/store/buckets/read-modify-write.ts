@@ -5,7 +5,13 @@ import { TimedOutError } from "../../base/errors.ts";
 import type { RequestOptions as CallOptions } from "../call-options.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import type { Looked } from "../../offline/device-requests.ts";
-import type { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REMOVES, Runs } from "../change-traits.ts";
+import type {
+  CHANGE_AS_GUESS,
+  CHANGE_IS_BLIND,
+  CHANGE_REMOVES,
+  CHANGE_REPLACES_SHOWN,
+  Runs,
+} from "../change-traits.ts";
 import { expiring } from "../expiry.ts";
 import type { CHANGE_INTENT } from "../extension-host.ts";
 import type { BucketDrafts } from "./bucket-drafts.ts";
@@ -26,6 +32,7 @@ export type Change<Value> = ((value: Value | undefined) => Value) & {
   readonly [CHANGE_INTENT]?: unknown;
   readonly [CHANGE_IS_BLIND]?: boolean;
   readonly [CHANGE_REMOVES]?: boolean;
+  readonly [CHANGE_REPLACES_SHOWN]?: boolean;
   readonly [CHANGE_AS_GUESS]?: (value: Value | undefined) => Value;
 };
 

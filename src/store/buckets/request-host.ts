@@ -39,8 +39,8 @@ export interface Turn {
 export interface ReadOptions extends GetOptions, Timed {
   /** A write is computed from the result; see `Device.baseOf`. */
   readonly isBase?: boolean;
-  /** That write removes items from a set. */
-  readonly isRemoval?: boolean | undefined;
+  /** That write removes or replaces items or fields that the page has shown. */
+  readonly replacesShown?: boolean | undefined;
 }
 
 /** The validated options of a write, plus the fields that the store adds. */

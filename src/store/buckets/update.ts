@@ -7,7 +7,13 @@ import { type Dot, clocksEqual, descends } from "../../core/replica/dvvset.ts";
 import type { Draft, Planner } from "../../offline/draft.ts";
 import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
 import type { Era } from "../../reconcile/actor-ages.ts";
-import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REMOVES, type Runs } from "../change-traits.ts";
+import {
+  CHANGE_AS_GUESS,
+  CHANGE_IS_BLIND,
+  CHANGE_REMOVES,
+  CHANGE_REPLACES_SHOWN,
+  type Runs,
+} from "../change-traits.ts";
 import { borrowDot } from "./borrowed-dots.ts";
 import type { Found } from "./bucket-drafts.ts";
 import type { ReadOptions } from "./request-host.ts";
@@ -63,14 +69,14 @@ export class Update<Value> {
       const { bytes, options } = this.#attemptOn(address, found, named);
       return { value: bytes, options };
     };
-    return Object.assign(planner, { isRemoval: this.#change[CHANGE_REMOVES] });
+    return Object.assign(planner, { replacesShown: this.#replacesShown });
   }
 
   /** Makes the read of the first attempt now, and returns the value that the attempt would write. */
   async readAhead(address: Key, draft: Draft | undefined, given: RequestOptions): Promise<Value> {
     const steps = this.#steps;
-    const found =
-      steps.drafts.followed(address, draft) ?? (this.#ahead = await steps.read(address, steps.timesOfTry(given).read));
+    const read = () => steps.read(address, { ...steps.timesOfTry(given).read, replacesShown: this.#replacesShown });
+    const found = steps.drafts.followed(address, draft) ?? (this.#ahead = await read());
     const isTaken = this.#isFinal(address, draft, found);
     return (isTaken ? this.#last! : this.#attemptOn(address, found, undefined, this.#ahead)).value;
   }
@@ -118,6 +124,10 @@ export class Update<Value> {
     }
   }
 
+  get #replacesShown(): boolean {
+    return this.#change[CHANGE_REMOVES] === true || this.#change[CHANGE_REPLACES_SHOWN] === true;
+  }
+
   /** Whether the call must send its draft as it is, instead of running the change on what it has found. */
   #isFinal(address: Key, draft: Draft | undefined, found: Found & { readonly reached?: boolean }): boolean {
     if (draft?.row === undefined || draft.key !== address) return false;
@@ -128,7 +138,7 @@ export class Update<Value> {
 
   async #read(address: Key, options: ReadOptions) {
     const onReached = this.#steps.host.drafts.reading(address);
-    const got = await this.#steps.read(address, { ...options, isRemoval: this.#change[CHANGE_REMOVES] });
+    const got = await this.#steps.read(address, { ...options, replacesShown: this.#replacesShown });
     if (got.reached) onReached();
     return got;
   }
