@@ -213,6 +213,13 @@ describe("a round of the scrub", () => {
     }
   });
 
+  test("does not count a round before its end if the first leaf is larger than a page", () => {
+    const large = keysIn(keys, 0).map((key) => [key, freshWrite(EMPTY, 0, new Uint8Array(300_000))] as const);
+    const fixture = new Fixture([...large, [keysIn(keys, 100)[0]!, freshWrite()]]);
+    const counts = [0, 1, 2].map(() => (fixture.pass(SCRUB_MS), fixture.scrub.rounds));
+    expect(counts).toEqual([0, 0, 1]);
+  });
+
   test("clears all sums if the disk is empty", () => {
     const fixture = new Fixture([]);
     fixture.forest.add(0, 5);

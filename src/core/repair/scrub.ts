@@ -218,7 +218,8 @@ export class Scrub {
     this.#scanned?.([...byLeaf].filter(([leaf]) => leaf < end));
     this.#large = !done && end === first;
     this.#cursor = end < this.#leaves ? end : 0;
-    if (this.#cursor === 0) this.#rounds++;
+    // The cursor also stays at 0 if the first leaf is larger than a page.
+    if (end >= this.#leaves) this.#rounds++;
   }
 
   /** The leaves from `first` up to but not including `end` that have records or a nonzero sum. */
