@@ -188,6 +188,24 @@ test("a write in flight that another tab has shown and deleted does not come bac
   expect([await valuesAt(member), backlog(ada)]).toEqual([[], NONE]);
 });
 
+test("an entry that another tab deletes while its request waits for a link does not come back", async () => {
+  const { ada, member, cluster, grant, disconnect, reconnect } = await guestRoom();
+  await disconnect();
+  await notes(ada).put("a", "tea");
+  // The link goes silent just as the outbox starts to send.
+  const send = vi.spyOn(GuestPacer.prototype, "onRequest").mockImplementationOnce(() => cluster.cut([0], [1]));
+  onTestFinished(() => send.mockRestore());
+  await reconnect(0);
+  while (send.mock.calls.length === 0) await cluster.pass(50);
+  await cluster.pass(18_000);
+  const other = await cluster.add({ grant, sameBrowserAs: 1 });
+  await notes(other).delete("a");
+  cluster.cut([0, 2], [1]);
+  await cluster.pass(1_000);
+  await reconnect(60_000);
+  expect([await valuesAt(member), backlog(ada)]).toEqual([[], NONE]);
+});
+
 /** One tab's put takes 700 ms to arrive. Meanwhile another tab shows the value, and deletes it without delay. */
 async function deleteWhileSending(options: { readonly timeoutMs?: number }) {
   const { ada, member, cluster, grant } = await guestRoom();
