@@ -66,7 +66,8 @@ test("reads meet their quorum of two while the second member is joining over a s
   throttle(cluster, 2, 1_000);
   const phone = await cluster.open(2);
   const reads: Promise<string>[] = [];
-  const read = (key: string) => first.get(`notes/${key}`).then(() => "", String);
+  // Without a timeout of its own, a get would also succeed by waiting for the whole download.
+  const read = (key: string) => first.get(`notes/${key}`, { timeoutMs: 3_000 }).then(() => "", String);
   const readAll = () => Promise.resolve(void reads.push(...keys.map(read)));
   await within(cluster, 2 * lineMs(bytes, 1_000), () => phone.status.state === "online", readAll);
   const failures = (await cluster.clock.during(Promise.all(reads))).filter(Boolean);

@@ -194,10 +194,13 @@ export class TrafficChecker {
       if (excess !== undefined) throw new InvariantViolation("traffic", `${what} ${excess}`);
     };
     let rest = bytes;
-    for (const size of bytes < LARGE_BYTES_MIN ? [] : lengthsIn(message)) {
-      const value = this.#values.get(size);
-      if (value === undefined) continue;
+    const sizes = bytes < LARGE_BYTES_MIN ? [] : lengthsIn(message).filter((size) => this.#values.has(size));
+    const isWrite = message.kind === "replica-put" && message.purpose === "write";
+    for (const size of sizes) {
+      const value = this.#values.get(size)!;
       rest -= size;
+      // A write replicates its whole record, so the siblings that it leaves in place travel with it.
+      if (isWrite && sizes.some((other) => this.#values.get(other)!.at > value.at)) continue;
       charge(value.account, size, size * this.#copiesOf(value), `a value of ${kB(size)} in ${value.key}`);
     }
     if (!this.#isAlone) return;

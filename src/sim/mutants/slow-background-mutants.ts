@@ -14,14 +14,14 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "this.#env.now - copy.askedAt",
     },
   },
-  "core/membership/peer-sender.ts": {
-    "comparison-waits-for-pages": {
-      trap: "Reads miss their quorum for as long as a member joins over a slow line.",
-      bug: "A newcomer's comparisons queue behind the pages of its other partitions.",
+  "core/requests/get-coordinator.ts": {
+    "get-gives-up-on-a-slow-joiner": {
+      trap: "Reads fail while the second member joins over a slow line.",
+      bug: "A get waits for the newcomer only as long as on a fast link.",
       caughtBy: ["served"],
-      combination: { workloads: "lines", seed: 2_261_652_679 },
-      find: 'overtakes ? "foreground" : given',
-      replace: "given",
+      combination: { workloads: "lines", seed: 3_763_338_166 },
+      find: "[...get.counted].filter((node) => isSlowLink(this.#env, node))",
+      replace: "[] as NodeId[]",
     },
   },
   "core/handoff/hinted-handoff.ts": {
@@ -42,6 +42,14 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
     },
   },
   "core/repair/tree-exchange.ts": {
+    "refused-record-resent": {
+      trap: "A former owner fills its slow line with a record that the peer no longer wants.",
+      bug: "A hand-over resends a large record after each refusal.",
+      caughtBy: ["traffic"],
+      combination: { workloads: "lines", seed: 3_763_336_961 },
+      find: "(isRoutine(exchange) || isSlowLink(this.#env, from))",
+      replace: "isRoutine(exchange)",
+    },
     "exchanges-fetch-the-same": {
       trap: "A member that returns from dormancy downloads each record from every holder.",
       bug: "Concurrent exchanges do not share what they fetch.",

@@ -83,8 +83,9 @@ export class BankLosses {
     const partitions = [...leaders.values()].filter(({ group }) => group !== 0);
     const find = (account: Account) => {
       const address = addressOfAccount(account);
-      const { era, log } = partitions.find((each) => covers(partitionIn(each.log.rows)!, address)) ?? leaders.get(0)!;
-      return { era, transfers: stateOf(account, foundIn(log.rows.get(address)), mayRepeat).transfers };
+      const holder = partitions.find((each) => covers(partitionIn(each.log.rows)!, address)) ?? leaders.get(0)!;
+      const { group, era, log } = holder;
+      return { group, era, transfers: stateOf(account, foundIn(log.rows.get(address)), mayRepeat).transfers };
     };
     const due = this.#hasRestore ? this.#readBeforeBackup! : this.#acknowledged();
     for (const [account, name] of due.filter(([each]) => tableOf(each) !== TRIALS)) {
@@ -104,7 +105,8 @@ export class BankLosses {
       );
       const lacking = written.filter(({ account }) => !find(account).transfers.includes(name));
       // One group needs no receipt. If its disk is lost, a later split may have saved a part, which the manual admits.
-      if (isOneEntry === true && plan.recovery?.kind !== "cut-off") continue;
+      const isSplit = new Set(written.map(({ account }) => find(account).group)).size > 1;
+      if (isOneEntry === true && isSplit && this.#hasRecovery && plan.recovery?.kind !== "cut-off") continue;
       for (const { account } of lacking.length < written.length ? lacking : [])
         if (!named.includes(addressOfAccount(account)))
           throw new InvariantViolation("recovery", `${name} is half applied, but nothing names ${account}`);
