@@ -465,6 +465,6 @@ test.each(["put", "putMany", "edited"])(
     else await during(next.update("a", edited(shown, wanted)));
     await cluster.pass(20_000);
     const { value } = await during(cards(server.store).get("a"));
-    expect([value, conflictsOf(value!)]).toEqual([wanted, {}]);
+    expect([value, conflictsOf(value)]).toEqual([wanted, {}]);
   },
 );

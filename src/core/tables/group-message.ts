@@ -470,7 +470,7 @@ const partitionStep = union<PartitionStep>("type", {
     children: list(LIST_MAX, partition),
     wanted: maybe(object({ group: count, max: count })),
   },
-  retire: { group: count },
+  retire: { group: count, era: maybe(era) },
   tick: { isAudit: maybe(flag), sought: maybe(loggedSteps) },
 });
 

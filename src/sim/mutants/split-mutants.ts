@@ -182,7 +182,16 @@ export const splitMutants = mutantsIn<Mutant>({
       bug: "A group whose split was given up is deleted, whatever it has.",
       caughtBy: ["scenario"],
       scenario: "split-catalog-restored-to-a-reservation",
-      find: " && !(hasServed && abandoned.some((each) => each.group === group))",
+      find: "servedIn === undefined || servedIn === entry.handedIn",
+      replace: "true",
+    },
+    "one-era-retires-all": {
+      trap: "Items are deleted without a listing after the other side has recovered their partition from nothing.",
+      bug: "The first era to hand in its items retires the copies of every era.",
+      caughtBy: ["recovery"],
+      combination: { workloads: "mixed", seed: 1_220_328_185 },
+      find: "if (isRetired(catalog, group, era)) return catalog;",
+      replace: "return withRetired(catalog, [group]);",
     },
     "abandoned-split-kept": {
       trap: "An interrupted split leaves a group behind.",

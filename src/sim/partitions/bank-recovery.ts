@@ -97,6 +97,8 @@ export class BankLosses {
     }
     // A restored voter can lose its last writes without any new era, which the manual admits.
     if (this.#hasRestore) return;
+    // A corrupt page loses items, but not the operation ids that an audit looks for, which the manual admits too.
+    if (this.#hasRecovery && simulator.running.some((node) => simulator.diskOf(node).hasLostTablePage)) return;
     const left = [...viewOf(leaders.get(0)!.log.rows).within(tablePrefix(LEFT_BEHIND))];
     const named = left.map(([, text]) => JSON.parse(text!) as LeftItem).map(({ table, key }) => addressOf(table, key));
     for (const { name, legs, isBatch, isOneEntry } of this.#bank.history.transfers.values()) {

@@ -170,6 +170,8 @@ export class VirtualStorage {
   readonly #leaves = new Map<Leaf, Digest>();
   /** The stored entries of the tables, by key. A corrupt entry is undefined. */
   readonly tables = new Map<string, string | undefined>();
+  /** Whether a page of a table's rows has ever been corrupt on this disk. */
+  hasLostTablePage = false;
   /** The rows of the usage ledger. Snapshots leave them out, because the node must not trust them anyway. */
   readonly usage = new Map<number, string>();
   readonly #waiting: Commit[] = [];
@@ -306,6 +308,7 @@ export class VirtualStorage {
   damageTable(key: string): void {
     this.#unflushed.length = 0;
     this.tables.set(key, undefined);
+    this.hasLostTablePage ||= key.includes("/page/");
   }
 
   isDamaged(store: RecordStore, address: string): boolean {

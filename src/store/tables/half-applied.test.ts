@@ -64,3 +64,18 @@ test("only the latest receipts are kept", async () => {
   const named = (await cluster.run(store().leftBehind())).map(({ key }) => Number(key[0]));
   expect([named.includes(0), named.includes(100), named.includes(319)]).toEqual([false, true, true]);
 });
+
+test("a share that a split has moved since, and that its new partition then loses, is named too", async () => {
+  const { cluster, store, sell, lose } = await shop(["fees", "stock"]);
+  const ids = Array.from({ length: 8 }, (_, i) => String(i).repeat(200));
+  for (const id of ids) await sell(id);
+  const groupOf = async (id: string) => (await cluster.run(store().table("fees").get({ id }))).report.group;
+  const parent = await groupOf(ids[0]!);
+  await cluster.run(store().setTable("fees", { partition: "id", partitions: { splitAtBytes: 1_000, max: 2 } }));
+  await cluster.clock.pass(35_000);
+  const moved: string[] = [];
+  for (const id of ids) if ((await groupOf(id)) !== parent) moved.push(id);
+  await lose("fees", moved[0]!, "all");
+  const named = (await cluster.run(store().leftBehind())).filter(({ table }) => table === "fees");
+  expect(named.map(({ key }) => key[0]).sort()).toEqual(moved);
+});

@@ -131,7 +131,7 @@ export class CatalogSync {
   *#giveUp(routes: Routes): Task<boolean> {
     const { host, log, era, group } = this.#replica;
     const descriptor = partitionIn(log.rows);
-    if (isRetired(routes.catalog, group, descriptor?.wasListed === true)) return true;
+    if (isRetired(routes.catalog, group, descriptor?.wasListed === true ? era : undefined)) return true;
     if (descriptor !== undefined) {
       const owner = ownerOf(routes.of(descriptor.table), descriptor.from);
       if (owner !== undefined && isFailed(yield* call(host, ...probeOf(owner)))) return false;
@@ -142,6 +142,8 @@ export class CatalogSync {
       if (!(yield* this.#handIn(changedAfter(log, era, 0)))) return false;
       this.#replica.note("left-behind");
     }
-    return yield* this.#tell({ type: "retire", group });
+    // A node that the recovery has not reached may have a newer copy.
+    const isRecovered = descriptor === undefined || firstIndexOf(era) > 0;
+    return yield* this.#tell({ type: "retire", group, ...(isRecovered && { era }) });
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Catalog, NO_CATALOG, withReport, withRetired } from "./catalog.ts";
+import { type Catalog, NO_CATALOG, isRetired, withHandedIn, withReport, withRetired } from "./catalog.ts";
 
 const [PARENT, CHILD] = [7, 8];
 const first = { group: PARENT, from: "", parent: 0, bornAt: 1, slot: 0 };
@@ -24,4 +24,12 @@ test("a late report of an earlier leader does not publish it", () => {
 test("no report publishes a group that has handed in its items", () => {
   const retired = withRetired(abandoned, [CHILD]);
   expect(withReport(retired, report("4", { children: [child] }))).toBe(retired);
+});
+
+test("a lost group's copies stay until their own era has handed in its items, unless the table was dropped", () => {
+  const retiredIn = (catalog: Catalog) => ["old", "new", undefined].map((era) => isRetired(catalog, 7, era));
+  const first = withHandedIn(NO_CATALOG, 7, "new");
+  expect([retiredIn(first), first.retired]).toEqual([[false, true, true], []]);
+  expect(retiredIn(withHandedIn(first, 7, "old"))[0]).toBe(true);
+  expect(retiredIn(withHandedIn(withRetired(NO_CATALOG, [7]), 7, "new"))).toEqual([true, true, true]);
 });

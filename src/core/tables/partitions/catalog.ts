@@ -28,20 +28,29 @@ export interface ListedTable {
   readonly isDropped: boolean;
 }
 
+interface Abandoned extends Pick<Reservation, "group" | "order"> {
+  /** The era that has handed in its items. A copy of any other era may have further ones. */
+  readonly handedIn?: string | undefined;
+}
+
 export interface Catalog {
   readonly tables: readonly ListedTable[];
   /** The groups that every node may delete. */
   readonly retired: readonly number[];
   /**
-   * The latest of `retired` that were only reserved, with the report that gave each up. A restored catalog gives up
-   * splits that were in fact finished, so a group that has served is not deleted while it is listed here.
+   * The latest of `retired` that were only reserved, with the report that gave each up, and the lost groups that have
+   * been recovered. A restored catalog gives up splits that were in fact finished, and a recovery may start from an old
+   * copy, so a copy that has served is not deleted until it has handed in its items.
    */
-  readonly abandoned?: readonly Pick<Reservation, "group" | "order">[] | undefined;
+  readonly abandoned?: readonly Abandoned[] | undefined;
   /** The index at which a partitioned table was last dropped, and its operation ids were lost. */
   readonly droppedAt: number;
   /** The highest log index of any dropped table, above which the versions of a new table begin. */
   readonly highest: number;
 }
+
+/** Sorts after the order of every report, so that none lists the group again. */
+const LAST_ORDER = "~";
 
 export const NO_CATALOG: Catalog = { tables: [], retired: [], droppedAt: 0, highest: 0 };
 
@@ -53,7 +62,10 @@ export const CATALOG = new JsonRow<Catalog>(
   object({
     tables: list(LISTED_MAX, listedTable),
     retired: list(RETIRED_MAX, count),
-    abandoned: or(undefined, list(ABANDONED_MAX, object({ group: count, order: anyText }))),
+    abandoned: or(
+      undefined,
+      list(ABANDONED_MAX, object({ group: count, order: anyText, handedIn: or(undefined, anyText) })),
+    ),
     droppedAt: count,
     highest: count,
   }),
@@ -73,9 +85,22 @@ export const ownerOf = <Each extends Partition>(partitions: readonly Each[], has
 export const hasRoom = ({ tables }: Catalog): boolean =>
   tables.reduce((sum, table) => sum + Math.max(1, groupsOf(table).length), 0) < GROUPS_MAX;
 
-/** Whether a replica of the group may be deleted. One that has served must first hand in its items. */
-export function isRetired({ retired, abandoned = [] }: Catalog, group: number, hasServed: boolean): boolean {
-  return retired.includes(group) && !(hasServed && abandoned.some((each) => each.group === group));
+/** Whether a replica of the group may be deleted. One that has served in an era must first hand in its items. */
+export function isRetired({ retired, abandoned = [] }: Catalog, group: number, servedIn: string | undefined): boolean {
+  const entry = abandoned.find((each) => each.group === group);
+  return entry === undefined ? retired.includes(group) : servedIn === undefined || servedIn === entry.handedIn;
+}
+
+/** Retires the copies that one era has of a lost group. */
+export function withHandedIn(catalog: Catalog, group: number, era: string): Catalog {
+  if (isRetired(catalog, group, era)) return catalog;
+  // The group is left out of `retired`, because 0.3.0 would then delete its copy of any era.
+  const { retired, abandoned = [] } = withoutRetired(catalog, [group]);
+  return {
+    ...catalog,
+    retired,
+    abandoned: [...abandoned, { group, order: LAST_ORDER, handedIn: era }].slice(-ABANDONED_MAX),
+  };
 }
 
 /** Retires the groups for good, unless `order` names a report that has abandoned them. */
@@ -121,7 +146,8 @@ export function withReport(catalog: Catalog, { table: name, parent, order, child
   const partitions = [...table.partitions];
   // A later leader than the one that abandoned a split can report it only if that one came from a restored disk.
   const staysRetired = (group: number): boolean =>
-    catalog.retired.includes(group) && !catalog.abandoned?.some((each) => each.group === group && each.order < order);
+    isRetired(catalog, group, undefined) &&
+    !catalog.abandoned?.some((each) => each.group === group && each.order < order);
   const isNew = (group: number): boolean => !staysRetired(group) && partitions.every((each) => each.group !== group);
   for (const child of children) {
     const owner = ownerOf(partitions, child.from);

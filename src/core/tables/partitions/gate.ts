@@ -22,7 +22,7 @@ import {
   writesItems,
 } from "../request-kinds.ts";
 import type { TableRequest, TableResult } from "../table-request.ts";
-import { CATALOG, catalogIn, groupsOf, listed, withReport, withRetired } from "./catalog.ts";
+import { CATALOG, catalogIn, groupsOf, listed, withHandedIn, withReport, withRetired } from "./catalog.ts";
 import { needsRouter } from "./needs-router.ts";
 import { DESCRIPTOR, isRoutedTo, partitionIn } from "./descriptor.ts";
 import { checkEntry, checkPartitions } from "./invariants.ts";
@@ -186,7 +186,7 @@ export class Gate {
     const catalog = catalogIn(view);
     let next = step.type === "report" ? withReport(catalog, step) : catalog;
     if (step.type === "retire" && catalog.tables.flatMap(groupsOf).every(({ group }) => group !== step.group))
-      next = withRetired(catalog, [step.group]);
+      next = step.era === undefined ? withRetired(catalog, [step.group]) : withHandedIn(catalog, step.group, step.era);
     for (const { partitions } of next.tables) checkPartitions(partitions);
     return { rows: next === catalog ? [] : [CATALOG.row(next, index)] };
   }

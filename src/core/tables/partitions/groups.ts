@@ -166,9 +166,10 @@ export class Groups {
   }
 
   #isRetired(number: number): boolean {
-    const rows = this.all.get(number)?.replica.log.rows;
-    const hasServed = rows !== undefined && partitionIn(rows)?.wasListed === true;
-    return this.#hasCurrentRoutes && isRetired(this.routes!.catalog, number, hasServed);
+    const replica = this.all.get(number)?.replica;
+    const servedIn =
+      replica !== undefined && partitionIn(replica.log.rows)?.wasListed === true ? replica.era : undefined;
+    return this.#hasCurrentRoutes && isRetired(this.routes!.catalog, number, servedIn);
   }
 
   #routerNow(): Router {

@@ -10,7 +10,7 @@
  */
 
 import { list, object } from "../../protocol/shapes.ts";
-import { REPLY_ADDRESS, parseAddress } from "../rows/address.ts";
+import { REPLY_ADDRESS, hashIn, parseAddress } from "../rows/address.ts";
 import { type Row, WRITTEN, batchesOf, rowWeight } from "../rows/entry.ts";
 import { firstIndexOf } from "../raft/era.ts";
 import * as shapes from "../group-message.ts";
@@ -20,6 +20,7 @@ import type { PendingEntries } from "../serving/pending-entries.ts";
 import type { Replica } from "../raft/replica.ts";
 import { PAGE_WEIGHT } from "../rows/rows.ts";
 import { BATCH_ITEMS_MAX, type LeftItem, TRANSACTION_ITEMS_MAX, type TableRequest } from "../table-request.ts";
+import { ownerOf } from "./catalog.ts";
 import { partitionIn } from "./descriptor.ts";
 import { JsonRow } from "./json-row.ts";
 import type { LoggedStep, PartitionStep } from "./partition-request.ts";
@@ -152,10 +153,14 @@ export class Receipts {
       const done = new Set([this.#replica.group]);
       for (let isOpen = true; isOpen && due() === request;) {
         yield* this.#pause();
+        const catalog = yield* call<"rows">(this.#replica.host, 0, { kind: "catalog", isEventual: false });
+        if (isFailed(catalog)) continue;
+        const routes = new Routes(catalog.rows);
         isOpen = false;
         const receipts = this.#stored().flatMap((row) => {
-          const receipt = shapes.parsed(shapes.receipt, row[1]);
-          return receipt?.steps.map((step) => ({ row, step, addresses: receipt.addresses })) ?? [];
+          const { steps = [], addresses = [] } = shapes.parsed(shapes.receipt, row[1]) ?? {};
+          const all = steps.flatMap((step) => [step, ...inheritedSteps(routes, step, addresses)]);
+          return all.map((step) => ({ row, step, addresses }));
         });
         for (const group of new Set(receipts.map(({ step }) => step.group))) {
           if (done.has(group) || this.#replica.host.partitions!.isRetired(group)) continue;
@@ -212,4 +217,19 @@ export class Receipts {
     if (hasNamed) this.#replica.note("left-behind");
     return true;
   }
+}
+
+/** The step in each group to which a later split has moved one of the items. That group continues the same log. */
+function inheritedSteps(routes: Routes, step: LoggedStep, addresses: readonly string[]): LoggedStep[] {
+  const heirs = addresses.flatMap((address) => {
+    const targets = routes.of(parseAddress(address).table);
+    const owner = ownerOf(targets, hashIn(address));
+    let child = owner;
+    // A parent's range begins below those of its children.
+    while (child !== undefined && child.parent !== step.group)
+      child = targets.find(({ group, from }) => group === child!.parent && from < child!.from);
+    // A table's first partition names group 0 as its parent, but has no items from there.
+    return step.group !== 0 && child !== undefined && child.bornAt >= step.index ? [owner!.group] : [];
+  });
+  return [...new Set(heirs)].map((group) => ({ ...step, group }));
 }
