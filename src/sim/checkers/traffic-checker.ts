@@ -1,11 +1,11 @@
 /**
  * Checks that slow lines carry little more than they must, and that no link is given up while it is only slow.
  *
- * What had to move follows from the clients' calls alone. A large value moves once to each of its N holders, once to
- * each member that starts later. A get or a follower reads it from R holders, and it moves once more if that is a light
- * client, unless it follows its own write; an export moves it from every holder. The nodes may send MULTIPLE times
- * that. Each fault allows one more copy for each holder, as does a join around the time of the put. Each link end that
- * goes down allows one more copy.
+ * What had to move follows from the clients' calls alone. A large value moves to each of its N holders once for each
+ * put of its key, because siblings travel with a write, and once to each member that starts later. A get or a follower
+ * reads it from R holders, and it moves once more if that is a light client, unless it follows its own write; an export
+ * moves it from every holder. The nodes may send MULTIPLE times that. Each fault allows one more copy for each holder,
+ * as does a join around the time of the put. Each link end that goes down allows one more copy.
  *
  * Tables have one account, because their messages do not show which item they carry. All other bytes must fit into
  * IDLE_BYTES_PER_SECOND for each link end, plus CALL_BYTES for each call.
@@ -169,7 +169,8 @@ export class TrafficChecker {
     const read = this.#readers.reduce((sum, { copies, wants }) => sum + (wants(key, writer) ? copies : 0), 0);
     // A node that has just given up the partition keeps the put as a hint for each owner.
     const faults = this.#faults + (this.#joinedAt > at - JOIN_MS && this.#simulator.nodes.length > holders ? 1 : 0);
-    return MULTIPLE * (holders + this.#starts - startsBefore + read) + holders * faults + this.#endsLost;
+    const puts = [...this.#values.values()].filter((other) => other.key === key).length;
+    return MULTIPLE * (holders * puts + this.#starts - startsBefore + read) + holders * faults + this.#endsLost;
   }
 
   /**
@@ -194,13 +195,10 @@ export class TrafficChecker {
       if (excess !== undefined) throw new InvariantViolation("traffic", `${what} ${excess}`);
     };
     let rest = bytes;
-    const sizes = bytes < LARGE_BYTES_MIN ? [] : lengthsIn(message).filter((size) => this.#values.has(size));
-    const isWrite = message.kind === "replica-put" && message.purpose === "write";
-    for (const size of sizes) {
-      const value = this.#values.get(size)!;
+    for (const size of bytes < LARGE_BYTES_MIN ? [] : lengthsIn(message)) {
+      const value = this.#values.get(size);
+      if (value === undefined) continue;
       rest -= size;
-      // A write replicates its whole record, so the siblings that it leaves in place travel with it.
-      if (isWrite && sizes.some((other) => this.#values.get(other)!.at > value.at)) continue;
       charge(value.account, size, size * this.#copiesOf(value), `a value of ${kB(size)} in ${value.key}`);
     }
     if (!this.#isAlone) return;

@@ -47,10 +47,14 @@ function couldKnow(later: Write, write: Write): boolean {
 function removes(history: History, later: Write, write: Write): boolean {
   if (later.verb === "put" || later.verb === "delete") return true;
   if (later.verb === "exclude") return later.replaces.has(write.token);
+  const isDeleted = history.writesOf(write.subject).some(({ verb }) => verb === "delete");
+  // A server's put of a record has only a title. An update that knew the key as deleted is no guess, so its own title
+  // competes with that one, which stays as a conflict.
+  if (write.subject.kind === "record" && write.visit.browser === "server 1" && later.verb === "update")
+    return isDeleted && storableBases(later).includes(undefined);
   if (later.verb === "create" || write.subject.merges) return false;
   // An update ends a visible conflict in favour of the value that it received. A value from which the write was itself
   // derived is not in conflict with it, and neither is a guess that the key is empty.
-  const isDeleted = history.writesOf(write.subject).some(({ verb }) => verb === "delete");
   return storableBases(later).some((base) => {
     if (base === undefined) return isDeleted;
     return !base.includes(write.token) && !isDerivedFrom(write, base);
