@@ -24,7 +24,7 @@ import type { BucketChanges } from "./clients/bucket-changes.ts";
 import { type Callers, isSessionKey } from "./clients/bucket-callers.ts";
 import type { ClusterPlan } from "./faults/cluster-plan.ts";
 import type { FaultInjector } from "./faults/fault-injector.ts";
-import type { Phase } from "./phase.ts";
+import { type Phase, waitFor } from "./phase.ts";
 import type { SeedCheckers } from "./seed-checkers.ts";
 import type { Simulator } from "./world/simulator.ts";
 import type { WriteLedger } from "./write-ledger.ts";
@@ -106,6 +106,10 @@ export class SettledCluster {
 
   *#checkQuiet(): Phase {
     const { simulator, checkers, plan } = this.#env;
+    // A preview's count reads every partition, and goes on after its caller has stopped waiting.
+    const counter = () => simulator.running.find((node) => (simulator.inspect(node)?.sizes.sizes ?? 0) > 0);
+    if (counter() !== undefined)
+      yield* waitFor(simulator, "quiet", 60_000, () => counter() && "a node still counts its records");
     checkers.idle.start(simulator.now);
     yield simulator.now + QUIET_MS;
     checkers.idle.check(simulator.now, simulator.running.length + simulator.lights.length, plan.config.scrubMs);
