@@ -13,6 +13,7 @@
  * Limit: only the latest PUTS_MAX puts of each key are checked.
  */
 
+import { positionOf, recordAddress } from "../../core/ring/address.ts";
 import { ringOf } from "../../core/ring/ring.ts";
 import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
 import { hasDeparted, memberOf } from "../../core/membership/membership.ts";
@@ -83,6 +84,8 @@ export class QuorumChecker {
       const { strict, byOwners } = acknowledged ?? {};
       const writers = this.hasOldDisks ? strict?.answered : undefined;
       if (writers && (this.#areUnaware(writers, answered) || this.#areUnaware(answered, writers))) return false;
+      // A restored node may have acknowledged the put itself, and handed it over to nodes that it no longer knows.
+      if (this.hasOldDisks && this.#areUnaware(answered, this.#holdersOf(key, put))) return false;
       const ofHolders =
         isStrict &&
         strict !== undefined &&
@@ -107,6 +110,13 @@ export class QuorumChecker {
       "strict-quorum",
       `${get}, ${ownersAnswered} of them owners, misses ${put}, acknowledged earlier ${by}`,
     );
+  }
+
+  #holdersOf(key: Key, put: Operation): NodeId[] {
+    return this.#simulator.nodes.filter((node) => {
+      const record = this.#simulator.diskOf(node).get("records", recordAddress(key, positionOf(key)));
+      return record !== undefined && this.#history.of(key).shows(record.set, put);
+    });
   }
 
   /** Whether these nodes know none of the others, as after a rollback of their disks to before the others joined. */
