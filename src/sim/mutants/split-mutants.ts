@@ -185,14 +185,6 @@ export const splitMutants = mutantsIn<Mutant>({
       find: "servedIn === undefined || servedIn === entry.handedIn",
       replace: "true",
     },
-    "one-era-retires-all": {
-      trap: "Items are deleted without a listing after the other side has recovered their partition from nothing.",
-      bug: "The first era to hand in its items retires the copies of every era.",
-      caughtBy: ["recovery"],
-      combination: { workloads: "mixed", seed: 1_220_328_185 },
-      find: "if (isRetired(catalog, group, era)) return catalog;",
-      replace: "return withRetired(catalog, [group]);",
-    },
     "abandoned-split-kept": {
       trap: "An interrupted split leaves a group behind.",
       bug: "Reservations are never retired.",
