@@ -74,3 +74,17 @@ test.each([{}, { partitions: "auto" as const }])("strong reads omit an expired i
   await cluster.clock.pass(5_000);
   expect((await cluster.run(holds.scan())).items).toHaveLength(2);
 });
+
+test("setTable succeeds on a full disk only if it changes nothing", async () => {
+  const { cluster, store, room } = await server();
+  const settings = { partition: "id" };
+  await cluster.run(store.setTable("books", settings));
+  const withIndex = () => store.setTable("books", { ...settings, indexes: { byYear: { partition: "year" } } });
+  room.commits = 0;
+  await cluster.failure(store.table("books").put({ id: 1 }));
+  await cluster.run(store.setTable("books", settings));
+  room.commits = Infinity;
+  await cluster.clock.pass(5_000);
+  room.commits = 0;
+  for (const _ of ["first", "again"]) expect((await cluster.failure(withIndex())).message).toMatch(/disk/);
+});

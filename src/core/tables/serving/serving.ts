@@ -24,8 +24,10 @@ import type { Leader } from "../raft/leader.ts";
 import { checkDenial } from "../guests/item-checks.ts";
 import { guardFailure } from "../guests/partition-guard.ts";
 import { CATALOG } from "../partitions/catalog.ts";
+import { copiedAddresses } from "../partitions/routes.ts";
 import { Gate } from "../partitions/gate.ts";
 import { decisionIn, isForRead, resolution } from "../partitions/transaction-rows.ts";
+import { historyAddress } from "../point-in-time/history-setting.ts";
 import { type Decision, PendingEntries } from "./pending-entries.ts";
 import { votersOf } from "../raft/quorum.ts";
 import { type PlainRead, read } from "./reading.ts";
@@ -440,6 +442,9 @@ export class Service {
     if (request.kind === "partition" && request.step.type === "release")
       return index === undefined ? this.#gate?.decisionOf(request.step) : log.entry(index);
     if (request.kind !== "define" || this.#sweeper.isDropping) return undefined;
+    // An index or a setting that only an unwritten entry has would count as present, and is lost if the node stops.
+    const settings = [...copiedAddresses(request.table), historyAddress(request.table)];
+    if (settings.some((address) => this.#pending.rows.has(address))) return undefined;
     const decision = decisionOf(request, { replica: this.#replica, pending: this.#pending, clock: 0 });
     const isSame = decision.failure === undefined && decision.rows.every((row) => row === log.rows.get(row[0]));
     return isSame ? decision : undefined;
