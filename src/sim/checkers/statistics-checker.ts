@@ -102,6 +102,8 @@ export class StatisticsChecker {
       book.open.set(event.request, { kind, at: book.now, timeoutMs });
     } else if (event.kind === "client-abandoned" && book.open.delete(event.request)) book.abandoned++;
     else if (event.kind === "message-received") this.#checkAllowance(node, book, event, effects);
+    // The node itself cannot be asked, because it has already handled the later events of this batch.
+    book.isAwake ||= noted(effects, "phase");
     for (const effect of effects)
       if (effect.kind === "answer" && effect.what.kind === "reply")
         this.#onReply(book, event, effect.request, effect.what.result);
@@ -122,7 +124,6 @@ export class StatisticsChecker {
       return;
     }
     if (noted(effects, "late-dropped")) return;
-    book.isAwake ||= this.#simulator.inspect(node)?.phase !== "starting";
     if (!book.isAwake) return;
     const config = this.#simulator.configOf(node);
     const limits = {
