@@ -207,8 +207,12 @@ export class CopyChecker {
   }
 
   #remember(place: string, list: PreferenceList): void {
-    const known = this.#sentTo.get(place) ?? [];
-    if (known.at(-1) !== list) this.#sentTo.set(place, [...known.slice(1 - LISTS_KEPT), list]);
+    // Most changes of the ring leave this list as it is, and must not displace the one that a slow delivery went by.
+    const isSame = (other: PreferenceList): boolean =>
+      other === list ||
+      (["owners", "counted", "fallbacks"] as const).every((part) => String(other[part]) === String(list[part]));
+    const others = (this.#sentTo.get(place) ?? []).filter((other) => !isSame(other));
+    this.#sentTo.set(place, [...others.slice(1 - LISTS_KEPT), list]);
   }
 
   /**
