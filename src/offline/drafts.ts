@@ -104,6 +104,11 @@ export class Drafts {
     return this.#calls.get(key)?.some((draft) => draft.state === "planned" && this.isTaken(draft, [])) === true;
   }
 
+  /** Whether this is the entry of one of this tab's calls that can no longer be planned again. */
+  isCommitted(row: Row): boolean {
+    return this.#calls.get(row.key)?.some((draft) => draft.row === row && draft.state === "committed") === true;
+  }
+
   /** Makes this the call's write, and returns it with its dot. Its entry is in the outbox if there is room. */
   commit(draft: Draft, write: ClientWrite, conditions: Conditions): Committed {
     const { key, row: drafted } = draft;

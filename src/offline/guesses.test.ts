@@ -5,6 +5,7 @@ import { z } from "zod";
 import type { Store } from "../api.ts";
 import type { TabringError } from "../base/errors.ts";
 import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../crdt.ts";
+import { MemoryDevice } from "../driver/device-disk.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
@@ -275,4 +276,30 @@ test("a put that replaces a guess just as the link returns is not hidden by a se
   await cluster.pass(20_000);
   const { value, values } = await during(lists(server).get("a"));
   expect([value, new Set(values)]).toEqual([["fresh"], new Set([["fresh"], LIST])]);
+});
+
+test("a guess runs again together with the next one, which is being saved when the real value arrives", async () => {
+  const cluster = await OfflineCluster.withServers(1);
+  const device = new MemoryDevice();
+  const open = device.disk.bind(device);
+  let saving = Promise.resolve();
+  device.disk = () => {
+    const disk = open();
+    return { ...disk, write: (...given) => saving.then(() => disk.write(...given)) };
+  };
+  const [server, phone] = [cluster.tabs[0]!, await cluster.light(device)];
+  await cluster.setOffline(phone, true);
+  await cluster.during(lists(server).put("a", LIST));
+  await cluster.during(append(phone, "jam"));
+  let resume!: () => void;
+  saving = new Promise((resolve) => (resume = resolve));
+  const second = append(phone, "honey");
+  await cluster.pass(5_000);
+  await cluster.setOffline(phone, false, 0);
+  while (phone.store.status.reachable === 0) await cluster.pass(1);
+  await cluster.pass(200);
+  resume();
+  await cluster.during(second);
+  await cluster.pass(20_000);
+  expect((await cluster.during(lists(server).get("a"))).values).toEqual([[...LIST, "jam", "honey"]]);
 });

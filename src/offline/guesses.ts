@@ -85,10 +85,11 @@ export class Guesses {
     const { outbox } = this.#device;
     const { holds } = outbox;
     const rows = outbox.rowsOf(key);
-    // A guess that ran again would be dated after the put that is about to replace it, and would hide that put.
+    // A guess that ran again would be dated after the put that is about to replace it, and would hide that put. A
+    // later guess that is being saved includes this one's changes, and would run them a second time.
+    const replaces = (later: Row) => holds.isInCall(later) && (!needsRead(later) || this.#drafts.isCommitted(later));
     const isBeingReplaced = (row: Row) =>
-      row.guess === "change" &&
-      rows.some((later) => holds.isInCall(later) && !needsRead(later) && covers(later.clock, dotOf(row)));
+      row.guess === "change" && rows.some((later) => replaces(later) && covers(later.clock, dotOf(row)));
     const due = rows.filter(
       (row) => needsRead(row) && !holds.isInCall(row) && !holds.heldElsewhereMs(row) && !isBeingReplaced(row),
     );
