@@ -35,6 +35,7 @@ import type { Guesses } from "./guesses.ts";
 import { HELD_MS_MAX } from "./holds.ts";
 import type { OutboxDelivery } from "./outbox-delivery.ts";
 import { type Row, UNSENT, asStored, dotOf, needsRead, rowOf, stampOf } from "./outbox-row.ts";
+import { Replaced } from "./replaced-requests.ts";
 
 const READ_RETRY_MS: Millis = 250;
 /** A quarter of a write's time limit, up to this maximum, is reserved for saving it to the device's disk. */
@@ -183,8 +184,10 @@ export class DeviceRequests {
     const outlasts = endsAt.limitMs < Infinity && (write.value?.length ?? 0) > BULK_ABOVE_BYTES;
     const restamped = isNew ? (since: Generation) => outbox.restamp(sent, since) : undefined;
     const asked = { ...options, restamped, endsAt: outlasts ? endsAt.unlimited() : endsAt };
-    const request = keptPut(host, key, { ...write, since: stampOf(sent) }, asked, true);
+    const sender = host.guest() ? { ...host, send: delivery.requests.sendUnless(() => this.#isReplaced(row)) } : host;
+    const request = keptPut(sender, key, { ...write, since: stampOf(sent) }, asked, true);
     const sending = request.catch((error: unknown) => {
+      if (error instanceof Replaced) return undefined;
       // The store was closed, and has already saved the outbox entry.
       if (!device.isUsable) throw error;
       // The floor has passed the write's actors, so `Outbox.restamp` has left it to the outbox.

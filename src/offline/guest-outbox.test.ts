@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../api.ts";
+import { NotReadyError } from "../base/errors.ts";
 import { add, counter } from "../crdt.ts";
 import { GuestPacer } from "../store/buckets/guest-pacer.ts";
 import { READER, WRITER, denied, guestRoom, notes, subscribed } from "../store/buckets/testing/guest-room.ts";
@@ -203,6 +204,25 @@ test("an entry that another tab deletes while its request waits for a link does 
   cluster.cut([0, 2], [1]);
   await cluster.pass(1_000);
   await reconnect(60_000);
+  expect([await valuesAt(member), backlog(ada)]).toEqual([[], NONE]);
+});
+
+test("a put that another tab deletes after its first attempt was lost is not sent again", async () => {
+  const { ada, member, cluster, grant } = await guestRoom();
+  const other = await cluster.add({ grant, sameBrowserAs: 1 });
+  for (const tab of [ada, other]) subscribed(notes(tab).live());
+  await cluster.pass(1_000);
+  // A cut would only delay the request. Here each attempt to send the value fails, as it does between two links.
+  const attempts = vi.spyOn(GuestPacer.prototype, "onRequest").mockImplementation((bytes = 0) => {
+    if (bytes > 100) throw new NotReadyError("There is no link.");
+  });
+  onTestFinished(() => attempts.mockRestore());
+  const writing = notes(ada).put("a", "tea".repeat(100));
+  await cluster.pass(200);
+  await notes(other).delete("a", { timeoutMs: 400 });
+  await cluster.pass(500);
+  attempts.mockRestore();
+  await Promise.all([writing, cluster.pass(20_000)]);
   expect([await valuesAt(member), backlog(ada)]).toEqual([[], NONE]);
 });
 

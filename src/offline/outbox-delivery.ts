@@ -27,6 +27,7 @@ import { hasOldActors, isUnsentPartOf } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
 import { type Row, UNSENT, asStored, isUnsentFile, needsRead, recordOf, stampOf, withNewDot } from "./outbox-row.ts";
+import { Replaced, ReplacedRequests } from "./replaced-requests.ts";
 import type { Restamped } from "./write-stamps.ts";
 
 const SOON_MS: Millis = 50;
@@ -49,6 +50,7 @@ export interface DeliveryHost extends Pick<
 }
 
 export class OutboxDelivery {
+  readonly requests: ReplacedRequests;
   readonly #host: DeliveryHost;
   readonly #device: Device;
   readonly #guesses: Guesses;
@@ -61,8 +63,6 @@ export class OutboxDelivery {
   readonly #keys = new Set<Key>();
   /** The operation ids of the entries that are held back. */
   readonly #inTransit = new Set<string>();
-  /** The entries whose requests are in flight. */
-  readonly #requests = new Map<AbortController, Row>();
   #reachable = 0;
   #present = 0;
   #timer: { readonly at: Millis; readonly cancel: () => void } | undefined;
@@ -73,8 +73,9 @@ export class OutboxDelivery {
     this.#host = host;
     this.#device = device;
     this.#contexts = new ContextChecks(host, device);
+    this.requests = new ReplacedRequests((...request) => host.send(...request), device.contact);
     device.watch((keys) => {
-      this.#abandonReplaced();
+      this.requests.review();
       this.#wake(keys);
     });
     host.closed.addEventListener("abort", () => this.#timer?.cancel());
@@ -82,7 +83,7 @@ export class OutboxDelivery {
 
   onStatus(): void {
     const { contact, outbox } = this.#device;
-    this.#abandonReplaced();
+    this.requests.review();
     const [reachable, present] = [contact.count(), contact.presentHolders];
     if (reachable === this.#reachable && present === this.#present) return;
     if (reachable > this.#reachable || present !== this.#present) this.#failures = new WeakMap();
@@ -119,18 +120,8 @@ export class OutboxDelivery {
   send(row: Row): Promise<void> {
     return this.#send(row, this.#device.contact.count()).catch((error: unknown) => {
       if (error instanceof WriteTooOldError) this.#onTooOld(row, error);
-      throw error;
+      if (!(error instanceof Replaced)) throw error;
     });
-  }
-
-  /**
-   * A request without a link waits for the next one. By then, another tab may have sent the write that has replaced its
-   * entry. Members drop a dot that they have not seen from a guest's context, so the old value would come back.
-   */
-  #abandonReplaced(): void {
-    const { outbox, contact } = this.#device;
-    if (this.#requests.size === 0 || !contact.isCutOff) return;
-    for (const [request, row] of this.#requests) if (!outbox.has(row)) request.abort();
   }
 
   /** Stamps an entry that is about to leave the device. Returns undefined if it cannot leave now. */
@@ -265,6 +256,7 @@ export class OutboxDelivery {
       if (row.write === undefined) await this.#confirm(row);
       else await (needsRead(row) ? this.#check(row) : this.#send(row, reachable));
     } catch (error) {
+      if (error instanceof Replaced) return;
       if (error instanceof WriteTooOldError)
         return this.#onTooOld(row, error) ? this.#host.undeliverable(row.key, error) : undefined;
       // A restored profile has given the write other actors than the copy that has arrived.
@@ -296,8 +288,8 @@ export class OutboxDelivery {
   }
 
   async #send(row: Row, reachable: number): Promise<void> {
-    const { outbox } = this.#device;
-    const { key, reapAfterMs, sentAt } = row;
+    const { outbox, contact } = this.#device;
+    const { key, operation, at, pw, dw, reapAfterMs, sentAt } = row;
     if (reapAfterMs !== undefined) {
       if (sentAt === undefined) return outbox.amend(row, { ...row, sentAt: this.#host.wall() });
       if (this.#host.wall() - sentAt >= reapAfterMs) return outbox.track(asStored(row));
@@ -313,30 +305,13 @@ export class OutboxDelivery {
       await this.#stamp(row);
       if (!outbox.rowsOf(key).includes(row)) return;
     }
-    const request = new AbortController();
-    this.#requests.set(request, row);
-    try {
-      await this.#put(row, reachable, request.signal);
-    } catch (error) {
-      if (!request.signal.aborted) throw error;
-    } finally {
-      this.#requests.delete(request);
-    }
-  }
-
-  async #put(row: Row, reachable: number, signal: AbortSignal): Promise<void> {
-    const { outbox, contact } = this.#device;
-    const { key, operation, at, pw, dw } = row;
     const restamped: Restamped | undefined = this.#isNew(row) ? (since) => outbox.restamp(row, since) : undefined;
     const w = contact.writersOf(key, row.w);
     // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
     const write = { ...row.write!, operation, at, policy: "siblings" } as const;
+    const request = this.requests.sendUnless(() => !outbox.has(row));
     const send = (quorum: Pick<Row, "w" | "pw" | "dw">) =>
-      this.#host.send(
-        key,
-        { ...write, ...quorum, since: stampOf(row) },
-        { endsAt: endOf(this.#host, {}), restamped, signal },
-      );
+      request(key, { ...write, ...quorum, since: stampOf(row) }, { endsAt: endOf(this.#host, {}), restamped });
     const asked =
       this.#copiesPossible(reachable) < w
         ? undefined
@@ -345,7 +320,6 @@ export class OutboxDelivery {
             if (row.isStored || !contact.isLight || !isAbsence(error)) throw error;
             return undefined;
           });
-    if (asked === undefined && !outbox.has(row)) return;
     const { siblings, report } = asked ?? (await send({ w: 1, pw: 0, dw: 0 }));
     this.#stampedAt.delete(row);
     // A tab with another grant may have marked the entry as refused in the meantime.
