@@ -457,13 +457,14 @@ export class Callers {
       timeoutMs === undefined &&
       this.#mustSucceed?.("put", operation.key) === true &&
       this.#knowsSomebody(node);
+    const owners = this.#strictQuorums.ownersOf(operation.key);
     this.#sendRequest(
       node,
       timeoutMs,
       (answer) => simulator.put(node, operation.key, write, { prefer, timeoutMs }, answer),
       (result) => {
         if (result?.outcome === "put") {
-          this.#acknowledged(operation, result, write);
+          this.#acknowledged(operation, result, write, owners !== this.#strictQuorums.ownersOf(operation.key));
           const seen = operation.past.copy();
           seen.add(operation.index);
           caller.put.set(operation.key, { context: result.clock, seen, prefer: undefined });
@@ -489,6 +490,7 @@ export class Callers {
     operation: Operation,
     result: ClientResult & { readonly outcome: "put" },
     { w, pw, dw }: Pick<ClientWrite, "w" | "pw" | "dw">,
+    haveOwnersChanged = false,
   ): void {
     const { needed, counted, ownersNeeded, ownersAnswered, coordinator, answered, hintedFor } = result.report;
     const { strictNeeded, strictAnswered, inMemory } = result.report;
@@ -519,7 +521,8 @@ export class Callers {
     const promised = Math.max(1, Math.min(asked, counted, takers));
     if (operation.acknowledged !== undefined && operation.acknowledged.needed >= promised) return;
     const strict = hintedFor.length === 0 && needed === enough ? { asked, answered } : undefined;
-    const owners = this.#strictQuorums.ownersOf(operation.key);
+    // The report may count a node that was an owner only in the ring with which the put began.
+    const owners = haveOwnersChanged ? undefined : this.#strictQuorums.ownersOf(operation.key);
     const byOwners = owners === undefined ? undefined : { owners, answered: ownersAnswered };
     const flushed = strictNeeded;
     operation.acknowledged = { needed: promised, at: this.#simulator.now, coordinator, strict, byOwners, flushed };
