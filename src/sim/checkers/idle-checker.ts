@@ -8,7 +8,7 @@
  *   with about eight peers each way, one gossip digest, and an occasional comparison of Merkle roots.
  */
 
-import type { Effect } from "../../core/protocol/effect.ts";
+import type { Effect, Write } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { InvariantViolation } from "./invariant.ts";
@@ -24,12 +24,15 @@ export class IdleChecker {
   #disk = 0;
   /** The number of metadata-only commits, which save state for the node's next start. */
   #noted = 0;
+  /** The nodes that have got a new link, over which they may hear of a table group's leader for the first time. */
+  readonly #linked = new Set<NodeId>();
   /** The log pages that each node has already received, by node, peer, log and position. */
   readonly #receivedPages = new Set<string>();
 
   start(now: Millis): void {
     this.#since = now;
     this.#receivedPages.clear();
+    this.#linked.clear();
     this.#steps = this.#messages = this.#scans = this.#disk = this.#noted = 0;
   }
 
@@ -37,11 +40,14 @@ export class IdleChecker {
     if (this.#since === undefined) return;
     this.#steps++;
     let lookedUp = this.#countNewKeys(node, event);
+    if (event.kind === "peer-connected") this.#linked.add(node);
+    const isNote = (write: Write): boolean =>
+      write.store === "meta" || (write.store === "table" && write.key.endsWith("/state") && this.#linked.has(node));
     for (const effect of effects) {
       if (effect.kind === "send") this.#messages++;
       // History pruning has its own limit (history-pruner.ts).
       else if (effect.kind === "scan") this.#scans += effect.store === "history" ? 0 : 1;
-      else if (effect.kind === "store" && effect.writes.every((write) => write.store === "meta")) this.#noted++;
+      else if (effect.kind === "store" && effect.writes.every(isNote)) this.#noted++;
       else if (effect.kind === "load") this.#disk += lookedUp-- > 0 ? 0 : 1;
       else if (effect.kind === "store") this.#disk += effect.writes.every(({ store }) => store === "history") ? 0 : 1;
     }
