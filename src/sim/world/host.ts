@@ -335,6 +335,9 @@ export class Host {
       this.#clockOrigin -= (this.#thawedAt - this.#asleepSince) * this.#clockRate;
       this.#asleepSince = undefined;
     }
+    // What has piled up during hours of sleep is finite, so it is no sign of a livelock.
+    this.#stepsThen = (this.#steppedAt === this.#thawedAt ? this.#stepsThen : 0) - held.length;
+    this.#steppedAt = this.#thawedAt;
     for (const happening of held) this.#take(happening);
   }
 
