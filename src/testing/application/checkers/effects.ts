@@ -51,7 +51,11 @@ function isCarried(history: History, write: Write, remover: Write): boolean {
   if (remover.verb === "exclude") return false;
   return history.writesOf(write.subject).some((other) => {
     // A tab can see another tab's update before that update runs again on a newer value.
-    const isUnseen = !remover.replaces.has(other.token) || (other.visit !== remover.visit && other.bases.length > 1);
+    // So can the tab of a guess, which runs again after its call has ended.
+    const hasNewBase =
+      other.bases[0] === undefined && other.bases.at(-1)?.some((token) => !remover.replaces.has(token));
+    const hasRunAgain = other.bases.length > 1 && (other.visit !== remover.visit || hasNewBase === true);
+    const isUnseen = !remover.replaces.has(other.token) || hasRunAgain;
     // A put of a record keeps the fields that its page has not seen.
     const keepsFields = write.subject.merges && other.verb === "put";
     const contains = other === write || keepsFields || other.bases.some((base) => base?.includes(write.token));
