@@ -207,7 +207,7 @@ export class CopyChecker {
   }
 
   #remember(place: string, list: PreferenceList): void {
-    // Most changes of the ring leave this list as it is, and must not displace the one that a slow delivery went by.
+    // Most changes of the ring leave this list as it is, and must not displace the one that a slow delivery has used.
     const isSame = (other: PreferenceList): boolean =>
       other === list ||
       (["owners", "counted", "fallbacks"] as const).every((part) => String(other[part]) === String(list[part]));

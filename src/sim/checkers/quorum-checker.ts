@@ -85,7 +85,8 @@ export class QuorumChecker {
       const writers = this.hasOldDisks ? strict?.answered : undefined;
       if (writers && (this.#areUnaware(writers, answered) || this.#areUnaware(answered, writers))) return false;
       // A restored node may have acknowledged the put itself, and handed it over to nodes that it no longer knows.
-      if (this.hasOldDisks && this.#areUnaware(answered, this.#holdersOf(key, put))) return false;
+      const holders = this.hasOldDisks ? this.#holdersOf(key, put) : [];
+      if (holders.length > 0 && this.#areUnaware(answered, holders)) return false;
       const ofHolders =
         isStrict &&
         strict !== undefined &&

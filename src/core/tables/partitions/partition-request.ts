@@ -109,7 +109,10 @@ export type PartitionStep =
   /** Ends the hold of an export. The result has `failed` if the hold had ended before. */
   | { readonly type: "release"; readonly id: string }
   | ({ readonly type: "report" } & SplitReport)
-  /** To group 0: a group that the catalog has lost has handed in its items. Its copies of `era`, or all, may go. */
+  /**
+   * To group 0: a group that the catalog has lost has handed in its items, and may be deleted. If `era` is set, only
+   * the replicas of that era may.
+   */
   | { readonly type: "retire"; readonly group: number; readonly era?: string | undefined }
   /** An empty entry, which gives callers a higher `since` (`stamps.ts`), or a request of an audit (`receipts.ts`). */
   | {
