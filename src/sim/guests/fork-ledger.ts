@@ -70,6 +70,8 @@ export class ForkLedger {
       if (![a, b].map(contentOf).includes(contentOf(sibling)) || personIn(sibling.dots[0]!.actor) !== personIn(writer))
         throw new InvariantViolation("no-fabrication", `settling a fork of ${key} changes a value or its author`);
       this.#onDerived(key, sibling);
+      // A get's coordinator settles forks in memory, so this copy can meet another attempt before any disk has it.
+      this.onRecord(key, alone(sibling));
     }
   }
 }
