@@ -2,14 +2,14 @@
 
 import { LEFT_BEHIND, addressOf, tablePrefix } from "../../core/tables/rows/address.ts";
 import { foundIn } from "../../core/tables/rows/entry.ts";
-import { covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
+import { type Descriptor, covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
 import { viewOf } from "../../core/tables/rows/row-view.ts";
-import type { LeftItem } from "../../core/tables/table-request.ts";
+import type { LeftItem, RecoveryPlan } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type Account, TRIALS, stateOf, tableOf } from "./bank-history.ts";
 import { judgeBank } from "./bank-judge.ts";
 import { type Bank, type Caller, addressOfAccount } from "./bank.ts";
-import { holderOfAbandoned, leadersIn } from "./groups-at-rest.ts";
+import { holderOfAbandoned, leadersIn, uncommittedSplits } from "./groups-at-rest.ts";
 
 /** The founder stays, because the nodes that have not joined yet know no other way into the cluster. */
 export function loseHalf(bank: Bank): void {
@@ -46,6 +46,8 @@ export class BankLosses {
   #readBeforeBackup: readonly Entry[] | undefined;
   #hasRestore = false;
   #hasRecovery = false;
+  /** A recovery commits its source's last entries. If one is a split, the new group has the era from before. */
+  readonly #splitByRecovery: Descriptor[] = [];
 
   constructor(bank: Bank) {
     this.#bank = bank;
@@ -68,7 +70,9 @@ export class BankLosses {
     this.stopJudging();
   }
 
-  onRecovery(): void {
+  onRecovery({ groups = [] }: RecoveryPlan): void {
+    for (const { source, group } of groups)
+      this.#splitByRecovery.push(...uncommittedSplits(this.#bank.simulator, source, group));
     this.#hasRecovery = true;
     this.stopJudging();
   }
@@ -91,6 +95,7 @@ export class BankLosses {
     for (const [account, name] of due.filter(([each]) => tableOf(each) !== TRIALS)) {
       const { era, transfers } = find(account);
       if (this.#hasRecovery && era !== firstEra) continue;
+      if (this.#splitByRecovery.some((range) => covers(range, addressOfAccount(account)))) continue;
       if (this.#hasRestore) count("write from before a backup checked");
       if (!transfers.includes(name))
         throw new InvariantViolation("recovery", `${account} has lost ${name}, although its group was not recovered`);

@@ -3,7 +3,7 @@
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { END } from "../../core/tables/rows/address.ts";
 import { CATALOG, type Catalog, NO_CATALOG } from "../../core/tables/partitions/catalog.ts";
-import { covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
+import { DESCRIPTOR, type Descriptor, covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
 import type { Simulator } from "../world/simulator.ts";
@@ -30,6 +30,16 @@ export function holderOfAbandoned(simulator: Simulator): NodeId | undefined {
       return !leaders.has(group) && rows !== undefined && partitionIn(rows)?.wasListed === true;
     }),
   );
+}
+
+/** The ranges that this node's copy of a group gives to new groups in entries that it does not know as committed. */
+export function uncommittedSplits(simulator: Simulator, node: NodeId, group: number): Descriptor[] {
+  const log = simulator.running.includes(node) ? groupsAt(simulator, node).get(group)?.replica.log : undefined;
+  const before = log && partitionIn(log.rows);
+  if (log === undefined || before === undefined) return [];
+  const rows = log.entriesFrom(log.commitIndex + 1, Infinity).flatMap((entry) => entry.rows);
+  const after = rows.flatMap((row) => (row[0] === DESCRIPTOR.address ? (DESCRIPTOR.of(row) ?? []) : []));
+  return after.filter(({ to }) => to < before.to).map(({ to }) => ({ ...before, from: to }));
 }
 
 /** Describes what is unfinished, misplaced or left over; undefined if nothing is. */

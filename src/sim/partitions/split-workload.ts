@@ -141,7 +141,7 @@ export class SplitWorkload implements Workload {
     if (event.kind === "client-table" && event.ask.kind === "recover") {
       if (this.#bank !== this.#first)
         throw new InvariantViolation("recovery", "a group needs a recovery again, although there was no further fault");
-      this.#losses.onRecovery();
+      this.#losses.onRecovery(event.ask.plan);
     }
     if (effects.some((effect) => effect.kind === "send" && effect.message.kind === "table-message"))
       this.#activeAt = this.#testbed.simulator.now;
