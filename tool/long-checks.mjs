@@ -157,12 +157,11 @@ function timedWorlds(seconds) {
 const timedChaos = (mode) => (seconds) => chaos(mode, (seconds - CHAOS_OVERHEAD_SECONDS) / 60, randomSeed());
 
 /**
- * Each row is `[part, title, run, share, secondsMin]`; `suites/time-budget.ts` explains the two numbers. The steps that
- * may overrun their time come first, and fuzzing, which stops on time, comes last.
+ * Each row is `[part, title, run, share, secondsMin]`; `suites/time-budget.ts` explains the two numbers. Random seeds
+ * come first, because they fail most often. Fuzzing comes last, because it stops on time and other steps may overrun.
  */
 const TIMED_STEPS = [
   ["mixed", "simulator, mixed workloads", timedSeeds("mixed"), 4, 10],
-  ["mutants", "mutants", timedMutants("src/sim/mutants/run-mutants.ts", MUTANT_ROWS), 6, 30],
   ["seeds", "simulator, buckets", timedSeeds("buckets"), 3, 10],
   ["tables", "simulator, buckets and tables", timedSeeds("buckets,tables"), 2, 10],
   ["splits", "simulator, splits", timedSeeds("splits"), 2, 10],
@@ -171,6 +170,7 @@ const TIMED_STEPS = [
   ["lines", "simulator, slow lines", timedSeeds("lines"), 1, 10],
   ["lines", "simulator, an application on slow lines", timedSeeds("application,lines"), 1, 10],
   ["tables", "simulator, restores and splits", timedSeeds("restores,splits"), 1, 10],
+  ["mutants", "mutants", timedMutants("src/sim/mutants/run-mutants.ts", MUTANT_ROWS), 6, 30],
   ["worlds", "explored worlds", timedWorlds, 2, 10],
   ["world-mutants", "world mutants", timedMutants("src/sim/exhaustive/run-explored-mutants.ts", MUTANT_ROWS), 1, 10],
   ["chaos", "chaos with visitors", timedChaos("--visitors"), 2, CHAOS_OVERHEAD_SECONDS + 60],
