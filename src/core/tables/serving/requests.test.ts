@@ -30,14 +30,19 @@ function writeSentTwice() {
     bench.deliver(follower, { kind: "wake" });
     bench.run(500);
   };
-  return { fail, results };
+  return { fail, results, host };
 }
 
-test("an older leader's report of a missing table is the answer, once no other attempt can take effect", () => {
-  const { fail, results } = writeSentTwice();
+test.each([
+  ["is not ready", { code: "not-ready" }, true],
+  ["is overloaded", { code: "overloaded" }, true],
+  ["is not ready, and the quorum is lost", { code: "not-ready" }, false],
+] as const)("an older leader's report of a missing table is the answer once the other node %s", (_, failure, isUp) => {
+  const { fail, results, host } = writeSentTwice();
   const noTable = { code: "no-table", table: "missing" } as const;
   fail(0, noTable);
   expect(results).toEqual([]);
-  fail(1, { code: "not-ready" });
+  if (!isUp) host.reachable = (node) => node === host.self;
+  fail(1, failure);
   expect(results).toEqual([{ outcome: "failed", failure: noTable }]);
 });

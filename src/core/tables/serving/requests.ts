@@ -207,7 +207,8 @@ export class Requests {
       return this.#end(pending, result);
     }
     // "overloaded" promises that nothing was written, so report it only if no earlier attempt can take effect.
-    if (failure.code === "overloaded" && !this.#mayTakeEffect(pending)) return this.#end(pending, result);
+    if (failure.code === "overloaded" && !this.#mayTakeEffect(pending))
+      return this.#end(pending, pending.noTable ?? result);
     if (failure.code === "no-majority") {
       pending.mayTakeEffect ||= failure.mayTakeEffect;
       if (from !== this.#replica.host.self) pending.refusal = { ...failure, countedBy: failure.countedBy ?? from };
@@ -540,6 +541,7 @@ export class Requests {
 
   #fail(pending: Pending): void {
     const mayTakeEffect = this.#mayTakeEffect(pending);
+    if (!mayTakeEffect && pending.noTable !== undefined) return this.#end(pending, pending.noTable);
     // A light client knows the voters only through members. Also prefer a peer's count if it lacks a quorum and ours
     // does not: a voter with fewer links than this node explains the failure.
     const { refusal, failedDisk } = pending;
