@@ -8,6 +8,7 @@ import type { Seed } from "../base/prng.ts";
 import { isGuestId } from "./access/person.ts";
 import type { HistoryLedger } from "./backup/history-ledger.ts";
 import type { HistoryPruner } from "./backup/history-pruner.ts";
+import { InterimCopies } from "./backup/interim-copies.ts";
 import { PartitionReadServer } from "./backup/partition-read-server.ts";
 import type { PartitionReader } from "./backup/partition-reader.ts";
 import { ChannelRouter } from "./channels/channel-router.ts";
@@ -172,6 +173,7 @@ export class NodeParts {
   /** Undefined until the host calls `addCollector`. */
   collector: StatisticsCollector | undefined;
   partitionReader: PartitionReader | undefined;
+  readonly interimCopies: InterimCopies;
   readonly pageServer: PartitionReadServer;
   readonly followServer: FollowServer;
   readonly follower: Follower;
@@ -198,8 +200,10 @@ export class NodeParts {
     assert(optIn !== undefined || !needsOptInParts(options.config), "the host must load the opt-in parts");
     this.history = optIn && new optIn.HistoryLedger(options.config);
     this.historyPruner = optIn && new optIn.HistoryPruner(env, this.history!);
+    this.interimCopies = new InterimCopies(env, this.forest);
     this.pageServer = new PartitionReadServer(env, this.history, {
       answersFor: (partition) => this.eligibility.answersFor(partition),
+      hasRecordsOutsideQuorum: (partition) => this.interimCopies.isOutsideQuorum(partition),
       isLight: (peer) => this.detector.isLight(peer),
       reply: (to, page, epoch) => {
         if (to === env.self) host.ownPage(this.fence.outgoing(to, page)!);

@@ -197,6 +197,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     reapWatch: parts.reapWatch.memory,
     survey: parts.collector?.memory,
     gather: parts.partitionReader?.memory,
+    interimCopies: parts.interimCopies.memory,
     archiveSource: parts.pageServer.memory,
     follower: parts.follower.memory,
     followSource: parts.followServer.memory,

@@ -632,6 +632,7 @@ export class MemberNode {
     this.#parts.dormancy.onRing();
     this.#parts.generations?.onRing();
     this.#parts.recentWrites.onRing();
+    this.#parts.interimCopies.onRing();
     this.#parts.partitionReader?.onRing();
     this.#parts.follower.onRing();
     this.#parts.gossip.onChange();

@@ -35,14 +35,17 @@ const entry = (address: string, record: DvvSet | "failed" | "damaged"): { addres
 let env: StubEnvironment;
 let source: PartitionReadServer;
 let answers: Set<Partition>;
+let outside: Set<Partition>;
 let given: { readonly to: NodeId; readonly page: ArchivePage; readonly epoch: Epoch }[];
 
 beforeEach(() => {
   env = new StubEnvironment(SELF, view);
   answers = new Set([0]);
+  outside = new Set();
   given = [];
   const actions = {
     answersFor: (partition: Partition) => answers.has(partition),
+    hasRecordsOutsideQuorum: (partition: Partition) => outside.has(partition),
     isLight: () => false,
     reply: (to: NodeId, page: ArchivePage, epoch: Epoch) => given.push({ to, page, epoch }),
   };
@@ -99,6 +102,15 @@ test("a page has the partition's records, goes to the requester's epoch, and say
   expect([given[0]!.to, given[0]!.epoch, source.size]).toEqual([OTHER, env.epochOf(OTHER), 0]);
   ask({ after: at(BEN) });
   expect(read([entry(at(CAT), freshWrite())]).next).toBeUndefined();
+});
+
+test("a node with acknowledged records that the quorum may lack refuses to send its hints", () => {
+  outside.add(0);
+  ask({ store: "hints" });
+  expect([given.map(({ page }) => page.outcome), scans()]).toEqual([["refused"], []]);
+  outside.clear();
+  ask({ store: "hints" });
+  expect(read([]).outcome).toBe("page");
 });
 
 test("a scan covers the requested range and never leaves the partition", () => {

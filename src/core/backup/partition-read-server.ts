@@ -28,6 +28,8 @@ const RECORDS_PER_PAGE_MAX = 256;
 export interface PartitionReadServerActions {
   /** Whether this node serves reads of the partition. */
   answersFor(partition: Partition): boolean;
+  /** Whether this node may have acknowledged records that the quorum members lack; see `interim-copies.ts`. */
+  hasRecordsOutsideQuorum(partition: Partition): boolean;
   /** Whether the peer is a light client. It has proved that it knows the secret, so it may read everything. */
   isLight(peer: NodeId): boolean;
   /** `epoch` is the requester's epoch at the time of its request. The requester may be this node. */
@@ -73,6 +75,8 @@ export class PartitionReadServer {
       (memberOf(ring.view, from) !== undefined || this.#node.isLight(from)) &&
       asked.partition < partitions &&
       (asked.store !== "records" || this.#node.answersFor(asked.partition)) &&
+      // Every member is asked for hints first, so the refusal makes the requester wait, or count this node as unread.
+      (asked.store !== "hints" || !this.#node.hasRecordsOutsideQuorum(asked.partition)) &&
       this.#pages.size < PAGES_MAX;
     if (!willing) {
       this.#refuse(page);
