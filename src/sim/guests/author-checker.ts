@@ -27,6 +27,8 @@ import { allowsAsk, labelsIn } from "./table-traffic.ts";
 const AHEAD_MS_MAX: Millis = 10_000;
 /** The address and the text of a row, in JSON, that holds a value which a transaction has prepared. */
 const PREPARED_VALUE = /\["!value\\u0000[^"]*","(?:[^"\\]|\\.)*"/g;
+/** An item for `leftBehind()`, in JSON that may be quoted again. A recovery lists prepared values too. */
+const LEFT_ITEM = /"version\\*":\d+,\\*"item\\*":\{[^{}]*\}/g;
 
 export class AuthorChecker {
   readonly #world: Simulator;
@@ -103,9 +105,11 @@ export class AuthorChecker {
   #checkWrite(node: NodeId, write: Write): void {
     const stores = `${this.#world.nameOf(node)} stores`;
     if (write.store === "table") {
-      const withoutPreparable = (write.text ?? "").replace(PREPARED_VALUE, (row) =>
-        labelsIn(row).every(({ label }) => this.#preparable.has(label)) ? "" : row,
-      );
+      const unlessPreparable = (row: string): string =>
+        labelsIn(row).every(({ label }) => this.#preparable.has(label)) ? "" : row;
+      const withoutPreparable = (write.text ?? "")
+        .replace(PREPARED_VALUE, unlessPreparable)
+        .replace(LEFT_ITEM, unlessPreparable);
       for (const { label, item } of labelsIn(withoutPreparable))
         if (!this.#submitted.has(label))
           throw new InvariantViolation("guest-rights", `${stores} a forbidden write of the table item ${item}`);
