@@ -95,9 +95,13 @@ export class PlacementChecker {
   }
 
   #checkUnmoved(view: View, peace: View): void {
-    for (const { node, tokens } of view.members)
-      if (!sameTokens(tokens, memberOf(peace, node)?.tokens ?? []))
-        throw new InvariantViolation("placement", `the tokens of ${this.#simulator.nameOf(node)} changed`);
+    for (const member of view.members) {
+      const agreed = memberOf(peace, member.node);
+      // A node can crash before it has stored a departure. The ring ignores the tokens in the leaver's older entry.
+      if (agreed !== undefined && hasDeparted(agreed) && !stays(member)) continue;
+      if (!sameTokens(member.tokens, agreed?.tokens ?? []))
+        throw new InvariantViolation("placement", `the tokens of ${this.#simulator.nameOf(member.node)} changed`);
+    }
     view.claims.forEach((claim, p) => {
       if (claim.version > peace.claims[p]!.version)
         throw new InvariantViolation("placement", `the token of partition ${p} moved, though nobody joined or left`);
